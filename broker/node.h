@@ -6,7 +6,7 @@
 
 #include <stdatomic.h>
 
-#include "broker/access/permits.h"
+#include "broker/access/acl/permits.h"
 #include "broker/cluster/barrier.h"
 #include "broker/config/config.h"
 #include "broker/self.h"

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/access/first_users.h"
+#include "broker/access/users/first_users.h"
 #include "broker/cluster/folders.h"
 #include "broker/config/node_settings.h"
 #include "coord/quorum/addresses.h"

@@ -9,7 +9,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "broker/access/scram_keys.h"
+#include "broker/access/users/scram_keys.h"
 #include "broker/ask.h"
 #include "coord/metadata/image_access.h"
 #include "proto/base/rng.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "broker/access/authorizer.h"
+#include "broker/access/acl/authorizer.h"
 #include "broker/config/config_access.h"
 #include "broker/config/config_groups.h"
 #include "broker/config/topic_settings.h"

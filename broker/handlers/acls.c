@@ -1,6 +1,6 @@
 /* DescribeAcls, CreateAcls and DeleteAcls. Without `authorizer.class.name` they are refused, so
  * that nobody believes that ACLs are checked. */
-#include "broker/access/acl_filter.h"
+#include "broker/access/acl/acl_filter.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"

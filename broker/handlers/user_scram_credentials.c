@@ -1,6 +1,6 @@
 /* DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). The client sends salted
  * passwords. The metadata gets keys that are made of them, and no answer has any of these. */
-#include "broker/access/user_changes.h"
+#include "broker/access/users/user_changes.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/named.h"

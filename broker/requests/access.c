@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-#include "broker/access/permits.h"
+#include "broker/access/acl/permits.h"
 #include "broker/requests/config_change.h"
 #include "broker/requests/dispatch.h"
 #include "broker/requests/server.h"

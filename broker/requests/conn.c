@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/access/permits.h"
+#include "broker/access/acl/permits.h"
 #include "broker/access/principal.h"
 #include "broker/access/principal_rules.h"
 #include "broker/config/config.h"

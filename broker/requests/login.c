@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/access/principal.h"
-#include "broker/access/sasl.h"
+#include "broker/access/sasl/sasl.h"
 #include "broker/config/config.h"
 #include "broker/requests/dispatch.h"
 #include "broker/requests/login_failures.h"

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "broker/access/sasl_state.h"
+#include "broker/access/sasl/sasl_state.h"
 #include "broker/net/net.h"
 #include "proto/messages.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "broker/access/principal_rules.h"
-#include "broker/access/sasl.h"
+#include "broker/access/sasl/sasl.h"
 #include "broker/config/node_settings.h"
 #include "broker/quotas/quota_rate.h"
 #include "broker/requests/address_limits.h"

@@ -4,11 +4,11 @@
  */
 #include <openssl/x509.h>
 
-#include "broker/access/bearer.h"
-#include "broker/access/jaas.h"
-#include "broker/access/plain.h"
-#include "broker/access/scram.h"
-#include "broker/access/token.h"
+#include "broker/access/oauth/token.h"
+#include "broker/access/sasl/bearer.h"
+#include "broker/access/sasl/jaas.h"
+#include "broker/access/sasl/plain.h"
+#include "broker/access/sasl/scram.h"
 #include "broker/net/https_get.h"
 #include "broker/net/tls_subject.h"
 #include "coord/metadata/image_internal.h"

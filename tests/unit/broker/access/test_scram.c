@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/access/scram.h"
+#include "broker/access/sasl/scram.h"
 #include "coord/metadata/image_access.h"
 #include "coord/metadata/image_internal.h"
 #include "proto/base/vec.h"

@@ -1,5 +1,5 @@
 /* Decisions by ACLs. */
-#include "broker/access/authorizer.h"
+#include "broker/access/acl/authorizer.h"
 
 #include <arpa/inet.h>
 

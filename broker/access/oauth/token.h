@@ -1,7 +1,7 @@
 /* Signed web tokens (JWT, RFC 7519) as the proof who somebody is. */
 #pragma once
 
-#include "broker/access/token_keys.h"
+#include "broker/access/oauth/token_keys.h"
 #include "proto/base/buffer.h"
 
 /* What a token has to say. */

@@ -1,5 +1,5 @@
 /* SCRAM's keys, by OpenSSL. */
-#include "broker/access/scram_keys.h"
+#include "broker/access/users/scram_keys.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

@@ -1,5 +1,5 @@
 /* What one client may do. */
-#include "broker/access/permits.h"
+#include "broker/access/acl/permits.h"
 
 #include <stdio.h>
 #include <stdlib.h>

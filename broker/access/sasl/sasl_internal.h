@@ -1,9 +1,9 @@
 /* Shared by sasl.c and the mechanisms. */
 #pragma once
 
-#include "broker/access/sasl.h"
-#include "broker/access/scram.h"
-#include "broker/access/token_source.h"
+#include "broker/access/oauth/token_source.h"
+#include "broker/access/sasl/sasl.h"
+#include "broker/access/sasl/scram.h"
 #include "proto/base/map.h"
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"

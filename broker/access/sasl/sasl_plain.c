@@ -5,8 +5,8 @@
 #include <openssl/crypto.h>
 #include <stdlib.h>
 
-#include "broker/access/plain.h"
-#include "broker/access/sasl_internal.h"
+#include "broker/access/sasl/plain.h"
+#include "broker/access/sasl/sasl_internal.h"
 #include "coord/metadata/image_access.h"
 
 /* Hashes of equal length are compared, so that the time says nothing about a password. */

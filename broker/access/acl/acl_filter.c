@@ -1,8 +1,8 @@
 /* The rules are those of Kafka's ResourcePatternFilter, AccessControlEntryFilter and
  * AclControlManager. */
-#include "broker/access/acl_filter.h"
+#include "broker/access/acl/acl_filter.h"
 
-#include "broker/access/authorizer.h"
+#include "broker/access/acl/authorizer.h"
 
 static bool is(struct slice wanted, struct slice text)
 {

@@ -1,9 +1,9 @@
 /* SCRAM messages and proofs. */
-#include "broker/access/scram.h"
+#include "broker/access/sasl/scram.h"
 
 #include <openssl/crypto.h>
 
-#include "broker/access/sasl_name.h"
+#include "broker/access/sasl/sasl_name.h"
 #include "coord/metadata/image_access.h"
 #include "proto/base64.h"
 

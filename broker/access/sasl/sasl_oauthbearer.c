@@ -2,8 +2,8 @@
 #include <openssl/crypto.h>
 #include <stdio.h>
 
-#include "broker/access/bearer.h"
-#include "broker/access/sasl_internal.h"
+#include "broker/access/sasl/bearer.h"
+#include "broker/access/sasl/sasl_internal.h"
 #include "proto/base/clock.h"
 
 #define SESSION_MS_MIN 1500 /* clients may log in again after a second */

@@ -1,10 +1,10 @@
 /* Reads messages of OAUTHBEARER. */
-#include "broker/access/bearer.h"
+#include "broker/access/sasl/bearer.h"
 
 #include <ctype.h>
 #include <strings.h>
 
-#include "broker/access/sasl_name.h"
+#include "broker/access/sasl/sasl_name.h"
 
 /* Takes everything before this byte, and the byte. */
 static bool take(struct slice *rest, char end, struct slice *out)

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "broker/access/token.h"
+#include "broker/access/oauth/token.h"
 
 struct token_source;
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "broker/access/jaas.h"
-#include "broker/access/sasl_internal.h"
+#include "broker/access/sasl/jaas.h"
+#include "broker/access/sasl/sasl_internal.h"
 #include "coord/metadata/image.h"
 #include "proto/base/logging.h"
 

@@ -1,5 +1,5 @@
 /* Kafka's SaslServerAuthenticator as two functions. */
-#include "broker/access/sasl_state.h"
+#include "broker/access/sasl/sasl_state.h"
 
 #include "proto/api.h"
 #include "proto/messages.h"

@@ -1,5 +1,5 @@
 /* Kafka's DefaultJwtValidator. */
-#include "broker/access/token.h"
+#include "broker/access/oauth/token.h"
 
 #include <math.h>
 #include <stdlib.h>

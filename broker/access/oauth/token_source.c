@@ -1,5 +1,5 @@
 /* Keeps the newest key set. */
-#include "broker/access/token_source.h"
+#include "broker/access/oauth/token_source.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>

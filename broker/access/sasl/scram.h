@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "broker/access/scram_keys.h"
+#include "broker/access/users/scram_keys.h"
 #include "proto/base/buffer.h"
 
 struct image;

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "broker/access/authorizer.h"
+#include "broker/access/acl/authorizer.h"
 #include "broker/access/principal.h"
 
 struct permits;

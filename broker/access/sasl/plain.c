@@ -1,5 +1,5 @@
 /* Reads PLAIN messages. */
-#include "broker/access/plain.h"
+#include "broker/access/sasl/plain.h"
 
 bool plain_read(struct slice message, struct plain *out)
 {

@@ -1,10 +1,10 @@
 /* Reads the list in create.users. */
-#include "broker/access/first_users.h"
+#include "broker/access/users/first_users.h"
 
 #include <openssl/crypto.h>
 #include <stdlib.h>
 
-#include "broker/access/scram_keys.h"
+#include "broker/access/users/scram_keys.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
 #include "proto/base64.h"

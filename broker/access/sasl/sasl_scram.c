@@ -1,5 +1,5 @@
 /* The mechanisms SCRAM-SHA-256 and SCRAM-SHA-512. */
-#include "broker/access/sasl_internal.h"
+#include "broker/access/sasl/sasl_internal.h"
 #include "coord/metadata/image_access.h"
 #include "proto/base64.h"
 

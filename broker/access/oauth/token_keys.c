@@ -1,5 +1,5 @@
 /* Signatures of web tokens, by OpenSSL. */
-#include "broker/access/token_keys.h"
+#include "broker/access/oauth/token_keys.h"
 
 #include <openssl/bn.h>
 #include <openssl/core_names.h>

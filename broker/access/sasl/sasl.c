@@ -1,11 +1,11 @@
 /* Runs the exchange of tokens with the mechanism that the client chose. */
-#include "broker/access/sasl.h"
+#include "broker/access/sasl/sasl.h"
 
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 
-#include "broker/access/sasl_internal.h"
+#include "broker/access/sasl/sasl_internal.h"
 
 void sasl_random(uint8_t *out, size_t size)
 {

@@ -1,5 +1,5 @@
 /* Words and quoted texts, separated as Java's StreamTokenizer does it. */
-#include "broker/access/jaas.h"
+#include "broker/access/sasl/jaas.h"
 
 #include <openssl/crypto.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Reads names. */
-#include "broker/access/sasl_name.h"
+#include "broker/access/sasl/sasl_name.h"
 
 bool sasl_name_read(struct slice text, struct buffer *out)
 {

@@ -1,7 +1,7 @@
 /* Checks each user's items, in Kafka's order of errors. */
-#include "broker/access/user_changes.h"
+#include "broker/access/users/user_changes.h"
 
-#include "broker/access/scram_keys.h"
+#include "broker/access/users/scram_keys.h"
 #include "proto/base/map.h"
 
 #define MECHANISMS 2 /* SCRAM_SHA_256 and SCRAM_SHA_512 */
