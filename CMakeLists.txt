@@ -93,6 +93,16 @@ add_custom_command(
   VERBATIM)
 add_custom_target(generated DEPENDS ${GENERATED})
 
+# web/pack.py: the console's files -> a table in C, in the build folder.
+file(GLOB_RECURSE WEB_FILES CONFIGURE_DEPENDS web/*.html web/*.css web/*.js web/*.svg)
+set(WEB_TABLE ${CMAKE_BINARY_DIR}/generated/web/files.c)
+add_custom_command(
+  OUTPUT ${WEB_TABLE}
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/web/pack.py ${WEB_TABLE} ${WEB_FILES}
+  DEPENDS ${CMAKE_SOURCE_DIR}/web/pack.py ${WEB_FILES}
+  VERBATIM)
+add_library(mr_web STATIC ${WEB_TABLE})
+
 add_library(mr_proto STATIC ${PROTO_SOURCES} ${GENERATED})
 target_link_libraries(mr_proto PUBLIC
   Threads::Threads PkgConfig::CODECS ${SNAPPY_LIBRARY} ${CXX_LIBRARY} PkgConfig::OPENSSL m)
@@ -112,7 +122,7 @@ millrace_library(mr_coord "${COORD_SOURCES}")
 target_link_libraries(mr_coord INTERFACE
   mr_proto PkgConfig::RAFT PkgConfig::UV PkgConfig::SQLITE PkgConfig::PCRE2 m)
 millrace_library(mr_broker "${BROKER_SOURCES}")
-target_link_libraries(mr_broker INTERFACE mr_replication mr_coord PkgConfig::EVENT)
+target_link_libraries(mr_broker INTERFACE mr_replication mr_coord mr_web PkgConfig::EVENT)
 millrace_library(mr_cli "${CLI_SOURCES}")
 target_link_libraries(mr_cli INTERFACE mr_broker)
 

@@ -28,7 +28,8 @@ MAY_INCLUDE = {
     "proto": {"proto"},
     "replication": {"replication", "proto"},
     "coord": {"coord", "proto"},
-    "broker": {"broker", "coord", "replication", "proto"},
+    "web": set(),
+    "broker": {"broker", "coord", "replication", "proto", "web"},
     "cli": {"cli", "proto"},
     "tests": {"tests", "cli", "broker", "coord", "replication", "proto"},
 }
