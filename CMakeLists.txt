@@ -79,7 +79,7 @@ file(GLOB PROTO_SOURCES CONFIGURE_DEPENDS proto/*.c proto/base/*.c)
 file(GLOB_RECURSE REPLICATION_SOURCES CONFIGURE_DEPENDS replication/*.c)
 file(GLOB_RECURSE COORD_SOURCES CONFIGURE_DEPENDS coord/*.c)
 file(GLOB_RECURSE BROKER_SOURCES CONFIGURE_DEPENDS broker/*.c)
-file(GLOB CLI_SOURCES CONFIGURE_DEPENDS cli/*.c)
+file(GLOB_RECURSE CLI_SOURCES CONFIGURE_DEPENDS cli/*.c)
 list(FILTER BROKER_SOURCES EXCLUDE REGEX "broker/main\\.c$")
 
 # proto/gen.py: schemas -> structs, decoders, encoders, version table, in the build folder.

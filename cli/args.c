@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/say.h"
+#include "cli/output/say.h"
 
 static const struct option *find_in(const struct option *options, char letter, const char *name,
                                     size_t size)

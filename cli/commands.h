@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/args.h"
-#include "cli/cluster.h"
+#include "cli/client/cluster.h"
 
 /* topic.c, topic_change.c */
 int run_topic_list(struct cluster *c, const struct args *a);

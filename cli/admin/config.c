@@ -1,0 +1,241 @@
+/* Settings of topics, brokers and groups. */
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/json.h"
+
+enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+enum { SOURCE_DEFAULT = 5 };
+
+static const struct kind {
+    const char *name;
+    int8_t type;
+} KINDS[] = {{"topic", 2}, {"broker", 4}, {"logger", 8}, {"metrics", 16}, {"group", 32}};
+
+/* Kafka's names of where a value comes from. */
+static const char *const SOURCES[] = {"?",
+                                      "the topic",
+                                      "the broker, at run time",
+                                      "all brokers, at run time",
+                                      "the broker's file",
+                                      "default",
+                                      "the logger",
+                                      "the subscription",
+                                      "the group"};
+
+struct resource {
+    int8_t type;
+    struct slice name;
+    struct channel *channel; /* of the broker that has to be asked; NULL: any */
+};
+
+static int resource_read(struct cluster *c, const struct args *a, struct resource *out)
+{
+    const char *kind = a->words.items[0], *name = a->words.items[1];
+    *out = (struct resource){.name = slice_from_text(name)};
+    for (size_t i = 0; i < ARRAY_COUNT(KINDS); i++)
+        if (strcmp(KINDS[i].name, kind) == 0)
+            out->type = KINDS[i].type;
+    if (out->type == 0)
+        return say(STATUS_USAGE, "\"%s\" has no settings: use topic, broker or group", kind);
+    if (out->type != 4 && out->type != 8)
+        return STATUS_DONE;
+    if (strcmp(name, "default") == 0) {
+        out->name = slice_from_text(""); /* what all brokers share */
+        return STATUS_DONE;
+    }
+    char *end;
+    long id = strtol(name, &end, 10);
+    struct metadata_response m;
+    if (end == name || *end != '\0')
+        return say(STATUS_USAGE, "\"%s\" is no broker: use its id, or \"default\" for all", name);
+    int status = cluster_metadata(c, NULL, 0, &m);
+    return status == STATUS_DONE ? cluster_connect(c, (int32_t)id, &out->channel) : status;
+}
+
+/* --- get --- */
+
+static int describe(struct cluster *c, const struct resource *r, struct slice *keys, int32_t count,
+                    struct describe_configs_result **out)
+{
+    struct describe_configs_resource resource = {.resource_type = r->type,
+                                                 .resource_name = r->name,
+                                                 .configuration_keys = keys,
+                                                 .configuration_keys_count =
+                                                     count > 0 ? count : -1};
+    struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
+    struct describe_configs_response answer;
+    int status = cluster_ask(c, r->channel, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &answer);
+    if (status != STATUS_DONE)
+        return status;
+    if (answer.results_count != 1)
+        return say(STATUS_REFUSED, "the broker's answer is empty");
+    *out = answer.results;
+    return answer.results->error_code == ERR_NONE
+               ? STATUS_DONE
+               : say_refused(answer.results->error_code, answer.results->error_message, SLICE_FMT,
+                             SLICE_ARG(r->name));
+}
+
+static const char *source_text(int8_t source)
+{
+    return source > 0 && (size_t)source < ARRAY_COUNT(SOURCES) ? SOURCES[source] : SOURCES[0];
+}
+
+static void setting_json(const struct describe_configs_config *it)
+{
+    struct buffer b = {0};
+    json_open(&b, '{');
+    json_key_text(&b, "key", it->name);
+    json_key_text(&b, "value", it->value);
+    json_key_number(&b, "source", it->config_source);
+    json_key(&b, "read_only");
+    json_bool(&b, it->read_only);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct describe_configs_config *one = a, *other = b;
+    return slice_compare(one->name, other->name);
+}
+
+/* Prints what passes `wanted`; returns how many. */
+static size_t settings_print(const struct cluster *c, struct describe_configs_result *r,
+                             bool (*wanted)(int8_t source))
+{
+    struct table t = {.heads = "SETTING|VALUE|FROM"};
+    size_t count = 0;
+    if (r->configs_count > 0)
+        qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), by_name);
+    FOR_EACH (it, r->configs, r->configs_count) {
+        if (!wanted(it->config_source))
+            continue;
+        count++;
+        if (c->json) {
+            setting_json(it);
+            continue;
+        }
+        table_add_text(&t, it->name);
+        table_add_text(&t, it->is_sensitive ? SLICE("[hidden]") : it->value);
+        table_add(&t, "%s", source_text(it->config_source));
+    }
+    if (count > 0 && !c->json)
+        table_print(&t);
+    return count;
+}
+
+static bool is_any(int8_t source)
+{
+    (void)source;
+    return true;
+}
+
+static bool is_set(int8_t source)
+{
+    return source != SOURCE_DEFAULT;
+}
+
+static bool is_of_topic(int8_t source)
+{
+    return source == 1;
+}
+
+int config_print_own(struct cluster *c, struct slice topic)
+{
+    struct resource r = {.type = 2, .name = topic};
+    struct describe_configs_result *result;
+    int status = describe(c, &r, NULL, 0, &result);
+    if (status == STATUS_DONE && settings_print(c, result, is_of_topic) == 0)
+        puts("It has no settings of its own. All: millrace config get topic NAME --all");
+    return status;
+}
+
+int run_config_get(struct cluster *c, const struct args *a)
+{
+    struct resource r;
+    struct describe_configs_result *result;
+    int32_t keys = (int32_t)a->words.count - 2;
+    int status = resource_read(c, a, &r);
+    if (status == STATUS_DONE)
+        status = describe(c, &r, cluster_names(c, a->words.items + 2, keys), keys, &result);
+    if (status != STATUS_DONE)
+        return status;
+    if (keys > 0 && result->configs_count < keys)
+        return say(STATUS_REFUSED, "there is no such setting");
+    if (settings_print(c, result, keys > 0 || arg(a, "all") != NULL ? is_any : is_set) == 0 &&
+        !c->json)
+        puts("Everything has its default. --all shows it.");
+    return STATUS_DONE;
+}
+
+/* --- set, unset --- */
+
+static int alter(struct cluster *c, const struct args *a, const struct resource *r,
+                 struct incremental_alter_configs_config *configs, int32_t count)
+{
+    struct incremental_alter_configs_resource resource = {.resource_type = r->type,
+                                                          .resource_name = r->name,
+                                                          .configs = configs,
+                                                          .configs_count = count};
+    struct incremental_alter_configs_request in = {
+        .resources = &resource, .resources_count = 1, .validate_only = arg(a, "dry-run") != NULL};
+    struct incremental_alter_configs_response out;
+    int status = cluster_ask(c, r->channel, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
+    if (status == STATUS_DONE && out.responses_count == 1 && out.responses->error_code != ERR_NONE)
+        return say_refused(out.responses->error_code, out.responses->error_message, SLICE_FMT,
+                           SLICE_ARG(r->name));
+    if (status == STATUS_DONE && !c->json)
+        puts(in.validate_only ? "possible" : "changed");
+    return status;
+}
+
+/* Reads words of the form KEY=VALUE, or keys alone. KEY= goes back to the default. */
+static int changes_read(struct cluster *c, const struct args *a, size_t from, bool unset,
+                        struct incremental_alter_configs_config **out)
+{
+    *out = incremental_alter_configs_config_array(&c->arena, (int32_t)a->words.count);
+    for (size_t i = from; i < a->words.count; i++) {
+        const char *word = a->words.items[i], *equals = strchr(word, '=');
+        struct incremental_alter_configs_config *to = &(*out)[i - from];
+        if (unset ? equals != NULL : equals == NULL || equals == word)
+            return say(STATUS_USAGE,
+                       unset ? "\"%s\" is no name of a setting"
+                             : "\"%s\" is no setting. Write it as key=value",
+                       word);
+        to->name = slice_of(word, unset ? strlen(word) : (size_t)(equals - word));
+        bool back = unset || equals[1] == '\0';
+        to->config_operation = back ? OPERATION_DELETE : OPERATION_SET;
+        to->value = back ? SLICE_NULL : slice_from_text(equals + 1);
+    }
+    return STATUS_DONE;
+}
+
+static int change(struct cluster *c, const struct args *a, bool unset)
+{
+    struct resource r;
+    struct incremental_alter_configs_config *configs;
+    int status = changes_read(c, a, 2, unset, &configs);
+    if (status == STATUS_DONE)
+        status = resource_read(c, a, &r);
+    return status == STATUS_DONE ? alter(c, a, &r, configs, (int32_t)a->words.count - 2) : status;
+}
+
+int run_config_set(struct cluster *c, const struct args *a)
+{
+    return change(c, a, false);
+}
+
+int run_config_unset(struct cluster *c, const struct args *a)
+{
+    return change(c, a, true);
+}
+
+int run_topic_set(struct cluster *c, const struct args *a)
+{
+    struct resource r = {.type = 2, .name = slice_from_text(a->words.items[0])};
+    struct incremental_alter_configs_config *configs;
+    int status = changes_read(c, a, 1, false, &configs);
+    return status == STATUS_DONE ? alter(c, a, &r, configs, (int32_t)a->words.count - 1) : status;
+}

@@ -1,0 +1,286 @@
+/* Looks for what usually stands between people and a working cluster, from where the client is. */
+#include "cli/admin/doctor.h"
+
+#include <errno.h>
+#include <openssl/x509.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/base/clock.h"
+#include "proto/json.h"
+
+#define CLOCKS_MS        10000 /* the clocks may be apart by so much */
+#define CERTIFICATE_DAYS 21
+#define DISK_PERCENT     10
+
+void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
+                 const char *fmt, ...)
+{
+    static const char *const WORDS[] = {"ok", "note", "BAD"}, *const NAMES[] = {"ok", "note",
+                                                                                "bad"};
+    char text[2048];
+    struct buffer b = {0};
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    d->bad += finding == FINDING_BAD;
+    if (d->cluster->json) {
+        json_open(&b, '{');
+        json_key_text(&b, "finding", slice_from_text(NAMES[finding]));
+        json_key_text(&b, "check", slice_from_text(check));
+        json_key_text(&b, "text", slice_from_text(text));
+        json_key_text(&b, "hint", slice_from_text(hint));
+        json_close(&b, '}');
+        json_print(&b);
+    } else {
+        text_show(&b, slice_from_text(text), true);
+        printf("%-5s " SLICE_FMT "\n", WORDS[finding], SLICE_ARG(buffer_slice(&b)));
+        if (hint != NULL)
+            printf("      %s\n", hint);
+        fflush(stdout); /* the next check may take long */
+    }
+    buffer_deinit(&b);
+}
+
+/* --- addresses --- */
+
+static bool is_loopback(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
+           strcmp(host, "::1") == 0;
+}
+
+/* Says what to do about an advertised address that cannot be used. */
+static void advertised_tell(struct doctor *d, const struct cluster_node *node, const char *why)
+{
+    const char *hint =
+        "If it runs, advertised.listeners has to name an address that works from here: "
+        "clients get it from the cluster.";
+    if (is_loopback(node->host) && !is_loopback(d->cluster->first->host))
+        hint = "That is the broker's own machine only: advertised.listeners has to name an address "
+               "that clients can reach.";
+    doctor_tell(d, FINDING_BAD, "advertised", hint, "broker %d is advertised as %s:%d: %s",
+                node->id, node->host, node->port, why);
+}
+
+static int certificate_days(const struct channel *channel)
+{
+    int days = INT32_MAX, seconds;
+    X509 *certificate = channel->ssl != NULL ? SSL_get1_peer_certificate(channel->ssl) : NULL;
+    if (certificate != NULL)
+        ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate));
+    X509_free(certificate);
+    return days;
+}
+
+/* Whether a broker belongs to the cluster that named it. */
+static bool is_same_cluster(struct doctor *d, struct cluster_node *node, struct slice cluster_id)
+{
+    struct metadata_request in = {0};
+    struct metadata_response out;
+    int status = cluster_ask(d->cluster, node->channel, API_METADATA, 12, &in, &out);
+    return status != STATUS_DONE || slice_equal(out.cluster_id, cluster_id);
+}
+
+static void node_check(struct doctor *d, struct cluster_node *node, struct slice cluster_id)
+{
+    struct buffer why = {0};
+    int64_t start_us = clock_monotonic_us();
+    int rc = channel_open(&d->cluster->rules, node->host, node->port, &node->channel, &why);
+    if (rc < 0) {
+        char *reason = slice_to_text(buffer_slice(&why));
+        node->channel = NULL;
+        advertised_tell(d, node, reason);
+        free(reason);
+    } else if (!is_same_cluster(d, node, cluster_id)) {
+        doctor_tell(d, FINDING_BAD, "advertised", NULL,
+                    "at %s:%d, where broker %d should be, is another cluster", node->host,
+                    node->port, node->id);
+    } else {
+        doctor_tell(d, FINDING_GOOD, "advertised", NULL, "broker %d answers at %s:%d, in %.1f ms",
+                    node->id, node->host, node->port,
+                    (double)(clock_monotonic_us() - start_us) / 1000);
+    }
+    int days = node->channel != NULL ? certificate_days(node->channel) : INT32_MAX;
+    if (days < CERTIFICATE_DAYS)
+        doctor_tell(d, FINDING_BAD, "certificate", NULL,
+                    "the certificate of broker %d is valid for %d more days", node->id, days);
+    buffer_deinit(&why);
+}
+
+/* Tries each address that clients may begin with. The first one that answers is used. */
+static int bootstrap_check(struct doctor *d)
+{
+    struct cluster *c = d->cluster;
+    const char *servers = setting(&c->settings, "bootstrap.servers");
+    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
+    int status = login_rules_read(&c->rules, &c->settings);
+    bool denied = false;
+    arena_init(&c->arena, 0);
+    while (status == STATUS_DONE && slice_next(&rest, ',', &entry)) {
+        struct channel *channel = NULL;
+        struct buffer why = {0};
+        char *host = NULL;
+        int32_t port;
+        if (address_read(entry, &host, &port) < 0)
+            return say(STATUS_USAGE, "\"" SLICE_FMT "\" is no address: write it as host:port",
+                       SLICE_ARG(entry));
+        int rc = channel_open(&c->rules, host, port, &channel, &why);
+        denied = denied || rc == -EACCES;
+        if (rc < 0)
+            doctor_tell(d, FINDING_BAD, "bootstrap", NULL, "%s:%d does not answer: " SLICE_FMT,
+                        host, port, SLICE_ARG(buffer_slice(&why)));
+        else
+            doctor_tell(d, FINDING_GOOD, "bootstrap", NULL, "%s:%d answers", host, port);
+        if (c->first == NULL)
+            c->first = channel;
+        else
+            channel_close(channel);
+        buffer_deinit(&why);
+        free(host);
+    }
+    if (status == STATUS_DONE && c->first == NULL)
+        return denied ? STATUS_DENIED : STATUS_UNREACHED;
+    return status;
+}
+
+/* --- machines --- */
+
+/* A broker says when each voter was last heard of: by its own clock, or by the controller's.
+ * Returns the latest of these times; -1: it does not say. */
+static int clock_ask(struct doctor *d, struct channel *channel, int64_t *theirs_ms)
+{
+    struct describe_quorum_partition partition = {0};
+    struct describe_quorum_topic topic = {
+        .topic_name = SLICE("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
+    struct describe_quorum_request in = {.topics = &topic, .topics_count = 1};
+    struct describe_quorum_response out;
+    *theirs_ms = -1;
+    if (channel_version(channel, API_DESCRIBE_QUORUM, INT16_MAX) < 1)
+        return STATUS_DONE;
+    int status = cluster_ask(d->cluster, channel, API_DESCRIBE_QUORUM, INT16_MAX, &in, &out);
+    if (status != STATUS_DONE || out.topics_count != 1 || out.topics->partitions_count != 1)
+        return status;
+    FOR_EACH (voter, out.topics->partitions->current_voters,
+              out.topics->partitions->current_voters_count)
+        *theirs_ms = MAX(*theirs_ms, voter->last_fetch_timestamp);
+    return STATUS_DONE;
+}
+
+static int clocks_check(struct doctor *d)
+{
+    bool agree = false, apart = false;
+    for (size_t i = 0; i < d->cluster->nodes.count; i++) {
+        const struct cluster_node *node = &d->cluster->nodes.items[i];
+        int64_t theirs_ms = -1;
+        int status = node->channel != NULL ? clock_ask(d, node->channel, &theirs_ms) : STATUS_DONE;
+        int64_t apart_ms = llabs(clock_wall_ms() - theirs_ms);
+        if (status != STATUS_DONE)
+            return status;
+        agree = agree || (theirs_ms > 0 && apart_ms <= CLOCKS_MS);
+        if (theirs_ms <= 0 || apart_ms <= CLOCKS_MS)
+            continue;
+        apart = true;
+        doctor_tell(d, FINDING_BAD, "clock", NULL,
+                    "by broker %d it is %lld s %s than here: times of records are wrong, and "
+                    "retention with them",
+                    node->id, (long long)apart_ms / 1000,
+                    theirs_ms > clock_wall_ms() ? "later" : "earlier");
+    }
+    if (agree && !apart)
+        doctor_tell(d, FINDING_GOOD, "clock", NULL, "the clocks agree");
+    return STATUS_DONE;
+}
+
+static void disk_check(struct doctor *d, int32_t node_id,
+                       const struct describe_log_dirs_result *dir)
+{
+    char room[24];
+    if (dir->error_code != ERR_NONE) {
+        doctor_tell(d, FINDING_BAD, "disk", NULL, "broker %d cannot use " SLICE_FMT ": %s", node_id,
+                    SLICE_ARG(dir->log_dir), error_name(dir->error_code));
+        return;
+    }
+    if (dir->total_bytes <= 0)
+        return;
+    bytes_text(dir->usable_bytes, room);
+    int64_t percent = dir->usable_bytes * 100 / dir->total_bytes;
+    doctor_tell(d, percent < DISK_PERCENT ? FINDING_BAD : FINDING_GOOD, "disk", NULL,
+                "broker %d has %s (%lld %%) left in " SLICE_FMT, node_id, room, (long long)percent,
+                SLICE_ARG(dir->log_dir));
+}
+
+static int disks_check(struct doctor *d)
+{
+    struct describe_log_dirs_request in = {0};
+    struct describe_log_dirs_response out;
+    int status = STATUS_DONE;
+    for (size_t i = 0; i < d->cluster->nodes.count && status == STATUS_DONE; i++) {
+        const struct cluster_node *node = &d->cluster->nodes.items[i];
+        if (node->channel == NULL ||
+            channel_version(node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX) < 4)
+            continue;
+        status =
+            cluster_ask(d->cluster, node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX, &in, &out);
+        if (status == STATUS_DONE && out.error_code == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+            doctor_tell(d, FINDING_NOTE, "access", "Allow it DESCRIBE on the cluster",
+                        "this user may not see clocks, disks, and topics and groups of others");
+            return STATUS_DONE;
+        }
+        for (int32_t k = 0; status == STATUS_DONE && k < out.results_count; k++)
+            disk_check(d, node->id, &out.results[k]);
+    }
+    return status;
+}
+
+/* Brokers of one version serve the same requests. */
+static void versions_check(struct doctor *d)
+{
+    const struct cluster_node *first = NULL;
+    FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
+        if (node->channel == NULL)
+            continue;
+        first = first != NULL ? first : node;
+        const struct api_versions_response *a = first->channel->versions;
+        const struct api_versions_response *b = node->channel->versions;
+        bool same = a->api_keys_count == b->api_keys_count;
+        for (int32_t i = 0; same && i < a->api_keys_count; i++)
+            same = a->api_keys[i].api_key == b->api_keys[i].api_key &&
+                   a->api_keys[i].max_version == b->api_keys[i].max_version;
+        if (!same) {
+            doctor_tell(d, FINDING_NOTE, "versions", NULL,
+                        "brokers %d and %d run different versions", first->id, node->id);
+            return;
+        }
+    }
+}
+
+int run_doctor(struct cluster *c, const struct args *a)
+{
+    struct doctor d = {.cluster = c};
+    struct metadata_response m;
+    (void)a;
+    int status = bootstrap_check(&d);
+    if (status == STATUS_DONE)
+        status = cluster_metadata(c, NULL, -1, &m);
+    for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE; i++)
+        node_check(&d, &c->nodes.items[i], m.cluster_id);
+    if (status == STATUS_DONE) {
+        versions_check(&d);
+        status = clocks_check(&d);
+    }
+    if (status == STATUS_DONE)
+        status = disks_check(&d);
+    if (status == STATUS_DONE)
+        status = doctor_topics(&d, &m);
+    if (status == STATUS_DONE)
+        status = doctor_groups(&d);
+    if (c->first != NULL)
+        cluster_stop(c);
+    if (status == STATUS_DONE && !c->json)
+        printf(d.bad == 0 ? "Everything looks well.\n" : "Something is wrong: %d.\n", d.bad);
+    return status == STATUS_DONE && d.bad > 0 ? STATUS_REFUSED : status;
+}

@@ -1,0 +1,33 @@
+/* What the cluster knows of one group: members, their partitions, committed offsets, lag. */
+#pragma once
+
+#include "cli/client/offsets.h"
+
+struct group_member {
+    struct slice id, client, host;
+};
+
+/* One partition that is assigned, or has a committed offset. */
+struct group_part {
+    struct slice topic;
+    int32_t partition;
+    int64_t committed;                 /* -1: none */
+    int64_t end;                       /* -1: not known */
+    const struct group_member *member; /* NULL: nobody has it */
+};
+
+struct group {
+    struct slice id, state, type, assignor; /* type: "classic" or "consumer" */
+    int32_t coordinator;
+    int16_t error_code; /* of the last answer */
+    struct group_member *members;
+    int32_t members_count;
+    VEC(struct group_part) parts; /* sorted by topic and partition */
+};
+
+/* The memory is the cluster's arena, but for the parts: vec_deinit(&g->parts), after errors,
+ * too. */
+int group_read(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
+/* The same, but a group that does not exist is an empty one, with its error_code. */
+int group_look(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
+struct group_part *group_part(struct group *g, struct slice topic, int32_t partition);

@@ -1,0 +1,217 @@
+/* Shows groups, moves their offsets, and deletes them. */
+#include "cli/admin/group.h"
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/base/clock.h"
+#include "proto/json.h"
+
+/* --- list --- */
+
+static void list_json(const struct list_groups_group *it, int32_t node)
+{
+    struct buffer b = {0};
+    json_open(&b, '{');
+    json_key_text(&b, "group", it->group_id);
+    json_key_text(&b, "state", it->group_state);
+    json_key_text(&b, "type", it->group_type);
+    json_key_text(&b, "protocol", it->protocol_type);
+    json_key_number(&b, "coordinator", node);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static void name_print(struct slice name)
+{
+    struct buffer b = {0};
+    text_show(&b, name, false);
+    printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&b)));
+    buffer_deinit(&b);
+}
+
+/* `t` is NULL when only names are wanted. */
+static int list_node(struct cluster *c, int32_t node, const char *text, struct table *t)
+{
+    struct list_groups_request in = {0};
+    struct list_groups_response out;
+    struct channel *channel;
+    int status = cluster_connect(c, node, &channel);
+    if (status == STATUS_DONE)
+        status = cluster_ask(c, channel, API_LIST_GROUPS, INT16_MAX, &in, &out);
+    if (status == STATUS_DONE && out.error_code != ERR_NONE)
+        status = say_refused(out.error_code, SLICE_NULL, "groups of broker %d", node);
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, out.groups, out.groups_count) {
+        if (memmem(it->group_id.data, it->group_id.size, text, strlen(text)) == NULL)
+            continue;
+        if (t == NULL)
+            name_print(it->group_id);
+        else if (c->json)
+            list_json(it, node);
+        if (t == NULL || c->json)
+            continue;
+        table_add_text(t, it->group_id);
+        table_add_text(t, it->group_state);
+        table_add_text(t, it->group_type.size > 0 ? it->group_type : it->protocol_type);
+        table_add_number(t, node);
+    }
+    return STATUS_DONE;
+}
+
+int run_group_list(struct cluster *c, const struct args *a)
+{
+    const char *text = a->words.count > 0 ? a->words.items[0] : "";
+    struct table t = {.heads = "GROUP|STATE|TYPE|>COORDINATOR"};
+    bool names = arg(a, "names") != NULL;
+    struct metadata_response m;
+    int status = cluster_metadata(c, NULL, 0, &m);
+    /* A broker that does not answer hides its groups, but not those of the others. */
+    for (int32_t i = 0; status == STATUS_DONE && i < m.brokers_count; i++) {
+        int one = list_node(c, m.brokers[i].node_id, text, names ? NULL : &t);
+        status = MAX(status, one);
+    }
+    if (!c->json && t.cells.count > 0)
+        table_print(&t);
+    else if (!c->json && !names && status == STATUS_DONE)
+        puts(*text != '\0' ? "No group has this in its name."
+                           : "There are no groups, or none that this user may see.");
+    return status;
+}
+
+/* --- describe --- */
+
+static int64_t lag_of(const struct group_part *p)
+{
+    return p->committed < 0 || p->end < 0 ? -1 : MAX(p->end - p->committed, 0);
+}
+
+static void number_or_null(struct buffer *b, const char *key, int64_t value)
+{
+    json_key(b, key);
+    if (value >= 0)
+        json_number(b, value);
+    else
+        json_text(b, SLICE_NULL);
+}
+
+static void describe_json(const struct group *g)
+{
+    struct buffer b = {0};
+    json_open(&b, '{');
+    json_key_text(&b, "group", g->id);
+    json_key_text(&b, "state", g->state);
+    json_key_text(&b, "type", g->type);
+    json_key_text(&b, "assignor", g->assignor);
+    json_key_number(&b, "coordinator", g->coordinator);
+    json_key(&b, "members");
+    json_open(&b, '[');
+    FOR_EACH (m, g->members, g->members_count) {
+        json_open(&b, '{');
+        json_key_text(&b, "member", m->id);
+        json_key_text(&b, "client", m->client);
+        json_key_text(&b, "host", m->host);
+        json_close(&b, '}');
+    }
+    json_close(&b, ']');
+    json_key(&b, "partitions");
+    json_open(&b, '[');
+    FOR_EACH (p, g->parts.items, g->parts.count) {
+        json_open(&b, '{');
+        json_key_text(&b, "topic", p->topic);
+        json_key_number(&b, "partition", p->partition);
+        number_or_null(&b, "committed", p->committed);
+        number_or_null(&b, "end", p->end);
+        number_or_null(&b, "lag", lag_of(p));
+        json_key_text(&b, "member", p->member != NULL ? p->member->id : SLICE_NULL);
+        json_close(&b, '}');
+    }
+    json_close(&b, ']');
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static void number_or_dash(struct table *t, int64_t value)
+{
+    if (value >= 0)
+        table_add_number(t, value);
+    else
+        table_add(t, "-");
+}
+
+static void describe_text(const struct group *g)
+{
+    struct table t = {.heads = "TOPIC|>PARTITION|>COMMITTED|>END|>LAG|CLIENT|HOST"};
+    struct buffer head = {0};
+    int64_t lag = 0;
+    FOR_EACH (p, g->parts.items, g->parts.count)
+        lag += MAX(lag_of(p), 0);
+    text_show(&head, g->id, false);
+    buffer_printf(&head, ": " SLICE_FMT ", %d members, %lld records behind, ", SLICE_ARG(g->state),
+                  g->members_count, (long long)lag);
+    buffer_printf(&head, SLICE_FMT " protocol%s", SLICE_ARG(g->type),
+                  g->assignor.size > 0 ? ", assignor " : "");
+    text_show(&head, g->assignor, false);
+    printf("group " SLICE_FMT ", coordinator %d\n\n", SLICE_ARG(buffer_slice(&head)),
+           g->coordinator);
+    buffer_deinit(&head);
+    FOR_EACH (p, g->parts.items, g->parts.count) {
+        table_add_text(&t, p->topic);
+        table_add_number(&t, p->partition);
+        number_or_dash(&t, p->committed);
+        number_or_dash(&t, p->end);
+        number_or_dash(&t, lag_of(p));
+        table_add_text(&t, p->member != NULL ? p->member->client : SLICE("-"));
+        table_add_text(&t, p->member != NULL ? p->member->host : SLICE("-"));
+    }
+    if (g->parts.count > 0)
+        table_print(&t);
+    else
+        puts("It has no partitions and no committed offsets.");
+}
+
+int run_group_describe(struct cluster *c, const struct args *a)
+{
+    int status = STATUS_DONE;
+    for (size_t i = 0; i < a->words.count && status == STATUS_DONE; i++) {
+        struct group g;
+        status = group_read(c, slice_from_text(a->words.items[i]), &g);
+        if (status == STATUS_DONE && i > 0 && !c->json)
+            putchar('\n');
+        if (status == STATUS_DONE)
+            (c->json ? describe_json : describe_text)(&g);
+        vec_deinit(&g.parts);
+    }
+    return status;
+}
+
+/* --- delete --- */
+
+int run_group_delete(struct cluster *c, const struct args *a)
+{
+    int status = STATUS_DONE;
+    if (arg(a, "yes") == NULL &&
+        !say_confirmed("Delete %s%s with the committed offsets?", a->words.items[0],
+                       a->words.count > 1 ? " and the others" : ""))
+        return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
+    for (size_t i = 0; i < a->words.count && status == STATUS_DONE; i++) {
+        struct slice id = slice_from_text(a->words.items[i]);
+        struct delete_groups_request in = {.groups_names = &id, .groups_names_count = 1};
+        struct delete_groups_response out;
+        struct channel *channel;
+        status = cluster_coordinator(c, id, &channel);
+        if (status == STATUS_DONE)
+            status = cluster_ask(c, channel, API_DELETE_GROUPS, INT16_MAX, &in, &out);
+        if (status != STATUS_DONE)
+            return status;
+        if (out.results_count != 1 || out.results->error_code != ERR_NONE)
+            return say_refused(out.results_count == 1 ? out.results->error_code
+                                                      : ERR_GROUP_ID_NOT_FOUND,
+                               out.results_count == 1 ? out.results->error_message : SLICE_NULL,
+                               "group " SLICE_FMT, SLICE_ARG(id));
+        if (!c->json)
+            puts("deleted");
+    }
+    return status;
+}

@@ -1,0 +1,198 @@
+/* Moves the committed offsets of a group. It shows first what it would do. */
+#include "cli/admin/group.h"
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/base/clock.h"
+#include "proto/json.h"
+
+/* Adds the partitions that TOPIC or TOPIC:0,2 names. */
+static int chosen_add(struct cluster *c, struct group *g, const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    struct slice topic = slice_of(text, colon != NULL ? (size_t)(colon - text) : strlen(text));
+    struct slice rest = colon != NULL ? slice_from_text(colon + 1) : SLICE_NULL, entry;
+    struct metadata_response m;
+    struct place *places;
+    int status = cluster_topics(c, &topic, 1, &m);
+    if (status != STATUS_DONE)
+        return status;
+    size_t count = places_of(c, &m, &places);
+    for (size_t i = 0; i < count && colon == NULL; i++)
+        group_part(g, topic, places[i].partition);
+    while (slice_next(&rest, ',', &entry)) {
+        char *digits = slice_to_text(entry), *end;
+        long partition = strtol(digits, &end, 10);
+        bool good = end != digits && *end == '\0' && partition >= 0 && (size_t)partition < count;
+        free(digits);
+        if (!good)
+            return say(STATUS_USAGE, "topic " SLICE_FMT " has no partition \"" SLICE_FMT "\"",
+                       SLICE_ARG(topic), SLICE_ARG(entry));
+        group_part(g, topic, (int32_t)partition);
+    }
+    return STATUS_DONE;
+}
+
+/* Chooses the partitions: those of --topic, or all with a committed offset. */
+static int choose(struct cluster *c, const struct args *a, const struct group *old,
+                  struct group *out)
+{
+    const char *topic;
+    size_t at = 0;
+    int status = STATUS_DONE;
+    *out = (struct group){.id = old->id};
+    while (status == STATUS_DONE && (topic = arg_next(a, "topic", &at)) != NULL)
+        status = chosen_add(c, out, topic);
+    FOR_EACH (p, old->parts.items, old->parts.count)
+        if (arg(a, "topic") == NULL)
+            group_part(out, p->topic, p->partition);
+    if (status == STATUS_DONE && out->parts.count == 0)
+        return say(STATUS_USAGE, "the group has no committed offsets: name a --topic");
+    return status;
+}
+
+static int64_t committed_in(const struct group *g, const struct group_part *p)
+{
+    FOR_EACH (it, g->parts.items, g->parts.count)
+        if (it->partition == p->partition && slice_equal(it->topic, p->topic))
+            return it->committed;
+    return -1;
+}
+
+/* Finds the new offsets. */
+static int plan(struct cluster *c, const struct args *a, const struct group *old,
+                const struct group *chosen, struct place *places)
+{
+    const char *to = arg(a, "to");
+    int64_t shift = 0;
+    struct range range = {0};
+    int status = arg_number(a, "shift", -INT64_MAX, INT64_MAX, &shift);
+    if (status != STATUS_DONE)
+        return status;
+    if ((to == NULL) == (arg(a, "shift") == NULL))
+        return say(STATUS_USAGE, "where to? Add --to beginning, end, OFFSET or @TIME, or --shift "
+                                 "COUNT");
+    if (to != NULL && (range_read(to, clock_wall_ms(), &range) < 0 ||
+                       range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
+        return say(STATUS_USAGE, "\"%s\" is no place in a partition", to);
+    for (size_t i = 0; i < chosen->parts.count; i++)
+        places[i] = (struct place){.topic = chosen->parts.items[i].topic,
+                                   .partition = chosen->parts.items[i].partition};
+    if (to != NULL)
+        return offsets_resolve(c, places, chosen->parts.count, range.from, 0);
+    /* Each partition has its own new offset, which has to lie between its ends. */
+    for (size_t i = 0; i < chosen->parts.count && status == STATUS_DONE; i++) {
+        int64_t committed = committed_in(old, &chosen->parts.items[i]);
+        struct position position = {POSITION_OFFSET, MAX(committed, 0) + shift};
+        status = offsets_resolve(c, &places[i], 1, position, 0);
+    }
+    return status;
+}
+
+static void show(const struct cluster *c, const struct group *old, const struct group *chosen,
+                 const struct place *places)
+{
+    struct table t = {.heads = "TOPIC|>PARTITION|>COMMITTED|>NEW|>DIFFERENCE"};
+    struct buffer b = {0};
+    for (size_t i = 0; i < chosen->parts.count; i++) {
+        int64_t committed = committed_in(old, &chosen->parts.items[i]);
+        if (c->json) {
+            json_open(&b, '{');
+            json_key_text(&b, "topic", places[i].topic);
+            json_key_number(&b, "partition", places[i].partition);
+            json_key_number(&b, "committed", committed);
+            json_key_number(&b, "new", places[i].offset);
+            json_close(&b, '}');
+            json_print(&b);
+            continue;
+        }
+        table_add_text(&t, places[i].topic);
+        table_add_number(&t, places[i].partition);
+        table_add(&t, committed < 0 ? "-" : "%lld", (long long)committed);
+        table_add_number(&t, places[i].offset);
+        table_add(&t, committed < 0 ? "-" : "%+lld", (long long)(places[i].offset - committed));
+    }
+    if (!c->json)
+        table_print(&t);
+    buffer_deinit(&b);
+}
+
+static int commit(struct cluster *c, struct slice group, const struct place *places, size_t count)
+{
+    struct offset_commit_request in = {.group_id = group,
+                                       .generation_id_or_member_epoch = -1,
+                                       .member_id = slice_from_text(""),
+                                       .retention_time_ms = -1};
+    struct offset_commit_response out;
+    struct offset_commit_topic *topic = NULL;
+    struct channel *channel;
+    in.topics = offset_commit_topic_array(&c->arena, (int32_t)count);
+    FOR_EACH (place, places, count) {
+        if (topic == NULL || !slice_equal(topic->name, place->topic)) {
+            topic = &in.topics[in.topics_count++];
+            topic->name = place->topic;
+            topic->partitions = offset_commit_partition_array(&c->arena, (int32_t)count);
+        }
+        struct offset_commit_partition *p = &topic->partitions[topic->partitions_count++];
+        p->partition_index = place->partition;
+        p->committed_offset = place->offset;
+    }
+    int status = cluster_coordinator(c, group, &channel);
+    if (status == STATUS_DONE)
+        status = cluster_ask(c, channel, API_OFFSET_COMMIT, 9, &in, &out);
+    for (int32_t i = 0; status == STATUS_DONE && i < out.topics_count; i++)
+        FOR_EACH (p, out.topics[i].partitions, out.topics[i].partitions_count)
+            if (p->error_code != ERR_NONE)
+                return say_refused(p->error_code,
+                                   p->error_code == ERR_UNKNOWN_MEMBER_ID
+                                       ? SLICE("the group has members: stop them first")
+                                       : SLICE_NULL,
+                                   "topic " SLICE_FMT ", partition %d",
+                                   SLICE_ARG(out.topics[i].name), p->partition_index);
+    return status;
+}
+
+static int reset(struct cluster *c, const struct args *a, const struct group *old,
+                 const struct group *chosen)
+{
+    size_t count = chosen->parts.count;
+    struct place *places = arena_need(&c->arena, sizeof(*places) * (count + 1));
+    int status = plan(c, a, old, chosen, places);
+    for (size_t i = 0; i < count && status == STATUS_DONE; i++)
+        if (places[i].error_code != ERR_NONE)
+            status =
+                say_refused(places[i].error_code, SLICE_NULL, "topic " SLICE_FMT ", partition %d",
+                            SLICE_ARG(places[i].topic), places[i].partition);
+    if (status != STATUS_DONE)
+        return status;
+    show(c, old, chosen, places);
+    if (arg(a, "dry-run") != NULL)
+        return STATUS_DONE;
+    if (old->members_count > 0)
+        return say(STATUS_REFUSED, "nothing was changed: the group has %d members. Stop them first",
+                   old->members_count);
+    if (arg(a, "yes") == NULL && !say_confirmed("Move the offsets?"))
+        return say(STATUS_USAGE, "nothing was changed. Without a terminal, add --yes");
+    return commit(c, old->id, places, count);
+}
+
+/* A group that does not exist yet may get offsets before its first member comes. */
+static int old_read(struct cluster *c, const struct args *a, struct group *old)
+{
+    struct slice id = slice_from_text(a->words.items[0]);
+    if (arg(a, "topic") == NULL)
+        return group_read(c, id, old);
+    return group_look(c, id, old);
+}
+
+int run_group_reset(struct cluster *c, const struct args *a)
+{
+    struct group old, chosen = {0};
+    int status = old_read(c, a, &old);
+    if (status == STATUS_DONE)
+        status = choose(c, a, &old, &chosen);
+    if (status == STATUS_DONE)
+        status = reset(c, a, &old, &chosen);
+    vec_deinit(&old.parts);
+    vec_deinit(&chosen.parts);
+    return status;
+}

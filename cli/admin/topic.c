@@ -1,0 +1,224 @@
+/* Shows topics. */
+#include "cli/client/offsets.h"
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/json.h"
+
+/* What is wrong with a topic's partitions. */
+struct health {
+    int offline; /* without a leader */
+    int behind;  /* with replicas that are not in the ISR */
+};
+
+static struct health health_of(const struct metadata_topic_result *topic)
+{
+    struct health h = {0};
+    FOR_EACH (p, topic->partitions, topic->partitions_count) {
+        h.offline += p->leader_id < 0;
+        h.behind += p->leader_id >= 0 && p->isr_nodes_count < p->replica_nodes_count;
+    }
+    return h;
+}
+
+static int replicas_of(const struct metadata_topic_result *topic)
+{
+    return topic->partitions_count > 0 ? topic->partitions[0].replica_nodes_count : 0;
+}
+
+static void list_json(const struct metadata_topic_result *topic)
+{
+    struct health h = health_of(topic);
+    struct buffer b = {0};
+    json_open(&b, '{');
+    json_key_text(&b, "topic", topic->name);
+    json_key_number(&b, "partitions", topic->partitions_count);
+    json_key_number(&b, "replicas", replicas_of(topic));
+    json_key_number(&b, "offline", h.offline);
+    json_key_number(&b, "behind", h.behind);
+    json_key(&b, "internal");
+    json_bool(&b, topic->is_internal);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static void list_row(struct table *t, const struct metadata_topic_result *topic)
+{
+    struct health h = health_of(topic);
+    table_add_text(t, topic->name);
+    table_add_number(t, topic->partitions_count);
+    table_add_number(t, replicas_of(topic));
+    if (h.offline > 0)
+        table_add(t, "%d without a leader", h.offline);
+    else if (h.behind > 0)
+        table_add(t, "%d with replicas behind", h.behind);
+    else
+        table_add(t, "ok");
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct metadata_topic_result *one = a, *other = b;
+    return slice_compare(one->name, other->name);
+}
+
+int run_topic_list(struct cluster *c, const struct args *a)
+{
+    const char *text = a->words.count > 0 ? a->words.items[0] : "";
+    struct metadata_response m;
+    struct table t = {.heads = "TOPIC|>PARTITIONS|>REPLICAS|STATE"};
+    int status = cluster_metadata(c, NULL, -1, &m);
+    if (status != STATUS_DONE)
+        return status;
+    if (m.topics_count > 0)
+        qsort(m.topics, (size_t)m.topics_count, sizeof(*m.topics), by_name);
+    FOR_EACH (topic, m.topics, m.topics_count) {
+        if ((topic->is_internal && arg(a, "internal") == NULL) ||
+            memmem(topic->name.data, topic->name.size, text, strlen(text)) == NULL)
+            continue;
+        if (arg(a, "names") != NULL)
+            printf(SLICE_FMT "\n", SLICE_ARG(topic->name));
+        else if (c->json)
+            list_json(topic);
+        else
+            list_row(&t, topic);
+    }
+    if (arg(a, "names") != NULL)
+        return STATUS_DONE;
+    if (!c->json && t.cells.count == 0)
+        puts(*text != '\0' ? "No topic has this in its name."
+                           : "There are no topics, or none that this user may see. Make one: "
+                             "millrace topic create NAME");
+    else if (!c->json)
+        table_print(&t);
+    return STATUS_DONE;
+}
+
+/* --- describe --- */
+
+/* The first offsets and the ends of a topic's partitions. */
+struct ends {
+    struct place *first, *end;
+    size_t count;
+};
+
+static int ends_ask(struct cluster *c, const struct metadata_response *m, struct ends *out)
+{
+    out->count = places_of(c, m, &out->first);
+    places_of(c, m, &out->end);
+    places_ask_for(out->first, out->count, OFFSET_FIRST);
+    places_ask_for(out->end, out->count, OFFSET_END);
+    int status = offsets_ask(c, out->first, out->count, 0, 0);
+    return status == STATUS_DONE ? offsets_ask(c, out->end, out->count, 0, 0) : status;
+}
+
+static void numbers_json(struct buffer *b, const char *key, const int32_t *items, int32_t count)
+{
+    json_key(b, key);
+    json_open(b, '[');
+    FOR_EACH (it, items, count)
+        json_number(b, *it);
+    json_close(b, ']');
+}
+
+static void offset_json(struct buffer *b, const char *key, const struct place *place)
+{
+    json_key(b, key);
+    if (place->error_code == ERR_NONE)
+        json_number(b, place->offset);
+    else
+        json_text(b, SLICE_NULL);
+}
+
+static void describe_json(const struct metadata_topic_result *topic, const struct ends *e,
+                          size_t at)
+{
+    struct buffer b = {0};
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(topic->topic_id, id);
+    json_open(&b, '{');
+    json_key_text(&b, "topic", topic->name);
+    json_key_text(&b, "id", slice_from_text(id));
+    json_key(&b, "partitions");
+    json_open(&b, '[');
+    FOR_EACH (p, topic->partitions, topic->partitions_count) {
+        json_open(&b, '{');
+        json_key_number(&b, "partition", p->partition_index);
+        json_key_number(&b, "leader", p->leader_id);
+        numbers_json(&b, "replicas", p->replica_nodes, p->replica_nodes_count);
+        numbers_json(&b, "isr", p->isr_nodes, p->isr_nodes_count);
+        offset_json(&b, "first_offset", &e->first[at]);
+        offset_json(&b, "end_offset", &e->end[at++]);
+        json_close(&b, '}');
+    }
+    json_close(&b, ']');
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static void numbers_add(struct table *t, const int32_t *items, int32_t count)
+{
+    struct buffer text = {0};
+    FOR_EACH (it, items, count)
+        buffer_printf(&text, "%s%d", text.size > 0 ? "," : "", *it);
+    table_add_text(t, buffer_slice(&text));
+    buffer_deinit(&text);
+}
+
+static void offset_add(struct table *t, const struct place *place)
+{
+    if (place->error_code == ERR_NONE)
+        table_add_number(t, place->offset);
+    else
+        table_add(t, "?");
+}
+
+static int describe_text(struct cluster *c, const struct metadata_topic_result *topic,
+                         const struct ends *e, size_t at)
+{
+    struct table t = {.heads = ">PARTITION|LEADER|REPLICAS|ISR|>FIRST|>END|>RECORDS"};
+    struct buffer name = {0};
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(topic->topic_id, id);
+    text_show(&name, topic->name, false);
+    printf("topic " SLICE_FMT ", id %s\n\n", SLICE_ARG(buffer_slice(&name)), id);
+    buffer_deinit(&name);
+    FOR_EACH (p, topic->partitions, topic->partitions_count) {
+        const struct place *first = &e->first[at], *end = &e->end[at++];
+        table_add_number(&t, p->partition_index);
+        table_add(&t, p->leader_id < 0 ? "none" : "%d", p->leader_id);
+        numbers_add(&t, p->replica_nodes, p->replica_nodes_count);
+        numbers_add(&t, p->isr_nodes, p->isr_nodes_count);
+        offset_add(&t, first);
+        offset_add(&t, end);
+        if (first->error_code == ERR_NONE && end->error_code == ERR_NONE)
+            table_add_number(&t, end->offset - first->offset);
+        else
+            table_add(&t, "?");
+    }
+    table_print(&t);
+    putchar('\n');
+    return config_print_own(c, topic->name);
+}
+
+int run_topic_describe(struct cluster *c, const struct args *a)
+{
+    struct metadata_response m;
+    struct ends e;
+    size_t at = 0;
+    int status = cluster_topics(c, cluster_names(c, a->words.items, (int)a->words.count),
+                                (int32_t)a->words.count, &m);
+    if (status == STATUS_DONE)
+        status = ends_ask(c, &m, &e);
+    for (int32_t i = 0; i < m.topics_count && status == STATUS_DONE; i++) {
+        if (c->json)
+            describe_json(&m.topics[i], &e, at);
+        else
+            status = describe_text(c, &m.topics[i], &e, at);
+        at += (size_t)m.topics[i].partitions_count;
+        if (!c->json && i + 1 < m.topics_count)
+            putchar('\n');
+    }
+    return status;
+}

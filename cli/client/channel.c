@@ -1,0 +1,307 @@
+/* Talks to one broker. */
+#include "cli/client/channel.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "cli/client/login.h"
+#include "proto/base/clock.h"
+#include "proto/errors.h"
+#include "proto/frame.h"
+#include "proto/messages.h"
+
+#define READ_BYTES (256 << 10)
+
+/* --- bytes --- */
+
+/* Returns what a call of OpenSSL means: 0: later, or -errno. */
+static int tls_result(struct channel *c, int returned)
+{
+    int error = SSL_get_error(c->ssl, returned);
+    c->wants_write = error == SSL_ERROR_WANT_WRITE;
+    if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE)
+        return 0;
+    if (error == SSL_ERROR_ZERO_RETURN)
+        return -ECONNRESET;
+    return error == SSL_ERROR_SYSCALL && errno != 0 ? -errno : -EPROTO;
+}
+
+/* Returns the number of bytes, 0 if the socket is not ready, or -errno. */
+static ssize_t some_sent(struct channel *c, const uint8_t *data, size_t size)
+{
+    if (c->ssl != NULL) {
+        ERR_clear_error();
+        errno = 0;
+        int n = SSL_write(c->ssl, data, (int)MIN(size, (size_t)INT32_MAX));
+        return n > 0 ? n : tls_result(c, n);
+    }
+    ssize_t n = send(c->fd, data, size, MSG_NOSIGNAL);
+    return n >= 0 ? n : errno == EAGAIN || errno == EINTR ? 0 : -errno;
+}
+
+static ssize_t some_received(struct channel *c, uint8_t *data, size_t size)
+{
+    if (c->ssl != NULL) {
+        ERR_clear_error();
+        errno = 0;
+        int n = SSL_read(c->ssl, data, (int)MIN(size, (size_t)INT32_MAX));
+        return n > 0 ? n : tls_result(c, n);
+    }
+    ssize_t n = recv(c->fd, data, size, 0);
+    if (n == 0)
+        return -ECONNRESET;
+    return n > 0 ? n : errno == EAGAIN || errno == EINTR ? 0 : -errno;
+}
+
+short channel_events(const struct channel *c)
+{
+    return c->wants_write || c->sent < c->out.size ? POLLIN | POLLOUT : POLLIN;
+}
+
+int channel_turn(struct channel *c)
+{
+    while (c->sent < c->out.size) {
+        ssize_t n = some_sent(c, c->out.data + c->sent, c->out.size - c->sent);
+        if (n <= 0)
+            return (int)n;
+        c->sent += (size_t)n;
+        c->moved_ms = clock_monotonic_ms();
+    }
+    while (c->expected == 0 || c->in.size < c->expected) {
+        size_t left = (c->expected == 0 ? (size_t)FRAME_LENGTH_SIZE : c->expected) - c->in.size;
+        left = MIN(left, (size_t)READ_BYTES);
+        ssize_t n = some_received(c, buffer_reserve(&c->in, left), left);
+        if (n <= 0)
+            return (int)n;
+        c->in.size += (size_t)n;
+        c->moved_ms = clock_monotonic_ms();
+        if (c->expected == 0 && c->in.size == FRAME_LENGTH_SIZE) {
+            uint64_t size = wire_load(c->in.data, FRAME_LENGTH_SIZE);
+            if (size > ANSWER_SIZE_MAX || size < 4)
+                return -EBADMSG;
+            c->expected = size + FRAME_LENGTH_SIZE;
+        }
+    }
+    return 1;
+}
+
+/* --- requests --- */
+
+void channel_send(struct channel *c, int16_t api_key, int16_t version, const void *in)
+{
+    struct request_header header = {.api_key = api_key,
+                                    .api_version = version,
+                                    .correlation_id = ++c->correlation_id,
+                                    .client_id = SLICE("millrace")};
+    struct wire_writer writer;
+    c->api = api_find(api_key);
+    c->version = version;
+    CHECK(c->api != NULL);
+    buffer_clear(&c->out);
+    buffer_clear(&c->in);
+    c->sent = c->expected = 0;
+    c->moved_ms = clock_monotonic_ms();
+    wire_writer_init(&writer, &c->out);
+    request_frame_encode(&writer, &header, in);
+    wire_writer_deinit(&writer);
+}
+
+static int decode(struct channel *c, struct slice frame, struct arena *arena, void *out)
+{
+    struct wire_reader reader;
+    int32_t correlation_id;
+    const struct api_info *api = c->api;
+    c->api = NULL;
+    frame = slice_of(frame.data + FRAME_LENGTH_SIZE, frame.size - FRAME_LENGTH_SIZE);
+    wire_reader_init(&reader, frame, arena);
+    int rc = response_header_decode(&reader, api->key, c->version, &correlation_id);
+    if (rc == 0 && correlation_id != c->correlation_id)
+        rc = -EBADMSG;
+    return rc == 0 ? api->response.decode(&reader, c->version, out) : rc;
+}
+
+int channel_answer(struct channel *c, struct arena *arena, void *out)
+{
+    return decode(c, buffer_slice(&c->in), arena, out);
+}
+
+/* Waits until the socket is ready, at most until the deadline. 0 or -errno. */
+static int await(const struct channel *c, short events, int64_t deadline_ms)
+{
+    struct pollfd p = {.fd = c->fd, .events = events};
+    int64_t left = deadline_ms - clock_monotonic_ms();
+    int n = left > 0 ? poll(&p, 1, (int)left) : 0;
+    return n > 0 ? 0 : n == 0 ? -ETIMEDOUT : -errno;
+}
+
+int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
+                struct arena *arena, void *out, int64_t timeout_ms)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
+    int rc;
+    channel_send(c, api_key, version, in);
+    while ((rc = channel_turn(c)) == 0) {
+        rc = await(c, channel_events(c), deadline_ms);
+        if (rc < 0)
+            return rc;
+    }
+    /* The answer points into the frame, which therefore lives as long as the arena. */
+    return rc > 0 ? decode(c, arena_copy(arena, buffer_slice(&c->in)), arena, out) : rc;
+}
+
+int16_t channel_version(const struct channel *c, int16_t api_key, int16_t version_max)
+{
+    const struct api_info *api = api_find(api_key);
+    if (c->versions == NULL)
+        return -1;
+    FOR_EACH (it, c->versions->api_keys, c->versions->api_keys_count) {
+        int16_t version = MIN(MIN(it->max_version, api->version_max), version_max);
+        if (it->api_key == api_key)
+            return version >= MAX(it->min_version, api->version_min) ? version : -1;
+    }
+    return -1;
+}
+
+/* --- connecting --- */
+
+/* Connects to one address. 0 or -errno. */
+static int connect_to(struct channel *c, const struct addrinfo *a, int64_t deadline_ms)
+{
+    int one = 1, error = 0;
+    socklen_t size = sizeof(error);
+    c->fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (c->fd < 0)
+        return -errno;
+    setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    int rc = connect(c->fd, a->ai_addr, a->ai_addrlen) == 0 ? 0 : -errno;
+    if (rc == -EINPROGRESS)
+        rc = await(c, POLLOUT, deadline_ms);
+    if (rc == 0 && getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0)
+        rc = -error;
+    if (rc < 0) {
+        close(c->fd);
+        c->fd = -1;
+    }
+    return rc;
+}
+
+static int connect_any(struct channel *c, int64_t deadline_ms, struct buffer *why)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    char port[16];
+    snprintf(port, sizeof(port), "%d", c->port);
+    int rc = getaddrinfo(c->host, port, &hints, &found);
+    if (rc != 0) {
+        buffer_printf(why, "the name cannot be resolved: %s", gai_strerror(rc));
+        return -EHOSTUNREACH;
+    }
+    rc = -EHOSTUNREACH;
+    for (const struct addrinfo *a = found; a != NULL && rc < 0; a = a->ai_next)
+        rc = connect_to(c, a, deadline_ms);
+    freeaddrinfo(found);
+    if (rc < 0)
+        buffer_printf(why, "%s", strerror(-rc));
+    return rc;
+}
+
+static int encrypt(const struct login_rules *r, struct channel *c, int64_t deadline_ms,
+                   struct buffer *why)
+{
+    int n, rc = 0;
+    c->ssl = login_tls(r, c);
+    while (rc == 0 && (n = SSL_connect(c->ssl)) != 1) {
+        rc = tls_result(c, n);
+        if (rc == 0)
+            rc = await(c, c->wants_write ? POLLOUT : POLLIN, deadline_ms);
+    }
+    if (rc == 0)
+        return 0;
+    long check = SSL_get_verify_result(c->ssl);
+    unsigned long error = ERR_peek_last_error();
+    const char *reason = error != 0 ? ERR_reason_error_string(error) : NULL;
+    if (check != X509_V_OK)
+        buffer_printf(why, "its certificate is not trusted: %s%s",
+                      X509_verify_cert_error_string(check),
+                      check == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+                              check == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+                              check == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY
+                          ? ". --ca FILE names the authority to trust"
+                          : "");
+    else
+        buffer_printf(why, "no TLS: %s", reason != NULL ? reason : strerror(-rc));
+    return rc;
+}
+
+/* The broker's TLS alert says more, but often it is lost when the connection is closed. */
+static const char *reason_to_close(const struct channel *c)
+{
+    if (c->ssl == NULL)
+        return "If it wants TLS, add --tls";
+    return SSL_get_certificate(c->ssl) == NULL ? "If it wants a certificate, add --cert FILE"
+                                               : "Perhaps it does not trust this certificate";
+}
+
+/* Asks which versions the broker knows. This is the first request of each connection. */
+static int versions_ask(const struct login_rules *r, struct channel *c, struct buffer *why)
+{
+    struct api_versions_request in = {.client_software_name = SLICE("millrace-cli"),
+                                      .client_software_version = SLICE("1")};
+    struct api_versions_response *out = arena_need(&c->versions_arena, sizeof(*out));
+    int rc = channel_ask(c, API_API_VERSIONS, 3, &in, &c->versions_arena, out, r->connect_ms);
+    if (rc == 0 && out->error_code == ERR_NONE) {
+        c->versions = out;
+        return 0;
+    }
+    if (rc == -EBADMSG)
+        buffer_printf(why, "it does not speak Kafka's protocol%s",
+                      r->tls == NULL ? ", or only with TLS" : "");
+    else if (rc == -ECONNRESET || rc == -EPIPE || rc == -EPROTO)
+        buffer_printf(why, "it closed the connection. %s", reason_to_close(c));
+    else if (rc < 0)
+        buffer_printf(why, "%s", strerror(-rc));
+    else
+        buffer_printf(why, "it refused the first request: %s", error_name(out->error_code));
+    return rc < 0 ? rc : -EPROTO;
+}
+
+int channel_open(const struct login_rules *r, const char *host, int32_t port, struct channel **out,
+                 struct buffer *why)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + r->connect_ms;
+    struct channel *c = mem_zalloc(sizeof(*c));
+    *c = (struct channel){.host = mem_strdup(host), .port = port, .fd = -1};
+    arena_init(&c->versions_arena, 0);
+    int rc = connect_any(c, deadline_ms, why);
+    if (rc == 0 && r->tls != NULL)
+        rc = encrypt(r, c, deadline_ms, why);
+    if (rc == 0)
+        rc = versions_ask(r, c, why);
+    if (rc == 0 && r->sasl != NULL)
+        rc = login(r, c, why);
+    if (rc < 0) {
+        channel_close(c);
+        return rc;
+    }
+    *out = c;
+    return 0;
+}
+
+void channel_close(struct channel *c)
+{
+    if (c == NULL)
+        return;
+    SSL_free(c->ssl);
+    if (c->fd >= 0)
+        close(c->fd);
+    arena_deinit(&c->versions_arena);
+    buffer_deinit(&c->out);
+    buffer_deinit(&c->in);
+    free(c->host);
+    free(c);
+}

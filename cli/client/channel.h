@@ -1,0 +1,63 @@
+/*
+ * One connection to a broker: TCP, TLS, the versions that the broker knows, and SASL. It carries
+ * one request at a time. The socket does not block, so a command can wait for several connections.
+ */
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include "cli/client/settings.h"
+#include "proto/api.h"
+
+struct channel {
+    char *host;
+    int32_t port;
+    int fd;
+    SSL *ssl; /* NULL: not encrypted */
+    bool wants_write;
+    struct api_versions_response *versions;
+    struct arena versions_arena;
+    int32_t correlation_id;
+    const struct api_info *api; /* of the request that waits for its answer; NULL: none does */
+    int16_t version;
+    struct buffer out, in;
+    size_t sent, expected; /* bytes of `out`; size of the answer, 0: not known yet */
+    int64_t moved_ms;      /* when bytes were last sent or received */
+};
+
+/* What all connections of a command share. */
+struct login_rules {
+    const struct settings *settings;
+    SSL_CTX *tls;     /* NULL: no TLS */
+    const char *sasl; /* the mechanism; NULL: none */
+    const char *user, *password;
+    int64_t connect_ms; /* how long connecting may take */
+};
+
+/* Prepares the rules from the settings. Returns an exit status after saying what is wrong. */
+int login_rules_read(struct login_rules *r, const struct settings *s) MUST_CHECK;
+
+/* Returns 0, or -errno with the reason in `why`. -EACCES: the broker refused the credentials. */
+int channel_open(const struct login_rules *r, const char *host, int32_t port, struct channel **out,
+                 struct buffer *why) MUST_CHECK;
+/* NULL is allowed. */
+void channel_close(struct channel *c);
+
+/* The newest version that both sides know, and at most version_max; -1: there is none. */
+int16_t channel_version(const struct channel *c, int16_t api_key, int16_t version_max);
+
+/* Begins a request. `in` is the API's request struct. channel_turn() sends it. */
+void channel_send(struct channel *c, int16_t api_key, int16_t version, const void *in);
+/* Sends and receives what is possible now. Returns 1 if the answer is there, 0 if not, or -errno.
+ * After an error the connection can only be closed. */
+int channel_turn(struct channel *c) MUST_CHECK;
+/* What poll() should wait for. */
+short channel_events(const struct channel *c);
+/* Decodes the answer that channel_turn() found. It points into the connection's memory, and is
+ * valid until the next request. 0 or -errno. */
+int channel_answer(struct channel *c, struct arena *arena, void *out) MUST_CHECK;
+
+/* channel_send(), channel_turn() and channel_answer() in one. The answer's data is copied to the
+ * arena. -ETIMEDOUT after timeout_ms. */
+int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
+                struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;

@@ -1,0 +1,330 @@
+/* Finds the brokers of a cluster, and asks them. */
+#include "cli/client/cluster.h"
+
+#include <errno.h>
+
+#include "proto/base/clock.h"
+
+#define PORT               9092
+#define REQUEST_TIMEOUT_MS 30000
+#define COORDINATOR_MS     20000
+#define AGAIN_MS           50
+#define CONNECT_AGAIN_MS   3000
+#define METADATA_VERSION   12
+
+/* Answers of older versions have another form. These came with Kafka 3.0. */
+static const struct {
+    int16_t api_key, version;
+} NEEDED[] = {{API_FIND_COORDINATOR, 4}, {API_OFFSET_FETCH, 8}};
+
+int address_read(struct slice text, char **host, int32_t *port)
+{
+    const uint8_t *end = text.data + text.size, *colon = memrchr(text.data, ':', text.size);
+    const uint8_t *bracket = memrchr(text.data, ']', text.size);
+    const uint8_t *first = memchr(text.data, ':', text.size);
+    if (colon != NULL && (bracket != NULL ? colon < bracket : colon != first))
+        colon = NULL; /* it belongs to an IPv6 address */
+    *port = PORT;
+    if (colon != NULL) {
+        char *digits = slice_to_text(slice_of(colon + 1, (size_t)(end - colon - 1))), *last;
+        long number = strtol(digits, &last, 10);
+        bool good = last != digits && *last == '\0' && number > 0 && number < 65536;
+        free(digits);
+        if (!good)
+            return -EINVAL;
+        *port = (int32_t)number;
+        end = colon;
+    }
+    size_t skip = bracket != NULL && text.data[0] == '[' ? 1 : 0;
+    if (end <= text.data + 2 * skip)
+        return -EINVAL;
+    *host = slice_to_text(slice_of(text.data + skip, (size_t)(end - text.data) - 2 * skip));
+    return 0;
+}
+
+int cluster_start(struct cluster *c)
+{
+    const char *servers = setting(&c->settings, "bootstrap.servers");
+    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
+    int status = login_rules_read(&c->rules, &c->settings), rc = 0;
+    struct buffer why = {0};
+    arena_init(&c->arena, 0);
+    if (status != STATUS_DONE)
+        return status;
+    while (c->first == NULL && rc != -EACCES && slice_next(&rest, ',', &entry)) {
+        char *host;
+        int32_t port;
+        if (address_read(entry, &host, &port) < 0) {
+            buffer_deinit(&why);
+            return say(STATUS_USAGE, "\"" SLICE_FMT "\" is no address: write it as host:port",
+                       SLICE_ARG(entry));
+        }
+        buffer_printf(&why, "%s%s:%d: ", why.size > 0 ? "; " : "", host, port);
+        rc = channel_open(&c->rules, host, port, &c->first, &why);
+        free(host);
+    }
+    char *reasons = slice_to_text(buffer_slice(&why));
+    if (c->first == NULL)
+        status = say(rc == -EACCES ? STATUS_DENIED : STATUS_UNREACHED, "%s: %s",
+                     rc == -EACCES ? "the login failed" : "no broker answers", reasons);
+    free(reasons);
+    buffer_deinit(&why);
+    return status;
+}
+
+void cluster_stop(struct cluster *c)
+{
+    FOR_EACH (node, c->nodes.items, c->nodes.count) {
+        channel_close(node->channel);
+        channel_close(node->stream);
+        free(node->host);
+    }
+    vec_deinit(&c->nodes);
+    channel_close(c->first);
+    c->first = NULL;
+    SSL_CTX_free(c->rules.tls);
+    arena_deinit(&c->arena);
+}
+
+/* Connects without a word. It does not take long, since other brokers wait meanwhile. */
+static struct channel *connect_again(const struct cluster *c, const char *host, int32_t port)
+{
+    struct channel *channel = NULL;
+    struct buffer why = {0};
+    struct login_rules rules = c->rules;
+    rules.connect_ms = MIN(rules.connect_ms, CONNECT_AGAIN_MS);
+    if (channel_open(&rules, host, port, &channel, &why) < 0)
+        channel = NULL;
+    buffer_deinit(&why);
+    return channel;
+}
+
+/* Connects to the next broker that answers. */
+static bool first_again(struct cluster *c)
+{
+    for (size_t i = 0; c->first == NULL && i < c->nodes.count; i++)
+        c->first = connect_again(c, c->nodes.items[i].host, c->nodes.items[i].port);
+    return c->first != NULL;
+}
+
+int16_t cluster_version(const struct channel *channel, int16_t api_key, int16_t version_max)
+{
+    int16_t version = channel_version(channel, api_key, version_max), needed = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(NEEDED); i++)
+        if (NEEDED[i].api_key == api_key)
+            needed = NEEDED[i].version;
+    if (version >= needed)
+        return version;
+    say(STATUS_REFUSED, "the broker at %s:%d is too old for this, or does not serve it: %s",
+        channel->host, channel->port, api_find(api_key)->name);
+    return -1;
+}
+
+int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int16_t version_max,
+                const void *in, void *out)
+{
+    if (channel == NULL && c->first == NULL && !first_again(c))
+        return say(STATUS_UNREACHED, "no broker answers any more");
+    channel = channel != NULL ? channel : c->first;
+    int16_t version = cluster_version(channel, api_key, version_max);
+    if (version < 0)
+        return STATUS_REFUSED;
+    int rc = channel_ask(channel, api_key, version, in, &c->arena, out,
+                         setting_number(&c->settings, "request.timeout.ms", REQUEST_TIMEOUT_MS));
+    bool unknown = (rc == -ECONNRESET || rc == -EPROTO) && c->rules.sasl == NULL;
+    return rc == 0 ? STATUS_DONE
+                   : say(STATUS_UNREACHED, "the broker at %s:%d did not answer %s: %s%s",
+                         channel->host, channel->port, api_find(api_key)->name, strerror(-rc),
+                         unknown ? ". If it wants a password, add --user NAME" : "");
+}
+
+/* --- brokers --- */
+
+struct cluster_node *cluster_node(struct cluster *c, int32_t node_id)
+{
+    FOR_EACH (node, c->nodes.items, c->nodes.count)
+        if (node->id == node_id)
+            return node;
+    return NULL;
+}
+
+static void learn(struct cluster *c, int32_t id, struct slice host, int32_t port)
+{
+    struct cluster_node *node = cluster_node(c, id);
+    if (node == NULL) {
+        struct cluster_node new = {.id = id, .host = slice_to_text(host), .port = port};
+        vec_push(&c->nodes, new);
+    } else if (!slice_equals_text(host, node->host) || node->port != port) {
+        channel_close(node->channel);
+        channel_close(node->stream);
+        free(node->host);
+        *node = (struct cluster_node){.id = id, .host = slice_to_text(host), .port = port};
+    }
+}
+
+int cluster_connect(struct cluster *c, int32_t node_id, struct channel **out)
+{
+    struct cluster_node *node = cluster_node(c, node_id);
+    struct buffer why = {0};
+    if (node == NULL)
+        return say(STATUS_UNREACHED, "broker %d is not there", node_id);
+    int rc = node->channel != NULL
+                 ? 0
+                 : channel_open(&c->rules, node->host, node->port, &node->channel, &why);
+    *out = node->channel;
+    if (rc < 0) {
+        char *reason = slice_to_text(buffer_slice(&why));
+        rc = say(rc == -EACCES ? STATUS_DENIED : STATUS_UNREACHED,
+                 "broker %d is advertised as %s:%d, which cannot be used from here: %s. See "
+                 "millrace doctor",
+                 node_id, node->host, node->port, reason);
+        free(reason);
+    }
+    buffer_deinit(&why);
+    return rc;
+}
+
+void pause_ms(int ms)
+{
+    poll(NULL, 0, ms);
+}
+
+bool cluster_again(int16_t error_code, int64_t deadline_ms)
+{
+    if (!error_is_retriable(error_code) || clock_monotonic_ms() >= deadline_ms)
+        return false;
+    pause_ms(AGAIN_MS);
+    return true;
+}
+
+int cluster_coordinator(struct cluster *c, struct slice group, struct channel **out)
+{
+    struct find_coordinator_request in = {.coordinator_keys = &group, .coordinator_keys_count = 1};
+    struct find_coordinator_response found;
+    struct find_coordinator_coordinator *one;
+    int64_t deadline_ms = clock_monotonic_ms() + COORDINATOR_MS;
+    do {
+        int status = cluster_ask(c, NULL, API_FIND_COORDINATOR, INT16_MAX, &in, &found);
+        if (status != STATUS_DONE)
+            return status;
+        one = found.coordinators;
+        if (found.coordinators_count != 1)
+            return say(STATUS_REFUSED, "the broker does not say who coordinates the group");
+        if (one->error_code == ERR_NONE) {
+            learn(c, one->node_id, one->host, one->port);
+            return cluster_connect(c, one->node_id, out);
+        }
+    } while (cluster_again(one->error_code, deadline_ms));
+    return say_refused(one->error_code, one->error_message, "group " SLICE_FMT, SLICE_ARG(group));
+}
+
+/* --- topics --- */
+
+struct slice *cluster_names(struct cluster *c, char **words, int count)
+{
+    struct slice *names = arena_need(&c->arena, sizeof(*names) * (size_t)MAX(count, 1));
+    for (int i = 0; i < count; i++)
+        names[i] = slice_from_text(words[i]);
+    return names;
+}
+
+static struct metadata_request question(struct cluster *c, const struct slice *names, int32_t count)
+{
+    struct metadata_request in = {.topics_count = count};
+    if (count >= 0)
+        in.topics = metadata_topic_array(&c->arena, count);
+    for (int32_t i = 0; i < count; i++)
+        in.topics[i].name = names[i];
+    return in;
+}
+
+static void brokers_take(struct cluster *c, const struct metadata_response *m)
+{
+    FOR_EACH (broker, m->brokers, m->brokers_count)
+        learn(c, broker->node_id, broker->host, broker->port);
+}
+
+int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count,
+                     struct metadata_response *out)
+{
+    struct metadata_request in = question(c, names, count);
+    int status = cluster_ask(c, NULL, API_METADATA, METADATA_VERSION, &in, out);
+    if (status == STATUS_DONE)
+        brokers_take(c, out);
+    return status;
+}
+
+int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
+                   struct metadata_response *out)
+{
+    int status = cluster_metadata(c, names, count, out);
+    for (int32_t i = 0; status == STATUS_DONE && i < out->topics_count; i++)
+        if (out->topics[i].error_code != ERR_NONE)
+            status = say_refused(out->topics[i].error_code, SLICE_NULL, "topic " SLICE_FMT,
+                                 SLICE_ARG(out->topics[i].name));
+    return status;
+}
+
+/* --- while brokers come and go --- */
+
+struct arena cluster_scratch(struct cluster *c)
+{
+    struct arena kept = c->arena;
+    arena_init(&c->arena, 0);
+    return kept;
+}
+
+void cluster_scratch_end(struct cluster *c, struct arena kept)
+{
+    arena_deinit(&c->arena);
+    c->arena = kept;
+}
+
+bool cluster_metadata_again(struct cluster *c, const struct slice *names, int32_t count,
+                            struct metadata_response *out)
+{
+    struct metadata_request in = question(c, names, count);
+    if (!first_again(c))
+        return false;
+    int16_t version = channel_version(c->first, API_METADATA, METADATA_VERSION);
+    int rc = version < 0 ? -EPROTO
+                         : channel_ask(c->first, API_METADATA, version, &in, &c->arena, out,
+                                       CONNECT_AGAIN_MS);
+    if (rc == 0) {
+        brokers_take(c, out);
+        return true;
+    }
+    channel_close(c->first);
+    c->first = NULL;
+    return false;
+}
+
+bool cluster_stream(struct cluster *c, struct cluster_node *node)
+{
+    if (node->stream == NULL)
+        node->stream = connect_again(c, node->host, node->port);
+    return node->stream != NULL;
+}
+
+void cluster_stream_close(struct cluster_node *node)
+{
+    channel_close(node->stream);
+    node->stream = NULL;
+}
+
+struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms)
+{
+    size_t count = c->nodes.count;
+    struct pollfd *waits = mem_zalloc(sizeof(*waits) * (count + 1));
+    for (size_t i = 0; i < count; i++) {
+        const struct channel *stream = c->nodes.items[i].stream;
+        bool asked = stream != NULL && stream->api != NULL;
+        waits[i].fd = asked ? stream->fd : -1;
+        waits[i].events = asked ? channel_events(stream) : 0;
+    }
+    waits[count] = (struct pollfd){.fd = input_fd, .events = POLLIN};
+    if (poll(waits, count + 1, wait_ms) < 0) /* a signal */
+        for (size_t i = 0; i <= count; i++)
+            waits[i].revents = 0;
+    return waits;
+}

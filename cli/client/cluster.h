@@ -1,0 +1,77 @@
+/*
+ * A cluster as a client sees it: the first broker that answered, the others as they are advertised,
+ * and a connection to each that is needed. Functions that return an int return an exit status,
+ * after saying what went wrong.
+ */
+#pragma once
+
+#include <poll.h>
+
+#include "cli/client/channel.h"
+#include "cli/output/say.h"
+#include "proto/errors.h"
+#include "proto/messages.h"
+
+struct cluster_node {
+    int32_t id;
+    char *host;
+    int32_t port;
+    struct channel *channel; /* for single questions; NULL: not connected */
+    struct channel *stream;  /* for a flow of records, which always has a request under way */
+};
+
+struct cluster {
+    struct settings settings;
+    struct login_rules rules;
+    struct arena arena; /* answers live until the command's end */
+    struct channel *first;
+    VEC(struct cluster_node) nodes;
+    bool json;
+};
+
+/* Connects to the first of bootstrap.servers that answers. */
+int cluster_start(struct cluster *c) MUST_CHECK;
+void cluster_stop(struct cluster *c);
+/* Reads "host", "host:port" or "[address]:port". 0 or -EINVAL. The caller frees the host. */
+int address_read(struct slice text, char **host, int32_t *port) MUST_CHECK;
+
+/* The newest version that both sides know, and at most version_max. -1 after saying that the broker
+ * is too old. */
+int16_t cluster_version(const struct channel *channel, int16_t api_key, int16_t version_max);
+/* Asks a broker; NULL: the first one. `out` is the API's response struct. */
+int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int16_t version_max,
+                const void *in, void *out) MUST_CHECK;
+/* Connects to a broker, unless that is done. */
+int cluster_connect(struct cluster *c, int32_t node_id, struct channel **out) MUST_CHECK;
+struct cluster_node *cluster_node(struct cluster *c, int32_t node_id);
+/* Connects to the broker that coordinates a group. */
+int cluster_coordinator(struct cluster *c, struct slice group, struct channel **out) MUST_CHECK;
+
+/* Asks for topics by name; count -1: all. Also learns where the brokers are. */
+int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count,
+                     struct metadata_response *out) MUST_CHECK;
+/* The same, but a topic with an error ends the command. */
+int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
+                   struct metadata_response *out) MUST_CHECK;
+
+/* --- for commands that go on while brokers come and go --- */
+
+/* Everything that is allocated until the end goes with it. */
+struct arena cluster_scratch(struct cluster *c);
+void cluster_scratch_end(struct cluster *c, struct arena kept);
+/* These say nothing. They return false if it is not possible now. Another broker is asked if the
+ * first one has gone. */
+bool cluster_metadata_again(struct cluster *c, const struct slice *names, int32_t count,
+                            struct metadata_response *out) MUST_CHECK;
+bool cluster_stream(struct cluster *c, struct cluster_node *node) MUST_CHECK;
+void cluster_stream_close(struct cluster_node *node);
+/* Waits until a stream, or input_fd (-1: none), has something to do, or for wait_ms. Returns what
+ * poll() says of each node, in their order, and of input_fd behind them. The caller frees it. */
+struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms);
+
+/* Waits before the same question is asked again. Returns false if the error is none that passes, or
+ * if deadline_ms (clock_monotonic_ms) has come. */
+bool cluster_again(int16_t error_code, int64_t deadline_ms);
+void pause_ms(int ms);
+/* Makes names of a command's words. */
+struct slice *cluster_names(struct cluster *c, char **words, int count);

@@ -1,0 +1,280 @@
+/* Reads which certificates and credentials to use, and logs in by SASL. */
+#include "cli/client/login.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "broker/net/tls_pack.h"
+#include "cli/client/scram.h"
+#include "cli/output/say.h"
+#include "proto/base/rng.h"
+#include "proto/base64.h"
+#include "proto/errors.h"
+#include "proto/messages.h"
+
+#define LOGIN_TIMEOUT_MS   10000
+#define CONNECT_TIMEOUT_MS 10000
+
+/* --- certificates --- */
+
+/* Reads what a broker is believed by. Returns NULL or what is wrong. */
+static const char *believe(const struct settings *s, SSL_CTX *tls)
+{
+    const char *path = setting(s, "ssl.truststore.location");
+    const char *text = setting(s, "ssl.truststore.certificates");
+    struct tls_pack pack = {0};
+    if (path == NULL && text == NULL)
+        return SSL_CTX_set_default_verify_paths(tls) == 1 ? NULL : "the system has no certificates";
+    const char *error =
+        text != NULL ? tls_pack_from_text(&pack, text, NULL, NULL)
+                     : tls_pack_from_file(&pack, path, setting(s, "ssl.truststore.password"), NULL);
+    for (int i = 0; error == NULL && i < pack.count; i++)
+        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(tls), pack.certificates[i]) != 1)
+            error = "a certificate in it cannot be used";
+    if (error == NULL && pack.count == 0)
+        error = "it has no certificate";
+    tls_pack_deinit(&pack);
+    return error;
+}
+
+/* Reads what this client shows, if anything. Java has key and certificate in one file, librdkafka
+ * in two. */
+static const char *show(const struct settings *s, SSL_CTX *tls)
+{
+    const char *path = setting(s, "ssl.keystore.location"), *key = setting(s, "ssl.key.location");
+    const char *chain = setting(s, "ssl.keystore.certificate.chain");
+    const char *store_password = setting(s, "ssl.keystore.password");
+    const char *key_password = setting(s, "ssl.key.password");
+    struct tls_pack pack = {0}, other = {0};
+    const char *error = NULL;
+    if (path == NULL && chain == NULL)
+        return NULL;
+    if (chain != NULL)
+        error = tls_pack_from_text(&pack, chain, setting(s, "ssl.keystore.key"), key_password);
+    else
+        error = tls_pack_from_file(&pack, path, store_password,
+                                   key_password != NULL ? key_password : store_password);
+    if (error == NULL && key != NULL)
+        error = tls_pack_from_file(&other, key, NULL, key_password);
+    EVP_PKEY *private_key = other.key != NULL ? other.key : pack.key;
+    if (error == NULL && (pack.count == 0 || private_key == NULL))
+        error = "a certificate and its key are needed";
+    if (error == NULL && (SSL_CTX_use_certificate(tls, pack.certificates[0]) != 1 ||
+                          SSL_CTX_use_PrivateKey(tls, private_key) != 1))
+        error = "the key does not fit the certificate";
+    for (int i = 1; error == NULL && i < pack.count; i++)
+        if (SSL_CTX_add1_chain_cert(tls, pack.certificates[i]) != 1)
+            error = "a certificate in it cannot be used";
+    tls_pack_deinit(&pack);
+    tls_pack_deinit(&other);
+    return error;
+}
+
+static int tls_read(struct login_rules *r, const struct settings *s)
+{
+    SSL_CTX *tls = SSL_CTX_new(TLS_client_method());
+    CHECK(tls != NULL);
+    SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
+    SSL_CTX_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    bool trusting = setting_is(s, "enable.ssl.certificate.verification", "false");
+    SSL_CTX_set_verify(tls, trusting ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
+    const char *error = believe(s, tls), *what = "ssl.truststore";
+    if (error == NULL) {
+        what = "ssl.keystore";
+        error = show(s, tls);
+    }
+    r->tls = tls;
+    return error == NULL ? STATUS_DONE : say(STATUS_USAGE, "%s: %s", what, error);
+}
+
+SSL *login_tls(const struct login_rules *r, const struct channel *c)
+{
+    /* Java's way to switch the check off is an empty value, librdkafka's is "none". */
+    bool any_name = false;
+    uint8_t address[16];
+    FOR_EACH (it, r->settings->list.items, r->settings->list.count)
+        if (strcmp(it->key, "ssl.endpoint.identification.algorithm") == 0)
+            any_name = strcasecmp(it->value, "https") != 0;
+    SSL *ssl = SSL_new(r->tls);
+    CHECK(ssl != NULL && SSL_set_fd(ssl, c->fd) == 1);
+    bool is_address =
+        inet_pton(AF_INET, c->host, address) == 1 || inet_pton(AF_INET6, c->host, address) == 1;
+    if (!is_address)
+        SSL_set_tlsext_host_name(ssl, c->host);
+    if (!any_name && is_address)
+        X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), c->host);
+    else if (!any_name)
+        SSL_set1_host(ssl, c->host);
+    return ssl;
+}
+
+/* --- credentials --- */
+
+/* Reads a line without showing it. Returns NULL if there is no terminal. */
+static char *password_ask(const char *user)
+{
+    struct termios shown, hidden;
+    char line[512];
+    FILE *terminal = fopen("/dev/tty", "r+e");
+    if (terminal == NULL || tcgetattr(fileno(terminal), &shown) < 0)
+        return NULL;
+    hidden = shown;
+    hidden.c_lflag &= ~(tcflag_t)ECHO;
+    fprintf(terminal, "Password of %s: ", user);
+    fflush(terminal);
+    tcsetattr(fileno(terminal), TCSAFLUSH, &hidden);
+    bool given = fgets(line, sizeof(line), terminal) != NULL;
+    tcsetattr(fileno(terminal), TCSAFLUSH, &shown);
+    fputc('\n', terminal);
+    fclose(terminal);
+    line[given ? strcspn(line, "\r\n") : 0] = '\0';
+    char *password = given ? mem_strdup(line) : NULL;
+    OPENSSL_cleanse(line, sizeof(line));
+    return password;
+}
+
+static int credentials_read(struct login_rules *r, const struct settings *s)
+{
+    const char *jaas = setting(s, "sasl.jaas.config");
+    r->sasl = setting(s, "sasl.mechanism");
+    if (r->sasl == NULL)
+        r->sasl = "SCRAM-SHA-512";
+    if (strcmp(r->sasl, "PLAIN") != 0 && strcmp(r->sasl, "SCRAM-SHA-256") != 0 &&
+        strcmp(r->sasl, "SCRAM-SHA-512") != 0)
+        return say(STATUS_USAGE,
+                   "sasl.mechanism=%s is not known here: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
+                   r->sasl);
+    r->user = setting(s, "sasl.username");
+    r->password = setting(s, "sasl.password");
+    if (r->user == NULL && jaas != NULL) {
+        r->user = jaas_value(jaas, "username");
+        r->password = jaas_value(jaas, "password");
+    }
+    if (r->user == NULL)
+        return say(STATUS_USAGE, "who logs in? Add --user NAME, or sasl.username to the profile");
+    if (r->password == NULL)
+        r->password = getenv("MILLRACE_PASSWORD");
+    if (r->password == NULL)
+        r->password = password_ask(r->user);
+    if (r->password == NULL)
+        return say(STATUS_USAGE,
+                   "%s has no password: set MILLRACE_PASSWORD, or sasl.password in the profile",
+                   r->user);
+    return STATUS_DONE;
+}
+
+int login_rules_read(struct login_rules *r, const struct settings *s)
+{
+    const char *protocol = setting(s, "security.protocol");
+    *r = (struct login_rules){
+        .settings = s,
+        .connect_ms = setting_number(s, "socket.connection.setup.timeout.ms", CONNECT_TIMEOUT_MS)};
+    if (protocol == NULL)
+        protocol = "PLAINTEXT";
+    bool encrypted = strcasecmp(protocol, "SSL") == 0 || strcasecmp(protocol, "SASL_SSL") == 0;
+    bool sasl = strncasecmp(protocol, "SASL_", 5) == 0;
+    if (!encrypted && strcasecmp(protocol, "PLAINTEXT") != 0 &&
+        strcasecmp(protocol, "SASL_PLAINTEXT") != 0)
+        return say(STATUS_USAGE,
+                   "security.protocol=%s is not known: use PLAINTEXT, SSL, SASL_PLAINTEXT or "
+                   "SASL_SSL",
+                   protocol);
+    int status = encrypted ? tls_read(r, s) : STATUS_DONE;
+    return status == STATUS_DONE && sasl ? credentials_read(r, s) : status;
+}
+
+/* --- login --- */
+
+/* Sends one message of the mechanism. The broker's message is in the arena. */
+static int step(struct channel *c, struct arena *arena, struct buffer *message,
+                struct slice *answer, struct buffer *why)
+{
+    struct sasl_authenticate_request in = {.auth_bytes = buffer_slice(message)};
+    struct sasl_authenticate_response out;
+    int16_t version = channel_version(c, API_SASL_AUTHENTICATE, INT16_MAX);
+    int rc = version < 0 ? -EPROTO
+                         : channel_ask(c, API_SASL_AUTHENTICATE, version, &in, arena, &out,
+                                       LOGIN_TIMEOUT_MS);
+    buffer_clear(message);
+    if (rc < 0) {
+        buffer_printf(why, "no answer to the login: %s", strerror(-rc));
+        return rc;
+    }
+    if (out.error_code != ERR_NONE) {
+        buffer_printf(why, "%s: " SLICE_FMT, error_name(out.error_code),
+                      SLICE_ARG(out.error_message));
+        return -EACCES;
+    }
+    *answer = out.auth_bytes;
+    return 0;
+}
+
+static int login_scram(const struct login_rules *r, struct channel *c, struct arena *arena,
+                       struct buffer *why)
+{
+    uint8_t random[18];
+    struct scram s;
+    struct slice answer;
+    struct buffer message = {0}, nonce = {0};
+    rng_system_bytes(random, sizeof(random));
+    base64_append(&nonce, slice_of(random, sizeof(random)));
+    char *text = slice_to_text(buffer_slice(&nonce));
+    scram_begin(&s, r->sasl, r->user, text, &message);
+    int rc = step(c, arena, &message, &answer, why);
+    if (rc == 0 && scram_answer(&s, r->password, answer, &message) < 0) {
+        buffer_printf(why, "the broker's part of the login is wrong");
+        rc = -EPROTO;
+    }
+    if (rc == 0)
+        rc = step(c, arena, &message, &answer, why);
+    if (rc == 0 && scram_check(&s, answer) < 0) {
+        buffer_printf(why, "the broker does not know this user's password: do not trust it");
+        rc = -EPROTO;
+    }
+    scram_deinit(&s);
+    buffer_deinit(&message);
+    buffer_deinit(&nonce);
+    free(text);
+    return rc;
+}
+
+static int login_plain(const struct login_rules *r, struct channel *c, struct arena *arena,
+                       struct buffer *why)
+{
+    struct buffer message = {0};
+    struct slice answer;
+    buffer_append(&message, "", 1);
+    buffer_append(&message, r->user, strlen(r->user) + 1);
+    buffer_append(&message, r->password, strlen(r->password));
+    int rc = step(c, arena, &message, &answer, why);
+    buffer_deinit(&message);
+    return rc;
+}
+
+int login(const struct login_rules *r, struct channel *c, struct buffer *why)
+{
+    struct sasl_handshake_request in = {.mechanism = slice_from_text(r->sasl)};
+    struct sasl_handshake_response out;
+    struct arena arena;
+    arena_init(&arena, 0);
+    int rc = channel_ask(c, API_SASL_HANDSHAKE, 1, &in, &arena, &out, LOGIN_TIMEOUT_MS);
+    if (rc < 0) {
+        buffer_printf(why, "no answer to the login: %s", strerror(-rc));
+    } else if (out.error_code != ERR_NONE) {
+        buffer_printf(why, "it does not take %s: %s. It takes", r->sasl,
+                      error_name(out.error_code));
+        FOR_EACH (it, out.mechanisms, out.mechanisms_count)
+            buffer_printf(why, " " SLICE_FMT, SLICE_ARG(*it));
+        rc = -EACCES;
+    } else if (strcmp(r->sasl, "PLAIN") == 0) {
+        rc = login_plain(r, c, &arena, why);
+    } else {
+        rc = login_scram(r, c, &arena, why);
+    }
+    arena_deinit(&arena);
+    return rc;
+}

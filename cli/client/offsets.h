@@ -1,0 +1,33 @@
+/* Asks the partitions' leaders for offsets: the first, the end, or the one at a time. */
+#pragma once
+
+#include "cli/client/cluster.h"
+#include "cli/client/position.h"
+
+#define OFFSET_FIRST (-2)
+#define OFFSET_END   (-1)
+
+struct place {
+    struct slice topic;
+    int32_t partition;
+    int32_t leader;    /* -1: there is none */
+    int64_t timestamp; /* what is asked: ms, OFFSET_FIRST or OFFSET_END */
+    int64_t offset;    /* the answer; -1: no record is that new */
+    int16_t error_code;
+};
+
+/* Makes a place for each partition of these topics, in their order. Returns their number. */
+size_t places_of(struct cluster *c, const struct metadata_response *m, struct place **out);
+void places_ask_for(struct place *places, size_t count, int64_t timestamp);
+
+/* Fills in the offsets. The places of a topic have to stand together. Leaders that change are
+ * followed for wait_ms. After that a place has its error code. Returns an exit status other than 0
+ * if a broker could not be asked at all. */
+int offsets_ask(struct cluster *c, struct place *places, size_t count, int8_t isolation,
+                int64_t wait_ms) MUST_CHECK;
+
+/* Sets each place's offset to where a position is in its partition. What no record has reached is
+ * the end; offsets outside the partition become its first or its end. The places' errors remain as
+ * offsets_ask() leaves them. */
+int offsets_resolve(struct cluster *c, struct place *places, size_t count, struct position position,
+                    int8_t isolation) MUST_CHECK;

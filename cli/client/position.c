@@ -1,0 +1,190 @@
+/* Reads offsets and times. */
+#include "cli/client/position.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "proto/base/check.h"
+
+#define DAY_MS 86400000
+#define MILLISECONDS_FROM                                                                          \
+    100000000000 /* smaller numbers are seconds: as such, it is the year 5138 */
+
+/* Reads exactly `size` digits. */
+static bool digits(const char **at, int size, int *out)
+{
+    *out = 0;
+    for (int i = 0; i < size; i++) {
+        if (!isdigit((unsigned char)(*at)[i]))
+            return false;
+        *out = *out * 10 + (*at)[i] - '0';
+    }
+    *at += size;
+    return true;
+}
+
+/* Reads 1h30m. 0 or -EINVAL. */
+static int duration_read(const char **at, int64_t *ms)
+{
+    static const struct {
+        const char *name;
+        int64_t ms;
+    } UNITS[] = {{"ms", 1},      {"s", 1000},   {"m", 60000},
+                 {"h", 3600000}, {"d", DAY_MS}, {"w", 7 * (int64_t)DAY_MS}};
+    int64_t sum = 0;
+    do {
+        char *end;
+        errno = 0;
+        long long number = isdigit((unsigned char)**at) ? strtoll(*at, &end, 10) : -1;
+        size_t unit = 0;
+        if (number < 0 || errno != 0 || number > INT32_MAX)
+            return -EINVAL;
+        while (unit < ARRAY_COUNT(UNITS) &&
+               strncmp(end, UNITS[unit].name, strlen(UNITS[unit].name)) != 0)
+            unit++;
+        if (unit == ARRAY_COUNT(UNITS))
+            return -EINVAL;
+        sum += number * UNITS[unit].ms;
+        *at = end + strlen(UNITS[unit].name);
+    } while (isdigit((unsigned char)**at));
+    *ms = sum;
+    return 0;
+}
+
+/* Reads Z, +01:00 or nothing. */
+static int zone_read(const char **at, int64_t *offset_ms)
+{
+    int hours, minutes = 0;
+    *offset_ms = 0;
+    if (**at == 'Z') {
+        ++*at;
+        return 0;
+    }
+    if (**at != '+' && **at != '-')
+        return 0;
+    int sign = **at == '-' ? -1 : 1;
+    ++*at;
+    if (!digits(at, 2, &hours))
+        return -EINVAL;
+    if (**at == ':')
+        ++*at;
+    if (!digits(at, 2, &minutes))
+        return -EINVAL;
+    *offset_ms = sign * ((int64_t)hours * 60 + minutes) * 60000;
+    return 0;
+}
+
+/* Reads 2026-02-14, and T10:30:00.5+01:00 behind it. */
+static int date_read(const char **at, int64_t *ms)
+{
+    struct tm t = {0};
+    int64_t zone_ms = 0;
+    int fraction_ms = 0;
+    if (!digits(at, 4, &t.tm_year) || *(*at)++ != '-' || !digits(at, 2, &t.tm_mon) ||
+        *(*at)++ != '-' || !digits(at, 2, &t.tm_mday) || t.tm_mon < 1 || t.tm_mon > 12 ||
+        t.tm_mday < 1 || t.tm_mday > 31)
+        return -EINVAL;
+    if (**at == 'T' || **at == ' ') {
+        ++*at;
+        if (!digits(at, 2, &t.tm_hour) || *(*at)++ != ':' || !digits(at, 2, &t.tm_min) ||
+            t.tm_hour > 24 || t.tm_min > 59)
+            return -EINVAL;
+        /* Behind a colon there may also be the end of the range. */
+        const char *seconds = *at + 1;
+        if (**at == ':' && digits(&seconds, 2, &t.tm_sec) && strchr(":.Z+-", *seconds) != NULL)
+            *at = seconds;
+        else
+            t.tm_sec = 0;
+        if (**at == '.')
+            for (int scale = 100; isdigit((unsigned char)*++*at); scale /= 10)
+                fraction_ms += (**at - '0') * scale;
+        if (zone_read(at, &zone_ms) < 0)
+            return -EINVAL;
+    }
+    t.tm_year -= 1900;
+    t.tm_mon--;
+    *ms = (int64_t)timegm(&t) * 1000 + fraction_ms - zone_ms;
+    return 0;
+}
+
+static int time_read(const char **at, int64_t now_ms, int64_t *ms)
+{
+    if (**at == '-') {
+        ++*at;
+        int rc = duration_read(at, ms);
+        *ms = now_ms - *ms;
+        return rc;
+    }
+    size_t size = strspn(*at, "0123456789");
+    if (size == 4 && (*at)[4] == '-')
+        return date_read(at, ms);
+    char *end;
+    errno = 0;
+    *ms = size > 0 ? strtoll(*at, &end, 10) : 0;
+    if (size == 0 || errno != 0)
+        return -EINVAL;
+    *ms *= *ms < MILLISECONDS_FROM ? 1000 : 1;
+    *at = end;
+    return 0;
+}
+
+/* Reads TIME or TIME:TIME. */
+static int times_read(const char *at, int64_t now_ms, struct range *r)
+{
+    int64_t from, to;
+    if (time_read(&at, now_ms, &from) < 0)
+        return -EINVAL;
+    r->from = (struct position){POSITION_TIME, from};
+    if (*at == '\0')
+        return 0;
+    if (*at++ != ':')
+        return -EINVAL;
+    if (strcmp(at, "end") == 0) {
+        r->to = (struct position){POSITION_BEFORE_END, 0};
+        return 0;
+    }
+    const char *again = at;
+    if (duration_read(&at, &to) == 0 && *at == '\0')
+        to += from;
+    else if (time_read(&again, now_ms, &to) < 0 || *again != '\0')
+        return -EINVAL;
+    r->to = (struct position){POSITION_TIME, to};
+    return 0;
+}
+
+int range_read(const char *text, int64_t now_ms, struct range *r)
+{
+    static const struct {
+        const char *name;
+        struct position position;
+    } NAMES[] = {
+        {"beginning", {POSITION_BEGINNING, 0}}, {"earliest", {POSITION_BEGINNING, 0}},
+        {"start", {POSITION_BEGINNING, 0}},     {"end", {POSITION_BEFORE_END, 0}},
+        {"latest", {POSITION_BEFORE_END, 0}},   {"stored", {POSITION_STORED, 0}},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++)
+        if (strcmp(text, NAMES[i].name) == 0) {
+            r->from = NAMES[i].position;
+            return 0;
+        }
+    if (text[0] == '@')
+        return times_read(text + 1, now_ms, r);
+    bool begins = strncmp(text, "s@", 2) == 0, stops = strncmp(text, "e@", 2) == 0;
+    const char *number = text + (begins || stops ? 2 : 0);
+    char *end;
+    errno = 0;
+    long long value = strtoll(number, &end, 10);
+    if (end == number || *end != '\0' || errno != 0 || isspace((unsigned char)*number))
+        return -EINVAL;
+    if (stops)
+        r->to = (struct position){POSITION_TIME, value};
+    else if (begins)
+        r->from = (struct position){POSITION_TIME, value};
+    else if (*number == '-')
+        r->from = (struct position){POSITION_BEFORE_END, -value};
+    else
+        r->from = (struct position){POSITION_OFFSET, value};
+    return 0;
+}

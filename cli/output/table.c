@@ -1,0 +1,107 @@
+/* Aligned columns, and numbers that people read. */
+#include "cli/output/table.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "cli/output/say.h"
+
+#define COLUMNS_MAX 16
+
+void table_add_text(struct table *t, struct slice text)
+{
+    struct buffer shown = {0};
+    text_show(&shown, text, false);
+    vec_push(&t->cells, slice_to_text(buffer_slice(&shown)));
+    buffer_deinit(&shown);
+}
+
+void table_add(struct table *t, const char *fmt, ...)
+{
+    char text[2048];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    table_add_text(t, slice_from_text(text));
+}
+
+void table_add_number(struct table *t, int64_t value)
+{
+    table_add(t, "%lld", (long long)value);
+}
+
+/* The number of characters. */
+static int width_of(struct slice text)
+{
+    int width = 0;
+    for (size_t i = 0; i < text.size; i++)
+        width += (text.data[i] & 0xc0) != 0x80;
+    return width;
+}
+
+static void line_print(const struct slice *cells, const bool *right, const int *widths, int count)
+{
+    struct buffer line = {0};
+    for (int i = 0; i < count; i++) {
+        int blanks = widths[i] - width_of(cells[i]);
+        buffer_printf(&line, "%*s", right[i] ? blanks : 0, "");
+        buffer_append_slice(&line, cells[i]);
+        buffer_printf(&line, "%*s", right[i] ? 2 : blanks + 2, "");
+    }
+    while (line.size > 0 && line.data[line.size - 1] == ' ')
+        line.size--;
+    printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&line)));
+    buffer_deinit(&line);
+}
+
+void table_print(struct table *t)
+{
+    struct slice rest = slice_from_text(t->heads), heads[COLUMNS_MAX], row[COLUMNS_MAX];
+    int widths[COLUMNS_MAX], count = 0;
+    bool right[COLUMNS_MAX];
+    while (count < COLUMNS_MAX && slice_next(&rest, '|', &heads[count])) {
+        right[count] = heads[count].size > 0 && heads[count].data[0] == '>';
+        heads[count] = slice_of(heads[count].data + right[count], heads[count].size - right[count]);
+        widths[count] = width_of(heads[count]);
+        count++;
+    }
+    for (size_t i = 0; i < t->cells.count; i++)
+        widths[i % (size_t)count] =
+            MAX(widths[i % (size_t)count], width_of(slice_from_text(t->cells.items[i])));
+    line_print(heads, right, widths, count);
+    for (size_t i = 0; i + (size_t)count <= t->cells.count; i += (size_t)count) {
+        for (int k = 0; k < count; k++)
+            row[k] = slice_from_text(t->cells.items[i + (size_t)k]);
+        line_print(row, right, widths, count);
+    }
+    FOR_EACH (cell, t->cells.items, t->cells.count)
+        free(*cell);
+    vec_deinit(&t->cells);
+}
+
+void bytes_text(int64_t bytes, char out[24])
+{
+    static const char *const UNITS[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
+    double value = (double)bytes;
+    int unit = 0;
+    while (value >= 999.5 && unit < 6) {
+        value /= 1000;
+        unit++;
+    }
+    snprintf(out, 24, unit == 0 || value >= 99.5 ? "%.0f %s" : "%.1f %s", value, UNITS[unit]);
+}
+
+void time_text(int64_t ms, char out[32])
+{
+    time_t seconds = (time_t)(ms / 1000 - (ms % 1000 < 0));
+    char text[24];
+    struct tm parts;
+    if (gmtime_r(&seconds, &parts) == NULL || parts.tm_year > 8099 || parts.tm_year < -1900) {
+        snprintf(out, 32, "%lld", (long long)ms);
+        return;
+    }
+    strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
+    snprintf(out, 32, "%s.%03dZ", text, (int)(ms - (int64_t)seconds * 1000));
+}

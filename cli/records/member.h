@@ -1,0 +1,32 @@
+/*
+ * A member of a consumer group, by Kafka's newer protocol (KIP-848): the coordinator decides who
+ * reads what, and the member adds and removes partitions of its reader.
+ */
+#pragma once
+
+#include "cli/records/reader.h"
+
+struct member {
+    struct cluster *cluster;
+    struct reader *reader;
+    struct slice group;
+    const struct slice *topics;
+    int32_t topics_count;
+    struct uuid *ids;           /* of the topics, in the same order */
+    enum position_kind without; /* where to begin without a committed offset */
+    char id[UUID_TEXT_SIZE];
+    int32_t epoch; /* 0: it is not in the group */
+    struct channel *coordinator;
+    int64_t beat_ms, commit_ms; /* when to send the next heartbeat, and the next commit */
+    int64_t lost_ms;            /* since when no heartbeat has been answered; 0: they are */
+};
+
+void member_start(struct member *m, struct cluster *c, struct reader *r, struct slice group,
+                  const struct slice *topics, int32_t topics_count);
+/* Sends what is due: heartbeats, and the offsets of records that were printed. Returns an exit
+ * status. */
+int member_turn(struct member *m) MUST_CHECK;
+/* How long reader_turn() may wait. */
+int member_wait_ms(const struct member *m);
+/* Leaves the group. With `printed`, it commits before. Returns an exit status. */
+int member_stop(struct member *m, bool printed) MUST_CHECK;

@@ -1,0 +1,295 @@
+/* Makes records of lines, files or JSON, and sends them. */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/commands.h"
+#include "cli/records/format.h"
+#include "cli/records/producer.h"
+#include "proto/base/clock.h"
+#include "proto/base64.h"
+#include "proto/json.h"
+#include "proto/wire.h"
+
+#define READ_BYTES (256 << 10)
+#define WAIT_MS    1000
+
+struct input {
+    struct producer producer;
+    bool json, nulls;
+    struct slice delimiter, key_delimiter; /* the second one may be null */
+    struct slice fixed_key;
+    struct buffer headers;
+    int32_t headers_count;
+    int64_t partition; /* -1: by the key */
+    int64_t left;      /* records that are still wanted */
+    int64_t added;
+    int64_t line;
+};
+
+/* --- headers --- */
+
+static void bytes_add(struct buffer *out, struct slice bytes)
+{
+    struct wire_writer w;
+    wire_writer_init(&w, out);
+    /* A size is a signed varint, and null is -1. */
+    wire_put_uvarint(&w, slice_is_null(bytes) ? 1 : (uint32_t)bytes.size << 1);
+    wire_writer_deinit(&w);
+    buffer_append_slice(out, bytes);
+}
+
+static int headers_read(struct input *in, const struct args *a)
+{
+    const char *text;
+    size_t at = 0;
+    while ((text = arg_next(a, "header", &at)) != NULL) {
+        size_t size = strcspn(text, "=");
+        if (size == 0)
+            return say(STATUS_USAGE, "\"%s\" is no header. Write it as name=value", text);
+        bytes_add(&in->headers, slice_of(text, size));
+        bytes_add(&in->headers, slice_from_text(text[size] == '=' ? text + size + 1 : NULL));
+        in->headers_count++;
+    }
+    return STATUS_DONE;
+}
+
+/* --- records --- */
+
+static int add(struct input *in, int64_t timestamp, struct slice key, struct slice value,
+               struct slice headers, int32_t headers_count)
+{
+    int status = producer_add(&in->producer, (int32_t)in->partition, timestamp, key, value, headers,
+                              headers_count);
+    in->added += status == STATUS_DONE;
+    in->left--;
+    return status;
+}
+
+/* Makes a record of a line: the key up to the delimiter, if there is one, and the value. Empty
+ * lines make none, as in kcat. */
+static int line_take(struct input *in, struct slice line)
+{
+    struct slice key = in->fixed_key, value = line, d = in->key_delimiter;
+    const uint8_t *at = d.size > 0 ? memmem(line.data, line.size, d.data, d.size) : NULL;
+    if (line.size == 0)
+        return STATUS_DONE;
+    if (at != NULL) {
+        size_t size = (size_t)(at - line.data);
+        key = in->nulls && size == 0 ? in->fixed_key : slice_of(line.data, size);
+        value = slice_of(at + d.size, line.size - size - d.size);
+        if (in->nulls && value.size == 0)
+            value = SLICE_NULL;
+    }
+    return add(in, clock_wall_ms(), key, value, buffer_slice(&in->headers), in->headers_count);
+}
+
+/* Reads a key or a value: null, a string, or {"base64":"…"}. 0 or -EINVAL. */
+static int json_bytes_read(struct arena *arena, const struct json *in, struct slice *out)
+{
+    const struct json *coded = in != NULL ? json_get(in, "base64") : NULL;
+    struct buffer bytes = {0};
+    *out = SLICE_NULL;
+    if (in == NULL || in->kind == JSON_NULL)
+        return 0;
+    if (in->kind == JSON_STRING) {
+        *out = in->text;
+        return 0;
+    }
+    int rc = coded != NULL && coded->kind == JSON_STRING && base64_decode(coded->text, &bytes)
+                 ? 0
+                 : -EINVAL;
+    if (rc == 0)
+        *out = arena_copy(arena, buffer_slice(&bytes));
+    buffer_deinit(&bytes);
+    return rc;
+}
+
+/* Reads [["name","value"],…], or kcat's ["name","value",…]. Returns their number or -EINVAL. */
+static int json_headers_read(struct arena *arena, const struct json *in, struct buffer *out)
+{
+    int count = 0;
+    const struct json *at = in != NULL && in->kind == JSON_LIST ? in->first : NULL;
+    for (; at != NULL; at = at->next, count++) {
+        const struct json *name = at->kind == JSON_LIST ? at->first : at;
+        const struct json *value = name != NULL ? name->next : NULL;
+        struct slice bytes;
+        if (value == NULL || name->kind != JSON_STRING || json_bytes_read(arena, value, &bytes) < 0)
+            return -EINVAL;
+        bytes_add(out, name->text);
+        bytes_add(out, bytes);
+        at = at->kind == JSON_LIST ? at : value;
+    }
+    return count;
+}
+
+/* Makes a record of a line that `consume --json` or kcat -J printed. */
+static int json_take(struct input *in, struct slice line)
+{
+    struct arena arena;
+    struct buffer headers = {0};
+    struct slice key, value;
+    while (line.size > 0 && isspace(line.data[0]))
+        line = slice_of(line.data + 1, line.size - 1);
+    if (line.size == 0)
+        return STATUS_DONE;
+    arena_init(&arena, 0);
+    const struct json *map = json_read(&arena, line);
+    int count = -EINVAL, status;
+    if (map != NULL && map->kind == JSON_MAP) {
+        const struct json *payload = json_get(map, "value");
+        payload = payload != NULL ? payload : json_get(map, "payload");
+        if (json_bytes_read(&arena, json_get(map, "key"), &key) == 0 &&
+            json_bytes_read(&arena, payload, &value) == 0)
+            count = json_headers_read(&arena, json_get(map, "headers"), &headers);
+    }
+    if (count < 0) {
+        status = say(STATUS_USAGE,
+                     "line %lld is no record: it needs {\"key\":…,\"value\":…}, each "
+                     "a string, null or {\"base64\":…}",
+                     (long long)in->line);
+    } else {
+        const struct json *time = json_get(map, "timestamp");
+        time = time != NULL ? time : json_get(map, "ts");
+        char *digits = slice_to_text(time != NULL ? time->text : SLICE_NULL);
+        int64_t ms = digits != NULL ? strtoll(digits, NULL, 10) : clock_wall_ms();
+        free(digits);
+        status = add(in, ms, key, value, buffer_slice(&headers), count);
+    }
+    buffer_deinit(&headers);
+    arena_deinit(&arena);
+    return status;
+}
+
+/* Takes all whole lines off the buffer; at the end of the input also what is left. */
+static int lines_take(struct input *in, struct buffer *bytes, bool ended)
+{
+    size_t from = 0;
+    int status = STATUS_DONE;
+    while (status == STATUS_DONE && in->left != 0 && from < bytes->size) {
+        const uint8_t *at = bytes->data + from;
+        const uint8_t *end = memmem(at, bytes->size - from, in->delimiter.data, in->delimiter.size);
+        if (end == NULL && !ended)
+            break;
+        size_t size = end != NULL ? (size_t)(end - at) : bytes->size - from;
+        in->line++;
+        status = (in->json ? json_take : line_take)(in, slice_of(at, size));
+        from += size + (end != NULL ? in->delimiter.size : 0);
+    }
+    if (from > 0) {
+        memmove(bytes->data, bytes->data + from, bytes->size - from);
+        bytes->size -= from;
+    }
+    return status;
+}
+
+/* --- input --- */
+
+/* Reads lines, and sends what is there while it waits for more. */
+static int lines_read(struct input *in, int fd)
+{
+    struct buffer bytes = {0};
+    bool ended = false;
+    int status = STATUS_DONE;
+    while (status == STATUS_DONE && !ended && in->left != 0 && interrupts_seen() == 0) {
+        status = producer_turn(&in->producer, fd, WAIT_MS);
+        if (status != STATUS_DONE || !in->producer.input_ready)
+            continue;
+        ssize_t n = read(fd, buffer_reserve(&bytes, READ_BYTES), READ_BYTES);
+        if (n < 0 && errno != EINTR && errno != EAGAIN)
+            status = say(STATUS_USAGE, "the input cannot be read: %s", strerror(errno));
+        bytes.size += n > 0 ? (size_t)n : 0;
+        ended = n == 0;
+        if (status == STATUS_DONE)
+            status = lines_take(in, &bytes, ended);
+    }
+    buffer_deinit(&bytes);
+    return status;
+}
+
+/* Each file is one record. */
+static int file_read(struct input *in, int fd)
+{
+    struct buffer bytes = {0};
+    ssize_t n;
+    do {
+        n = read(fd, buffer_reserve(&bytes, READ_BYTES), READ_BYTES);
+        bytes.size += n > 0 ? (size_t)n : 0;
+    } while (n > 0 && bytes.size < INT32_MAX);
+    int status = n < 0 ? say(STATUS_USAGE, "the input cannot be read: %s", strerror(errno))
+                       : add(in, clock_wall_ms(), in->fixed_key, buffer_slice(&bytes),
+                             buffer_slice(&in->headers), in->headers_count);
+    buffer_deinit(&bytes);
+    return status;
+}
+
+static int input_read(struct input *in, const struct args *a)
+{
+    bool lines = in->json || arg(a, "lines") != NULL;
+    if (a->words.count == 1 && isatty(STDIN_FILENO) && isatty(STDERR_FILENO))
+        fputs("Each line is a record. Ctrl-D ends.\n", stderr);
+    int status = a->words.count == 1 ? lines_read(in, STDIN_FILENO) : STATUS_DONE;
+    for (size_t i = 1; i < a->words.count && status == STATUS_DONE; i++) {
+        int fd = open(a->words.items[i], O_RDONLY | O_CLOEXEC);
+        if (fd < 0)
+            return say(STATUS_USAGE, "cannot read %s: %s", a->words.items[i], strerror(errno));
+        status = (lines ? lines_read : file_read)(in, fd);
+        close(fd);
+    }
+    return status;
+}
+
+static struct slice delimiter_read(const struct args *a, const char *name, const char *absent)
+{
+    char *text = arg(a, name) != NULL || absent != NULL
+                     ? mem_strdup(arg(a, name) != NULL ? arg(a, name) : absent)
+                     : NULL;
+    return text != NULL ? slice_of(text, escapes_replace(text)) : SLICE_NULL;
+}
+
+static int options_read(struct input *in, struct cluster *c, const struct args *a)
+{
+    *in = (struct input){.json = c->json,
+                         .nulls = arg(a, "null") != NULL,
+                         .delimiter = delimiter_read(a, "delimiter", "\n"),
+                         .key_delimiter = delimiter_read(a, "key-delimiter", NULL),
+                         .fixed_key = slice_from_text(arg(a, "with-key")),
+                         .partition = -1,
+                         .left = -1};
+    if (in->delimiter.size == 0)
+        return say(STATUS_USAGE, "--delimiter cannot be empty");
+    if (arg(a, "compression") != NULL)
+        settings_put(&c->settings, "compression.type", arg(a, "compression"));
+    int status = arg_number(a, "partition", -1, INT32_MAX, &in->partition);
+    if (status == STATUS_DONE)
+        status = arg_number(a, "count", 1, INT64_MAX, &in->left);
+    return status == STATUS_DONE ? headers_read(in, a) : status;
+}
+
+int run_produce(struct cluster *c, const struct args *a)
+{
+    static struct input in;
+    struct producer *p = &in.producer;
+    int status = options_read(&in, c, a);
+    if (status == STATUS_DONE)
+        status = producer_start(p, c, slice_from_text(a->words.items[0]));
+    if (status != STATUS_DONE)
+        return status;
+    interrupts_catch();
+    status = input_read(&in, a);
+    /* What was read is sent also after wrong input. After a second Ctrl-C it is not. */
+    int sent = STATUS_DONE;
+    while (sent == STATUS_DONE && !producer_is_idle(p))
+        sent = producer_turn(p, -1, WAIT_MS);
+    int64_t missing = in.added - p->acknowledged;
+    if (missing > 0)
+        say(STATUS_REFUSED, "%lld of %lld records were not acknowledged", (long long)missing,
+            (long long)in.added);
+    producer_stop(p);
+    buffer_deinit(&in.headers);
+    if (status == STATUS_DONE && missing > 0)
+        status = STATUS_REFUSED;
+    return status == STATUS_DONE ? interrupts_seen() : status;
+}

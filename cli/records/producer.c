@@ -1,0 +1,484 @@
+/* Batches, sends and sends again. */
+#include "cli/records/producer.h"
+
+#include <errno.h>
+#include <zlib.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/rng.h"
+
+#define BATCH_BYTES     1000000 /* Kafka's default limit is 1,048,588 */
+#define STICKY_BYTES    100000  /* then other partitions get records without a key */
+#define REQUEST_BYTES   (16 << 20)
+#define PRODUCE_VERSION 12 /* later ones name topics by their ids */
+#define ACKS_MS         30000
+#define DELIVERY_MS     120000
+#define LOOK_EVERY_MS   100
+#define SILENT_MS       2000 /* then it is asked whether the leader is still the same */
+#define CREATED_MS      2000 /* a topic that the broker creates for us is there by then */
+
+/* --- start --- */
+
+static int32_t any_partition(int32_t partitions)
+{
+    uint32_t number;
+    rng_system_bytes(&number, sizeof(number));
+    return (int32_t)(number % (uint32_t)partitions);
+}
+
+static int leaders_take(struct producer *p, const struct metadata_topic_result *topic)
+{
+    p->leaders_unknown = false;
+    FOR_EACH (it, topic->partitions, topic->partitions_count)
+        if (it->partition_index < p->parts_count)
+            p->parts[it->partition_index].leader = it->leader_id;
+    for (int32_t i = 0; i < p->parts_count; i++)
+        p->leaders_unknown = p->leaders_unknown || p->parts[i].leader < 0;
+    return STATUS_DONE;
+}
+
+static int topic_find(struct producer *p)
+{
+    struct cluster *c = p->cluster;
+    struct metadata_topic name = {.name = p->topic};
+    struct metadata_request in = {
+        .topics = &name, .topics_count = 1, .allow_auto_topic_creation = true};
+    struct metadata_response m;
+    int64_t deadline_ms = clock_monotonic_ms() + CREATED_MS;
+    int16_t error;
+    do {
+        int status = cluster_ask(c, NULL, API_METADATA, 12, &in, &m);
+        if (status != STATUS_DONE)
+            return status;
+        error = m.topics_count == 1 ? m.topics->error_code : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    } while (cluster_again(error, deadline_ms));
+    if (error != ERR_NONE)
+        return say_refused(error, SLICE_NULL, "topic " SLICE_FMT, SLICE_ARG(p->topic));
+    p->parts_count = m.topics->partitions_count;
+    p->parts = mem_zalloc(sizeof(*p->parts) * (size_t)p->parts_count);
+    for (int32_t i = 0; i < p->parts_count; i++) {
+        batch_builder_init(&p->parts[i].open);
+        p->parts[i].leader = p->parts[i].asked = -1;
+    }
+    p->sticky = any_partition(p->parts_count);
+    int status = cluster_metadata(c, &p->topic, 1, &m); /* learns where the brokers are */
+    return status == STATUS_DONE && m.topics_count == 1 ? leaders_take(p, m.topics) : status;
+}
+
+static int id_get(struct producer *p)
+{
+    struct init_producer_id_request in;
+    struct init_producer_id_response out;
+    int64_t deadline_ms = clock_monotonic_ms() + p->delivery_ms;
+    init_producer_id_request_init(&in);
+    in.transactional_id = SLICE_NULL;
+    in.transaction_timeout_ms = 60000;
+    do {
+        int status = cluster_ask(p->cluster, NULL, API_INIT_PRODUCER_ID, 5, &in, &out);
+        if (status != STATUS_DONE)
+            return status;
+    } while (cluster_again(out.error_code, deadline_ms));
+    if (out.error_code == ERR_CLUSTER_AUTHORIZATION_FAILED)
+        return STATUS_DONE; /* before Kafka 3.0 that needed a right of its own */
+    if (out.error_code != ERR_NONE)
+        return say_refused(out.error_code, SLICE_NULL, "a producer id");
+    p->producer_id = out.producer_id;
+    p->producer_epoch = out.producer_epoch;
+    return STATUS_DONE;
+}
+
+static int rules_read(struct producer *p, const struct settings *s)
+{
+    const char *codec = setting(s, "compression.type"), *acks = setting(s, "acks");
+    const char *partitioner = setting(s, "partitioner");
+    p->codec = codec == NULL || strcmp(codec, "none") == 0 ? CODEC_NONE : -1;
+    for (int i = CODEC_GZIP; i <= CODEC_ZSTD; i++)
+        if (codec != NULL && strcmp(codec, codec_name(i)) == 0)
+            p->codec = i;
+    if (p->codec < 0)
+        return say(STATUS_USAGE, "\"%s\" is no compression: use none, gzip, snappy, lz4 or zstd",
+                   codec);
+    if (setting(s, "transactional.id") != NULL)
+        return say(STATUS_USAGE, "millrace produce has no transactions");
+    /* With acks=0 nobody would know whether the records have arrived, so it counts as 1. */
+    p->acks = acks != NULL && (strcmp(acks, "1") == 0 || strcmp(acks, "0") == 0) ? 1 : -1;
+    p->by_crc = partitioner != NULL && strncmp(partitioner, "consistent", 10) == 0;
+    p->delivery_ms = setting_number(s, "delivery.timeout.ms", DELIVERY_MS);
+    return STATUS_DONE;
+}
+
+int producer_start(struct producer *p, struct cluster *c, struct slice topic)
+{
+    *p = (struct producer){.cluster = c,
+                           .topic = topic,
+                           .producer_id = BATCH_NO_PRODUCER,
+                           .producer_epoch = -1,
+                           .batch_max = BATCH_BYTES};
+    int status = rules_read(p, &c->settings);
+    if (status == STATUS_DONE)
+        status = topic_find(p);
+    if (status == STATUS_DONE && p->acks < 0 &&
+        !setting_is(&c->settings, "enable.idempotence", "false"))
+        status = id_get(p);
+    return status;
+}
+
+void producer_stop(struct producer *p)
+{
+    for (int32_t i = 0; i < p->parts_count; i++) {
+        batch_builder_deinit(&p->parts[i].open);
+        buffer_deinit(&p->parts[i].sent);
+    }
+    free(p->parts);
+    p->parts = NULL;
+    p->parts_count = 0;
+}
+
+/* --- records --- */
+
+/* Kafka's hash of keys. */
+static uint32_t murmur2(struct slice key)
+{
+    const uint32_t m = 0x5bd1e995;
+    uint32_t h = 0x9747b28c ^ (uint32_t)key.size;
+    size_t i = 0;
+    for (; i + 4 <= key.size; i += 4) {
+        uint32_t k = (uint32_t)key.data[i] | (uint32_t)key.data[i + 1] << 8 |
+                     (uint32_t)key.data[i + 2] << 16 | (uint32_t)key.data[i + 3] << 24;
+        k *= m;
+        k ^= k >> 24;
+        h = (h * m) ^ (k * m);
+    }
+    for (size_t left = key.size - i; left > 0; left--)
+        h ^= (uint32_t)key.data[i + left - 1] << (8 * (left - 1));
+    if (key.size % 4 != 0)
+        h *= m;
+    h ^= h >> 13;
+    h *= m;
+    return h ^ h >> 15;
+}
+
+int32_t partition_of(struct slice key, int32_t partitions, bool by_crc)
+{
+    uint32_t hash =
+        by_crc ? (uint32_t)crc32(0, key.data, (uInt)key.size) : murmur2(key) & 0x7fffffff;
+    return (int32_t)(hash % (uint32_t)partitions);
+}
+
+static size_t open_size(const struct producer_part *part)
+{
+    return part->open.header.records_count > 0 ? part->open.body.size + BATCH_HEADER_SIZE : 0;
+}
+
+static bool has_work(const struct producer_part *part)
+{
+    return part->sent.size > 0 || open_size(part) > 0;
+}
+
+int producer_add(struct producer *p, int32_t partition, int64_t timestamp, struct slice key,
+                 struct slice value, struct slice headers, int32_t headers_count)
+{
+    size_t size = key.size + value.size + headers.size + 64;
+    bool keyless = slice_is_null(key) || (p->by_crc && key.size == 0);
+    int status = STATUS_DONE;
+    if (partition < 0 && keyless && open_size(&p->parts[p->sticky]) > STICKY_BYTES)
+        p->sticky = any_partition(p->parts_count);
+    if (partition < 0)
+        partition = keyless ? p->sticky : partition_of(key, p->parts_count, p->by_crc);
+    if (partition >= p->parts_count)
+        return say(STATUS_USAGE, "there is no partition %d", partition);
+    struct producer_part *part = &p->parts[partition];
+    while (status == STATUS_DONE && open_size(part) > 0 && open_size(part) + size > p->batch_max)
+        status = producer_turn(p, -1, 1000);
+    if (!has_work(part))
+        part->since_ms = clock_monotonic_ms();
+    if (status == STATUS_DONE)
+        batch_builder_append(&part->open, timestamp, key, value, headers, headers_count);
+    return status;
+}
+
+bool producer_is_idle(const struct producer *p)
+{
+    for (int32_t i = 0; i < p->parts_count; i++)
+        if (has_work(&p->parts[i]))
+            return false;
+    return true;
+}
+
+/* --- batches --- */
+
+/* Moves the records of a batch to the end of others. `bytes`: as long as the first batch is
+ * smaller; the rest goes to the second one. */
+static void records_move(const struct batch_builder *from, size_t bytes, struct batch_builder *to,
+                         struct batch_builder *rest)
+{
+    struct record_iter it = record_iter(buffer_slice(&from->body));
+    struct record r;
+    while (from->header.records_count > 0 && record_next(&it, &r) == 1) {
+        bool fits = to->header.records_count == 0 || to->body.size + r.size < bytes;
+        batch_builder_append(fits ? to : rest, record_timestamp(&from->header, &r), r.key, r.value,
+                             r.headers, r.headers_count);
+        bytes = fits ? bytes : 0; /* the order stays */
+    }
+}
+
+/* Finishes a batch of what is open, or of its beginning if that is too much for the topic. */
+static int batch_close(struct producer *p, struct producer_part *part)
+{
+    struct batch_builder b, rest;
+    batch_builder_init(&rest);
+    if (part->open.body.size <= p->batch_max) {
+        b = part->open;
+    } else {
+        batch_builder_init(&b);
+        records_move(&part->open, p->batch_max, &b, &rest);
+        batch_builder_deinit(&part->open);
+    }
+    part->open = rest;
+    b.header.producer_id = p->producer_id;
+    b.header.producer_epoch = p->producer_epoch;
+    b.header.base_sequence = p->producer_id >= 0 ? part->sequence : BATCH_NO_SEQUENCE;
+    part->sent_records = b.header.records_count;
+    part->sent_body = b.body.size;
+    buffer_clear(&part->sent);
+    int rc = batch_builder_finish(&b, p->codec, CODEC_LEVEL_DEFAULT, &part->sent);
+    batch_builder_deinit(&b);
+    if (part == &p->parts[p->sticky])
+        p->sticky = any_partition(p->parts_count);
+    return rc == 0 ? STATUS_DONE : say(STATUS_REFUSED, "compression failed: %s", strerror(-rc));
+}
+
+/* The batch was too large for the topic, and is no part of it. Its records go back in front of
+ * those that wait, for smaller batches. */
+static int batch_reopen(struct producer *p, struct producer_part *part)
+{
+    struct buffer scratch = {0};
+    struct slice body = SLICE_NULL;
+    struct batch_builder old = {0}, all;
+    batch_builder_init(&all);
+    int rc = batch_header_decode(buffer_slice(&part->sent), &old.header);
+    if (rc == 0)
+        rc = batch_body(buffer_slice(&part->sent), &old.header, INT32_MAX, &scratch, &body);
+    if (rc == 0) {
+        old.body = (struct buffer){.data = (uint8_t *)(uintptr_t)body.data, .size = body.size};
+        records_move(&old, SIZE_MAX, &all, &all);
+        records_move(&part->open, SIZE_MAX, &all, &all);
+        batch_builder_deinit(&part->open);
+        part->open = all;
+        p->batch_max = MIN(p->batch_max, part->sent_body / 2);
+        buffer_clear(&part->sent);
+    }
+    buffer_deinit(&scratch);
+    return rc == 0 ? STATUS_DONE
+                   : say(STATUS_REFUSED, "a batch cannot be divided: %s", strerror(-rc));
+}
+
+static void batch_end(struct producer_part *part)
+{
+    part->sent_records = 0;
+    part->since_ms = clock_monotonic_ms();
+    buffer_clear(&part->sent);
+}
+
+/* --- answers --- */
+
+/* Sequence numbers go on from 0 after the largest. */
+static int32_t sequence_after(int32_t sequence, int32_t records)
+{
+    return (int32_t)(((uint32_t)sequence + (uint32_t)records) & INT32_MAX);
+}
+
+/* Whether the broker means these records, and would take others. */
+static bool is_about_records(int16_t error)
+{
+    return error == ERR_MESSAGE_TOO_LARGE || error == ERR_INVALID_RECORD ||
+           error == ERR_INVALID_TIMESTAMP || error == ERR_RECORD_LIST_TOO_LARGE;
+}
+
+static int refused(struct producer *p, struct producer_part *part,
+                   const struct produce_partition_result *in)
+{
+    struct slice reason = in->error_message;
+    if (in->record_errors_count > 0 && in->record_errors->batch_index_error_message.size > 0)
+        reason = in->record_errors->batch_index_error_message;
+    int status = say_refused(in->error_code, reason, "%d records for partition %d",
+                             part->sent_records, in->index);
+    p->failed += part->sent_records;
+    batch_end(part);
+    return is_about_records(in->error_code) ? STATUS_DONE : status;
+}
+
+static int part_take(struct producer *p, struct producer_part *part,
+                     const struct produce_partition_result *in)
+{
+    part->asked = -1;
+    if (in->error_code == ERR_NONE || in->error_code == ERR_DUPLICATE_SEQUENCE_NUMBER) {
+        p->acknowledged += part->sent_records;
+        part->sequence = sequence_after(part->sequence, part->sent_records);
+        batch_end(part);
+        return STATUS_DONE;
+    }
+    if (error_is_retriable(in->error_code) && in->error_code != ERR_CORRUPT_MESSAGE) {
+        part->again_ms = clock_monotonic_ms() + LOOK_EVERY_MS;
+        p->leaders_unknown = true;
+        return STATUS_DONE;
+    }
+    if (in->error_code == ERR_MESSAGE_TOO_LARGE && part->sent_records > 1)
+        return batch_reopen(p, part);
+    return refused(p, part, in);
+}
+
+static int answer_take(struct producer *p, const struct cluster_node *node)
+{
+    struct produce_response out;
+    struct arena arena;
+    int status = STATUS_DONE;
+    arena_init(&arena, 0);
+    int rc = channel_answer(node->stream, &arena, &out);
+    for (int32_t i = 0; rc == 0 && status == STATUS_DONE && i < out.responses_count; i++)
+        FOR_EACH (it, out.responses[i].partition_responses,
+                  out.responses[i].partition_responses_count)
+            if (status == STATUS_DONE && it->index >= 0 && it->index < p->parts_count &&
+                p->parts[it->index].asked == node->id)
+                status = part_take(p, &p->parts[it->index], it);
+    arena_deinit(&arena);
+    return rc == 0 ? status : say(STATUS_REFUSED, "the broker's answer cannot be read");
+}
+
+/* --- requests --- */
+
+/* Whether a broker should get something for this partition now. */
+static bool is_due(const struct producer_part *part, int32_t node_id)
+{
+    return part->leader == node_id && part->asked < 0 && has_work(part) &&
+           part->again_ms <= clock_monotonic_ms();
+}
+
+static int request_send(struct producer *p, struct cluster_node *node)
+{
+    struct arena arena;
+    struct produce_topic topic = {.name = p->topic};
+    struct produce_request in = {
+        .acks = p->acks, .timeout_ms = ACKS_MS, .topic_data = &topic, .topic_data_count = 1};
+    size_t bytes = 0;
+    int status = STATUS_DONE;
+    int16_t version = channel_version(node->stream, API_PRODUCE, PRODUCE_VERSION);
+    if (version < 0)
+        return say(STATUS_REFUSED, "broker %d is too old", node->id);
+    arena_init(&arena, 0);
+    topic.partition_data = produce_partition_array(&arena, p->parts_count);
+    for (int32_t i = 0; i < p->parts_count && bytes < REQUEST_BYTES && status == STATUS_DONE; i++) {
+        struct producer_part *part = &p->parts[i];
+        if (!is_due(part, node->id))
+            continue;
+        if (part->sent.size == 0)
+            status = batch_close(p, part);
+        part->asked = node->id;
+        bytes += part->sent.size;
+        topic.partition_data[topic.partition_data_count++] =
+            (struct produce_partition){.index = i, .records = buffer_slice(&part->sent)};
+    }
+    if (status == STATUS_DONE && bytes > 0)
+        channel_send(node->stream, API_PRODUCE, version, &in);
+    arena_deinit(&arena);
+    return status;
+}
+
+static bool is_wanted(const struct producer *p, int32_t node_id)
+{
+    for (int32_t i = 0; i < p->parts_count; i++)
+        if (is_due(&p->parts[i], node_id))
+            return true;
+    return false;
+}
+
+/* Gives up questions whose connection has gone, or whose broker leads no more. */
+static void questions_check(struct producer *p)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    for (int32_t i = 0; i < p->parts_count; i++) {
+        struct producer_part *part = &p->parts[i];
+        struct cluster_node *node = part->asked >= 0 ? cluster_node(p->cluster, part->asked) : NULL;
+        bool waits = node != NULL && node->stream != NULL && node->stream->api != NULL;
+        if (waits && part->leader != part->asked) {
+            cluster_stream_close(node);
+            waits = false;
+        }
+        if (!waits)
+            part->asked = -1;
+        else if (now_ms - node->stream->moved_ms > SILENT_MS)
+            p->leaders_unknown = true;
+    }
+}
+
+static void leaders_look(struct producer *p)
+{
+    struct metadata_response m;
+    int64_t now_ms = clock_monotonic_ms();
+    if (!p->leaders_unknown || now_ms - p->looked_ms < LOOK_EVERY_MS)
+        return;
+    struct arena kept = cluster_scratch(p->cluster);
+    p->looked_ms = now_ms;
+    if (cluster_metadata_again(p->cluster, &p->topic, 1, &m) && m.topics_count == 1)
+        leaders_take(p, m.topics);
+    cluster_scratch_end(p->cluster, kept);
+}
+
+/* Ends when a record has waited for too long. */
+static int deadline_check(const struct producer *p)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    for (int32_t i = 0; i < p->parts_count; i++)
+        if (has_work(&p->parts[i]) && now_ms - p->parts[i].since_ms > p->delivery_ms)
+            return say(STATUS_REFUSED, "partition %d has taken nothing for %lld s", i,
+                       (long long)p->delivery_ms / 1000);
+    return STATUS_DONE;
+}
+
+/* Sends what is due. Returns an exit status; *waiting: something has to be tried again soon. */
+static int send_all(struct producer *p, bool *waiting)
+{
+    int status = STATUS_DONE;
+    FOR_EACH (node, p->cluster->nodes.items, p->cluster->nodes.count) {
+        if (status != STATUS_DONE || !is_wanted(p, node->id))
+            continue;
+        if (!cluster_stream(p->cluster, node))
+            p->leaders_unknown = true;
+        else if (node->stream->api == NULL)
+            status = request_send(p, node);
+    }
+    *waiting = false;
+    for (int32_t i = 0; i < p->parts_count; i++) {
+        const struct producer_part *part = &p->parts[i];
+        const struct cluster_node *node = cluster_node(p->cluster, part->leader);
+        bool busy = node != NULL && node->stream != NULL && node->stream->api != NULL;
+        *waiting = *waiting || (has_work(part) && part->asked < 0 && !busy);
+    }
+    return status;
+}
+
+int producer_turn(struct producer *p, int input_fd, int wait_ms)
+{
+    struct cluster *c = p->cluster;
+    bool waiting;
+    leaders_look(p);
+    questions_check(p);
+    int status = send_all(p, &waiting);
+    if (status != STATUS_DONE)
+        return status;
+    struct pollfd *waits =
+        cluster_wait(c, input_fd, waiting ? MIN(wait_ms, LOOK_EVERY_MS) : wait_ms);
+    p->input_ready = waits[c->nodes.count].revents != 0;
+    for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE; i++) {
+        struct cluster_node *node = &c->nodes.items[i];
+        int rc = waits[i].revents != 0 ? channel_turn(node->stream) : 0;
+        if (rc > 0)
+            status = answer_take(p, node);
+        if (rc >= 0)
+            continue;
+        cluster_stream_close(node); /* its batches are sent again */
+        p->leaders_unknown = true;
+    }
+    free(waits);
+    return status == STATUS_DONE ? deadline_check(p) : status;
+}

@@ -1,0 +1,52 @@
+/*
+ * Sends records to the leaders of a topic's partitions. A partition has one batch under way and one
+ * that fills meanwhile, so that batches grow when records come faster than answers. With a producer
+ * id, a batch that has to be sent again is not there twice.
+ */
+#pragma once
+
+#include "cli/client/cluster.h"
+#include "proto/records.h"
+
+struct producer_part {
+    int32_t leader;
+    struct batch_builder open;
+    struct buffer sent; /* the finished batch; size 0: none */
+    size_t sent_body;   /* its size before compression */
+    int32_t sent_records;
+    int32_t sequence; /* of the finished batch, otherwise of the next one */
+    int32_t asked;    /* the broker that has the batch in a request; -1: none */
+    int64_t since_ms; /* how long the oldest record has waited */
+    int64_t again_ms; /* not to be sent before */
+};
+
+struct producer {
+    struct cluster *cluster;
+    struct slice topic;
+    struct producer_part *parts;
+    int32_t parts_count, sticky; /* `sticky` takes records without a key */
+    size_t batch_max;            /* it shrinks when the topic refuses larger batches */
+    int codec;
+    int16_t acks;
+    bool by_crc; /* partitions are chosen as librdkafka does, not as Java does */
+    int64_t producer_id, delivery_ms;
+    int16_t producer_epoch;
+    int64_t acknowledged, failed;
+    int64_t looked_ms;
+    bool leaders_unknown, input_ready;
+};
+
+/* Returns an exit status. */
+int producer_start(struct producer *p, struct cluster *c, struct slice topic) MUST_CHECK;
+void producer_stop(struct producer *p);
+/* Which partition a key belongs to. Pure. */
+int32_t partition_of(struct slice key, int32_t partitions, bool by_crc);
+/* Adds a record; partition -1: by its key. Waits while the partition has no room. Returns an exit
+ * status. */
+int producer_add(struct producer *p, int32_t partition, int64_t timestamp, struct slice key,
+                 struct slice value, struct slice headers, int32_t headers_count) MUST_CHECK;
+/* Sends what there is, and takes answers. Waits for them for at most wait_ms, or until input_fd
+ * (-1: none) can be read: then input_ready is set. Returns an exit status. */
+int producer_turn(struct producer *p, int input_fd, int wait_ms) MUST_CHECK;
+/* Whether every record has been answered. */
+bool producer_is_idle(const struct producer *p);

@@ -1,0 +1,353 @@
+/* Fetches records. */
+#include "cli/records/reader.h"
+
+#include <errno.h>
+
+#include "proto/base/clock.h"
+#include "proto/records.h"
+
+#define FETCH_WAIT_MS   500
+#define FETCH_BYTES     (50 << 20)
+#define PARTITION_BYTES (1 << 20)
+#define BODY_BYTES_MAX  (1u << 30)
+#define LOOK_EVERY_MS   100
+#define SILENT_MS       5000
+#define SILENCE_MAX_MS  60000 /* without any broker for so long, reading ends */
+#define FETCH_VERSION   12    /* later ones name topics by their ids */
+
+void reader_start(struct reader *r, struct cluster *c, reader_deliver *deliver, void *arg)
+{
+    *r = (struct reader){.cluster = c,
+                         .deliver = deliver,
+                         .arg = arg,
+                         .leaders_unknown = true,
+                         .heard_ms = clock_monotonic_ms()};
+    r->isolation = !setting_is(&c->settings, "isolation.level", "read_uncommitted");
+}
+
+void reader_stop(struct reader *r)
+{
+    vec_deinit(&r->parts);
+    buffer_deinit(&r->scratch);
+}
+
+void reader_add(struct reader *r, struct slice topic, int32_t partition, int64_t position)
+{
+    struct reader_part new = {.topic = topic,
+                              .partition = partition,
+                              .leader = -1,
+                              .position = position,
+                              .asked = -1,
+                              .stop = INT64_MAX,
+                              .stop_ms = INT64_MAX,
+                              .committed = position};
+    size_t at = r->parts.count; /* the partitions of a topic stand together */
+    while (at > 0 && !slice_equal(r->parts.items[at - 1].topic, topic))
+        at--;
+    at = at > 0 ? at : r->parts.count;
+    vec_insert(&r->parts, at, new);
+    r->leaders_unknown = true;
+}
+
+bool reader_is_done(const struct reader *r)
+{
+    FOR_EACH (part, r->parts.items, r->parts.count)
+        if (!part->done)
+            return false;
+    return true;
+}
+
+static struct reader_part *find(const struct reader *r, struct slice topic, int32_t partition)
+{
+    FOR_EACH (part, r->parts.items, r->parts.count)
+        if (part->partition == partition && slice_equal(part->topic, topic))
+            return part;
+    return NULL;
+}
+
+/* --- leaders --- */
+
+static int leaders_take(struct reader *r, const struct metadata_response *m)
+{
+    r->leaders_unknown = false;
+    FOR_EACH (topic, m->topics, m->topics_count) {
+        if (topic->error_code != ERR_NONE && !error_is_retriable(topic->error_code))
+            return say_refused(topic->error_code, SLICE_NULL, "topic " SLICE_FMT,
+                               SLICE_ARG(topic->name));
+        FOR_EACH (p, topic->partitions, topic->partitions_count) {
+            struct reader_part *part = find(r, topic->name, p->partition_index);
+            if (part != NULL)
+                part->leader = p->leader_id;
+        }
+    }
+    FOR_EACH (part, r->parts.items, r->parts.count)
+        r->leaders_unknown = r->leaders_unknown || (!part->done && part->leader < 0);
+    return STATUS_DONE;
+}
+
+static int leaders_look(struct reader *r)
+{
+    struct cluster *c = r->cluster;
+    struct metadata_response m;
+    int64_t now_ms = clock_monotonic_ms();
+    int status = STATUS_DONE;
+    if (!r->leaders_unknown || now_ms - r->looked_ms < LOOK_EVERY_MS || r->parts.count == 0)
+        return STATUS_DONE;
+    struct arena kept = cluster_scratch(c);
+    struct slice *names = arena_need(&c->arena, sizeof(*names) * r->parts.count);
+    int32_t count = 0;
+    FOR_EACH (part, r->parts.items, r->parts.count)
+        if (part == r->parts.items || !slice_equal(part->topic, part[-1].topic))
+            names[count++] = part->topic;
+    r->looked_ms = now_ms;
+    if (cluster_metadata_again(c, names, count, &m))
+        status = leaders_take(r, &m);
+    cluster_scratch_end(c, kept);
+    return status;
+}
+
+/* --- records --- */
+
+/* Producers whose transactions were aborted, as far as the reading has come. */
+struct aborted {
+    const struct fetch_aborted_transaction *left;
+    int32_t count;
+    VEC(int64_t) producers;
+};
+
+/* Whether a batch has to be left out. */
+static bool is_aborted(struct aborted *a, struct slice batch, const struct batch_header *h)
+{
+    struct control_record marker;
+    for (int32_t i = 0; i < a->count;) {
+        if (a->left[i].first_offset > batch_last_offset(h)) {
+            i++;
+            continue;
+        }
+        vec_push(&a->producers, a->left[i].producer_id);
+        a->left++;
+        a->count--;
+    }
+    if (batch_is_control(h)) {
+        bool abort = batch_control_decode(batch, &marker) == 0 && marker.type == CONTROL_ABORT;
+        for (size_t i = 0; i < a->producers.count && abort; i++)
+            if (a->producers.items[i] == h->producer_id) {
+                vec_remove(&a->producers, i);
+                break;
+            }
+        return true;
+    }
+    for (size_t i = 0; i < a->producers.count && batch_is_transactional(h); i++)
+        if (a->producers.items[i] == h->producer_id)
+            return true;
+    return false;
+}
+
+/* Delivers the records of one batch. 0 or -errno. */
+static int batch_deliver(struct reader *r, struct reader_part *part, struct slice batch,
+                         const struct batch_header *h)
+{
+    struct slice body;
+    struct record record;
+    int rc = batch_body(batch, h, BODY_BYTES_MAX, &r->scratch, &body);
+    struct record_iter it = record_iter(body);
+    while (rc == 0 && !part->done && !r->stopped && (rc = record_next(&it, &record)) > 0) {
+        struct shown shown = {.topic = part->topic,
+                              .partition = part->partition,
+                              .leader_epoch = h->leader_epoch,
+                              .broker = part->leader,
+                              .offset = h->base_offset + record.offset_delta,
+                              .timestamp = record_timestamp(h, &record),
+                              .log_append_time = batch_is_log_append_time(h),
+                              .key = record.key,
+                              .value = record.value,
+                              .headers = record.headers};
+        rc = 0;
+        if (shown.offset < part->position)
+            continue;
+        part->done = shown.offset >= part->stop || shown.timestamp >= part->stop_ms;
+        if (part->done)
+            break;
+        part->position = shown.offset + 1;
+        r->stopped = !r->deliver(r->arg, &shown);
+    }
+    return rc;
+}
+
+static int records_deliver(struct reader *r, struct reader_part *part,
+                           const struct fetch_partition_result *in)
+{
+    struct aborted aborted = {.left = in->aborted_transactions,
+                              .count = MAX(in->aborted_transactions_count, 0)};
+    struct slice rest = in->records.bytes, batch;
+    struct batch_header h;
+    int rc = 0;
+    while (rc == 0 && !part->done && !r->stopped && (rc = batch_next(&rest, &batch, &h)) > 0) {
+        rc = batch_crc_matches(batch) ? 0 : -EBADMSG;
+        bool left_out = r->isolation != 0 ? is_aborted(&aborted, batch, &h) : batch_is_control(&h);
+        if (rc == 0 && !left_out && batch_last_offset(&h) >= part->position)
+            rc = batch_deliver(r, part, batch, &h);
+        if (rc == 0 && !part->done && !r->stopped)
+            part->position = MAX(part->position, batch_next_offset(&h));
+    }
+    vec_deinit(&aborted.producers);
+    return rc;
+}
+
+/* The offset is not there any more, or not yet: it goes on with the next one that is. */
+static int position_mend(struct reader *r, struct reader_part *part)
+{
+    struct arena kept = cluster_scratch(r->cluster);
+    struct place place = {.topic = part->topic, .partition = part->partition};
+    struct position wanted = {POSITION_OFFSET, part->position};
+    int status = offsets_resolve(r->cluster, &place, 1, wanted, r->isolation);
+    if (status == STATUS_DONE && place.error_code == ERR_NONE) {
+        say(STATUS_DONE,
+            "topic " SLICE_FMT ", partition %d: offset %lld is not there, going on "
+            "with %lld",
+            SLICE_ARG(part->topic), part->partition, (long long)part->position,
+            (long long)place.offset);
+        part->position = place.offset;
+        part->lost = false;
+    }
+    cluster_scratch_end(r->cluster, kept);
+    return status;
+}
+
+static int part_take(struct reader *r, struct reader_part *part,
+                     const struct fetch_partition_result *in)
+{
+    part->lost = in->error_code == ERR_OFFSET_OUT_OF_RANGE; /* mended by the next turn */
+    if (part->lost)
+        return STATUS_DONE;
+    if (in->error_code != ERR_NONE && error_is_retriable(in->error_code)) {
+        r->leaders_unknown = true;
+        return STATUS_DONE;
+    }
+    if (in->error_code != ERR_NONE)
+        return say_refused(in->error_code, SLICE_NULL, "topic " SLICE_FMT ", partition %d",
+                           SLICE_ARG(part->topic), part->partition);
+    int rc = records_deliver(r, part, in);
+    if (rc < 0)
+        return say(STATUS_REFUSED,
+                   "topic " SLICE_FMT ", partition %d: the batch at offset %lld "
+                   "cannot be read",
+                   SLICE_ARG(part->topic), part->partition, (long long)part->position);
+    int64_t end = r->isolation != 0 ? in->last_stable_offset : in->high_watermark;
+    part->at_end = part->position >= end;
+    part->done = part->done || part->position >= part->stop || (part->at_end && r->stop_at_end);
+    return STATUS_DONE;
+}
+
+static int answer_take(struct reader *r, struct channel *channel)
+{
+    struct fetch_response out;
+    struct arena arena;
+    int status = STATUS_DONE;
+    arena_init(&arena, 0);
+    int rc = channel_answer(channel, &arena, &out);
+    if (rc == 0 && out.error_code != ERR_NONE)
+        status = say_refused(out.error_code, SLICE_NULL, "Fetch");
+    for (int32_t i = 0; rc == 0 && status == STATUS_DONE && i < out.responses_count; i++)
+        FOR_EACH (p, out.responses[i].partitions, out.responses[i].partitions_count) {
+            struct reader_part *part = find(r, out.responses[i].topic, p->partition_index);
+            if (part != NULL && part->asked == part->position && !part->done && !r->stopped &&
+                status == STATUS_DONE)
+                status = part_take(r, part, p);
+        }
+    arena_deinit(&arena);
+    return rc == 0 ? status : say(STATUS_REFUSED, "the broker's answer cannot be read");
+}
+
+/* --- asking --- */
+
+static void fetch_send(struct reader *r, struct cluster_node *node)
+{
+    struct arena arena;
+    struct fetch_request in;
+    struct fetch_topic *topic = NULL;
+    arena_init(&arena, 0);
+    fetch_request_init(&in);
+    in.max_wait_ms = r->stop_at_end ? 0 : FETCH_WAIT_MS;
+    in.min_bytes = 1;
+    in.max_bytes = (int32_t)setting_number(&r->cluster->settings, "fetch.max.bytes", FETCH_BYTES);
+    in.isolation_level = r->isolation;
+    in.topics = fetch_topic_array(&arena, (int32_t)r->parts.count);
+    FOR_EACH (part, r->parts.items, r->parts.count) {
+        if (part->leader != node->id || part->done || part->lost)
+            continue;
+        if (topic == NULL || !slice_equal(topic->topic, part->topic)) {
+            topic = &in.topics[in.topics_count++];
+            topic->topic = part->topic;
+            topic->partitions = fetch_partition_array(&arena, (int32_t)r->parts.count);
+        }
+        struct fetch_partition *p = &topic->partitions[topic->partitions_count++];
+        p->partition = part->partition;
+        p->fetch_offset = part->asked = part->position;
+        p->partition_max_bytes = (int32_t)setting_number(
+            &r->cluster->settings, "max.partition.fetch.bytes", PARTITION_BYTES);
+    }
+    int16_t version = channel_version(node->stream, API_FETCH, FETCH_VERSION);
+    if (in.topics_count > 0 && version >= 0)
+        channel_send(node->stream, API_FETCH, version, &in);
+    arena_deinit(&arena);
+}
+
+static bool is_wanted(const struct reader *r, const struct cluster_node *node)
+{
+    FOR_EACH (part, r->parts.items, r->parts.count)
+        if (part->leader == node->id && !part->done && !part->lost)
+            return true;
+    return false;
+}
+
+/* Connects to each leader, and asks those that have no question yet. */
+static void ask_all(struct reader *r)
+{
+    FOR_EACH (node, r->cluster->nodes.items, r->cluster->nodes.count) {
+        if (!is_wanted(r, node))
+            continue;
+        if (!cluster_stream(r->cluster, node))
+            r->leaders_unknown = true;
+        else if (node->stream->api == NULL)
+            fetch_send(r, node);
+    }
+}
+
+/* A broker answers a Fetch within FETCH_WAIT_MS, unless it has stopped. */
+static bool is_silent(const struct channel *stream)
+{
+    return stream != NULL && stream->api != NULL &&
+           clock_monotonic_ms() - stream->moved_ms > FETCH_WAIT_MS + SILENT_MS;
+}
+
+int reader_turn(struct reader *r, int wait_ms)
+{
+    struct cluster *c = r->cluster;
+    int status = leaders_look(r);
+    FOR_EACH (part, r->parts.items, r->parts.count)
+        if (part->lost && status == STATUS_DONE)
+            status = position_mend(r, part);
+    if (status != STATUS_DONE)
+        return status;
+    ask_all(r);
+    if (reader_is_done(r)) /* a group's member without partitions hears of nobody, and waits */
+        r->heard_ms = clock_monotonic_ms();
+    struct pollfd *waits =
+        cluster_wait(c, -1, r->leaders_unknown ? MIN(wait_ms, LOOK_EVERY_MS) : wait_ms);
+    for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE && !r->stopped; i++) {
+        struct cluster_node *node = &c->nodes.items[i];
+        int rc = waits[i].revents != 0 ? channel_turn(node->stream) : 0;
+        if (rc > 0) {
+            r->heard_ms = clock_monotonic_ms();
+            status = answer_take(r, node->stream);
+        } else if (rc < 0 || is_silent(node->stream)) {
+            cluster_stream_close(node);
+            r->leaders_unknown = true;
+        }
+    }
+    free(waits);
+    if (status == STATUS_DONE && clock_monotonic_ms() - r->heard_ms > SILENCE_MAX_MS)
+        status = say(STATUS_UNREACHED, "no broker has answered for %d s", SILENCE_MAX_MS / 1000);
+    return status;
+}
