@@ -9,8 +9,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "cli/format.h"
-#include "cli/say.h"
+#include "cli/output/say.h"
+#include "cli/records/format.h"
 #include "proto/base/check.h"
 
 /* Headers a=1, a=null. */

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "cli/cluster.h"
-#include "cli/scram.h"
+#include "cli/client/cluster.h"
+#include "cli/client/scram.h"
 
 static void assert_text(struct buffer *b, const char *wanted)
 {
