@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Write the console's files as a C source with the table of web/files.h.
 
-usage: pack.py OUT.c FILE ...
+usage: pack.py OUTPUT FILE ...
 
 The page is served at "/", all other files below "/static/HASH/". HASH covers every file, so a
 browser never mixes modules of two versions. The same files give the same output.
