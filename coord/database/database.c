@@ -38,6 +38,8 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_PUT_ACL] = "INSERT OR REPLACE INTO acls VALUES(?,?,?,?,?,?,?)",
     [DATABASE_DELETE_ACL] = "DELETE FROM acls WHERE resource=? AND pattern=? AND name=?"
                             " AND principal=? AND host=? AND operation=? AND permission=?",
+    [DATABASE_PUT_TOKEN] = "INSERT OR REPLACE INTO delegation_tokens VALUES(?,?,?,?,?,?,?,?)",
+    [DATABASE_DELETE_TOKEN] = "DELETE FROM delegation_tokens WHERE token_id=?",
     [DATABASE_PUT_GROUP] = "INSERT OR REPLACE INTO \"groups\" VALUES(?,?)",
     [DATABASE_DELETE_GROUP] = "DELETE FROM \"groups\" WHERE group_id=?",
     [DATABASE_PUT_OFFSET] = "INSERT OR REPLACE INTO group_offsets VALUES(?,?,?,?,?,?,?,?)",
@@ -333,6 +335,24 @@ static void put_user(struct database *s, const struct image *img, const struct c
     run(s, which);
 }
 
+static void put_token(struct database *s, const struct image *img, struct slice id)
+{
+    const struct image_token *token = image_find_token(img, id);
+    enum database_statement which = token != NULL ? DATABASE_PUT_TOKEN : DATABASE_DELETE_TOKEN;
+    sqlite3_stmt *st = s->statements[which];
+    database_bind_text(st, 1, id);
+    if (token != NULL) {
+        database_bind_text(st, 2, token->owner);
+        database_bind_text(st, 3, token->requester);
+        database_bind_blob(st, 4, token->renewers);
+        database_bind_blob(st, 5, token->fingerprint);
+        sqlite3_bind_int64(st, 6, token->issue_ms);
+        sqlite3_bind_int64(st, 7, token->expiry_ms);
+        sqlite3_bind_int64(st, 8, token->max_ms);
+    }
+    run(s, which);
+}
+
 static void put_acl(struct database *s, const struct image *img, const struct acl *acl)
 {
     enum database_statement which =
@@ -535,6 +555,9 @@ static void put(struct database *s, const struct change *c, const struct image *
         break;
     case CHANGE_USER:
         put_user(s, img, c);
+        break;
+    case CHANGE_TOKEN:
+        put_token(s, img, c->key);
         break;
     case CHANGE_ACL:
         put_acl(s, img, c->acl);

@@ -221,6 +221,29 @@ static void load_users(struct database *s, struct metadata *m, struct arena *are
     vec_deinit(&list);
 }
 
+static void load_tokens(struct database *s, struct metadata *m, struct arena *arena)
+{
+    VEC(struct image_token) list = {0};
+    sqlite3_stmt *st =
+        database_prepare(s->db, "SELECT token_id, owner, requester, renewers, fingerprint, "
+                                "issue_ms, expiry_ms, max_ms FROM delegation_tokens");
+    while (database_step(s->db, st)) {
+        struct image_token token = {.id = copy_column(st, 0, arena),
+                                    .owner = copy_column(st, 1, arena),
+                                    .requester = copy_column(st, 2, arena),
+                                    .renewers = copy_column(st, 3, arena),
+                                    .fingerprint = copy_column(st, 4, arena),
+                                    .issue_ms = sqlite3_column_int64(st, 5),
+                                    .expiry_ms = sqlite3_column_int64(st, 6),
+                                    .max_ms = sqlite3_column_int64(st, 7)};
+        vec_push(&list, token);
+    }
+    sqlite3_finalize(st);
+    if (list.count > 0)
+        metadata_load_tokens(m, list.items, (int)list.count);
+    vec_deinit(&list);
+}
+
 static void load_acls(struct database *s, struct metadata *m, struct arena *arena)
 {
     VEC(struct acl) list = {0};
@@ -276,6 +299,7 @@ struct metadata *database_load(struct database *s)
     load_topics(s, m, &arena);
     load_resources(s, m, &arena);
     load_users(s, m, &arena);
+    load_tokens(s, m, &arena);
     load_acls(s, m, &arena);
     load_rest(s, m);
     metadata_load_done(m);

@@ -30,6 +30,11 @@ const char database_schema[] =
     "CREATE TABLE users(name TEXT, mechanism INTEGER, iterations INTEGER NOT NULL,"
     " salt BLOB NOT NULL, stored_key BLOB NOT NULL, server_key BLOB NOT NULL,"
     " PRIMARY KEY(name, mechanism)) WITHOUT ROWID;"
+    /* The fingerprint is secret, too. */
+    "CREATE TABLE delegation_tokens(token_id TEXT PRIMARY KEY, owner TEXT NOT NULL,"
+    " requester TEXT NOT NULL, renewers BLOB NOT NULL, fingerprint BLOB NOT NULL,"
+    " issue_ms INTEGER NOT NULL, expiry_ms INTEGER NOT NULL, max_ms INTEGER NOT NULL)"
+    " WITHOUT ROWID;"
     /* The numbers are Kafka's (acl.h). */
     "CREATE TABLE acls(resource INTEGER, pattern INTEGER, name TEXT, principal TEXT, host TEXT,"
     " operation INTEGER, permission INTEGER,"

@@ -100,6 +100,7 @@ static bool grows(struct database *s, const struct command *c, struct arena *are
     switch (c->kind) {
     case COMMAND_CREATE_TOPIC:
     case COMMAND_CREATE_PARTITIONS:
+    case COMMAND_CREATE_TOKEN:
         return true;
     case COMMAND_COMMIT_OFFSETS:
         return offsets_grow(s, &c->commit_offsets, arena);

@@ -349,6 +349,25 @@ static void fields_form_with_users(const struct codec *k, struct form_with_users
     fields_alter_users(k, &c->alter);
 }
 
+static void fields_create_token(const struct codec *k, struct create_token *c)
+{
+    codec_slice(k, &c->token.id);
+    codec_slice(k, &c->token.owner);
+    codec_slice(k, &c->token.requester);
+    codec_slice(k, &c->token.renewers);
+    codec_slice(k, &c->token.fingerprint);
+    codec_i64(k, &c->token.issue_ms);
+    codec_i64(k, &c->token.expiry_ms);
+    codec_i64(k, &c->token.max_ms);
+}
+
+static void fields_expire_token(const struct codec *k, struct expire_token *c)
+{
+    codec_slice(k, &c->id);
+    codec_i64(k, &c->time_ms);
+    codec_i64(k, &c->expiry_ms);
+}
+
 /* A field that was added later, stored as a tagged field. It is not written when zero, and reads as
  * zero when absent. */
 struct later {

@@ -55,7 +55,9 @@
     X(ALTER_USERS, 40, 3, alter_users, alter_users)                                                \
     X(CREATE_ACLS, 41, 3, create_acls, change_acls)                                                \
     X(DELETE_ACLS, 42, 3, delete_acls, change_acls)                                                \
-    X(FORM_WITH_USERS, 43, 1, form_with_users, form_with_users)
+    X(FORM_WITH_USERS, 43, 1, form_with_users, form_with_users)                                    \
+    X(CREATE_TOKEN, 44, 3, create_token, create_token)                                             \
+    X(EXPIRE_TOKEN, 45, 3, expire_token, expire_token)
 
 enum command_kind {
 #define COMMAND_KIND(KIND, number, level, name, type) COMMAND_##KIND = number,
@@ -373,6 +375,21 @@ struct change_acls {
 struct form_with_users {
     struct form_cluster form;
     struct alter_users alter;
+};
+
+/* Adds a delegation token, and removes those that had long expired when it was issued.
+ *   ERR_POLICY_VIOLATION  the cluster or the requester has too many */
+struct create_token {
+    struct image_token token;
+};
+
+/* Sets when a delegation token expires, earlier or later than before. -1 removes the token. The
+ * submitter has checked who asks, and the token's longest life.
+ *   ERR_DELEGATION_TOKEN_NOT_FOUND
+ *   ERR_DELEGATION_TOKEN_EXPIRED    before time_ms; it can only be removed */
+struct expire_token {
+    struct slice id;
+    int64_t time_ms, expiry_ms;
 };
 
 struct command {

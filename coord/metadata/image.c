@@ -283,6 +283,7 @@ struct image *image_copy(const struct image *img)
     copy->broker_configs = configs_copy(img->broker_configs, img->broker_configs_count);
     copy->resources = image_resources_ref(img->resources);
     copy->users = image_list_ref(img->users);
+    copy->tokens = image_list_ref(img->tokens);
     copy->acls = image_list_ref(img->acls);
     return copy;
 }
@@ -316,6 +317,7 @@ void image_unref(struct image *img)
     configs_free(img->broker_configs, img->broker_configs_count);
     image_resources_unref(img->resources);
     image_list_unref(img->users);
+    image_list_unref(img->tokens);
     image_list_unref(img->acls);
     slice_free(img->cluster_id);
     free(img);

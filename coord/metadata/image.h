@@ -103,6 +103,7 @@ struct image {
     int broker_configs_count;
     struct image_resources *resources; /* all other settings (image_resources.h); NULL: none */
     struct image_list *users, *acls;   /* credentials and ACLs (image_access.h); NULL: none */
+    struct image_list *tokens;         /* delegation tokens, likewise */
 };
 
 struct image *image_ref(struct image *img);

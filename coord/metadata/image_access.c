@@ -10,15 +10,13 @@
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 
-#define SLICES_MAX 4
-
 /* The texts of one row, in one piece of memory. The row's first slice points to its beginning. */
 struct texts {
     atomic_int refs;
     uint8_t bytes[];
 };
 
-/* What the two lists differ in. */
+/* What the lists differ in. */
 struct row_kind {
     size_t size;
     size_t slices_at; /* where the row has its slices, one after the other */
@@ -46,9 +44,18 @@ static int compare_users(const void *a, const void *b)
     return by_name != 0 ? by_name : x->mechanism - y->mechanism;
 }
 
+static int compare_tokens(const void *a, const void *b)
+{
+    const struct image_token *x = a, *y = b;
+    return slice_compare(x->id, y->id);
+}
+
 static const struct row_kind ACLS = {sizeof(struct acl), offsetof(struct acl, name), 3,
                                      compare_acls};
 static const struct row_kind USERS = {sizeof(struct image_user), 0, 4, compare_users};
+static const struct row_kind TOKENS = {sizeof(struct image_token), 0, 5, compare_tokens};
+_Static_assert(offsetof(struct image_token, fingerprint) == 4 * sizeof(struct slice),
+               "the slices of a token follow each other");
 _Static_assert(offsetof(struct acl, host) == offsetof(struct acl, name) + 2 * sizeof(struct slice),
                "the slices of an ACL follow each other");
 _Static_assert(offsetof(struct image_user, credential.server_key) == 3 * sizeof(struct slice),
@@ -231,4 +238,25 @@ void image_remove_user(struct image *img, struct slice name, int8_t mechanism)
 {
     struct image_user key = {.name = name, .mechanism = mechanism};
     edit(img, &img->users, &USERS, &key, 1, true);
+}
+
+const struct image_token *image_tokens(const struct image *img, int *count)
+{
+    *count = img->tokens != NULL ? img->tokens->count : 0;
+    return img->tokens != NULL ? (const struct image_token *)(void *)img->tokens->rows : NULL;
+}
+
+const struct image_token *image_find_token(const struct image *img, struct slice id)
+{
+    return find(img->tokens, &(struct image_token){.id = id});
+}
+
+void image_put_tokens(struct image *img, const struct image_token *tokens, int count)
+{
+    edit(img, &img->tokens, &TOKENS, tokens, count, false);
+}
+
+void image_remove_tokens(struct image *img, const struct image_token *tokens, int count)
+{
+    edit(img, &img->tokens, &TOKENS, tokens, count, true);
 }

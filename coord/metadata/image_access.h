@@ -1,6 +1,6 @@
 /*
- * Who may log in, and who may do what: the SCRAM credentials of users and the ACLs. They are part
- * of an image (image.h). Slices in the results belong to the image.
+ * Who may log in, and who may do what: the SCRAM credentials of users, delegation tokens and the
+ * ACLs. They are part of an image (image.h). Slices in the results belong to the image.
  */
 #pragma once
 
@@ -34,6 +34,22 @@ const struct image_user *image_users(const struct image *img, int *count);
  * credential was ever stored. */
 struct slice image_scram_secret(const struct image *img);
 
+/* A delegation token (KIP-48). Its password is not stored: each broker makes it from the id and
+ * delegation.token.secret.key. Users stand here by their names, without "User:". */
+struct image_token {
+    struct slice id, owner, requester;
+    struct slice renewers;    /* a NUL follows each name */
+    struct slice fingerprint; /* a hash of the password; secret */
+    int64_t issue_ms, expiry_ms, max_ms;
+};
+
+/* For this long, a client is told that its token has expired. Then the token is unknown. */
+#define EXPIRED_TOKEN_KEPT_MS 3600000
+
+/* All tokens, sorted by id. Some may have expired. */
+const struct image_token *image_tokens(const struct image *img, int *count);
+const struct image_token *image_find_token(const struct image *img, struct slice id);
+
 /* All ACLs, sorted by acl_compare(). */
 const struct acl *image_acls(const struct image *img, int *count);
 /* A number that is another one after each change of the ACLs. 0: there never were any. */
@@ -49,6 +65,8 @@ void image_put_users(struct image *img, const struct image_user *users, int coun
 /* The row of the secret has no name. */
 void image_put_scram_secret(struct image *img, struct slice secret);
 void image_remove_user(struct image *img, struct slice name, int8_t mechanism);
+void image_put_tokens(struct image *img, const struct image_token *tokens, int count);
+void image_remove_tokens(struct image *img, const struct image_token *tokens, int count);
 
 struct image_list *image_list_ref(struct image_list *list); /* NULL stays NULL */
 void image_list_unref(struct image_list *list);

@@ -35,6 +35,7 @@ enum change_kind {
     CHANGE_TXN_OFFSET,      /* as CHANGE_OFFSET, pending until producer `number` ends its txn */
     CHANGE_TXN_OFFSETS_END, /* pending offsets of producer `number`: see enum txn_offsets_end */
     CHANGE_USER,            /* credential of user `key` for mechanism `number` */
+    CHANGE_TOKEN,           /* the delegation token with the id in `key` */
     CHANGE_ACL              /* `acl`, which the image has or has no more */
 };
 
@@ -104,6 +105,7 @@ void metadata_load_resource(struct metadata *m, int8_t kind, struct slice name,
 void metadata_load_stream(struct metadata *m, int32_t node_id, struct uuid incarnation,
                           int64_t sequence, struct slice results);
 void metadata_load_users(struct metadata *m, const struct image_user *users, int count);
+void metadata_load_tokens(struct metadata *m, const struct image_token *tokens, int count);
 void metadata_load_acls(struct metadata *m, const struct acl *acls, int count);
 /* Loads one transactional id (txn.h). Bytes that do not decode are a broken invariant. */
 void metadata_load_txn(struct metadata *m, struct slice id, struct slice value);

@@ -1,9 +1,11 @@
-/* Changes users' credentials and ACLs. No text here may hold a salt or a key, because clients and
- * logs get it. */
+/* Changes users' credentials, delegation tokens and ACLs. No text here may hold a salt or a key,
+ * because clients and logs get it. */
 #include "coord/metadata/metadata_internal.h"
 
-#define USERS_MAX 100000
-#define ACLS_MAX  100000
+#define USERS_MAX          100000
+#define ACLS_MAX           100000
+#define TOKENS_MAX         100000
+#define TOKENS_OF_USER_MAX 10000 /* a user needs no ACL to ask for tokens */
 
 static bool has_credential(const struct image *img, const struct image_user *user)
 {
@@ -93,7 +95,71 @@ enum error_code apply_form_with_users(struct apply *a, const struct form_with_us
     return err == ERR_NONE ? apply_alter_users(a, &c->alter) : err;
 }
 
+/* Delegation tokens */
+
+static bool is_forgotten(const struct image_token *token, int64_t now_ms)
+{
+    return now_ms > 0 && token->expiry_ms < now_ms - EXPIRED_TOKEN_KEPT_MS;
+}
+
+/* Removes the `count` tokens that are forgotten at this time. */
+static void tokens_forget(struct apply *a, int count, int64_t now_ms)
+{
+    int all_count, found = 0;
+    const struct image_token *all = image_tokens(a->m->img, &all_count);
+    struct image_token *old = arena_need(a->arena, (size_t)count * sizeof(*old));
+    FOR_EACH (token, all, all_count)
+        if (is_forgotten(token, now_ms))
+            old[found++] = (struct image_token){.id = arena_copy(a->arena, token->id)};
+    image_remove_tokens(apply_image(a), old, count);
+    FOR_EACH (token, old, count)
+        apply_changed(a, (struct change){.kind = CHANGE_TOKEN, .key = token->id});
+}
+
+enum error_code apply_create_token(struct apply *a, const struct create_token *c)
+{
+    int count, forgotten = 0, of_user = 0;
+    const struct image_token *all = image_tokens(a->m->img, &count);
+    FOR_EACH (token, all, count) {
+        if (is_forgotten(token, c->token.issue_ms))
+            forgotten++;
+        else
+            of_user += slice_equal(token->requester, c->token.requester);
+    }
+    if (count - forgotten >= TOKENS_MAX || of_user >= TOKENS_OF_USER_MAX)
+        return refuse(a->reason, ERR_POLICY_VIOLATION, "More than %d tokens, or %d of one user",
+                      TOKENS_MAX, TOKENS_OF_USER_MAX);
+    if (forgotten > 0)
+        tokens_forget(a, forgotten, c->token.issue_ms);
+    image_put_tokens(apply_image(a), &c->token, 1);
+    apply_changed(a, (struct change){.kind = CHANGE_TOKEN, .key = c->token.id});
+    return ERR_NONE;
+}
+
+enum error_code apply_expire_token(struct apply *a, const struct expire_token *c)
+{
+    const struct image_token *found = image_find_token(a->m->img, c->id);
+    if (found == NULL)
+        return ERR_DELEGATION_TOKEN_NOT_FOUND;
+    if (c->expiry_ms >= 0 && found->expiry_ms < c->time_ms)
+        return ERR_DELEGATION_TOKEN_EXPIRED;
+    struct image_token token = *found; /* its texts live until the list is replaced */
+    token.expiry_ms = c->expiry_ms;
+    if (c->expiry_ms < 0)
+        image_remove_tokens(apply_image(a), &token, 1);
+    else
+        image_put_tokens(apply_image(a), &token, 1);
+    apply_changed(a, (struct change){.kind = CHANGE_TOKEN, .key = c->id});
+    return ERR_NONE;
+}
+
 /* Loading */
+
+void metadata_load_tokens(struct metadata *m, const struct image_token *tokens, int count)
+{
+    m->img = image_own(m->img);
+    image_put_tokens(m->img, tokens, count);
+}
 
 void metadata_load_users(struct metadata *m, const struct image_user *users, int count)
 {

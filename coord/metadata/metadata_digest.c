@@ -62,7 +62,8 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
 
 static void digest_access(struct wire_writer *w, const struct image *img)
 {
-    int users_count, acls_count;
+    int users_count, tokens_count, acls_count;
+    const struct image_token *tokens = image_tokens(img, &tokens_count);
     const struct image_user *users = image_users(img, &users_count);
     const struct acl *acls = image_acls(img, &acls_count);
     wire_put_bytes(w, true, true, image_scram_secret(img));
@@ -73,6 +74,16 @@ static void digest_access(struct wire_writer *w, const struct image *img)
         wire_put_bytes(w, true, true, user->credential.salt);
         wire_put_bytes(w, true, true, user->credential.stored_key);
         wire_put_bytes(w, true, true, user->credential.server_key);
+    }
+    FOR_EACH (token, tokens, tokens_count) {
+        wire_put_bytes(w, true, true, token->id);
+        wire_put_bytes(w, true, true, token->owner);
+        wire_put_bytes(w, true, true, token->requester);
+        wire_put_bytes(w, true, true, token->renewers);
+        wire_put_bytes(w, true, true, token->fingerprint);
+        wire_put_i64(w, token->issue_ms);
+        wire_put_i64(w, token->expiry_ms);
+        wire_put_i64(w, token->max_ms);
     }
     FOR_EACH (acl, acls, acls_count) {
         wire_put_i8(w, (int8_t)acl->resource);

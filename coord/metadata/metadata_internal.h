@@ -68,6 +68,8 @@ enum error_code apply_alter_resource(struct apply *a, const struct alter_resourc
 
 /* metadata_access.c */
 enum error_code apply_alter_users(struct apply *a, const struct alter_users *c);
+enum error_code apply_create_token(struct apply *a, const struct create_token *c);
+enum error_code apply_expire_token(struct apply *a, const struct expire_token *c);
 enum error_code apply_create_acls(struct apply *a, const struct change_acls *c);
 enum error_code apply_delete_acls(struct apply *a, const struct change_acls *c);
 enum error_code apply_form_with_users(struct apply *a, const struct form_with_users *c);

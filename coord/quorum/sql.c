@@ -110,6 +110,8 @@ static int hide_secrets(void *arg, int action, const char *table, const char *co
 {
     static const char *const SHOWN[] = {"name", "mechanism", "iterations", ""};
     (void)arg, (void)schema, (void)view;
+    if (action == SQLITE_READ && sqlite3_stricmp(table, "delegation_tokens") == 0)
+        return sqlite3_stricmp(column, "fingerprint") == 0 ? SQLITE_IGNORE : SQLITE_OK;
     if (action != SQLITE_READ || sqlite3_stricmp(table, "users") != 0)
         return SQLITE_OK;
     FOR_EACH (shown, SHOWN, ARRAY_COUNT(SHOWN)) {

@@ -101,6 +101,33 @@ static void credentials_and_acls_come_back_from_a_snapshot(void **state)
     node_close(&other);
 }
 
+static void tokens_come_back_from_a_snapshot_unless_ended_or_long_expired(void **state)
+{
+    (void)state;
+    const int64_t later_ms = EXPIRED_TOKEN_KEPT_MS + 2000;
+    struct create_token tokens[] = {kit_token("old", "a", 0), kit_token("expired", "a", 1000),
+                                    kit_token("ended", "a", later_ms),
+                                    kit_token("renewed", "a", later_ms)};
+    struct node n, other;
+    int count;
+    node_open(&n);
+    node_open(&other);
+    fill(&n);
+    tokens[1].token.renewers = SLICE("");
+    FOR_EACH (token, tokens, ARRAY_COUNT(tokens))
+        RUN(&n, create_token, token);
+    RUN(&n, expire_token, &(struct expire_token){SLICE("ended"), later_ms, -1});
+    RUN(&n, expire_token, &(struct expire_token){SLICE("renewed"), later_ms, later_ms + 3000});
+    move(&n, &other);
+    assert_true(metadata_digest(other.k.m) == metadata_digest(n.k.m));
+    const struct image_token *left = image_tokens(kit_image(&other.k), &count);
+    assert_int_equal(count, 2);
+    assert_true(slice_equals_text(left[0].id, "expired"));
+    assert_int_equal(left[1].expiry_ms, later_ms + 3000);
+    node_close(&n);
+    node_close(&other);
+}
+
 static void a_snapshot_without_these_tables_has_no_users(void **state)
 {
     (void)state;
@@ -146,6 +173,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(credentials_and_acls_come_back_from_a_snapshot),
+        cmocka_unit_test(tokens_come_back_from_a_snapshot_unless_ended_or_long_expired),
         cmocka_unit_test(a_snapshot_without_these_tables_has_no_users),
         cmocka_unit_test(only_the_owner_can_read_the_database),
     };

@@ -31,3 +31,16 @@ static inline struct acl kit_acl(const char *topic, const char *principal)
                         .principal = slice_from_text(principal),
                         .host = SLICE("*")};
 }
+
+/* It counts for a second. */
+static inline struct create_token kit_token(const char *id, const char *user, int64_t issue_ms)
+{
+    return (struct create_token){{.id = slice_from_text(id),
+                                  .owner = SLICE("owner"),
+                                  .requester = slice_from_text(user),
+                                  .renewers = SLICE("a\0b\0"),
+                                  .fingerprint = SLICE("\xff\0x"),
+                                  .issue_ms = issue_ms,
+                                  .expiry_ms = issue_ms + 1000,
+                                  .max_ms = issue_ms + 5000}};
+}

@@ -155,6 +155,28 @@ static void older_software_never_gets_these_commands(void **state)
     buffer_deinit(&remove);
 }
 
+static void one_user_cannot_use_up_the_tokens_of_all(void **state)
+{
+    (void)state;
+    static char ids[10000][12];
+    static struct image_token many[ARRAY_COUNT(ids)];
+    struct create_token more = kit_token("more", "a", 0), other = kit_token("other", "b", 0);
+    struct create_token later = kit_token("later", "a", 2 * EXPIRED_TOKEN_KEPT_MS);
+    struct form_cluster cluster = {.cluster_id = SLICE("c"), .level = LEVEL_NOW};
+    struct kit k;
+    kit_init(&k);
+    assert_int_equal(KIT_RUN(&k, form_cluster, &cluster), ERR_NONE);
+    for (int i = 0; i < (int)ARRAY_COUNT(ids); i++) {
+        snprintf(ids[i], sizeof(ids[i]), "%d", i);
+        many[i] = kit_token(ids[i], "a", 0).token;
+    }
+    metadata_load_tokens(k.m, many, (int)ARRAY_COUNT(many));
+    assert_int_equal(KIT_RUN(&k, create_token, &more), ERR_POLICY_VIOLATION);
+    assert_int_equal(KIT_RUN(&k, create_token, &other), ERR_NONE);
+    assert_int_equal(KIT_RUN(&k, create_token, &later), ERR_NONE);
+    kit_deinit(&k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +184,7 @@ int main(void)
         cmocka_unit_test(credentials_change_all_or_none),
         cmocka_unit_test(the_first_secret_stays),
         cmocka_unit_test(acls_are_a_sorted_set),
+        cmocka_unit_test(one_user_cannot_use_up_the_tokens_of_all),
         cmocka_unit_test(a_cluster_forms_with_its_first_users_or_not_at_all),
         cmocka_unit_test(older_software_never_gets_these_commands),
     };
