@@ -21,6 +21,7 @@ struct login {
     struct sasl_exchange *exchange; /* NULL: none has begun */
     enum sasl_progress progress;    /* the result of its work on another thread */
     const char *mechanism;          /* of the last login; NULL: there was none */
+    bool delegated;                 /* it was by a delegation token */
     int64_t done_ms;                /* when that was (monotonic clock) */
     int64_t session_ms;             /* how long it counts; 0: for as long as the connection */
     int64_t begun_ms;               /* when the connection began; moves on while this node works */
@@ -60,6 +61,11 @@ void login_free(struct login *l)
 bool login_is_over(const struct login *l)
 {
     return l == NULL || l->state == SASL_READY;
+}
+
+bool login_is_delegated(const struct login *l)
+{
+    return l != NULL && l->delegated;
 }
 
 bool login_is_raw(const struct login *l)
@@ -232,6 +238,7 @@ static void succeed(struct request *req)
     }
     login_uncount(l);
     l->mechanism = sasl_exchange_mechanism(l->exchange);
+    l->delegated = sasl_exchange_is_delegated(l->exchange);
     l->done_ms = clock_monotonic_ms();
     l->session_ms = sasl_exchange_end_ms(l->exchange);
     LOG_DEBUG("a client has logged in", "peer=%s listener=%s mechanism=%s user=\"%s\"",

@@ -23,6 +23,8 @@ void login_free(struct login *l);
 void login_uncount(struct login *l);
 /* Returns true if the client may send all requests. Otherwise it may have one request in flight. */
 bool login_is_over(const struct login *l) ON(NET);
+/* Returns true if the client has logged in by a delegation token. */
+bool login_is_delegated(const struct login *l) ON(NET);
 /* Returns true if the next frame is a token without a header. */
 bool login_is_raw(const struct login *l) ON(NET);
 /* Returns true if the client has had enough time. The time that this node needs does not count. */

@@ -9,7 +9,8 @@ import typing
 from raw.records import batch
 
 AUTHORISATION = {29, 30, 31, 53, 65}
-ERRORS = {"TOPIC": 29, "GROUP": 30, "CLUSTER": 31, "TRANSACTIONAL_ID": 53}
+ERRORS = {"TOPIC": 29, "GROUP": 30, "CLUSTER": 31, "TRANSACTIONAL_ID": 53, "USER": 65,
+          "DELEGATION_TOKEN": 65}
 MINE = "mine"  # a group and a transactional id
 OF_TOPIC, OF_BROKER, OF_GROUP = 2, 4, 32
 PREFERRED = 0
@@ -35,6 +36,7 @@ class Case:
     alone: bool = False  # this need stands instead of those without a condition
     exists: typing.Optional[bool] = None  # only for a topic that exists, or that does not
     errors: frozenset = frozenset()  # where they are not those of the resource
+    anonymous: bool = True  # clients that did not log in may send it, too
 
 
 def case(**values):
@@ -175,6 +177,12 @@ REQUESTS = {
                                    refused=unless(lambda a: a["results"]))},
     "create_partitions": of_topic(lambda t: {"validate_only": True, "topics": [
         {"name": t["name"], "count": 2, "assignments": None}]}),
+    "create_delegation_token": {"for another user": Case(
+        lambda t: {"owner_principal_type": "User", "owner_principal_name": "job"},
+        versions=range(3, 99), anonymous=False)},
+    "describe_delegation_token": {"of other users": Case(
+        lambda t: {"owners": [{"principal_type": "User", "principal_name": "admin"}]},
+        refused=unless(lambda a: a["tokens"]), anonymous=False)},
     "delete_groups": case(groups_names=["mine"]),
     "elect_leaders": of_topic(lambda t: {"election_type": PREFERRED, "topic_partitions": [
         {"topic": t["name"], "partitions": [0]}]}),

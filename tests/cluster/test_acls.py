@@ -1,4 +1,4 @@
-"""What a client may do with which ACL: every API served, in every version."""
+"""What a client may do with which ACL: every API served, in every version, on every listener."""
 import itertools
 import ssl
 import sys
@@ -8,7 +8,8 @@ import pytest
 from confluent_kafka import Consumer, Producer
 
 from acl_requests import ERRORS, MINE, REQUESTS, codes
-from cluster_fixtures import clusters
+from guarded import (AUTHORIZER, DENY, OPERATIONS, RESOURCES, Guarded, acl, create_acls,
+                     guarded_node)
 from messages import APIS, ask, decode, encode
 from millrace_cluster import ROOT, SLOWER, until
 from raw.wire import Closed, Connection
@@ -16,13 +17,8 @@ from raw.wire import Closed, Connection
 sys.path.insert(0, str(ROOT / "tests" / "tidy"))
 import needs_table  # noqa: E402
 
-OPERATIONS = {name: number for number, name in enumerate((
-    "UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE",
-    "CLUSTER_ACTION", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE"))}
-RESOURCES = {"TOPIC": 2, "GROUP": 3, "CLUSTER": 4, "TRANSACTIONAL_ID": 5}
 ANYTHING = {"resource_type_filter": 1, "resource_name_filter": None, "pattern_type_filter": 1,
             "principal_filter": None, "host_filter": None, "operation": 1, "permission_type": 1}
-ALLOW, DENY = 3, 2
 UNKNOWN_TOPIC_ID = 100
 CHANGING = {"metadata", "delete_topics", "delete_groups", "offset_delete"}
 TOPIC, MISSING = "mine", "mine-missing"
@@ -30,16 +26,23 @@ TOPIC, MISSING = "mine", "mine-missing"
 ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_its_name_to_who_may",
              ("describe_transactions", "to see it"): "test_hidden_topics_of_a_transaction",
              ("consumer_group_describe", "of its members"): "test_hidden_topics_of_a_group"}
-AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+# (user, listener, mechanism). The ACLs are for these clients, and never for the other user.
+CLIENTS = [("alice", "SASL_PLAINTEXT", "SCRAM-SHA-256"), ("alice", "SASL_SSL", "OAUTHBEARER"),
+           ("alice", "SSL"), ("ANONYMOUS", "PLAINTEXT")]
+OTHER_USER = ("bob", "SASL_SSL", "PLAIN")
+IMPLIED = {"READ": "DESCRIBE", "WRITE": "DESCRIBE", "DELETE": "DESCRIBE", "ALTER": "DESCRIBE",
+           "ALTER_CONFIGS": "DESCRIBE_CONFIGS"}
 
 
 class World:
-    """One node. The CONTROLLER port is the administrator's; the other one is that of a client."""
+    """One node. The CONTROLLER port is the administrator's; the others are those of clients."""
 
-    def __init__(self, cluster):
-        self.admin = Connection(f"127.0.0.1:{cluster.port + 1000}")
-        self.address = cluster.address(1)
-        self.client = Connection(self.address)
+    def __init__(self, node):
+        self.node, self.admin = node, node.connect("CONTROLLER")
+        self.clients = {who: node.as_user(*who) for who in (*CLIENTS, OTHER_USER)}
+        with node.as_user("admin") as conn:
+            assert ask(conn, "CreateDelegationToken", 3, owner_principal_type="User",
+                       owner_principal_name="job")["error_code"] == 0
         self.allowed = set()
         found = ask(self.admin, "ApiVersions", 3, client_software_name="test",
                     client_software_version="1")["api_keys"]
@@ -54,25 +57,25 @@ class World:
     def ask_as_admin(self, name, **values):
         return ask(self.admin, name, self.versions(name)[-1], **values)
 
-    def ask(self, name, version, **values):
+    @property
+    def client(self):
+        return self.clients[CLIENTS[0]]
+
+    def ask(self, name, version, who=CLIENTS[0], **values):
         """"closed" where the node hangs up."""
         try:
-            return ask(self.client, name, version, **values)
+            return ask(self.clients[who], name, version, **values)
         except Closed:
-            self.client = Connection(self.address)
+            self.clients[who] = self.node.as_user(*who)
             return "closed"
 
-    def allow(self, *needs, permission=ALLOW):
-        """Exactly these (operation, resource, name) are what the client may do."""
+    def allow(self, *needs):
+        """Exactly these (operation, resource, name[, permission]) are the clients' ACLs."""
         if set(needs) == self.allowed:
             return
         self.ask_as_admin("DeleteAcls", filters=[ANYTHING])
-        answer = self.ask_as_admin("CreateAcls", creations=[
-            {"resource_type": RESOURCES[resource], "resource_name": name,
-             "principal": "User:ANONYMOUS", "host": "127.0.0.1",
-             "operation": OPERATIONS[operation], "permission_type": permission}
-            for operation, resource, name in needs])
-        assert [r["error_code"] for r in answer["results"]] == [0] * len(needs)
+        create_acls(self.admin, *(acl(user, *need) for need in needs
+                                  for user in ("alice", "ANONYMOUS")))
         self.allowed = set(needs)
 
     def restore(self):
@@ -92,11 +95,9 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def world(request, tmp_path_factory):
-    made = clusters(tmp_path_factory.mktemp("acls"), lambda: request.session.testsfailed)
-    yield World(next(made)(1, authorizer_class_name=AUTHORIZER))
-    for _ in made:
-        pass
+def world(request):
+    for node in guarded_node(request):
+        yield World(node)
 
 
 def alternatives(needs, when, alone):
@@ -113,7 +114,8 @@ def alternatives(needs, when, alone):
 
 
 def named(needs, topic):
-    names = {"TOPIC": topic, "CLUSTER": "kafka-cluster"}
+    names = {"TOPIC": topic, "CLUSTER": "kafka-cluster", "USER": "User:job",
+             "DELEGATION_TOKEN": "*"}
     return [(operation, resource, names.get(resource, MINE)) for operation, resource in needs]
 
 
@@ -128,32 +130,66 @@ def test_every_need_has_a_request():
     assert all(name in globals() for name in ELSEWHERE.values())
 
 
+def ways_of(api, when):
+    return alternatives(NEEDS[api], when, REQUESTS[api][when].alone)
+
+
+def topics_of(api, when):
+    return [t for t in (TOPIC, MISSING) if REQUESTS[api][when].exists in (None, t == TOPIC)]
+
+
+def expect(world, api, when, topic, served, clients=CLIENTS):
+    """Each of these clients is served, or is refused, in every version."""
+    case, name = REQUESTS[api][when], needs_table.name_of(api)
+    errors = case.errors or {ERRORS[need[1]] for way in ways_of(api, when) for need in way}
+    for who, version in itertools.product(clients, world.versions(name)):
+        if version not in case.versions or (who[0] == "ANONYMOUS" and not case.anonymous):
+            continue
+        fields = case.values({"name": topic, "topic_id": world.ids[topic]})
+        answer = world.ask(name, version, who, **fields)
+        if topic == MISSING and UNKNOWN_TOPIC_ID in codes(answer):
+            continue  # everybody hears this
+        refused = case.refused(answer)
+        if api in CHANGING and not refused:
+            world.restore()
+        what = f"{name} {version} by {who} with {world.allowed} for {topic}: {answer}"
+        assert answer != "closed" and bool(refused) != served, what
+        assert refused <= {0, *errors}, what
+
+
 @pytest.mark.parametrize("api, when", CASES)
 def test_each_need_is_asked_for_and_nothing_else(world, api, when):
-    case, name = REQUESTS[api][when], needs_table.name_of(api)
-    ways = alternatives(NEEDS[api], when, case.alone)
-    errors = {ERRORS[need[1]] for way in ways for need in way}
-    versions = [v for v in world.versions(name) if v in case.versions]
-    for topic in (TOPIC, MISSING):
-        if case.exists not in (None, topic == TOPIC):
-            continue
-        for way in ways:
-            for missing in (way, *({need} for need in way), ()):
-                granted = way - set(missing)
-                if missing and any(other <= granted for other in ways):
-                    continue
-                world.allow(*named(granted, topic))
-                for version in versions:
-                    if api in CHANGING:
-                        world.restore()
-                    fields = case.values({"name": topic, "topic_id": world.ids[topic]})
-                    answer = world.ask(name, version, **fields)
-                    if topic == MISSING and UNKNOWN_TOPIC_ID in codes(answer):
-                        continue  # everybody hears this
-                    refused = case.refused(answer)
-                    what = f"{name} {version} with {set(granted)} for {topic}: {answer}"
-                    assert bool(refused) == bool(missing), what
-                    assert refused <= {0, *(case.errors or errors)}, what
+    ways = ways_of(api, when)
+    for topic, way in itertools.product(topics_of(api, when), ways):
+        for granted in {frozenset(), *(way - {need} for need in way), way}:
+            world.allow(*named(granted, topic))
+            expect(world, api, when, topic, any(other <= granted for other in ways))
+
+
+@pytest.mark.parametrize("api, when", CASES)
+def test_each_need_can_be_denied(world, api, when):
+    topic = topics_of(api, when)[0]
+    for way in ways_of(api, when):
+        for need in named(way, topic):
+            world.allow(*named(way, topic), (*need, DENY))
+            expect(world, api, when, topic, False)
+
+
+def test_the_acls_of_one_user_give_another_user_nothing(world):
+    world.allow(*named([("ALL", resource) for resource in RESOURCES], "*"))
+    for api, when in CASES:
+        for topic in topics_of(api, when):
+            expect(world, api, when, topic, False, [OTHER_USER])
+
+
+@pytest.mark.parametrize("operation, resource", sorted(
+    {need for case in CASES for way in ways_of(*case) for need in way}))
+def test_a_single_acl_opens_only_the_requests_that_need_it(world, operation, resource):
+    granted = {(operation, resource), (IMPLIED.get(operation), resource)}
+    world.allow(*named([(operation, resource)], "*"))
+    for api, when in CASES:
+        expect(world, api, when, topics_of(api, when)[0],
+               any(way <= granted for way in ways_of(api, when)), CLIENTS[:1])
 
 
 def test_an_id_tells_its_name_to_who_may(world):
@@ -210,7 +246,7 @@ def test_what_nodes_send_is_for_nodes(world):
     world.allow(("ALL", "CLUSTER", "kafka-cluster"))
     for api, needs in NEEDS.items():
         if needs[0][0] == "NODES":
-            assert world.ask(needs_table.name_of(api), 0) == "closed"
+            assert {world.ask(needs_table.name_of(api), 0, who) for who in CLIENTS} == {"closed"}
 
 
 def test_a_removed_acl_ends_a_fetch_session(world):
@@ -271,8 +307,8 @@ def has_types(struct):
 
 def test_no_number_of_a_type_ends_the_node(make_cluster):
     """A handler that asks for what is not in needs.def would end it."""
-    cluster = make_cluster(1, authorizer_class_name=AUTHORIZER, client_telemetry_enable="true")
-    world = World(cluster)
+    cluster = make_cluster(0, client_telemetry_enable="true")
+    world = World(Guarded(cluster))
     pid = cluster.pid(1)
     everything = [("ALL", kind, "*") for kind in ("TOPIC", "GROUP", "TRANSACTIONAL_ID")]
     for granted in (), (*everything, ("ALL", "CLUSTER", "kafka-cluster")):
@@ -282,7 +318,7 @@ def test_no_number_of_a_type_ends_the_node(make_cluster):
             root = APIS[name].messages["request"].root
             for number in range(-2, 40) if has_types(root) else (0,):
                 for version in world.versions(name) if NEEDS[api][0][0] != "NODES" else (0,):
-                    world.ask(name, version, **filled(root, number, world.ids[TOPIC]))
+                    world.ask(name, version, CLIENTS[-1], **filled(root, number, world.ids[TOPIC]))
     assert cluster.pid(1) == pid and codes(world.ask_as_admin("Metadata", topics=None)) == {0}
 
 

@@ -18,10 +18,10 @@ from load import Load, check_history, read_all
 from metrics import scrape, value
 from millrace_cluster import until
 from raw import api, wire
+from raw.sasl import AUTHENTICATE, HANDSHAKE, authenticate, handshake
 from raw.wire import Closed, Connection, Writer
 from tokens import Issuer
 
-HANDSHAKE, AUTHENTICATE = 17, 36
 SESSION_MS = 3000
 KEYS = "sasl.oauthbearer.jwks.endpoint.url"
 WRONG_STATE, UNKNOWN_MECHANISM, FAILED = 34, 33, 58
@@ -199,18 +199,6 @@ def _node(tmp_path_factory, request):
 @pytest.fixture(name="port", scope="module")
 def _port(node):
     return f"127.0.0.1:{node.port + 10}"
-
-
-def handshake(conn, mechanism="PLAIN", version=1):
-    """The error, and the mechanisms that there are."""
-    answer = conn.call(HANDSHAKE, version, Writer().string(mechanism).done())
-    return answer.i16(), answer.array(answer.string)
-
-
-def authenticate(conn, token, version=1):
-    """The error, its message and the server's token."""
-    answer = conn.call(AUTHENTICATE, version, Writer().bytes(token).done())
-    return answer.i16(), answer.string(), answer.bytes()
 
 
 def token(user="bob", password=None):

@@ -14,6 +14,7 @@ def _closed(tmp_path_factory):
     cluster = Cluster(ROOT / "deploy" / "cluster", tmp_path_factory.mktemp("sasl") / "state", **{
         "listener.security.protocol.map": "SSL:SASL_SSL,CONTROLLER:SSL",
         "allow.everyone.if.no.acl.found": "true",
+        "delegation.token.secret.key": "the key of all tokens",
         "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
         "listener.name.ssl.plain.sasl.jaas.config":
             f'{MODULES}.plain.PlainLoginModule required user_admin="{SECRET}";'})
@@ -30,14 +31,15 @@ def _as_user(closed, tmp_path):
     """run(user, password, mechanism, *words): what a tool says."""
     tools, authority = closed
 
-    def run(user, password, mechanism, *words):
+    def run(user, password, mechanism, *words, options=""):
         module = "plain.Plain" if mechanism == "PLAIN" else "scram.Scram"
         config = tmp_path / "client.properties"
         config.write_text(f"""security.protocol=SASL_SSL
 sasl.mechanism={mechanism}
 ssl.truststore.type=PEM
 ssl.truststore.location={authority}
-sasl.jaas.config={MODULES}.{module}LoginModule required username="{user}" password="{password}";
+sasl.jaas.config={MODULES}.{module}LoginModule required {options} \
+    username="{user}" password="{password}";
 """, encoding="latin-1")
         return tools.run(*words, "--command-config", config)
     return run
@@ -54,3 +56,22 @@ def test_java_logs_in_with_each_mechanism(as_user):
         assert done.status == 0, done
         done = as_user("alice", "wrong", mechanism, "kafka-topics", "--list")
         assert done.status == 1 and "SaslAuthenticationException" in done.text, done
+
+
+def test_kafka_delegation_tokens_makes_renews_and_ends_a_token_that_java_logs_in_with(as_user):
+    def tokens(*words):
+        done = as_user("admin", SECRET, "PLAIN", "kafka-delegation-tokens", *words)
+        assert done.status == 0, done
+        return done
+
+    def use():
+        return as_user(token_id, hmac, "SCRAM-SHA-512", "kafka-broker-api-versions",
+                       options='tokenauth="true"')
+    made = tokens("--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob")
+    token_id, hmac = [line for line in made.lines if "[User:bob]" in line][-1].split()[:2]
+    assert use().text.count("Produce(0)") == 3  # every broker knows it at once
+    assert hmac in tokens("--describe", "--owner-principal", "User:admin").text
+    assert "New expiry date" in tokens("--renew", "--renew-time-period", "-1", "--hmac", hmac).text
+    tokens("--expire", "--expiry-time-period", "-1", "--hmac", hmac)
+    assert hmac not in tokens("--describe").text
+    assert "Authentication failed" in use().text

@@ -7,6 +7,9 @@
 
 #include "broker/access/sasl/sasl_internal.h"
 
+#define SESSION_MS_MIN 1500      /* clients may log in again after a second */
+#define SESSION_MS_MAX INT32_MAX /* timers of some clients overflow above it */
+
 void sasl_random(uint8_t *out, size_t size)
 {
     CHECK(RAND_bytes(out, (int)size) == 1);
@@ -77,6 +80,15 @@ enum sasl_progress sasl_fail(struct sasl_exchange *x, const char *reason)
     return SASL_FAILED;
 }
 
+void sasl_limit_session(struct sasl_exchange *x, int64_t left_ms, int64_t grace_ms)
+{
+    left_ms = MIN(left_ms, (int64_t)SESSION_MS_MAX);
+    int64_t told_ms = MAX(left_ms, (int64_t)SESSION_MS_MIN);
+    int64_t end_ms = MAX(left_ms + grace_ms, told_ms);
+    x->session_ms = x->session_ms > 0 ? MIN(x->session_ms, told_ms) : told_ms;
+    x->end_ms = x->end_ms > 0 ? MIN(x->end_ms, end_ms) : end_ms;
+}
+
 enum sasl_progress sasl_exchange_take(struct sasl_exchange *x, const struct image *img,
                                       struct slice token)
 {
@@ -97,6 +109,11 @@ struct slice sasl_exchange_answer(const struct sasl_exchange *x)
 struct slice sasl_exchange_user(const struct sasl_exchange *x)
 {
     return buffer_slice(&x->user);
+}
+
+bool sasl_exchange_is_delegated(const struct sasl_exchange *x)
+{
+    return x->scram.delegated;
 }
 
 const char *sasl_exchange_mechanism(const struct sasl_exchange *x)

@@ -43,6 +43,8 @@ struct slice sasl_exchange_answer(const struct sasl_exchange *x);
 /* The user who logs in, as far as it is known. After SASL_DONE it is proven. */
 struct slice sasl_exchange_user(const struct sasl_exchange *x);
 const char *sasl_exchange_mechanism(const struct sasl_exchange *x);
+/* Returns true if the client shows a delegation token. */
+bool sasl_exchange_is_delegated(const struct sasl_exchange *x);
 /* After SASL_FAILED: for the client, without telling whether the user exists. */
 const char *sasl_exchange_message(const struct sasl_exchange *x);
 /* After SASL_FAILED and SASL_LATER: for the log. */

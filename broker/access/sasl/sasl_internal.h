@@ -42,7 +42,8 @@ struct sasl {
     VEC(struct sasl_user) users;             /* for PLAIN */
     struct token_source *tokens;             /* for OAUTHBEARER; NULL: it is not enabled */
     struct token_rules token_rules;
-    uint8_t key[SASL_KEY_SIZE]; /* random */
+    struct slice delegation_secret; /* for SCRAM; empty: no delegation tokens */
+    uint8_t key[SASL_KEY_SIZE];     /* random */
     struct mutex lock;
     struct map remembered; /* guarded by lock; plain.c */
 };
@@ -69,5 +70,7 @@ struct sasl_exchange {
 
 /* Sets the reason, which is for the log. */
 enum sasl_progress sasl_fail(struct sasl_exchange *x, const char *reason);
+/* The client's token counts for `left_ms` more. It is told so, and is cut off `grace_ms` later. */
+void sasl_limit_session(struct sasl_exchange *x, int64_t left_ms, int64_t grace_ms);
 /* Random bytes. */
 void sasl_random(uint8_t *out, size_t size);

@@ -6,8 +6,6 @@
 #include "broker/access/sasl/sasl_internal.h"
 #include "proto/base/clock.h"
 
-#define SESSION_MS_MIN 1500 /* clients may log in again after a second */
-
 static enum sasl_progress take(struct sasl_exchange *x, const struct image *img, struct slice token)
 {
     (void)img;
@@ -28,17 +26,6 @@ static enum sasl_progress refuse(struct sasl_exchange *x, const char *reason)
     return SASL_MORE;
 }
 
-/* The client hears when its token runs out, so that it gets a new one. The session lasts a little
- * longer, as the token itself counts for other clocks, too. A client that comes with a token's last
- * second has time to log in again. */
-static void session_limit(struct sasl_exchange *x, int64_t left_ms)
-{
-    int64_t told_ms = MAX(left_ms, (int64_t)SESSION_MS_MIN);
-    int64_t end_ms = MAX(left_ms + x->sasl->token_rules.skew_s * 1000, told_ms);
-    x->session_ms = x->session_ms > 0 ? MIN(x->session_ms, told_ms) : told_ms;
-    x->end_ms = x->end_ms > 0 ? MIN(x->end_ms, end_ms) : end_ms;
-}
-
 static enum sasl_progress check(struct sasl_exchange *x, const struct bearer *b)
 {
     struct sasl *s = x->sasl;
@@ -51,7 +38,7 @@ static enum sasl_progress check(struct sasl_exchange *x, const struct bearer *b)
         return refuse(x, found.wrong);
     if (b->authzid.size > 0 && !slice_equal(buffer_slice(&b->authzid), buffer_slice(&x->user)))
         return refuse(x, "the token is for another user");
-    session_limit(x, found.end_s * 1000 - clock_wall_ms());
+    sasl_limit_session(x, found.end_s * 1000 - clock_wall_ms(), s->token_rules.skew_s * 1000);
     return SASL_DONE;
 }
 

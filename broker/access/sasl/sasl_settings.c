@@ -216,6 +216,7 @@ int sasl_new(const struct config *c, const struct listener_address *listener, st
     struct reading r = {.config = c, .listener = listener, .sasl = mem_zalloc(sizeof(*r.sasl))};
     mutex_init(&r.sasl->lock);
     sasl_random(r.sasl->key, sizeof(r.sasl->key));
+    r.sasl->delegation_secret = slice_from_text(config_text(c, CONFIG_DELEGATION_SECRET));
     int rc = read_all(&r);
     *out = rc == 0 ? r.sasl : NULL;
     if (rc == 0)

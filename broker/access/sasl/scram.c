@@ -2,6 +2,7 @@
 #include "broker/access/sasl/scram.h"
 
 #include <openssl/crypto.h>
+#include <strings.h>
 
 #include "broker/access/sasl/sasl_name.h"
 #include "coord/metadata/image_access.h"
@@ -51,6 +52,13 @@ static bool header_read(struct slice *rest, struct buffer *authzid)
     return field_next(rest, 'a', &name) && sasl_name_read(name, authzid);
 }
 
+static bool is_token_extension(struct slice text)
+{
+    static const char WANTED[] = "tokenauth=true";
+    return text.size == sizeof(WANTED) - 1 &&
+           strncasecmp((const char *)text.data, WANTED, text.size) == 0;
+}
+
 bool scram_server_begin(struct scram_server *s, int mechanism, struct slice message)
 {
     struct slice rest = message, name, nonce;
@@ -66,6 +74,8 @@ bool scram_server_begin(struct scram_server *s, int mechanism, struct slice mess
         return false;
     buffer_append_slice(&s->nonce, nonce);
     buffer_append_slice(&s->course, bare);
+    for (struct slice extension; slice_next(&rest, ',', &extension);)
+        s->delegated = s->delegated || is_token_extension(extension);
     return true;
 }
 
@@ -78,6 +88,18 @@ static void salt_invent(const struct scram_server *s, const struct image *img, s
     /* The two mechanisms of a user have different salts. */
     size_t from = s->mechanism == SCRAM_SHA_512 ? SCRAM_SALT_RANDOM : 0;
     buffer_append(salt, digits, scram_salt_make(bytes + from, digits));
+}
+
+static void challenge_write(struct scram_server *s, struct slice salt, int32_t iterations,
+                            struct slice nonce, struct buffer *out)
+{
+    s->client_size = s->nonce.size;
+    buffer_append_slice(&s->nonce, nonce);
+    buffer_clear(out);
+    buffer_printf(out, "r=" SLICE_FMT ",s=", SLICE_ARG(buffer_slice(&s->nonce)));
+    base64_append(out, salt);
+    buffer_printf(out, ",i=%d", iterations);
+    buffer_printf(&s->course, "," SLICE_FMT, SLICE_ARG(buffer_slice(out)));
 }
 
 void scram_server_challenge(struct scram_server *s, const struct image *img, struct slice nonce,
@@ -96,14 +118,19 @@ void scram_server_challenge(struct scram_server *s, const struct image *img, str
         c = (struct scram_credential){.salt = buffer_slice(&invented),
                                       .iterations = SCRAM_ITERATIONS};
     }
-    s->client_size = s->nonce.size;
-    buffer_append_slice(&s->nonce, nonce);
-    buffer_clear(out);
-    buffer_printf(out, "r=" SLICE_FMT ",s=", SLICE_ARG(buffer_slice(&s->nonce)));
-    base64_append(out, c.salt);
-    buffer_printf(out, ",i=%d", c.iterations);
-    buffer_printf(&s->course, "," SLICE_FMT, SLICE_ARG(buffer_slice(out)));
+    challenge_write(s, c.salt, c.iterations, nonce, out);
     buffer_deinit(&invented);
+}
+
+void scram_server_challenge_password(struct scram_server *s, struct slice password,
+                                     struct slice salt, struct slice nonce, struct buffer *out)
+{
+    uint8_t salted[SCRAM_HASH_MAX];
+    scram_salt(s->mechanism, password, salt, SCRAM_ITERATIONS, salted);
+    s->keys = scram_keys_of(s->mechanism, salted);
+    s->known = true;
+    OPENSSL_cleanse(salted, sizeof(salted));
+    challenge_write(s, salt, SCRAM_ITERATIONS, nonce, out);
 }
 
 /* Returns true if `proof` could be made only with the password. */

@@ -21,7 +21,8 @@ struct scram_server {
     size_t client_size;   /* how much of the whole nonce is the client's */
     struct buffer course; /* all messages so far, which both sides sign */
     struct scram_keys keys;
-    bool known; /* false: nobody has this name, and the login fails at its end */
+    bool known;     /* false: nobody has this name, and the login fails at its end */
+    bool delegated; /* the user is the id of a delegation token */
 };
 
 void scram_server_deinit(struct scram_server *s);
@@ -31,6 +32,9 @@ bool scram_server_begin(struct scram_server *s, int mechanism, struct slice mess
  * nobody can find out who exists. `nonce` is random and printable, without a comma. */
 void scram_server_challenge(struct scram_server *s, const struct image *img, struct slice nonce,
                             struct buffer *out);
+/* The same for a password that the server knows. This takes milliseconds. */
+void scram_server_challenge_password(struct scram_server *s, struct slice password,
+                                     struct slice salt, struct slice nonce, struct buffer *out);
 /* Reads the client's last message, and writes the answer. Returns false if the client does not know
  * the password. */
 bool scram_server_end(struct scram_server *s, struct slice message, struct buffer *out) MUST_CHECK;
