@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/client/cluster.h"
-#include "cli/client/position.h"
+#include "proto/position.h"
 
 #define OFFSET_FIRST (-2)
 #define OFFSET_END   (-1)

@@ -2,10 +2,10 @@
 #include "cli/records/producer.h"
 
 #include <errno.h>
-#include <zlib.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "proto/partitioner.h"
 
 #define BATCH_BYTES     1000000 /* Kafka's default limit is 1,048,588 */
 #define STICKY_BYTES    100000  /* then other partitions get records without a key */
@@ -135,35 +135,6 @@ void producer_stop(struct producer *p)
 }
 
 /* --- records --- */
-
-/* Kafka's hash of keys. */
-static uint32_t murmur2(struct slice key)
-{
-    const uint32_t m = 0x5bd1e995;
-    uint32_t h = 0x9747b28c ^ (uint32_t)key.size;
-    size_t i = 0;
-    for (; i + 4 <= key.size; i += 4) {
-        uint32_t k = (uint32_t)key.data[i] | (uint32_t)key.data[i + 1] << 8 |
-                     (uint32_t)key.data[i + 2] << 16 | (uint32_t)key.data[i + 3] << 24;
-        k *= m;
-        k ^= k >> 24;
-        h = (h * m) ^ (k * m);
-    }
-    for (size_t left = key.size - i; left > 0; left--)
-        h ^= (uint32_t)key.data[i + left - 1] << (8 * (left - 1));
-    if (key.size % 4 != 0)
-        h *= m;
-    h ^= h >> 13;
-    h *= m;
-    return h ^ h >> 15;
-}
-
-int32_t partition_of(struct slice key, int32_t partitions, bool by_crc)
-{
-    uint32_t hash =
-        by_crc ? (uint32_t)crc32(0, key.data, (uInt)key.size) : murmur2(key) & 0x7fffffff;
-    return (int32_t)(hash % (uint32_t)partitions);
-}
 
 static size_t open_size(const struct producer_part *part)
 {

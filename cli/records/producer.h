@@ -39,8 +39,6 @@ struct producer {
 /* Returns an exit status. */
 int producer_start(struct producer *p, struct cluster *c, struct slice topic) MUST_CHECK;
 void producer_stop(struct producer *p);
-/* Which partition a key belongs to. Pure. */
-int32_t partition_of(struct slice key, int32_t partitions, bool by_crc);
 /* Adds a record; partition -1: by its key. Waits while the partition has no room. Returns an exit
  * status. */
 int producer_add(struct producer *p, int32_t partition, int64_t timestamp, struct slice key,

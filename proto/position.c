@@ -1,5 +1,5 @@
 /* Reads offsets and times. */
-#include "cli/client/position.h"
+#include "proto/position.h"
 
 #include <ctype.h>
 #include <errno.h>
