@@ -15,7 +15,6 @@
 #include "broker/coordinators/producer_ids.h"
 #include "broker/coordinators/txn_append.h"
 #include "broker/coordinators/txns.h"
-#include "broker/metrics/http.h"
 #include "broker/metrics/metrics.h"
 #include "broker/metrics/telemetry.h"
 #include "broker/net/relay.h"
@@ -26,6 +25,7 @@
 #include "broker/requests/scans.h"
 #include "broker/requests/server.h"
 #include "broker/service.h"
+#include "broker/web_port.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -351,24 +351,6 @@ static void coordinators_start(struct node *n)
     n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
 }
 
-static int http_begin(struct node *n)
-{
-    struct metrics_parts parts = {.counters = n->metrics,
-                                  .server = n->server,
-                                  .self = &n->self,
-                                  .quorum = n->quorum,
-                                  .replicas = n->replicas,
-                                  .groups = n->groups,
-                                  .telemetry = n->telemetry,
-                                  .peers = n->peers,
-                                  .wiring = n->wiring,
-                                  .net = &n->net,
-                                  .scans = n->scans,
-                                  .partitions =
-                                      config_number(&n->config, CONFIG_METRICS_PARTITIONS) != 0};
-    return http_start(&n->config.http, &parts, &n->http);
-}
-
 /* From now on the callbacks use the parts. What was published and reported before is repeated. */
 static void parts_are_up(struct node *n)
 {
@@ -409,7 +391,7 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
-    rc = http_begin(n);
+    rc = web_port_start(n, &n->web_port);
     if (rc < 0)
         return rc;
     link_begin(n);
@@ -421,6 +403,7 @@ int node_start(struct node *n)
     accept_when_useful(n);
     if (stop_is_wanted())
         return 0;
+    web_port_started(n->web_port);
     node_data_warn_overruled(n);
     const struct listener *first = server_listener(n->server, 0);
     LOG_INFO("started", "node_id=%d listener=%s port=%d", n->self.id,
@@ -464,7 +447,7 @@ void node_stop(struct node *n)
         linger(n);
     atomic_store(&n->self.stopping, true);
     server_stop(n->server);
-    http_stop(n->http);
+    web_port_stop(n->web_port);
     groups_stop(n->groups);
     txns_stop(n->txns);
     scans_stop(n->scans); /* groups and transactions use it */
@@ -479,7 +462,7 @@ void node_stop(struct node *n)
     quorum_stop(n->quorum);
     relay_stop(n->relay);
     net_stop(&n->net);
-    http_free(n->http);
+    web_port_free(n->web_port);
     replicas_close(n->replicas);
     net_free(&n->net);
     peers_free(n->peers);

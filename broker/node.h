@@ -31,7 +31,7 @@ struct controller_host;
 struct suspects;
 struct replica_throttle;
 struct metrics;
-struct http;
+struct web_port;
 
 struct node {
     struct config config;          /* constant */
@@ -64,7 +64,7 @@ struct node {
     struct replica_throttle *replica_throttle;
     struct telemetry *telemetry;
     struct metrics *metrics;            /* counters */
-    struct http *http;                  /* the HTTP port; NULL: none */
+    struct web_port *web_port;          /* the HTTP port; NULL: none */
     struct barrier barrier;             /* waits until every broker has a change */
     struct controller_host *controller; /* runs the controller while this node leads the quorum */
 

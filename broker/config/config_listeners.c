@@ -260,10 +260,11 @@ static int inter_broker_check(struct config *c)
 static int http_check(struct config *c)
 {
     const char *text = config_text(c, CONFIG_HTTP_LISTENER);
-    if (text == NULL || (config_address_parse(slice_from_text(text), &c->http) &&
-                         strcasecmp(c->http.name, "http") == 0))
+    if (text == NULL ||
+        (config_address_parse(slice_from_text(text), &c->http) &&
+         (strcasecmp(c->http.name, "http") == 0 || strcasecmp(c->http.name, "https") == 0)))
         return 0;
-    return config_refuse(c, CONFIG_HTTP_LISTENER, "http://host:port");
+    return config_refuse(c, CONFIG_HTTP_LISTENER, "http://host:port, or https://host:port");
 }
 
 static int servers_check(const struct config *c, enum config_key key, bool with_id)
@@ -284,7 +285,9 @@ static int overrides_check(const struct config *c)
     struct config_override o;
     FOR_EACH (g, c->given.items, c->given.count)
         if (config_override_parse(g->name, &o) && o.key == CONFIG_SSL_CLIENT_AUTH &&
-            listener_find(c, o.listener) == NULL && strcmp(g->value, "none") != 0 &&
+            listener_find(c, o.listener) == NULL &&
+            (strcasecmp(o.listener, "https") != 0 || strcasecmp(c->http.name, "https") != 0) &&
+            strcmp(g->value, "none") != 0 &&
             !is_in_list(c, CONFIG_CONTROLLER_LISTENERS, o.listener))
             return config_refuse_given(g, false, "the name of one of `listeners` in the key");
     return 0;
@@ -338,7 +341,7 @@ int config_check(struct config *c)
         return -EINVAL;
     roles_read(c);
     if (map_check(c) < 0 || listeners_check(c) < 0 || advertised_check(c) < 0 ||
-        inter_broker_check(c) < 0 || overrides_check(c) < 0 || http_check(c) < 0 ||
+        inter_broker_check(c) < 0 || http_check(c) < 0 || overrides_check(c) < 0 ||
         servers_check(c, CONFIG_QUORUM_VOTERS, true) < 0 ||
         servers_check(c, CONFIG_QUORUM_BOOTSTRAP, false) < 0 || cordons_check(c) < 0 ||
         addresses_check(c) < 0 || first_topics_check(c) < 0)

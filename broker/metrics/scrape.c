@@ -4,31 +4,36 @@
 #include <event2/keyvalq_struct.h>
 #include <stdlib.h>
 
-#include "broker/metrics/answer.h"
 #include "broker/metrics/metrics_cluster.h"
 #include "broker/metrics/metrics_groups.h"
 #include "broker/metrics/metrics_internal.h"
 #include "broker/metrics/metrics_topics.h"
+#include "broker/metrics/telemetry.h"
 #include "proto/base/clock.h"
 
+#define SCRAPES_MAX 4
 #define PIECE_BYTES 65536
 #define TEXT_0_0_4  "text/plain; version=0.0.4; charset=utf-8"
 #define OPENMETRICS "application/openmetrics-text"
 #define TABLES_MAX  (METRICS_GROUPS_TABLES + METRICS_CLUSTER_TABLES + METRICS_TOPICS_TABLES)
 
-struct scrape {
+struct scrapes {
     struct metrics_parts from;
     struct net_thread *thread;
-    struct evhttp_request *req; /* kept by libevent until it is answered, also if the client left */
-    bool cluster;
+    struct list running;
+    int count;
+};
+
+struct scrape {
+    struct list link;
+    struct scrapes *all;
+    bool cluster, gzip;
     int64_t began_us;
     char *collect;
-    void (*done)(void *arg);
-    void *arg;
     struct survey *survey;
     struct metrics_topics *topics;
     struct metrics_groups *groups;
-    struct answer *answer; /* NULL: it has not begun */
+    struct answer *answer;
     struct exposition e;
     struct metric_table tables[TABLES_MAX];
     int tables_count, table; /* tables[table] is being written, from `place` on */
@@ -38,6 +43,8 @@ struct scrape {
 static void scrape_free(struct scrape *s)
 {
     thread_assert(&NET);
+    list_remove(&s->link);
+    s->all->count--;
     metrics_groups_free(s->groups);
     metrics_topics_free(s->topics);
     survey_free(s->survey);
@@ -57,7 +64,6 @@ static void finish(struct scrape *s)
     if (e->openmetrics)
         buffer_printf(&e->text, "# EOF\n");
     answer_end(s->answer, &e->text);
-    s->done(s->arg);
     scrape_free(s);
 }
 
@@ -67,7 +73,7 @@ static void go_on(void *arg)
     thread_assert(&NET);
     struct scrape *s = arg;
     while (s->table < s->tables_count && !answer_is_pointless(s->answer)) {
-        bool left_out = s->tables[s->table].by_partition && !s->from.partitions;
+        bool left_out = s->tables[s->table].by_partition && !s->all->from.partitions;
         if (!left_out && !metric_table(&s->e, &s->tables[s->table], &s->place, PIECE_BYTES)) {
             answer_send(s->answer, &s->e.text, go_on, s);
             return;
@@ -84,7 +90,7 @@ static void tables_choose(struct scrape *s)
         metrics_cluster_tables(s->survey, s->tables);
         s->tables_count += METRICS_CLUSTER_TABLES;
     } else if (!s->cluster) {
-        s->topics = metrics_topics_read(&s->from);
+        s->topics = metrics_topics_read(&s->all->from);
         metrics_topics_tables(s->topics, s->tables);
         s->tables_count += METRICS_TOPICS_TABLES;
     }
@@ -99,14 +105,14 @@ static void surveyed(void *arg)
     struct scrape *s = arg;
     tables_choose(s);
     if (!s->cluster) {
-        metrics_node_print(&s->from, &s->e);
-        metrics_requests_print(s->from.counters, &s->e);
-        metrics_quorum_print(&s->from, &s->e);
+        metrics_node_print(&s->all->from, &s->e);
+        metrics_requests_print(s->all->from.counters, &s->e);
+        metrics_quorum_print(&s->all->from, &s->e);
         metrics_process_print(&s->e);
     }
-    s->answer =
-        answer_start(s->thread->base, s->req,
-                     s->e.openmetrics ? OPENMETRICS "; version=1.0.0; charset=utf-8" : TEXT_0_0_4);
+    answer_start(s->answer,
+                 s->e.openmetrics ? OPENMETRICS "; version=1.0.0; charset=utf-8" : TEXT_0_0_4,
+                 s->gzip);
     go_on(s);
 }
 
@@ -124,21 +130,21 @@ static char *query_value(struct evhttp_request *req, const char *name)
     return value;
 }
 
-struct scrape *scrape_start(const struct metrics_parts *from, struct net_thread *thread,
-                            struct evhttp_request *req, bool cluster, void (*done)(void *arg),
-                            void *arg)
+static void scrape_start(struct scrapes *all, struct answer *a, bool cluster) ON(NET)
 {
+    const struct metrics_parts *from = &all->from;
+    struct evhttp_request *req = answer_request(a);
     struct scrape *s = mem_zalloc(sizeof(*s));
-    *s = (struct scrape){.from = *from,
-                         .thread = thread,
-                         .req = req,
+    *s = (struct scrape){.all = all,
+                         .answer = a,
                          .cluster = cluster,
+                         .gzip = answer_asked_has(a, "Accept-Encoding", "gzip"),
                          .began_us = clock_monotonic_us(),
-                         .collect = query_value(req, "collect"),
-                         .done = done,
-                         .arg = arg};
+                         .collect = query_value(req, "collect")};
+    list_push_back(&all->running, &s->link);
+    all->count++;
     s->e.collect = s->collect;
-    s->e.openmetrics = request_header_has(req, "Accept", OPENMETRICS);
+    s->e.openmetrics = answer_asked_has(a, "Accept", OPENMETRICS);
     char *groups = query_value(req, "groups");
     struct survey_options options = {
         .groups = exposition_wants(&s->e, "kafka_consumergroup_"),
@@ -147,15 +153,55 @@ struct scrape *scrape_start(const struct metrics_parts *from, struct net_thread 
             cluster && from->partitions && exposition_wants(&s->e, "kafka_topic_partition_"),
     };
     free(groups);
-    s->survey = survey_start(from, thread, &options, surveyed, s);
-    return s;
+    s->survey = survey_start(from, all->thread, &options, surveyed, s);
 }
 
-void scrape_cancel(struct scrape *s)
+static void clients_print(const struct scrapes *all, struct answer *a) ON(NET)
 {
-    if (s->answer != NULL)
-        answer_end(s->answer, &s->e.text);
+    struct buffer text = {0};
+    telemetry_print(all->from.telemetry, clock_monotonic_ms(), &text);
+    answer_whole(a, HTTP_OK, TEXT_0_0_4, buffer_slice(&text));
+    buffer_deinit(&text);
+}
+
+bool scrapes_serve(struct scrapes *all, struct answer *a)
+{
+    const char *path = answer_path(a);
+    bool cluster = strcmp(path, "/metrics/cluster") == 0, clients = strcmp(path, "/clients") == 0;
+    if (!cluster && !clients && strcmp(path, "/metrics") != 0)
+        return false;
+    if (answer_refuses_changes(a))
+        return true;
+    answer_header(a, "Connection", "close"); /* simple scripts read until the connection ends */
+    if (clients)
+        clients_print(all, a);
+    else if (all->count >= SCRAPES_MAX)
+        answer_text(a, HTTP_SERVUNAVAIL, "Too many scrapes are under way.\n");
     else
-        evhttp_send_error(s->req, HTTP_SERVUNAVAIL, "Stopping");
-    scrape_free(s);
+        scrape_start(all, a, cluster);
+    return true;
+}
+
+struct scrapes *scrapes_new(const struct metrics_parts *from, struct net_thread *thread)
+{
+    struct scrapes *all = mem_zalloc(sizeof(*all));
+    *all = (struct scrapes){.from = *from, .thread = thread};
+    list_init(&all->running);
+    return all;
+}
+
+static void cancel_all(void *arg)
+{
+    thread_assert(&NET);
+    struct scrapes *all = arg;
+    LIST_FOR_EACH (s, &all->running, struct scrape, link) {
+        answer_abort(s->answer);
+        scrape_free(s);
+    }
+}
+
+void scrapes_free(struct scrapes *all)
+{
+    net_call_wait(all->thread, cancel_all, all);
+    free(all);
 }

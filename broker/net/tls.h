@@ -16,6 +16,7 @@
 #include "broker/config/config.h"
 #include "proto/base/buffer.h"
 
+struct ssl_st;
 struct tls;
 struct tls_conn;
 
@@ -41,6 +42,8 @@ void tls_free(struct tls *t); /* after its connections are closed; NULL is allow
 struct tls_conn *tls_accept(struct tls *t, int fd);
 /* `host` is the name that the other side's certificate must have, or NULL. */
 struct tls_conn *tls_connect(struct tls *t, int fd, const char *host);
+/* Returns a new reference to OpenSSL's object, for a library that reads and writes by itself. */
+struct ssl_st *tls_conn_share(struct tls_conn *c);
 /* Tells the other side that the connection ends, if the socket accepts that at once. NULL is
  * allowed. */
 void tls_conn_free(struct tls_conn *c);

@@ -49,6 +49,12 @@ void tls_conn_call(struct tls_conn *c, const char *host, bool check_host)
                    : X509_VERIFY_PARAM_set1_host(wanted, host, 0)) == 1);
 }
 
+SSL *tls_conn_share(struct tls_conn *c)
+{
+    CHECK(SSL_up_ref(c->ssl) == 1);
+    return c->ssl;
+}
+
 void tls_conn_free(struct tls_conn *c)
 {
     if (c == NULL)

@@ -49,7 +49,7 @@ ROOM_MAY_INCLUDE = {
 # Rooms of broker/: each may include those before it, and broker/self.h. Only handlers and the files
 # in broker/ itself know the whole node.
 BROKER_ROOMS = ("config", "net", "quotas", "access", "cluster", "requests", "coordinators",
-                "metrics", "handlers")
+                "http", "metrics", "inspect", "console", "handlers")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
 GENERATED = {"proto/messages.h"}
@@ -197,10 +197,11 @@ BANNED = {
     r"gmtime|localtime|ctime|asctime|strerror_r|gethostbyname|inet_ntoa": "the re-entrant one",
     r"alloca|setjmp|longjmp|sigsetjmp|siglongjmp": "nothing",
     r"assert": "CHECK, which stays in release builds",
-    r"bufferevent_\w+|evbuffer_read": "recv into a buffer of the frame's size (4 KiB a call there)",
+    r"evbuffer_read": "recv into a buffer of the frame's size (4 KiB a call there)",
 }
 BANNED_OUTSIDE = [ # calls, the files where they may stand, what to use elsewhere
     (r"malloc|calloc|realloc|reallocarray|strdup|strndup", r"proto/base/", "mem_alloc and friends"),
+    (r"bufferevent_\w+", r"broker/http/", "recv into a buffer of the frame's size"),
     (r"pthread_create|pthread_mutex_\w+", r"proto/base/", "proto/base/thread.h"),
     (r"gettimeofday|time|sleep", r"proto/base/", "proto/base/clock.h"),
     (r"fsync|fdatasync|sync_file_range|ftruncate|pwritev?2?|preadv?2?",
