@@ -262,10 +262,12 @@ static int data_start(struct node *n)
  * They come only after the logs are loaded. */
 static int cluster_start(struct node *n)
 {
+    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
     n->peers = peers_start(&(struct peers_parts){.net = &n->net,
                                                  .listener = n->config.inter_broker_listener,
                                                  .tls = n->tls,
                                                  .controller_tls = relay_tls(n->relay),
+                                                 .authorized = authorized,
                                                  .controller_address = on_controller_address,
                                                  .arg = n});
     n->fetchers = fetchers_start(&(struct fetchers_parts){.config = &n->config,

@@ -31,6 +31,7 @@ struct controller_host;
 struct suspects;
 struct replica_throttle;
 struct metrics;
+struct inspector;
 struct web_port;
 
 struct node {
@@ -64,6 +65,7 @@ struct node {
     struct replica_throttle *replica_throttle;
     struct telemetry *telemetry;
     struct metrics *metrics;            /* counters */
+    struct inspector *inspector;        /* answers the consoles of all nodes */
     struct web_port *web_port;          /* the HTTP port; NULL: none */
     struct barrier barrier;             /* waits until every broker has a change */
     struct controller_host *controller; /* runs the controller while this node leads the quorum */

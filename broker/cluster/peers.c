@@ -85,6 +85,20 @@ bool peers_connect(const struct peers *p, struct net_thread *thread, const struc
     return true;
 }
 
+bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
+                           const struct image_broker *b, const char *client_id,
+                           struct client **client)
+{
+    char host[QUORUM_ADDRESS_SIZE];
+    int32_t port;
+    if (!p->parts.authorized && p->parts.controller_tls == NULL)
+        return peers_connect(p, thread, b, client_id, client);
+    if (b == NULL || !p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
+        return false;
+    connect_to(thread, host, port, p->parts.controller_tls, client_id, client);
+    return true;
+}
+
 /* --- Shared connections --- */
 
 static struct peer *peer_get(struct peers_thread *t, int32_t node_id)

@@ -21,6 +21,7 @@ struct peers_parts {
     const char *listener;       /* the name of the inter-broker listener; "": any */
     struct tls *tls;            /* for connections to that listener; NULL: they are plain */
     struct tls *controller_tls; /* the same for CONTROLLER listeners */
+    bool authorized;            /* there is an authorizer: only CONTROLLER listeners serve nodes */
     /* Finds the CONTROLLER listener of a node. Returns false if it is not known. */
     bool (*controller_address)(void *arg, int32_t node_id, char host[QUORUM_ADDRESS_SIZE],
                                int32_t *port);
@@ -42,6 +43,10 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
  * -ECANCELED. Returns false if `b` is NULL or has no address. *client then stays as it is. */
 bool peers_connect(const struct peers *p, struct net_thread *thread, const struct image_broker *b,
                    const char *client_id, struct client **client) ON(NET);
+/* Does the same for requests that only nodes may send. */
+bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
+                           const struct image_broker *b, const char *client_id,
+                           struct client **client) ON(NET);
 
 /* A request that several brokers answer. */
 struct peers_question {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "broker/node.h"
-#include "broker/requests/request.h"
+#include "broker/requests/access.h"
 #include "broker/requests/submissions.h"
 #include "coord/controller/balance.h"
 #include "coord/metadata/command.h"
@@ -89,6 +89,8 @@ static void unregister_submit(struct request *req, int32_t node_id,
 HANDLER(drain_broker)
 {
     thread_assert(&NET);
+    if (access_refuses(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALTER, &out->error_code))
+        return;
     char reason[200] = "";
     const struct image *img = req->image;
     bool registered = img != NULL && image_find_broker(img, in->broker_id) != NULL;

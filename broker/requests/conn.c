@@ -18,6 +18,7 @@
 #include "broker/requests/address_limits.h"
 #include "broker/requests/dispatch.h"
 #include "broker/requests/login.h"
+#include "broker/requests/proxy.h"
 #include "broker/requests/request.h"
 #include "broker/requests/server.h"
 #include "broker/self.h"
@@ -269,6 +270,10 @@ void conn_close(struct conn *c, const char *reason)
     if (reason != NULL)
         LOG_WARN("connection closed", "peer=%s listener=%s reason=\"%s\"", c->peer,
                  listener_name(c->listener), reason);
+    if (c->proxy != NULL) {
+        proxy_close(c);
+        return;
+    }
     if (c->hello)
         c->all->parts.broker_lost(c->all->parts.node, c->number);
     unsettle(c);
@@ -493,6 +498,10 @@ static void conn_read_turn(struct conn *c)
 
 void conn_flush(struct conn *c)
 {
+    if (c->proxy != NULL) {
+        proxy_flush(c);
+        return;
+    }
     bool any = false;
     while (!c->closed && !list_is_empty(&c->requests)) {
         struct request *req = CONTAINER_OF(c->requests.next, struct request, link);
@@ -558,6 +567,10 @@ static void on_unmute(evutil_socket_t fd, short what, void *arg)
 
 void conn_mute(struct conn *c, int64_t ms)
 {
+    if (c->proxy != NULL) {
+        proxy_mute(c, ms);
+        return;
+    }
     int64_t until_ms = clock_monotonic_ms() + ms;
     if (ms <= 0 || c->closed || (c->muted && until_ms <= c->muted_until_ms))
         return;

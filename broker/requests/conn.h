@@ -24,6 +24,7 @@ struct login_failures;
 struct node;
 struct permits;
 struct principal;
+struct proxy;
 struct quorum;
 struct quota_client;
 struct quotas;
@@ -74,6 +75,7 @@ struct conn {
     struct event *writable;
     struct event *unmute; /* NULL: the connection was never muted */
     struct tls_conn *tls; /* NULL: a plain connection */
+    struct proxy *proxy;  /* not NULL: there is no socket (proxy.h) */
     struct output output;
 
     struct read_ahead ahead;
@@ -110,9 +112,10 @@ struct conn {
     int32_t local_port;
     char software_name[64]; /* the client's name and version, from ApiVersions */
     char software_version[32];
-    bool counted;    /* address_limits.h counts this connection */
-    uint64_t number; /* identifies the connection within this process */
-    bool hello;      /* a broker's hellos come here; the controller learns when it breaks */
+    char client_id[128]; /* of its first request that has one; a longer one is cut */
+    bool counted;        /* address_limits.h counts this connection */
+    uint64_t number;     /* identifies the connection within this process */
+    bool hello;          /* a broker's hellos come here; the controller learns when it breaks */
 };
 
 /* Takes over an accepted socket. `tls` is NULL if it is plain, or if the listener's handshake has

@@ -7,6 +7,7 @@
 #include "broker/requests/access.h"
 #include "broker/requests/lease_wait.h"
 #include "broker/requests/login.h"
+#include "broker/requests/proxy.h"
 #include "broker/requests/request_quota.h"
 #include "proto/base/logging.h"
 
@@ -83,6 +84,8 @@ int16_t handler_advertised_min(const struct api_info *api)
 static bool is_served(const struct request *req)
 {
     thread_assert(&NET);
+    if (req->conn->proxy != NULL)
+        return req->handler != NULL && proxy_serves(req->header.api_key);
     return req->handler != NULL &&
            (req->handler->flags != HANDLER_INTERNAL || conn_is_node(req->conn, -1));
 }
@@ -169,6 +172,9 @@ void dispatch(struct request *req)
         return;
     }
     int16_t version = req->header.api_version;
+    if (req->conn->client_id[0] == '\0' && req->header.client_id.size > 0)
+        snprintf(req->conn->client_id, sizeof(req->conn->client_id), SLICE_FMT,
+                 SLICE_ARG(req->header.client_id));
     req->handler = handler_find(req->header.api_key);
     req->api = api_find(req->header.api_key);
     if (!admit(req))

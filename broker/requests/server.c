@@ -49,7 +49,8 @@ struct server {
     struct conns conns;
     _Atomic bool begun; /* conns.parts is complete */
     struct listener listeners[LISTENERS_MAX + 1];
-    int count; /* without the controller listener, which is listeners[count] */
+    int count;            /* without the controller listener, which is listeners[count] */
+    struct listener http; /* only a name, for requests of the console */
     _Atomic unsigned next_turn;
     struct quota_rate accepts; /* max.connection.creation.rate; accepting thread only */
     struct mutex lock;
@@ -104,6 +105,16 @@ int32_t listener_node(const struct listener *l, const struct tls_conn *c)
 const struct listener *server_listener(const struct server *s, int index)
 {
     return index < s->count ? &s->listeners[index] : NULL;
+}
+
+const struct listener *server_http_listener(const struct server *s)
+{
+    return &s->http;
+}
+
+struct conns *server_conns(struct server *s)
+{
+    return atomic_load(&s->begun) ? &s->conns : NULL;
 }
 
 int listener_connections(const struct listener *l)
@@ -458,6 +469,7 @@ int server_bind(const struct config *config, struct server **out)
     struct server *s = mem_zalloc(sizeof(*s));
     mutex_init(&s->lock);
     s->conns.parts.config = config;
+    s->http = (struct listener){.server = s, .name = "HTTP", .fd = -1};
     s->conns.address_limits = address_limits_new();
     s->conns.login_failures = login_failures_new();
     *out = s;

@@ -62,3 +62,6 @@ struct sasl *listener_sasl(const struct listener *l);
 /* Returns NULL if no address is advertised for this listener. */
 const struct listener_address *listener_advertised(const struct config *c, const char *name);
 const struct listener *server_listener(const struct server *s, int index);
+/* For proxy.c. server_conns() returns NULL before server_begin(). */
+const struct listener *server_http_listener(const struct server *s);
+struct conns *server_conns(struct server *s);

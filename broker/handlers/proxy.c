@@ -1,0 +1,27 @@
+/* Proxy: the console of another node sends a request of one of its users. */
+#include "broker/requests/proxy.h"
+#include "broker/node.h"
+
+static void reply(struct request *req, void *arg)
+{
+    (void)arg;
+    thread_assert(&NET);
+    request_reply(req);
+}
+
+/* Runs on the thread of the user's request. */
+static void done(void *arg, const struct proxy_response *answer)
+{
+    struct request *req = arg;
+    struct proxy_response *out = req->out;
+    *out = *answer;
+    out->frame = arena_copy(&req->arena, answer->frame);
+    request_resume(req, reply, NULL);
+}
+
+HANDLER(proxy)
+{
+    thread_assert(&NET);
+    request_hold(req);
+    proxy_start(req->node->server, in, done, req);
+}

@@ -1,0 +1,47 @@
+# One short round of a search, on the leader of the partitions. Only the hits travel.
+api 20022 SearchRecords
+versions 0
+flexible 0+
+
+request
+  topic_id     uuid
+  backwards    bool
+  uncommitted  bool    # also records of open and aborted transactions
+  limit        int32
+  bound        int64   # hits of a higher rank are not wanted (struct selection)
+  from_time    int64   # where a partition without a position begins: as in ListOffsets
+  until_time   int64   default=-1
+  cut_bytes    int32   # longer keys, values and headers are cut; 0: nothing is
+  keys_only    bool
+  key          bytes   nullable default=null
+  text         bytes
+  json         bytes
+  headers      []header
+    name       bytes
+    value      bytes   # empty: any
+  partitions   []partition
+    index      int32
+    position   int64   # forwards the next offset, backwards the one above it; -1: none yet
+    end        int64   # nothing is read from here on; -1: the partition's end
+
+response
+  error_code    int16
+  bound         int64
+  read_records  int64
+  read_bytes    int64
+  partitions    []partition_result
+    index       int32
+    error_code  int16
+    position    int64
+    end         int64
+    state       int8   # enum part_state
+  hits          []hit
+    partition   int32
+    offset      int64
+    timestamp   int64
+    key         bytes  nullable
+    value       bytes  nullable
+    headers     bytes  # as in a record
+    key_size    int32
+    value_size  int32
+    cut         bool
