@@ -1,10 +1,12 @@
 /* This broker: its threads, connections, replicas and log folders. */
 #include <sys/statvfs.h>
 
+#include "broker/access/sasl/sasl.h"
 #include "broker/cluster/wiring.h"
 #include "broker/metrics/metrics_internal.h"
 #include "broker/net/tls.h"
 #include "broker/requests/server.h"
+#include "broker/requests/strangers.h"
 #include "replication/reads.h"
 
 /* Kafka has network threads and request handlers. Here the same threads do both. */
@@ -62,6 +64,48 @@ static void logins_print(const struct metrics_parts *from, struct exposition *e)
             metric_row(e, f->name);
             metric_label(e, "listener", slice_from_text(listener_name(l)));
             metric_value(e, listener_logins(l, (enum login_end)end));
+        }
+    }
+}
+
+static void mechanisms_print(const struct metrics_parts *from, struct exposition *e)
+{
+    const struct listener *l;
+    static const char NAME[] = "millrace_logins_total";
+    if (!metric_begin(e, NAME, "counter", "Logins by SASL, first and repeated ones."))
+        return;
+    for (int i = 0; (l = server_listener(from->server, i)) != NULL; i++) {
+        const struct sasl *sasl = listener_sasl(l);
+        int32_t count = 0;
+        const struct slice *names = sasl != NULL ? sasl_mechanisms(sasl, &count) : NULL;
+        for (int m = 0; m < count; m++) {
+            for (int good = 0; good <= 1; good++) {
+                metric_row(e, NAME);
+                metric_label(e, "listener", slice_from_text(listener_name(l)));
+                metric_label(e, "mechanism", names[m]);
+                metric_label(e, "result", good ? SLICE("successful") : SLICE("failed"));
+                metric_value(e, sasl_logins(sasl, m, good));
+            }
+        }
+    }
+}
+
+static void strangers_print(const struct metrics_parts *from, struct exposition *e)
+{
+    static const char *const REASONS[STRANGER_ENDS] = {[STRANGER_NO_ROOM] = "no_room",
+                                                       [STRANGER_LATE] = "timeout",
+                                                       [STRANGER_FRAME_SIZE] = "size"};
+    static const char NAME[] = "millrace_connections_closed_before_login_total";
+    const struct listener *l;
+    if (!metric_begin(e, NAME, "counter", "Connections that a limit closed before their login."))
+        return;
+    for (int i = 0; (l = server_listener(from->server, i)) != NULL; i++) {
+        const struct strangers *s = listener_strangers(l);
+        for (int end = 0; s != NULL && end < STRANGER_ENDS; end++) {
+            metric_row(e, NAME);
+            metric_label(e, "listener", slice_from_text(listener_name(l)));
+            metric_label(e, "reason", slice_from_text(REASONS[end]));
+            metric_value(e, atomic_load(&s->closed[end]));
         }
     }
 }
@@ -162,6 +206,8 @@ void metrics_node_print(const struct metrics_parts *from, struct exposition *e)
     threads_print(from, e);
     connections_print(from, e);
     logins_print(from, e);
+    mechanisms_print(from, e);
+    strangers_print(from, e);
     certificates_print(from, e);
     replicas_print(from, e);
     dirs_print(from, e);

@@ -21,6 +21,7 @@
 #include "broker/requests/proxy.h"
 #include "broker/requests/request.h"
 #include "broker/requests/server.h"
+#include "broker/requests/strangers.h"
 #include "broker/self.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
@@ -204,7 +205,7 @@ static void limits_apply(struct conn *c, const struct image *img)
     int32_t wait_ms = quotas_connect(all->parts.quotas, img, conn_address(c));
     c->refused = wait_ms > 0;
     if (c->refused)
-        login_uncount(c->login); /* it will not log in */
+        strangers_leave(c); /* it will not log in */
     conn_mute(c, wait_ms);
 }
 
@@ -221,6 +222,7 @@ void conn_open(struct conns *all, struct net_thread *thread, unsigned turn,
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
     addresses_note(c);
     c->principal = principal_new(PRINCIPAL_ANONYMOUS, -1);
+    c->stranger = listener_strangers(listener) != NULL;
     c->login = login_new(listener, config_number(all->parts.config, CONFIG_LOGIN_TIMEOUT_MS));
     c->last_active_ms = clock_monotonic_ms();
     c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : tls;
@@ -249,6 +251,7 @@ void conn_unref(struct conn *c)
 {
     if (--c->refs > 0)
         return;
+    strangers_leave(c);
     quota_client_free(c->quota_client);
     login_free(c->login);
     free(c->principal);
@@ -378,6 +381,7 @@ static bool size_check(struct conn *c, int32_t size)
         most = MAX(most, BROKER_BYTES_MAX);
     if (size >= least && size <= most)
         return true;
+    strangers_count_end(c, STRANGER_FRAME_SIZE);
     snprintf(reason, sizeof(reason), "request size %d is not within %d and %s", size, (int)least,
              config_name(key));
     conn_close(c, reason);
@@ -405,6 +409,8 @@ static bool identify(struct conn *c)
         free(c->principal);
         c->principal = principal_new(buffer_slice(&name), node);
     }
+    if (c->login == NULL)
+        strangers_leave(c);
     buffer_deinit(&subject);
     buffer_deinit(&name);
     return !c->closed;
@@ -604,9 +610,11 @@ void conn_expire_idle(struct net_thread *thread, int64_t now_ms, int64_t idle_ms
     LIST_FOR_EACH (c, &thread->conns, struct conn, link) {
         if (!list_is_empty(&c->requests) || c->muted)
             continue;
-        if (is_late(c, now_ms) && !has_sent_more(c))
+        if (is_late(c, now_ms) && !has_sent_more(c)) {
+            strangers_count_end(c, STRANGER_LATE);
             conn_close(c, "it did not introduce itself within connection.login.timeout.ms");
-        else if (idle_ms_max >= 0 && now_ms - c->last_active_ms > idle_ms_max)
+        } else if (idle_ms_max >= 0 && now_ms - c->last_active_ms > idle_ms_max) {
             conn_close(c, NULL);
+        }
     }
 }

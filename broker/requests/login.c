@@ -10,12 +10,12 @@
 #include "broker/requests/login_failures.h"
 #include "broker/requests/scans.h"
 #include "broker/requests/server.h"
+#include "broker/requests/strangers.h"
 #include "broker/self.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
 struct login {
-    const struct listener *listener; /* NULL: it does not count this connection any more */
     struct sasl *sasl;
     enum sasl_state state;
     struct sasl_exchange *exchange; /* NULL: none has begun */
@@ -34,26 +34,14 @@ struct login *login_new(const struct listener *listener, int64_t timeout_ms)
     if (sasl == NULL)
         return NULL;
     struct login *l = mem_zalloc(sizeof(*l));
-    *l = (struct login){.listener = listener,
-                        .sasl = sasl,
-                        .begun_ms = clock_monotonic_ms(),
-                        .timeout_ms = timeout_ms};
+    *l = (struct login){.sasl = sasl, .begun_ms = clock_monotonic_ms(), .timeout_ms = timeout_ms};
     return l;
-}
-
-void login_uncount(struct login *l)
-{
-    if (l != NULL && l->listener != NULL)
-        listener_introduced(l->listener);
-    if (l != NULL)
-        l->listener = NULL;
 }
 
 void login_free(struct login *l)
 {
     if (l == NULL)
         return;
-    login_uncount(l);
     sasl_exchange_free(l->exchange);
     free(l);
 }
@@ -71,6 +59,11 @@ bool login_is_delegated(const struct login *l)
 bool login_is_raw(const struct login *l)
 {
     return l != NULL && l->state == SASL_RAW_TOKEN;
+}
+
+int64_t login_used_ms(const struct login *l, int64_t now_ms)
+{
+    return l != NULL ? now_ms - l->begun_ms : 0;
 }
 
 bool login_is_late(const struct login *l, int64_t now_ms)
@@ -232,11 +225,12 @@ static void succeed(struct request *req)
     thread_assert(&NET);
     struct login *l = req->conn->login;
     listener_count_login(req->conn->listener, l->mechanism != NULL ? LOGIN_DONE_AGAIN : LOGIN_DONE);
+    sasl_exchange_count(l->exchange, true);
     if (l->mechanism == NULL) {
         free(req->conn->principal);
         req->conn->principal = principal_new(sasl_exchange_user(l->exchange), -1);
     }
-    login_uncount(l);
+    strangers_leave(req->conn);
     l->mechanism = sasl_exchange_mechanism(l->exchange);
     l->delegated = sasl_exchange_is_delegated(l->exchange);
     l->done_ms = clock_monotonic_ms();
@@ -283,6 +277,7 @@ static void token_done(struct request *req, enum sasl_progress progress)
         finish(req, ERR_NONE, progress == SASL_DONE, reply);
         return;
     }
+    sasl_exchange_count(l->exchange, false);
     failure_log(req, refused != NULL ? refused : sasl_exchange_reason(l->exchange));
     if (out != NULL) {
         out->error_code = ERR_SASL_AUTHENTICATION_FAILED;
@@ -292,11 +287,18 @@ static void token_done(struct request *req, enum sasl_progress progress)
     finish(req, ERR_SASL_AUTHENTICATION_FAILED, false, out != NULL ? reply : close_silently);
 }
 
+static void work_begin(struct request *req);
+
 static void worked(struct request *req, void *arg)
 {
     thread_assert(&NET);
     const enum sasl_progress *progress = arg;
-    token_done(req, *progress);
+    if (*progress == SASL_WAIT && req->abandoned)
+        close_silently(req);
+    else if (*progress == SASL_WAIT)
+        request_when_any(req, SASL_WAIT_MS, work_begin);
+    else
+        token_done(req, *progress);
 }
 
 /* Runs on the thread for long checks. */
@@ -308,6 +310,13 @@ static void work(void *arg)
     request_resume(req, worked, &l->progress);
 }
 
+static void work_begin(struct request *req)
+{
+    thread_assert(&NET);
+    request_hold(req);
+    scans_run(req->conn->all->logins, work, req);
+}
+
 static void take(struct request *req, struct slice token)
 {
     thread_assert(&NET);
@@ -317,12 +326,10 @@ static void take(struct request *req, struct slice token)
         return;
     }
     enum sasl_progress progress = sasl_exchange_take(l->exchange, req->image, token);
-    if (progress != SASL_WORK) {
+    if (progress == SASL_WORK)
+        work_begin(req);
+    else
         token_done(req, progress);
-        return;
-    }
-    request_hold(req);
-    scans_run(req->conn->all->logins, work, req);
 }
 
 void login_take_raw(struct request *req)

@@ -18,9 +18,6 @@ struct request;
  * NULL. */
 struct login *login_new(const struct listener *listener, int64_t timeout_ms) ON(NET);
 void login_free(struct login *l);
-/* The client has logged in, or will not: max.connections.before.login does not count it any more.
- * login_free() does this, too. */
-void login_uncount(struct login *l);
 /* Returns true if the client may send all requests. Otherwise it may have one request in flight. */
 bool login_is_over(const struct login *l) ON(NET);
 /* Returns true if the client has logged in by a delegation token. */
@@ -29,6 +26,8 @@ bool login_is_delegated(const struct login *l) ON(NET);
 bool login_is_raw(const struct login *l) ON(NET);
 /* Returns true if the client has had enough time. The time that this node needs does not count. */
 bool login_is_late(const struct login *l, int64_t now_ms) ON(NET);
+/* Returns how much of that time the client has used. */
+int64_t login_used_ms(const struct login *l, int64_t now_ms) ON(NET);
 
 /* Judges a request before it is decoded; `known`: this broker serves its key and version. */
 enum sasl_verdict login_admit(struct request *req, bool known) ON(NET) MUST_CHECK;

@@ -16,6 +16,7 @@
 #include "broker/requests/descriptors.h"
 #include "broker/requests/login_failures.h"
 #include "broker/requests/scans.h"
+#include "broker/requests/strangers.h"
 #include "broker/self.h"
 #include "coord/quorum/addresses.h"
 #include "coord/quorum/quorum.h"
@@ -35,9 +36,8 @@ struct listener {
     int32_t port;
     _Atomic int connections;
     _Atomic int64_t logins[LOGIN_ENDS];
-    _Atomic int strangers;  /* with SASL: connections whose client has not logged in yet */
-    int strangers_max;      /* with this many, new ones wait to be accepted */
-    int64_t wait_logged_ms; /* accepting thread only */
+    struct strangers strangers;
+    int64_t wait_logged_ms, room_made_ms; /* accepting thread only */
     struct event *acceptable;
     struct tls *tls; /* NULL: a plain listener */
     struct principal_rules *rules;
@@ -133,9 +133,9 @@ void listener_left(const struct listener *l)
     atomic_fetch_sub(&changeable(l)->connections, 1);
 }
 
-void listener_introduced(const struct listener *l)
+struct strangers *listener_strangers(const struct listener *l)
 {
-    atomic_fetch_sub(&changeable(l)->strangers, 1);
+    return l->sasl != NULL || l->tls != NULL ? &changeable(l)->strangers : NULL;
 }
 
 void listener_count_login(const struct listener *l, enum login_end end)
@@ -194,13 +194,18 @@ struct net_thread *listener_thread(const struct listener *l, unsigned turn)
                                                : net_data_thread(net, turn);
 }
 
-static void hand_over(struct listener *l, int fd, struct tls_conn *tls)
+static int64_t connections_max(const struct conns *conns)
 {
-    struct conns *conns = &l->server->conns;
     struct image *img = quorum_image(conns->parts.quorum);
     int64_t most = node_setting_number(conns->parts.config, img, CONFIG_CONNECTIONS_MAX);
     image_unref(img);
-    most = MIN(most, descriptors_connections_max(conns->parts.config));
+    return MIN(most, descriptors_connections_max(conns->parts.config));
+}
+
+static void hand_over(struct listener *l, int fd, struct tls_conn *tls)
+{
+    struct conns *conns = &l->server->conns;
+    int64_t most = connections_max(conns);
     bool bounded = l != controller_listener(l->server); /* a limit there would cut off brokers */
     if (atomic_fetch_add(&conns->count, 1) >= most && bounded) {
         atomic_fetch_sub(&conns->count, 1);
@@ -210,8 +215,8 @@ static void hand_over(struct listener *l, int fd, struct tls_conn *tls)
         return;
     }
     atomic_fetch_add(&l->connections, 1);
-    if (l->sasl != NULL)
-        atomic_fetch_add(&l->strangers, 1);
+    if (listener_strangers(l) != NULL)
+        atomic_fetch_add(&l->strangers.count, 1);
     struct accepted *a = mem_alloc(sizeof(*a));
     unsigned turn = atomic_fetch_add(&l->server->next_turn, 1);
     *a = (struct accepted){conns, l, listener_thread(l, turn), turn, fd, tls};
@@ -256,32 +261,44 @@ static int64_t creation_wait_ms(struct server *s)
     return quota_rate_throttle_ms(&s->accepts, (double)most, now_ms);
 }
 
-static bool has_room(const struct listener *l)
-{
-    return atomic_load(&l->strangers) < l->strangers_max;
-}
-
-/* A client waits to be accepted, and there is no room. */
-static void room_wait(struct listener *l)
+static void room_make(struct listener *l, int most)
 {
     int64_t now_ms = clock_monotonic_ms();
-    if (now_ms - l->wait_logged_ms >= WAIT_LOG_MS) {
-        LOG_WARN("many clients have not logged in yet, new ones wait",
-                 "listener=%s max.connections.before.login=%d", l->name, l->strangers_max);
-        l->wait_logged_ms = now_ms;
-    }
-    accept_pause(l, ACCEPT_PAUSE_MS);
+    if (now_ms - l->room_made_ms < STRANGERS_LOOK_MS)
+        return;
+    l->room_made_ms = now_ms;
+    atomic_store(&l->strangers.count_max, most);
+    strangers_make_room(l->server->conns.parts.net);
+    if (now_ms - l->wait_logged_ms < WAIT_LOG_MS)
+        return;
+    l->wait_logged_ms = now_ms;
+    LOG_WARN("many clients have not logged in yet, silent and slow ones are closed",
+             "listener=%s max.connections.before.login=%d", l->name, most);
+}
+
+/* Returns how many connections may be accepted now. Strangers get half of all connections at most.
+ * Below that, brokers do not wait for room. */
+static int64_t room_find(struct listener *l)
+{
+    const struct config *config = l->server->conns.parts.config;
+    if (listener_strangers(l) == NULL)
+        return ACCEPTS_PER_TURN;
+    int64_t half = MAX(connections_max(&l->server->conns) / 2, (int64_t)1);
+    int64_t most = MIN(config_number(config, CONFIG_CONNECTIONS_BEFORE_LOGIN), half);
+    int count = atomic_load(&l->strangers.count);
+    if (count >= most)
+        room_make(l, (int)most);
+    return (strcasecmp(l->name, config->inter_broker_listener) == 0 ? half : most) - count;
 }
 
 static void on_acceptable(evutil_socket_t fd, short what, void *arg)
 {
     (void)what;
     struct listener *l = arg;
-    if (!has_room(l)) {
-        room_wait(l);
-        return;
-    }
-    for (int i = 0; i < ACCEPTS_PER_TURN && has_room(l); i++) {
+    int64_t room = room_find(l);
+    if (room <= 0)
+        accept_pause(l, STRANGERS_LOOK_MS);
+    for (int i = 0; i < ACCEPTS_PER_TURN && i < room; i++) {
         int client = accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (client >= 0 && descriptors_is_spare(client)) {
             close(client);
@@ -351,10 +368,7 @@ static int listener_open(struct server *s, struct listener *l, const struct list
     *l = (struct listener){.server = s, .fd = -1, .wait_logged_ms = -WAIT_LOG_MS};
     snprintf(l->name, sizeof(l->name), "%s", a->name);
     const struct config *config = s->conns.parts.config;
-    /* Brokers must not wait behind clients that say nothing. */
-    l->strangers_max = strcasecmp(a->name, config->inter_broker_listener) == 0
-                           ? INT32_MAX
-                           : (int)config_number(config, CONFIG_CONNECTIONS_BEFORE_LOGIN);
+    l->strangers.count_max = (int)config_number(config, CONFIG_CONNECTIONS_BEFORE_LOGIN);
     bool secure = a->security_protocol == SECURITY_SSL || a->security_protocol == SECURITY_SASL_SSL;
     if (access_open(config, a, l) < 0 || (secure && tls_new(config, a, &l->tls) < 0))
         return -EINVAL;

@@ -10,6 +10,7 @@ struct listener;
 struct principal_rules;
 struct sasl;
 struct server;
+struct strangers;
 
 /* Binds every client listener. Returns 0, or -errno after logging the reason, for example that a
  * port is in use. */
@@ -39,9 +40,8 @@ const char *listener_name(const struct listener *l);
 int listener_connections(const struct listener *l); /* open ones */
 /* Called when a connection of this listener has closed. */
 void listener_left(const struct listener *l);
-/* Called once for each connection of a listener with SASL: when the client has logged in, or when
- * it will not any more. */
-void listener_introduced(const struct listener *l);
+/* Returns NULL for a listener whose clients do not introduce themselves (strangers.h). */
+struct strangers *listener_strangers(const struct listener *l);
 /* How a login by SASL ended. The last two are for clients that log in again (KIP-368). */
 enum login_end { LOGIN_DONE, LOGIN_FAILED, LOGIN_DONE_AGAIN, LOGIN_FAILED_AGAIN, LOGIN_ENDS };
 void listener_count_login(const struct listener *l, enum login_end end);

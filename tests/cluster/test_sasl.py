@@ -1,5 +1,4 @@
 """Clients log in by SASL."""
-import contextlib
 import functools
 import http.server
 import select
@@ -13,12 +12,13 @@ from certificates import Authority
 from cluster_fixtures import clusters
 from confluent_kafka import KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
+from guarded import set_password
 from kafka import KafkaAdminClient
 from load import Load, check_history, read_all
 from metrics import scrape, value
 from millrace_cluster import until
 from raw import api, wire
-from raw.sasl import AUTHENTICATE, HANDSHAKE, authenticate, handshake
+from raw.sasl import AUTHENTICATE, HANDSHAKE, authenticate, handshake, log_in
 from raw.wire import Closed, Connection, Writer
 from tokens import Issuer
 
@@ -134,11 +134,16 @@ def test_tokens_that_are_not_signed_are_refused(closed):
 
 
 class Web(http.server.SimpleHTTPRequestHandler):
+    def do_GET(self):
+        self.server.asked.set()
+        self.server.may_answer.wait()
+        super().do_GET()
+
     def log_message(self, *_):
         pass
 
 
-def test_keys_come_from_a_web_server_when_they_are_needed(make_cluster, tmp_path):
+def test_keys_come_from_a_web_server_and_only_who_needs_them_waits(make_cluster, tmp_path):
     issuer, trusted = Issuer(tmp_path / "issuer"), Authority(tmp_path / "web")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(trusted.sign("web"))
@@ -146,6 +151,8 @@ def test_keys_come_from_a_web_server_when_they_are_needed(make_cluster, tmp_path
     with http.server.ThreadingHTTPServer(
             ("127.0.0.1", 0), functools.partial(Web, directory=issuer.folder)) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)
+        server.asked, server.may_answer = threading.Event(), threading.Event()
+        server.may_answer.set()
         threading.Thread(target=server.serve_forever, daemon=True).start()
         address = f"127.0.0.1:{cluster.port + 10}"
         url = f"https://127.0.0.1:{server.server_port}/keys.json"
@@ -155,20 +162,40 @@ def test_keys_come_from_a_web_server_when_they_are_needed(make_cluster, tmp_path
             "KAFKA_LISTENERS": f"PLAINTEXT://{cluster.address(1)},IN://{address},"
                                f"CONTROLLER://127.0.0.1:{cluster.port + 1000}",
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:SASL_PLAINTEXT",
-            "KAFKA_SASL_ENABLED_MECHANISMS": "OAUTHBEARER",
+            "KAFKA_SASL_ENABLED_MECHANISMS": "OAUTHBEARER,PLAIN",
             **{"KAFKA_" + key.replace(".", "_").upper(): value
                for key, value in {**issuer.settings(), KEYS: url}.items()}})
 
-        def comes_in():
+        def comes_in(mechanism, secret):
             with Connection(address) as conn:
-                assert handshake(conn, "OAUTHBEARER")[0] == 0
-                text = f"n,,\1auth=Bearer {issuer.token('dave')}\1\1"
-                return authenticate(conn, text.encode())[0] == 0 and serves(conn)
-        until(comes_in, what="the first keys")
+                return log_in(conn, mechanism, "dave", secret) == 0 and serves(conn)
+
+        def causes_a_fetch():
+            conn = Connection(address)
+            assert handshake(conn, "OAUTHBEARER")[0] == 0
+            message = f"n,,\1auth=Bearer {new}\1\1".encode()
+            conn.send(AUTHENTICATE, 1, Writer().bytes(message).done())
+            until(lambda: server.asked.is_set() or is_answered(conn))
+            return conn if server.asked.is_set() else conn.close()
+        with cluster.connect(1) as admin:
+            set_password(admin, "dave", "his password")
+        old = issuer.token("dave")
+        until(lambda: comes_in("OAUTHBEARER", old), what="the first keys")
         issuer.renew("second")
-        until(comes_in, what="the new key")
+        new = issuer.token("dave")
+        server.may_answer.clear()
+        server.asked.clear()
+        with until(causes_a_fetch, what="a request for the new key") as waiting:
+            assert comes_in("PLAIN", "his password") and comes_in("OAUTHBEARER", old)
+            assert not is_answered(waiting)
+            server.may_answer.set()
+            assert waiting.receive(AUTHENTICATE, 1, waiting.next_id).i16() == 0
         server.shutdown()
-        assert comes_in()  # the last keys stay good
+        assert comes_in("OAUTHBEARER", new)  # the last keys stay good
+
+
+def is_answered(conn):
+    return bool(select.select([conn.sock], [], [], 0)[0])
 
 
 # ---- what no client sends
@@ -307,37 +334,6 @@ def test_a_tls_handshake_that_does_not_begin_is_not_waited_for(make_cluster):
     with cluster.connect(1) as silent:
         assert silent.is_closed()
     assert "it did not introduce itself" in cluster.log(1)
-
-
-def test_with_many_who_have_not_logged_in_new_clients_wait_and_others_go_on(make_cluster):
-    cluster = make_cluster(1)
-    cluster.stop(1)
-    address = f"127.0.0.1:{cluster.port + 10}"
-    cluster.start(1, env={
-        "KAFKA_LISTENERS": f"PLAINTEXT://{cluster.address(1)},IN://{address},"
-                           f"CONTROLLER://127.0.0.1:{cluster.port + 1000}",
-        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:SASL_PLAINTEXT",
-        "KAFKA_MAX_CONNECTIONS_BEFORE_LOGIN": "2",
-        "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN",
-        "KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG": USERS})
-    with contextlib.ExitStack() as stack:
-        inside, second, third, fourth = (
-            stack.enter_context(Connection(address)) for _ in range(4))
-        assert handshake(inside)[0] == 0
-        assert authenticate(inside, token())[0] == 0
-        for stranger in second, third:
-            assert handshake(stranger)[0] == 0
-        asked = fourth.send(HANDSHAKE, 1, Writer().string("PLAIN").done())
-        until(lambda: "many clients have not logged in yet" in cluster.log(1))
-        assert not select.select([fourth.sock], [], [], 0)[0]
-        assert serves(inside)
-        assert authenticate(second, token())[0] == 0  # this makes room
-        assert fourth.receive(HANDSHAKE, 1, asked).i16() == 0
-        fifth = stack.enter_context(Connection(address))
-        asked = fifth.send(HANDSHAKE, 1, Writer().string("PLAIN").done())
-        third.close()  # and so does this
-        assert fifth.receive(HANDSHAKE, 1, asked).i16() == 0
-        assert serves(inside) and serves(second)
 
 
 # ---- sessions that end

@@ -20,11 +20,12 @@ struct token_source {
     const char *path; /* NULL: the keys are fetched */
     int64_t refresh_ms;
     pthread_t thread;
-    struct rest rest, fetched;
+    struct rest rest;
     struct mutex lock;
     struct token_keys *keys; /* guarded by lock; NULL: none yet */
     struct timespec changed; /* guarded by lock; of the file that was read last */
     int64_t fetched_ms;      /* guarded by lock; when the last attempt ended */
+    int64_t wanted_ms;       /* guarded by lock; when a token last caused an attempt */
 };
 
 static bool keys_take(struct token_source *s, struct slice text, const char *error) HOLDS(s->lock)
@@ -71,7 +72,6 @@ static bool fetch(struct token_source *s)
     s->fetched_ms = clock_monotonic_ms();
     mutex_unlock(&s->lock);
     buffer_deinit(&text);
-    rest_cut(&s->fetched);
     return good;
 }
 
@@ -85,22 +85,17 @@ static void fetch_loop(void *arg)
     }
 }
 
-/* Waits for one attempt to get newer keys, unless there was one a moment ago. */
-static void fetch_newer(struct token_source *s)
+/* Asks for newer keys, unless that was tried a moment ago. Returns true while they may come. */
+static bool fetch_newer(struct token_source *s) HOLDS(s->lock)
 {
-    mutex_lock(&s->lock);
-    int64_t before_ms = s->fetched_ms, now_ms = before_ms;
-    mutex_unlock(&s->lock);
-    int64_t end_ms = clock_monotonic_ms() + 2 * FETCH_S * 1000;
-    if (clock_monotonic_ms() - before_ms < FETCH_EVERY_MS)
-        return;
-    rest_cut(&s->rest);
-    while (now_ms == before_ms && clock_monotonic_ms() < end_ms) {
-        (void)rest_for(&s->fetched, 1000);
-        mutex_lock(&s->lock);
-        now_ms = s->fetched_ms;
-        mutex_unlock(&s->lock);
+    int64_t now_ms = clock_monotonic_ms();
+    if (now_ms - s->fetched_ms < FETCH_EVERY_MS)
+        return false;
+    if (s->wanted_ms <= s->fetched_ms) {
+        s->wanted_ms = now_ms;
+        rest_cut(&s->rest);
     }
+    return now_ms - s->wanted_ms < 2 * FETCH_S * 1000;
 }
 
 /* --- */
@@ -124,7 +119,6 @@ struct token_source *token_source_new(const char *url, int64_t refresh_ms)
     s->fetched_ms = clock_monotonic_ms();
     mutex_init(&s->lock);
     rest_init(&s->rest);
-    rest_init(&s->fetched);
     bool good = true;
     if (s->path != NULL) {
         mutex_lock(&s->lock);
@@ -153,32 +147,24 @@ void token_source_free(struct token_source *s)
     }
     token_keys_free(s->keys);
     rest_deinit(&s->rest);
-    rest_deinit(&s->fetched);
     mutex_deinit(&s->lock);
     free(s->url);
     free(s);
 }
 
-static bool check(struct token_source *s, const struct token_rules *rules, struct slice token,
-                  struct buffer *user, struct token_result *out)
+enum token_checked token_source_check(struct token_source *s, const struct token_rules *rules,
+                                      struct slice token, struct buffer *user,
+                                      struct token_result *out)
 {
+    enum token_checked checked = TOKEN_NO_KEYS;
     mutex_lock(&s->lock);
     if (s->path != NULL)
         file_read(s);
-    bool there = s->keys != NULL;
-    if (there)
+    if (s->keys != NULL) {
         *out = token_check(rules, s->keys, token, clock_wall_ms() / 1000, user);
+        bool again = out->key_unknown && s->path == NULL && fetch_newer(s);
+        checked = again ? TOKEN_ASK_AGAIN : TOKEN_CHECKED;
+    }
     mutex_unlock(&s->lock);
-    return there;
-}
-
-bool token_source_check(struct token_source *s, const struct token_rules *rules, struct slice token,
-                        struct buffer *user, struct token_result *out)
-{
-    if (!check(s, rules, token, user, out))
-        return false;
-    if (!out->key_unknown || s->path != NULL)
-        return true;
-    fetch_newer(s);
-    return check(s, rules, token, user, out);
+    return checked;
 }

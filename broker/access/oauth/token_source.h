@@ -12,8 +12,15 @@ struct token_source;
  * be there. An address is asked on a thread of its own, every `refresh_ms`. */
 struct token_source *token_source_new(const char *url, int64_t refresh_ms) MUST_CHECK;
 void token_source_free(struct token_source *s); /* NULL is allowed */
-/* Checks a token with the newest keys. It may wait for a disk, or a few seconds for newer keys, so
- * it must not run on a NET thread, and only on one thread at a time. Returns false if there are no
- * keys yet. */
-bool token_source_check(struct token_source *s, const struct token_rules *rules, struct slice token,
-                        struct buffer *user, struct token_result *out) MUST_CHECK;
+
+enum token_checked {
+    TOKEN_CHECKED,  /* *out has the result */
+    TOKEN_NO_KEYS,  /* there are none yet */
+    TOKEN_ASK_AGAIN /* its key is unknown, and newer keys are being fetched: for 10 s at most */
+};
+
+/* Checks a token with the newest keys. It may wait for a disk, so it must not run on a NET thread.
+ * It never waits for the network. */
+enum token_checked token_source_check(struct token_source *s, const struct token_rules *rules,
+                                      struct slice token, struct buffer *user,
+                                      struct token_result *out) MUST_CHECK;

@@ -21,6 +21,11 @@ const struct slice *sasl_mechanisms(const struct sasl *s, int32_t *count)
     return s->names;
 }
 
+int64_t sasl_logins(const struct sasl *s, int32_t position, bool good)
+{
+    return atomic_load(&s->logins[position][good]);
+}
+
 void sasl_free(struct sasl *s)
 {
     if (s == NULL)
@@ -99,6 +104,13 @@ enum sasl_progress sasl_exchange_take(struct sasl_exchange *x, const struct imag
 enum sasl_progress sasl_exchange_work(struct sasl_exchange *x)
 {
     return x->mechanism->work(x);
+}
+
+void sasl_exchange_count(const struct sasl_exchange *x, bool good)
+{
+    for (size_t i = 0; i < x->sasl->enabled.count; i++)
+        if (x->sasl->enabled.items[i].mechanism == x->mechanism)
+            atomic_fetch_add(&x->sasl->logins[i][good], 1);
 }
 
 struct slice sasl_exchange_answer(const struct sasl_exchange *x)

@@ -10,6 +10,8 @@
 #include "broker/config/config.h"
 #include "proto/base/buffer.h"
 
+#define SASL_WAIT_MS 100
+
 struct image;
 struct sasl;
 struct sasl_exchange;
@@ -19,6 +21,7 @@ enum sasl_progress {
     SASL_DONE,
     SASL_FAILED,
     SASL_LATER, /* this node cannot tell yet. An error would make the client give up */
+    SASL_WAIT,  /* keys are being fetched: repeat sasl_exchange_work() after SASL_WAIT_MS */
     SASL_WORK   /* the check takes long: call sasl_exchange_work() on a thread that may wait */
 };
 
@@ -29,6 +32,8 @@ int sasl_new(const struct config *c, const struct listener_address *listener,
 void sasl_free(struct sasl *s);
 /* The mechanisms' names, for the answer to SaslHandshake. */
 const struct slice *sasl_mechanisms(const struct sasl *s, int32_t *count);
+/* How many logins were counted for the mechanism at this position of that list. */
+int64_t sasl_logins(const struct sasl *s, int32_t position, bool good);
 
 /* Returns NULL if the mechanism is not enabled on this listener. `raw`: tokens have no headers. */
 struct sasl_exchange *sasl_exchange_new(struct sasl *s, struct slice mechanism, bool raw);
@@ -37,6 +42,9 @@ enum sasl_progress sasl_exchange_take(struct sasl_exchange *x, const struct imag
                                       struct slice token) MUST_CHECK;
 /* Returns anything but SASL_WORK. */
 enum sasl_progress sasl_exchange_work(struct sasl_exchange *x) MUST_CHECK;
+
+/* Counts the login for sasl_logins(). */
+void sasl_exchange_count(const struct sasl_exchange *x, bool good);
 
 /* What the client gets after SASL_MORE and SASL_DONE. */
 struct slice sasl_exchange_answer(const struct sasl_exchange *x);

@@ -38,9 +38,10 @@ struct sasl_user {
 
 struct sasl {
     VEC(struct sasl_enabled) enabled;
-    struct slice names[SASL_MECHANISMS_MAX]; /* of the enabled mechanisms */
-    VEC(struct sasl_user) users;             /* for PLAIN */
-    struct token_source *tokens;             /* for OAUTHBEARER; NULL: it is not enabled */
+    struct slice names[SASL_MECHANISMS_MAX];        /* of the enabled mechanisms */
+    _Atomic int64_t logins[SASL_MECHANISMS_MAX][2]; /* refused ones, good ones */
+    VEC(struct sasl_user) users;                    /* for PLAIN */
+    struct token_source *tokens;                    /* for OAUTHBEARER; NULL: it is not enabled */
     struct token_rules token_rules;
     struct slice delegation_secret; /* for SCRAM; empty: no delegation tokens */
     uint8_t key[SASL_KEY_SIZE];     /* random */

@@ -30,7 +30,11 @@ static enum sasl_progress check(struct sasl_exchange *x, const struct bearer *b)
 {
     struct sasl *s = x->sasl;
     struct token_result found;
-    if (!token_source_check(s->tokens, &s->token_rules, b->token, &x->user, &found)) {
+    enum token_checked checked =
+        token_source_check(s->tokens, &s->token_rules, b->token, &x->user, &found);
+    if (checked == TOKEN_ASK_AGAIN)
+        return SASL_WAIT;
+    if (checked == TOKEN_NO_KEYS) {
         x->reason = "the keys that sign tokens are not there yet";
         return SASL_LATER;
     }
@@ -49,7 +53,8 @@ static enum sasl_progress work(struct sasl_exchange *x)
                                       ? check(x, &b)
                                       : refuse(x, "the first message is not valid");
     bearer_deinit(&b);
-    OPENSSL_cleanse(x->token.data, x->token.size);
+    if (progress != SASL_WAIT)
+        OPENSSL_cleanse(x->token.data, x->token.size);
     return progress;
 }
 
