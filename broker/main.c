@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/backup_command.h"
 #include "broker/commands.h"
 #include "broker/config/properties.h"
 #include "broker/node.h"
@@ -68,6 +69,14 @@ static const char HELP[] =
     "  millrace cluster restore FILE.properties [FILE]\n"
     "      Only when most voters are gone for good: this node, stopped, goes on alone with the\n"
     "      metadata of its own log, or of a file. See deploy/operations.md first.\n"
+    "\n"
+    "  millrace backup FILE.properties FOLDER [--link-dest EARLIER_BACKUP]\n"
+    "      Copies this node's records and the metadata to a new FOLDER, also while it runs.\n"
+    "      Segments that an earlier backup has already become hard links.\n"
+    "\n"
+    "  millrace restore FILE.properties FOLDER [--first BACKUP] [--uncut]\n"
+    "      Fills the empty folders of this node from its backup. All nodes of a cluster name\n"
+    "      the backup that began first. See deploy/backup.md.\n"
     "\n"
     "  millrace version\n"
     "  millrace --help\n"
@@ -274,6 +283,8 @@ int main(int argc, char **argv)
     }
     if (strcmp(verb, "cluster") == 0)
         return cluster_command(argc, argv);
+    if (strcmp(verb, "backup") == 0 || strcmp(verb, "restore") == 0)
+        return backup_command(argc, argv);
     const char *announce = announce_take(&argc, argv);
     bool dev = strcmp(verb, "dev") == 0, show = strcmp(verb, "config") == 0;
     bool with_file = !dev && argc > 2 && strncmp(argv[2], "--", 2) != 0;

@@ -79,13 +79,13 @@ static void lines_parse(char *text, parse_value *parse, struct map *out)
 }
 
 /* Returns 0 or -errno. A missing file is no error. */
-static int file_read(struct replicas *rs, const struct log_dir *dir, enum checkpoint_file file,
+static int file_read(const struct fs *fs, const struct log_dir *dir, enum checkpoint_file file,
                      struct map *out)
 {
     char path[FS_PATH_MAX];
     char *text = NULL;
     snprintf(path, sizeof(path), "%s/%s", dir->path, NAMES[file]);
-    int err = fs_read_text(rs->fs, path, &text, CHECKPOINT_BYTES_MAX);
+    int err = fs_read_text(fs, path, &text, CHECKPOINT_BYTES_MAX);
     if (err == 0)
         lines_parse(text, file == CHECKPOINT_IDS ? parse_id : parse_offset, out);
     free(text);
@@ -136,10 +136,8 @@ bool replicas_closed_by(const struct replicas *rs, struct uuid incarnation)
     return true;
 }
 
-int checkpoints_read(struct replicas *rs, struct log_dir *dir)
+int checkpoints_peek(const struct fs *fs, struct log_dir *dir)
 {
-    char path[FS_PATH_MAX];
-    char *text = NULL;
     struct map *const lines[CHECKPOINT_FILES_COUNT] = {
         [CHECKPOINT_RECOVERY_POINTS] = &dir->recovery_points,
         [CHECKPOINT_HIGH_WATERMARKS] = &dir->high_watermarks,
@@ -148,12 +146,22 @@ int checkpoints_read(struct replicas *rs, struct log_dir *dir)
         [CHECKPOINT_IDS] = &dir->ids,
     };
     for (int i = 0; i < CHECKPOINT_FILES_COUNT; i++) {
-        int err = file_read(rs, dir, i, lines[i]);
+        int err = file_read(fs, dir, i, lines[i]);
         if (err != 0)
             return err;
     }
+    return 0;
+}
+
+int checkpoints_read(struct replicas *rs, struct log_dir *dir)
+{
+    char path[FS_PATH_MAX];
+    char *text = NULL;
+    int err = checkpoints_peek(rs->fs, dir);
+    if (err != 0)
+        return err;
     marker_path(dir, path);
-    int err = fs_read_text(rs->fs, path, &text, 4096);
+    err = fs_read_text(rs->fs, path, &text, 4096);
     dir->clean = err == 0;
     dir->clean_epoch = dir->clean ? marker_epoch(text) : -1;
     marker_incarnation(dir->clean ? text : "", dir->closed_by);

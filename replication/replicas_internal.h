@@ -246,6 +246,8 @@ void reserve_tick(struct replicas *rs);
 /* Reads the checkpoint files of a log folder. After an -errno, none of its logs may be opened,
  * because it is unknown how much of them was on disk. */
 int checkpoints_read(struct replicas *rs, struct log_dir *dir) MUST_CHECK;
+/* The same, but the marker of a clean stop is left alone. */
+int checkpoints_peek(const struct fs *fs, struct log_dir *dir) MUST_CHECK;
 /* The offset that is stored in a value of struct log_dir's maps. */
 static inline int64_t checkpoint_value(const void *value)
 {

@@ -29,6 +29,17 @@ static int refuse_cluster(const char *dir, const char *owner, const char *right)
     return -EINVAL;
 }
 
+static bool refuse_half_restored(const char *dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/" FOLDER_RESTORING, dir);
+    if (access(path, F_OK) != 0)
+        return false;
+    LOG_ERROR("a restore into a log folder has not finished",
+              "dir=%s way_out=\"wait for it, or empty the folders and restore again\"", dir);
+    return true;
+}
+
 char *folders_full_path(char *path)
 {
     char folder[PATH_MAX], whole[PATH_MAX];
@@ -95,6 +106,8 @@ int folders_check(const struct config *c, char *const *dirs, int count, char clu
     bool any = false;
     for (int i = 0; i < count; i++) {
         struct folder_owner owner;
+        if (refuse_half_restored(dirs[i]))
+            return -EINVAL;
         if (replicas_folder_owner(&fs_real, dirs[i], &owner) != 0)
             continue;
         if (owner.node_id >= 0 && owner.node_id != self)

@@ -8,6 +8,9 @@
 #include "broker/config/config.h"
 #include "replication/replicas.h"
 
+/* A log folder has this file while `millrace restore` fills it. */
+#define FOLDER_RESTORING "restore-unfinished"
+
 /* Returns the full path, because clients and tools name a log folder by it. Takes over `path`. */
 char *folders_full_path(char *path);
 

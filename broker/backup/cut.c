@@ -1,0 +1,56 @@
+/* The log may end wherever all open transactions are open in the metadata, too. That was so at the
+ * moment of the metadata, so the last such place is never before that moment. */
+#include "broker/backup/cut.h"
+
+/* Whether a batch of a transaction was written after the metadata was taken. */
+static bool is_later(const struct backup_file *metadata, const struct txn *t,
+                     const struct batch_header *h)
+{
+    if (t != NULL ? h->producer_epoch > t->epoch : h->producer_id >= metadata->next_producer_id)
+        return true;
+    /* From version 2 on, each transaction has its own epoch. Before, only the clock tells. */
+    bool epoch_tells = t != NULL && (t->version >= 2 || h->producer_epoch < t->epoch);
+    return !epoch_tells && batch_is_control(h) && h->max_timestamp >= metadata->taken_ms;
+}
+
+static bool will_be_ended(const struct txn *t, const struct backup_log *log)
+{
+    return t != NULL && (t->state == TXN_ONGOING || txn_is_ending(t->state)) &&
+           txn_has_partition(t, (struct txn_partition){log->topic_id, log->partition});
+}
+
+static void see_transactional(struct cut *cut, const struct batch_header *h)
+{
+    const struct txn *t = map_find(&cut->metadata->txns, MAP_KEY(h->producer_id));
+    /* Compacted records stay, because the older values of their keys are gone. */
+    if (cut->end_offset >= cut->log->cleaned_offset && is_later(cut->metadata, t, h)) {
+        cut->decided = true;
+    } else if (batch_is_control(h)) {
+        map_remove(&cut->unknown, MAP_KEY(h->producer_id));
+    } else if (h->records_count > 0) {
+        /* A transaction of version 2 that is ending has raised the epoch already. Records with that
+         * epoch belong to the next one. */
+        bool is_next = t != NULL && txn_is_ending(t->state) && t->version >= 2 &&
+                       h->producer_epoch == t->epoch;
+        if (is_next || !will_be_ended(t, cut->log))
+            map_put(&cut->unknown, MAP_KEY(h->producer_id), cut);
+    }
+}
+
+void cut_see(struct cut *cut, const struct batch_header *h)
+{
+    if (cut->seen_bytes == 0)
+        cut->end_offset = h->base_offset;
+    cut->seen_bytes += batch_size(h);
+    if (!cut->decided && batch_is_transactional(h))
+        see_transactional(cut, h);
+    if (!cut->decided && cut->unknown.count == 0) {
+        cut->bytes = cut->seen_bytes;
+        cut->end_offset = batch_next_offset(h);
+    }
+}
+
+void cut_deinit(struct cut *cut)
+{
+    map_deinit(&cut->unknown);
+}

@@ -1,0 +1,26 @@
+/*
+ * Decides where a restored log ends. Pure.
+ *
+ * Logs are copied after the metadata, so they have transactions that the metadata does not know.
+ * One that is open would never end, and would block read_committed consumers. One that is committed
+ * would lack its other partitions and its offsets. So the log is cut before them. What is cut off
+ * was written after the metadata was taken. Logs without transactions stay whole.
+ */
+#pragma once
+
+#include "coord/database/backup_file.h"
+#include "proto/records.h"
+
+/* The caller sets the first two fields and zeroes the others. */
+struct cut {
+    const struct backup_file *metadata;
+    const struct backup_log *log;
+    struct map unknown; /* producers with an open transaction that no coordinator would end */
+    bool decided;
+    int64_t seen_bytes;
+    int64_t bytes, end_offset; /* what is kept of the batches so far */
+};
+
+/* Call this for each batch of the log, in order. */
+void cut_see(struct cut *cut, const struct batch_header *h);
+void cut_deinit(struct cut *cut);

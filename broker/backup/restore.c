@@ -1,0 +1,218 @@
+/* From the first byte to the last, each log folder has the file FOLDER_RESTORING, with which a node
+ * does not start. */
+#include "broker/backup/restore.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/backup/cut.h"
+#include "broker/backup/places.h"
+#include "broker/cluster/folders.h"
+#include "proto/base/rng.h"
+#include "replication/copy/log_copy.h"
+
+struct restoring {
+    const struct restore_options *options;
+    struct places places;
+    struct backup_file own, first;
+    char first_path[FS_PATH_MAX];
+};
+
+/* --- Before anything is written --- */
+
+static int read_files(struct restoring *r)
+{
+    const char *first = r->options->first != NULL ? r->options->first : r->options->dir;
+    char path[FS_PATH_MAX];
+    struct stat status;
+    bool is_dir = stat(first, &status) == 0 && S_ISDIR(status.st_mode);
+    snprintf(r->first_path, FS_PATH_MAX, "%s%s", first, is_dir ? "/" BACKUP_METADATA : "");
+    snprintf(path, sizeof(path), "%s/" BACKUP_METADATA, r->options->dir);
+    int err = backup_file_read(path, &r->own);
+    return err == 0 ? backup_file_read(r->first_path, &r->first) : err;
+}
+
+static int check_files(const struct restoring *r, const struct config *c)
+{
+    const struct backup_file *own = &r->own, *first = &r->first;
+    const char *dir = r->options->dir, *cluster_id = config_text(c, CONFIG_CLUSTER_ID);
+    if (own->node_id != config_number(c, CONFIG_NODE_ID))
+        fprintf(stderr, "millrace: %s is a backup of node %d, but node.id is %" PRId64 "\n", dir,
+                own->node_id, config_number(c, CONFIG_NODE_ID));
+    else if (cluster_id != NULL && *cluster_id != '\0' && strcmp(cluster_id, own->cluster_id) != 0)
+        fprintf(stderr, "millrace: %s is a backup of the cluster %s, but cluster.id is %s\n", dir,
+                own->cluster_id, cluster_id);
+    else if (r->options->first == NULL && own->brokers_count > 1)
+        fprintf(stderr,
+                "millrace: the cluster had several brokers. Name the backup that began first, the "
+                "same one on each node. If it is this one, add: --first %s\n",
+                dir);
+    else if (strcmp(own->cluster_id, first->cluster_id) != 0)
+        fprintf(stderr, "millrace: %s and %s are of different clusters\n", dir, r->first_path);
+    else if (own->node_id == first->node_id && own->taken_ms != first->taken_ms)
+        fprintf(stderr, "millrace: %s is of another backup of this node\n", r->first_path);
+    else if (own->applied_index < first->applied_index && own->taken_ms < first->taken_ms)
+        fprintf(stderr,
+                "millrace: %s began before the backup of node %d, and may lack records that were "
+                "committed then. Name it with --first, on each node\n",
+                dir, first->node_id);
+    else
+        return 0;
+    return -EINVAL;
+}
+
+static int take_folders(const struct places *p)
+{
+    if (access(p->quorum, F_OK) == 0) {
+        fprintf(stderr,
+                "millrace: this node has data (%s). Stop it and empty its folders first. Nothing "
+                "is ever overwritten\n",
+                p->quorum);
+        return -EEXIST;
+    }
+    int err = 0;
+    for (size_t i = 0; err == 0 && i < p->log_dirs.count; i++)
+        err = place_take(p->log_dirs.items[i]);
+    return err;
+}
+
+/* --- The files beside the logs --- */
+
+static size_t disk_of(const struct restoring *r, const struct backup_log *log)
+{
+    return (size_t)log->disk % r->places.log_dirs.count;
+}
+
+static int write_text(const struct restoring *r, size_t disk, const char *name, const char *text)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", r->places.log_dirs.items[disk], name);
+    return place_report(fs_write_text(&fs_real, path, text), "write", path);
+}
+
+static int disk_begin(const struct restoring *r, size_t disk)
+{
+    char id[UUID_TEXT_SIZE], owner[200];
+    uuid_to_text(rng_system_uuid(), id);
+    snprintf(owner, sizeof(owner), "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n",
+             r->own.cluster_id, r->own.node_id, id);
+    int err = write_text(r, disk, FOLDER_RESTORING, "millrace restore has not finished.\n");
+    return err == 0 ? write_text(r, disk, "meta.properties", owner) : err;
+}
+
+/* Without this checkpoint, the node would take a gap between compacted segments for the log's
+ * end. */
+static int write_cleaned_offsets(const struct restoring *r, size_t disk)
+{
+    struct buffer lines = {0}, text = {0};
+    int count = 0;
+    FOR_EACH (log, r->own.logs.items, r->own.logs.count) {
+        if (log->cleaned_offset <= 0 || disk_of(r, log) != disk)
+            continue;
+        buffer_printf(&lines, "%s %d %" PRId64 "\n", log->topic, log->partition,
+                      log->cleaned_offset);
+        count++;
+    }
+    buffer_printf(&text, "0\n%d\n" SLICE_FMT, count, SLICE_ARG(buffer_slice(&lines)));
+    buffer_append(&text, "", 1);
+    int err = write_text(r, disk, "cleaner-offset-checkpoint", (const char *)text.data);
+    buffer_deinit(&lines);
+    buffer_deinit(&text);
+    return err;
+}
+
+static int disk_end(const struct restoring *r, size_t disk)
+{
+    const char *dir = r->places.log_dirs.items[disk];
+    char path[FS_PATH_MAX];
+    int err = write_cleaned_offsets(r, disk); /* also syncs the names of the logs */
+    if (err != 0)
+        return err;
+    snprintf(path, sizeof(path), "%s/" FOLDER_RESTORING, dir);
+    err = fs_real.remove(NULL, path);
+    return place_report(err == 0 ? fs_real.sync_dir(NULL, dir) : err, "remove", path);
+}
+
+/* --- The logs --- */
+
+static void on_batch(void *arg, const struct batch_header *h)
+{
+    cut_see(arg, h);
+}
+
+static int restore_log(const struct restoring *r, const struct backup_log *log)
+{
+    char from[FS_PATH_MAX], to[FS_PATH_MAX];
+    struct cut cut = {.metadata = &r->first, .log = log};
+    struct log_copy copy = {.fs = &fs_real,
+                            .from = from,
+                            .to = to,
+                            .topic_id = log->topic_id,
+                            .each = on_batch,
+                            .arg = &cut};
+    struct log_copied copied;
+    place_of_log(r->options->dir, log, from);
+    place_of_log(r->places.log_dirs.items[disk_of(r, log)], log, to);
+    int err = log_copy(&copy, &copied);
+    cut_deinit(&cut);
+    if (err == -EBADMSG || (err == 0 && copied.bytes != log->bytes)) {
+        fprintf(stderr,
+                "millrace: %s is damaged: %" PRId64 " of its %" PRId64 " bytes could be read\n",
+                from, copied.bytes, log->bytes);
+        return -EBADMSG;
+    }
+    if (err != 0)
+        return copied.write_failed ? place_report(err, "write", to)
+                                   : place_report(err, "read", from);
+    if (cut.bytes == copied.bytes || r->options->uncut)
+        return 0;
+    printf("%s-%d ends at offset %" PRId64 ", not %" PRId64
+           ": a transaction there is newer than the metadata.\n",
+           log->topic, log->partition, cut.end_offset, copied.end_offset);
+    return place_report(log_copy_shorten(&fs_real, to, cut.bytes), "write", to);
+}
+
+static int fill(const struct restoring *r, const struct config *c)
+{
+    bool is_first = r->own.node_id == r->first.node_id;
+    int err = 0;
+    for (size_t i = 0; err == 0 && i < r->places.log_dirs.count; i++)
+        err = disk_begin(r, i);
+    for (size_t i = 0; err == 0 && i < r->own.logs.count; i++)
+        if (r->own.logs.items[i].copied)
+            err = restore_log(r, &r->own.logs.items[i]);
+    if (err == 0 && is_first)
+        err = r->options->take_over(c, r->first_path);
+    for (size_t i = 0; err == 0 && i < r->places.log_dirs.count; i++)
+        err = disk_end(r, i);
+    if (err != 0)
+        fprintf(stderr, "millrace: empty this node's folders before you try again\n");
+    else if (is_first)
+        printf("Node %d is restored, with the cluster's metadata. Start it before any other.\n",
+               r->own.node_id);
+    else
+        printf("Node %d is restored. Start it when node %d runs.\n", r->own.node_id,
+               r->first.node_id);
+    return err;
+}
+
+int restore_run(const struct config *c, const struct restore_options *options)
+{
+    struct restoring r = {.options = options};
+    int err = places_init(&r.places, c);
+    if (err == 0)
+        err = read_files(&r);
+    if (err == 0)
+        err = check_files(&r, c);
+    if (err == 0)
+        err = take_folders(&r.places);
+    if (err == 0)
+        err = fill(&r, c);
+    backup_file_deinit(&r.own);
+    backup_file_deinit(&r.first);
+    places_deinit(&r.places);
+    return err;
+}

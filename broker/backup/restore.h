@@ -1,0 +1,17 @@
+/* `millrace restore`: fills the empty folders of a node from its backup. */
+#pragma once
+
+#include "broker/config/config.h"
+
+struct restore_options {
+    const char *dir; /* this node's backup */
+    /* The backup that began first, or its metadata's file. All nodes name the same one. It may be
+     * NULL in a cluster of one broker. */
+    const char *first;
+    bool uncut; /* keep transactions that are newer than the metadata */
+    /* Makes this node the only voter, with the metadata in this file. */
+    int (*take_over)(const struct config *c, const char *file);
+};
+
+/* Prints what it did and what comes next, or why it failed. */
+int restore_run(const struct config *c, const struct restore_options *options) MUST_CHECK;

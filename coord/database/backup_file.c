@@ -1,0 +1,165 @@
+/* Reads and writes the file of a backup. Unlike metadata.db, it may be any file at all. */
+#include "coord/database/backup_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "coord/database/database_internal.h"
+
+#define FORMAT 1
+
+static const char TABLES[] =
+    "CREATE TABLE backup(format INTEGER, node_id INTEGER, taken_ms INTEGER);"
+    "CREATE TABLE backup_logs(topic_id BLOB, partition INTEGER, disk INTEGER, bytes INTEGER,"
+    " cleaned_offset INTEGER, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;";
+
+#define NODE_IS_IN(list) " ','||" list "||',' LIKE '%,'||(SELECT node_id FROM backup)||',%' "
+#define NODE_IS_IN_SYNC  NODE_IS_IN("isr||','||elr")
+
+static const char HEAD[] = "SELECT format, node_id, taken_ms,"
+                           " (SELECT value FROM cluster WHERE key='applied_index'),"
+                           " (SELECT value FROM cluster WHERE key='next_producer_id'),"
+                           " (SELECT value FROM cluster WHERE key='cluster_id'),"
+                           " (SELECT count(*) FROM brokers), (SELECT count(*) FROM partitions)"
+                           " FROM backup";
+static const char LOGS[] =
+    "SELECT name, topic_id, partition," NODE_IS_IN_SYNC ", disk, bytes, cleaned_offset"
+    " FROM partitions JOIN topics USING(topic_id) LEFT JOIN backup_logs USING(topic_id, partition)"
+    " WHERE" NODE_IS_IN("replicas") "ORDER BY name, partition";
+static const char COPIES_LEAD[] =
+    "UPDATE partitions SET isr=(SELECT node_id FROM backup), elr='' WHERE" NODE_IS_IN_SYNC
+    "AND (topic_id, partition) IN (SELECT topic_id, partition FROM backup_logs);";
+
+/* --- Writing --- */
+
+/* Runs the statements as one transaction, and frees them. */
+static int change(const char *path, struct buffer *sql)
+{
+    sqlite3 *db = NULL;
+    buffer_append(sql, "COMMIT", sizeof("COMMIT"));
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+              sqlite3_exec(db, "BEGIN", NULL, NULL, NULL) == SQLITE_OK &&
+              sqlite3_exec(db, (const char *)sql->data, NULL, NULL, NULL) == SQLITE_OK;
+    if (!ok)
+        fprintf(stderr, "millrace: cannot write %s: %s\n", path, sqlite3_errmsg(db));
+    sqlite3_close(db);
+    buffer_deinit(sql);
+    return ok ? 0 : -EIO;
+}
+
+int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms)
+{
+    struct buffer sql = {0};
+    buffer_printf(&sql, "%sINSERT INTO backup VALUES(%d, %d, %" PRId64 ");", TABLES, FORMAT,
+                  node_id, taken_ms);
+    return change(path, &sql);
+}
+
+int backup_file_finish(const char *path, const struct backup_file *file)
+{
+    struct buffer sql = {0};
+    FOR_EACH (log, file->logs.items, file->logs.count) {
+        if (!log->copied)
+            continue;
+        buffer_printf(&sql, "INSERT INTO backup_logs VALUES(x'");
+        FOR_EACH (byte, log->topic_id.bytes, sizeof(log->topic_id.bytes))
+            buffer_printf(&sql, "%02x", *byte);
+        buffer_printf(&sql, "', %d, %d, %" PRId64 ", %" PRId64 ");", log->partition, log->disk,
+                      log->bytes, log->cleaned_offset);
+    }
+    buffer_printf(&sql, "%s", COPIES_LEAD);
+    return change(path, &sql);
+}
+
+/* --- Reading. These functions return NULL, or what is wrong. --- */
+
+typedef const char *row_reader(sqlite3_stmt *row, struct backup_file *out);
+
+static const char *read_integrity(sqlite3_stmt *row, struct backup_file *out)
+{
+    (void)out;
+    return slice_equals_text(database_column(row, 0), "ok") ? NULL : "it is damaged";
+}
+
+static const char *read_head(sqlite3_stmt *row, struct backup_file *out)
+{
+    struct slice cluster_id = database_column(row, 5);
+    out->node_id = sqlite3_column_int(row, 1);
+    out->taken_ms = sqlite3_column_int64(row, 2);
+    out->applied_index = sqlite3_column_int64(row, 3);
+    out->next_producer_id = sqlite3_column_int64(row, 4);
+    snprintf(out->cluster_id, sizeof(out->cluster_id), SLICE_FMT, SLICE_ARG(cluster_id));
+    out->brokers_count = sqlite3_column_int64(row, 6);
+    out->partitions_count = sqlite3_column_int64(row, 7);
+    return sqlite3_column_int(row, 0) == FORMAT ? NULL : "a newer version of Millrace wrote it";
+}
+
+static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
+{
+    struct slice name = database_column(row, 0), id = database_column(row, 1);
+    struct backup_log log = {.partition = sqlite3_column_int(row, 2),
+                             .in_sync = sqlite3_column_int(row, 3) != 0,
+                             .copied = sqlite3_column_type(row, 4) != SQLITE_NULL,
+                             .bytes = sqlite3_column_int64(row, 5),
+                             .cleaned_offset = sqlite3_column_int64(row, 6)};
+    log.disk = sqlite3_column_int(row, 4);
+    if (id.size != sizeof(log.topic_id) || log.disk < 0 || name.size == 0 ||
+        memchr(name.data, '/', name.size) != NULL)
+        return "a partition in it is not valid";
+    memcpy(&log.topic_id, id.data, id.size);
+    log.topic = slice_to_text(name);
+    vec_push(&out->logs, log);
+    return NULL;
+}
+
+static const char *read_txn(sqlite3_stmt *row, struct backup_file *out)
+{
+    struct txn *t;
+    if (txn_decode(database_column(row, 0), database_column(row, 1), &t) != 0)
+        return "a transaction in it is not valid";
+    txn_free(map_put(&out->txns, MAP_KEY(t->producer_id), t));
+    return NULL;
+}
+
+static const char *read_rows(sqlite3 *db, const char *sql, row_reader *read,
+                             struct backup_file *out)
+{
+    sqlite3_stmt *row = NULL;
+    const char *wrong = NULL;
+    if (sqlite3_prepare_v2(db, sql, -1, &row, NULL) != SQLITE_OK)
+        return sqlite3_errmsg(db);
+    while (wrong == NULL && sqlite3_step(row) == SQLITE_ROW)
+        wrong = read(row, out);
+    return sqlite3_finalize(row) == SQLITE_OK ? wrong : sqlite3_errmsg(db);
+}
+
+int backup_file_read(const char *path, struct backup_file *out)
+{
+    sqlite3 *db = NULL;
+    *out = (struct backup_file){.node_id = -1};
+    const char *wrong = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK
+                            ? read_rows(db, "PRAGMA quick_check", read_integrity, out)
+                            : strerror(sqlite3_system_errno(db));
+    if (wrong == NULL)
+        wrong = read_rows(db, HEAD, read_head, out);
+    if (wrong == NULL)
+        wrong = read_rows(db, LOGS, read_log, out);
+    if (wrong == NULL)
+        wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
+    if (wrong != NULL)
+        fprintf(stderr, "millrace: cannot read %s as the metadata of a finished backup: %s\n", path,
+                wrong);
+    sqlite3_close(db);
+    return wrong == NULL ? 0 : -EBADMSG;
+}
+
+void backup_file_deinit(struct backup_file *file)
+{
+    FOR_EACH (log, file->logs.items, file->logs.count)
+        free(log->topic);
+    vec_deinit(&file->logs);
+    MAP_FOR_EACH (entry, &file->txns)
+        txn_free(entry->value);
+    map_deinit(&file->txns);
+}

@@ -1,0 +1,41 @@
+/*
+ * The file metadata.sqlite of a backup: a snapshot of the cluster's metadata, and two more tables.
+ * `backup` says which node made it and when, `backup_logs` what was copied.
+ *
+ * Functions that fail print the reason to standard error and return -errno.
+ */
+#pragma once
+
+#include "coord/metadata/txn.h"
+#include "proto/base/map.h"
+
+struct backup_log {
+    char *topic; /* owned */
+    struct uuid topic_id;
+    int32_t partition;
+    bool in_sync; /* the node had all committed records */
+    bool copied;
+    int disk; /* its place in log.dirs */
+    int64_t bytes;
+    int64_t cleaned_offset;
+};
+
+struct backup_file {
+    int32_t node_id;
+    int64_t taken_ms;
+    int64_t applied_index;
+    int64_t next_producer_id;
+    char cluster_id[64];
+    int64_t brokers_count, partitions_count; /* of the whole cluster */
+    VEC(struct backup_log) logs;             /* the replicas of the node */
+    struct map txns;                         /* producer id -> struct txn */
+};
+
+/* Turns a snapshot into the file of a backup that has no logs yet. */
+int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms) MUST_CHECK;
+/* Call backup_file_deinit() afterwards, also after an error. */
+int backup_file_read(const char *path, struct backup_file *out) MUST_CHECK;
+/* Notes the logs that were copied. Where a copy is in sync, it becomes the only replica in sync. So
+ * it leads after a restore from this file, whatever the other nodes bring along. */
+int backup_file_finish(const char *path, const struct backup_file *file) MUST_CHECK;
+void backup_file_deinit(struct backup_file *file);

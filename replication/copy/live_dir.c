@@ -1,0 +1,91 @@
+/* Tells a log that is changing from one that is damaged: damage is still there a moment later. */
+#include "replication/copy/live_dir.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "proto/base/clock.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/log_start.h"
+#include "replication/log/partition_metadata.h"
+#include "replication/replicas_internal.h"
+
+#define CHECKPOINTS_AGE_MS_MAX 1000
+#define CHANGES_MAX            100
+#define DAMAGES_MAX            3
+#define PAUSE_US               100000
+
+struct live_dir {
+    struct log_dir dir; /* only its path and its checkpoints */
+    int64_t expires_ms; /* when the checkpoints are read again */
+};
+
+struct live_dir *live_dir_new(const char *path)
+{
+    struct live_dir *d = mem_zalloc(sizeof(*d));
+    d->dir.path = (char *)path;
+    return d;
+}
+
+void live_dir_free(struct live_dir *d)
+{
+    checkpoints_forget(&d->dir);
+    free(d);
+}
+
+static int refresh(struct live_dir *d, const struct fs *fs)
+{
+    if (clock_monotonic_ms() < d->expires_ms)
+        return 0;
+    checkpoints_forget(&d->dir);
+    int err = checkpoints_peek(fs, &d->dir);
+    d->expires_ms = err == 0 ? clock_monotonic_ms() + CHECKPOINTS_AGE_MS_MAX : 0;
+    return err;
+}
+
+/* Damage in the last segment looks like the end of the log, and a lost segment like a gap that
+ * compaction left. */
+static bool lacks_records(const struct log_copy *c, const struct checkpointed *said,
+                          const struct log_copied *copied)
+{
+    struct uuid id;
+    int64_t made_ms, cut_to;
+    if (partition_metadata_read(c->fs, c->to, &id, &made_ms) != 0 ||
+        log_read_number(c->fs, c->from, LOG_TRUNCATION_FILE, INT64_MAX, &cut_to) != 0)
+        return true;
+    if (copied->gaps_end > said->cleaned_offset)
+        return true;
+    bool same_log = said->first_offset == INT64_MAX || said->made_ms == made_ms;
+    return same_log && cut_to == INT64_MAX && copied->end_offset < said->recovery_point;
+}
+
+static int copy_checked(const struct log_copy *c, const struct checkpointed *said,
+                        struct log_copied *out)
+{
+    int err = log_copy(c, out);
+    if (err != 0 || !lacks_records(c, said, out))
+        return err;
+    err = log_remove_folder(c->fs, c->to);
+    out->write_failed = err != 0;
+    return err != 0 ? err : -EBADMSG;
+}
+
+int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const struct log_copy *c,
+                  struct log_copied *out, int64_t *cleaned_offset)
+{
+    *out = (struct log_copied){0};
+    for (int changes = 0, damages = 0;;) {
+        int err = refresh(d, c->fs);
+        if (err != 0)
+            return err;
+        struct checkpointed said = checkpoints_of(&d->dir, topic, index, c->topic_id);
+        *cleaned_offset = said.cleaned_offset;
+        err = copy_checked(c, &said, out);
+        bool again = (err == -EAGAIN && ++changes < CHANGES_MAX) ||
+                     (err == -EBADMSG && ++damages < DAMAGES_MAX);
+        if (!again)
+            return err;
+        d->expires_ms = 0;
+        usleep(PAUSE_US);
+    }
+}

@@ -1,0 +1,38 @@
+/*
+ * Copies a partition's folder, also while a node in another process writes to it.
+ *
+ * The copy has whole batches with right checksums, the topic's id, and the log's start. Indexes,
+ * leader epochs and producer state are left out: a node builds them from the batches.
+ */
+#pragma once
+
+#include "proto/records.h"
+#include "replication/log/fs.h"
+
+struct log_copy {
+    const struct fs *fs; /* real files */
+    const char *from;
+    const char *to; /* is created */
+    struct uuid topic_id;
+    /* An earlier copy, or NULL. Closed segments that have not changed become hard links to it. */
+    const char *earlier;
+    /* Sees each batch that is copied, in order. May be NULL. */
+    void (*each)(void *arg, const struct batch_header *h);
+    void *arg;
+};
+
+struct log_copied {
+    int64_t bytes;
+    int64_t end_offset;
+    int64_t gaps_end;  /* the last base offset that is above the end of the segment before, or 0 */
+    bool write_failed; /* the error is one of the target */
+};
+
+/* Makes the copy durable, but not its name in the parent folder. After an error there is no copy.
+ *   -ENOENT    this topic has no such folder
+ *   -EAGAIN    the node replaced or cut segments meanwhile
+ *   -EBADMSG   a closed segment is damaged, or was being cut */
+int log_copy(const struct log_copy *c, struct log_copied *out) MUST_CHECK;
+
+/* Keeps the first `bytes` of the batches in a copy, durably. 0 or -errno. */
+int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes) MUST_CHECK;

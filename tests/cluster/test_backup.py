@@ -1,0 +1,129 @@
+"""Backups of running nodes, and clusters that are restored from them."""
+import shutil
+from types import SimpleNamespace
+
+import pytest
+
+from backups import lose_everything, millrace, restore
+from commands import await_voters
+from load import Load, check_history, read_all, read_messages
+from millrace_cluster import ScriptFailed, until
+from raw import api, groups
+from raw.records import batch
+
+
+def write(cluster, topic, keys, partition=0):
+    """Each record fills a segment of a megabyte."""
+    with cluster.connect(cluster.leader(topic, partition)) as conn:
+        for key in keys:
+            records = batch([bytes(600_000)], keys=[key])
+            assert api.produce(conn, topic, records, partition=partition).error == 0
+
+
+def read(cluster, topic, partitions=1):
+    found = read_messages(cluster.bootstrap(), topic, partitions, reset="earliest")
+    return [(m.offset(), m.key()) for m in found]
+
+
+def flip(file):
+    with open(file, "r+b") as f:
+        f.seek(100)
+        f.write(b"damage")
+
+
+@pytest.fixture(scope="module")
+def settings():
+    return {"log_cleaner_backoff_ms": 50, "log_segment_bytes": 1 << 20,
+            "replica_high_watermark_checkpoint_interval_ms": 100}
+
+
+@pytest.fixture(scope="module")
+def saved(shared_nodes, tmp_path_factory):
+    """Backups of all nodes, made under load. That of node 2 began first."""
+    cluster, folder = shared_nodes, tmp_path_factory.mktemp("my backups")
+    write(cluster, cluster.create_topic("trimmed"), [b"a", b"b", b"c", b"d"])
+    with cluster.connect(cluster.leader("trimmed")) as conn:
+        assert api.delete_records(conn, "trimmed", 1) == (1, 0)
+    cluster.create_topic("compacted", cleanup_policy="compact", min_cleanable_dirty_ratio="0")
+    write(cluster, "compacted", [b"a", b"b", b"b", b"b", b"c"])
+    until(lambda: sum(file.stat().st_size for file in sorted(
+        cluster.data(2).glob("compacted-0/*.log"))[:-1]) < 1_300_000, what="a compaction")
+    cluster.create_topic("unreplicated", 3, 1)
+    for partition in range(3):
+        write(cluster, "unreplicated", [b"only"], partition)
+    cluster.create_topic("empty")
+    with cluster.connect(cluster.coordinator("billing")) as conn:
+        assert groups.offset_commit(conn, "billing", "trimmed", 3) == 0
+    backups = {node: folder / str(node) for node in (2, 3, 1)}
+    with Load(cluster.bootstrap(), cluster.create_topic("orders", 3), 3) as load:
+        load.await_acks()
+        acks = list(load.acks)
+        said = [millrace("backup", cluster, node, to) for node, to in backups.items()]
+    assert not load.failures
+    assert "7 of the cluster's 9 partitions in sync" in said[0]
+    return SimpleNamespace(cluster=cluster, backups=backups, acks=acks)
+
+
+def test_later_backup_links_the_closed_segments_and_is_private(saved, tmp_path):
+    millrace("backup", saved.cluster, 1, tmp_path / "new", "--link-dest", saved.backups[1])
+    segments = sorted((tmp_path / "new/trimmed-0").glob("*.log"))
+    assert [file.stat().st_nlink for file in segments[-3:]] == [2, 2, 1]
+    assert (tmp_path / "new").stat().st_mode & 0o077 == 0
+
+
+def test_nothing_is_overwritten(saved):
+    cluster, folder = saved.cluster, saved.backups[2]
+    assert "must be new or empty" in millrace("backup", cluster, 2, folder, status=1)
+    assert "has data" in millrace("restore", cluster, 2, folder, "--first", folder, status=1)
+
+
+def test_damaged_replica_is_named_and_the_others_are_copied(saved, tmp_path):
+    data = saved.cluster.data(3)
+    until(lambda: "trimmed 0 4" in (data / "recovery-point-offset-checkpoint").read_text())
+    flip(max(data.glob("trimmed-0/*.log")))
+    said = millrace("backup", saved.cluster, 3, tmp_path, status=1)
+    assert "trimmed-0 is not in the backup: its log is damaged" in said
+    assert "6 of the cluster's 9 partitions" in said
+
+
+def test_cluster_comes_back_with_records_offsets_and_voters(saved):
+    cluster = saved.cluster
+    restore(cluster, saved.backups)
+    for topic in "orders", "compacted", "trimmed", "empty":
+        cluster.await_isr(topic, 3)
+    check_history(saved.acks, read_all(cluster.bootstrap(), "orders", 3))
+    assert read(cluster, "trimmed") == [(1, b"b"), (2, b"c"), (3, b"d")]
+    assert {key: at for at, key in read(cluster, "compacted")} == {b"a": 0, b"b": 3, b"c": 4}
+    assert read(cluster, "unreplicated", 3) == [(0, b"only")] * 3
+    with cluster.connect(cluster.coordinator("billing")) as conn:
+        assert groups.offset_fetch(conn, "billing", None)["trimmed", 0].offset == 3
+    write(cluster, "empty", [b"new"])
+    await_voters(cluster, 3)
+
+
+def test_one_backup_is_enough_for_the_partitions_that_it_has_in_sync(saved):
+    restore(saved.cluster, {3: saved.backups[3]})
+    saved.cluster.await_isr("orders", 3)
+    check_history(saved.acks, read_all(saved.cluster.bootstrap(), "orders", 3))
+
+
+def test_wrong_backup_is_refused_before_anything_is_written(saved, tmp_path):
+    cluster, backups = saved.cluster, saved.backups
+    lose_everything(cluster)
+    for words, reason in (([backups[1], "--first", backups[2]], "a backup of node 1"),
+                          ([backups[2]], "add: --first"),
+                          ([tmp_path], "finished backup: No such file"),
+                          ([backups[2], "--first", __file__], "not a database")):
+        assert reason in millrace("restore", cluster, 2, *words, status=1)
+    assert not cluster.data(2).exists()
+
+
+@pytest.mark.parametrize("harm", [flip, lambda file: file.unlink()], ids=["changed", "missing"])
+def test_node_does_not_start_from_a_damaged_backup(saved, tmp_path, harm):
+    copy = shutil.copytree(saved.backups[2], tmp_path / "copy")
+    harm(max(copy.glob("trimmed-0/*.log")))
+    lose_everything(saved.cluster)
+    said = millrace("restore", saved.cluster, 2, copy, "--first", copy, status=1)
+    assert "trimmed-0 is damaged" in said
+    with pytest.raises(ScriptFailed, match="restore into a log folder has not finished"):
+        saved.cluster.start(2)

@@ -1,0 +1,35 @@
+"""`millrace backup` and `millrace restore` on the nodes of a test's cluster."""
+import os
+import pathlib
+import shutil
+import subprocess
+
+from millrace_cluster import ROOT, Cluster
+
+BINARY = os.environ.get("MILLRACE") or ROOT / "build/gcc/millrace"
+
+
+def millrace(verb: str, cluster: Cluster, node: int, *words: object, status: int = 0) -> str:
+    """Runs it with the node's configuration, and returns all that it said."""
+    properties = cluster.dir / f"node-{node}" / "server.properties"
+    done = subprocess.run([BINARY, verb, properties, *map(str, words)], capture_output=True,
+                          text=True, timeout=120, check=False)
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def lose_everything(cluster: Cluster) -> None:
+    for node in cluster.live():
+        cluster.kill(node)
+    for node in cluster.ids():
+        shutil.rmtree(cluster.data(node), ignore_errors=True)
+
+
+def restore(cluster: Cluster, backups: dict[int, pathlib.Path]) -> None:
+    """Does what the manual says. The backups are in the order in which they began."""
+    first = next(iter(backups))
+    lose_everything(cluster)
+    for node, folder in backups.items():
+        millrace("restore", cluster, node, folder, "--first", backups[first] / "metadata.sqlite")
+    cluster.start(first)
+    cluster.up_again()

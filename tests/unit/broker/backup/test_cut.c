@@ -1,0 +1,85 @@
+/* Where a restored log ends. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "broker/backup/cut.h"
+
+#define TAKEN_MS 1000
+
+/*
+ * The metadata has producer 1 with epoch 5. Returns how many batches are kept. A batch is a letter
+ * and an epoch:
+ *   p  plain records          r  records of producer 1        n, N  records, marker of a new one
+ *   m  a marker of producer 1, by its clock before the metadata     M  the same, after it
+ */
+static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const char *batches)
+{
+    struct backup_file metadata = {.taken_ms = TAKEN_MS, .next_producer_id = 2};
+    struct backup_log log = {.cleaned_offset = cleaned};
+    struct cut cut = {.metadata = &metadata, .log = &log};
+    struct txn *t = txn_new(SLICE("t"));
+    t->producer_id = 1;
+    t->epoch = 5;
+    t->state = state;
+    t->version = version;
+    txn_add_partition(t, (struct txn_partition){0});
+    map_put(&metadata.txns, MAP_KEY(t->producer_id), t);
+    for (size_t i = 0; i < strlen(batches); i += 3) {
+        char kind = batches[i];
+        int control = strchr("mMN", kind) != NULL ? BATCH_CONTROL : 0;
+        struct batch_header h = {.base_offset = (int64_t)i / 3, .length = 88, .records_count = 1};
+        h.attributes = (int16_t)(kind == 'p' ? 0 : BATCH_TRANSACTIONAL | control);
+        h.producer_id = strchr("nN", kind) != NULL ? 2 : 1;
+        h.producer_epoch = (int16_t)(batches[i + 1] - '0');
+        h.max_timestamp = strchr("mN", kind) != NULL ? TAKEN_MS - 1 : TAKEN_MS + 1;
+        cut_see(&cut, &h);
+    }
+    assert_int_equal(cut.bytes, 100 * cut.end_offset);
+    cut_deinit(&cut);
+    backup_file_deinit(&metadata);
+    return cut.end_offset;
+}
+
+static void plain_records_and_finished_transactions_stay(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "p0 r5 p0 m5 p0"), 5);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r4 M5 p0"), 3);
+}
+
+static void later_transaction_goes_from_its_first_record_on(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 m5 p0 r5 p0"), 3);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 m5 r5 M5 p0"), 2);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r4 m5 r5 m6 p0"), 2);
+    assert_int_equal(kept(TXN_PREPARE_COMMIT, 2, 0, "r4 M5 r5"), 2);
+    assert_int_equal(kept(TXN_EMPTY, 1, 0, "p0 n0 N0"), 1);
+}
+
+static void open_transaction_loses_its_marker_and_is_left_to_its_coordinator(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_ONGOING, 1, 0, "r5 p0 M5 p0"), 2);
+    assert_int_equal(kept(TXN_ONGOING, 2, 0, "r5 p0 m6 p0"), 2);
+}
+
+static void compacted_records_stay(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 1, "r5 M6 r6 M7"), 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(plain_records_and_finished_transactions_stay),
+        cmocka_unit_test(later_transaction_goes_from_its_first_record_on),
+        cmocka_unit_test(open_transaction_loses_its_marker_and_is_left_to_its_coordinator),
+        cmocka_unit_test(compacted_records_stay),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
