@@ -28,10 +28,12 @@ void map_deinit(struct map *m)
     *m = (struct map){0};
 }
 
+/* The slot of a removed entry is used again. Otherwise a key that comes and goes would make its own
+ * search longer each time. */
 static void slot_insert(struct map *m, uint32_t hash, uint32_t index)
 {
     size_t at = hash & (m->slots_count - 1);
-    while (m->slots[at] != 0)
+    while (m->slots[at] != 0 && m->entries[m->slots[at] - 1].key.data != NULL)
         at = (at + 1) & (m->slots_count - 1);
     m->slots[at] = index + 1;
 }
