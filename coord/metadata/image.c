@@ -331,7 +331,7 @@ static int broker_position(const struct image *img, int32_t node_id)
     return at;
 }
 
-static int32_t topic_position(const struct image *img, struct slice name)
+int32_t image_topic_position(const struct image *img, struct slice name)
 {
     int32_t low = 0;
     int32_t high = img->topics_count;
@@ -396,7 +396,7 @@ static void topics_insert(struct image_topic ***topics, int32_t count, int32_t a
 
 void image_put_topic(struct image *img, struct image_topic *topic)
 {
-    int32_t by_name = topic_position(img, topic->name);
+    int32_t by_name = image_topic_position(img, topic->name);
     int32_t by_id = topic_id_position(img, topic->id);
     if (by_id < img->topics_count && uuid_equal(img->topics_by_id[by_id]->id, topic->id)) {
         CHECK(img->topics[by_name] == img->topics_by_id[by_id]);
@@ -415,7 +415,7 @@ void image_remove_topic(struct image *img, struct uuid id)
     int32_t by_id = topic_id_position(img, id);
     CHECK(by_id < img->topics_count && uuid_equal(img->topics_by_id[by_id]->id, id));
     struct image_topic *topic = img->topics_by_id[by_id];
-    int32_t by_name = topic_position(img, topic->name);
+    int32_t by_name = image_topic_position(img, topic->name);
     img->topics_count--;
     memmove(img->topics_by_id + by_id, img->topics_by_id + by_id + 1,
             (size_t)(img->topics_count - by_id) * sizeof(*img->topics));
@@ -449,7 +449,7 @@ struct image_broker *image_edit_broker(struct image *img, int32_t node_id)
 
 const struct image_topic *image_find_topic(const struct image *img, struct slice name)
 {
-    int32_t at = topic_position(img, name);
+    int32_t at = image_topic_position(img, name);
     return at < img->topics_count && slice_equal(img->topics[at]->name, name) ? img->topics[at]
                                                                               : NULL;
 }

@@ -35,6 +35,9 @@ void image_partition_assign(struct image_partition *p, const int32_t *replicas, 
 /* Grows the topic to `count` partitions. The new ones are zeroed. */
 void image_topic_grow(struct image_topic *topic, int32_t count);
 
+/* The position of `name` in img->topics, or the position to insert it at. */
+int32_t image_topic_position(const struct image *img, struct slice name);
+
 /* These need an image with refs == 1. The put functions take the reference, and replace the broker
  * or topic that has the same id. */
 void image_put_broker(struct image *img, struct image_broker *b);

@@ -23,6 +23,7 @@ void metadata_free(struct metadata *m)
     FOR_EACH (stream, m->streams.items, m->streams.count)
         slice_free(stream->results);
     vec_deinit(&m->streams);
+    vec_deinit(&m->placed.loads);
     metadata_txns_free(m);
     image_unref(m->img);
     free(m);
@@ -244,6 +245,7 @@ void metadata_load_topic(struct metadata *m, const struct image_topic *topic)
 {
     m->img = image_own(m->img);
     image_put_topic(m->img, image_topic_copy(topic));
+    placement_count(&m->placed, topic->partitions, topic->partitions_count, 1);
 }
 
 void metadata_load_slot(struct metadata *m, int slot, const struct image_slot *value)

@@ -3,6 +3,7 @@
 
 #include "coord/metadata/image_internal.h"
 #include "coord/metadata/metadata.h"
+#include "coord/metadata/placement.h"
 #include "proto/base/buffer.h"
 #include "proto/base/map.h"
 
@@ -21,7 +22,8 @@ struct stream {
 #define STREAMS_PER_NODE 4
 
 struct metadata {
-    struct image *img; /* the current state; readers may hold references to it */
+    struct image *img;              /* the current state; readers may hold references to it */
+    struct placement_counts placed; /* of img; changes with the replicas of any partition */
     int64_t next_producer_id;
     VEC(struct stream) streams; /* sorted by node id, then incarnation */
     struct map txns;            /* transactional id -> struct txn */

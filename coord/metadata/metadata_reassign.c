@@ -113,7 +113,9 @@ static void replicas_set(struct apply *a, struct uuid topic_id, int32_t index,
     struct image_partition *p = &topic->partitions[index];
     struct ids removed =
         ids_without(p->replicas, p->replicas_count, replicas->items, replicas->count);
+    placement_count(&a->m->placed, p, 1, -1);
     image_partition_assign(p, replicas->items, replicas->count);
+    placement_count(&a->m->placed, p, 1, 1);
     struct election e;
     election_init(&e, a->m->img, topic, index);
     election_set_isr(&e, p->isr, p->isr_count);

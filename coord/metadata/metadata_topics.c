@@ -196,7 +196,7 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
     int factor = wanted_replicas(a->m->img, c);
     int32_t *rows = NULL;
     if (c->assignments_count <= 0)
-        err = placement_choose(a->m->img, count, factor, a->arena, &rows);
+        err = placement_choose(a->m->img, &a->m->placed, count, factor, a->arena, &rows);
     if (err != ERR_NONE)
         return err;
     struct image_topic *topic = image_topic_new(c->name, c->topic_id, count);
@@ -208,6 +208,7 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
     }
     FOR_EACH (config, c->configs, c->configs_count)
         configs_put(&topic->configs, &topic->configs_count, config->name, config->value);
+    placement_count(&a->m->placed, topic->partitions, count, 1);
     image_put_topic(apply_image(a), topic);
     topic_changed(a, c->topic_id);
     return ERR_NONE;
@@ -219,6 +220,7 @@ enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c
     if (topic == NULL)
         return refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     struct slice name = arena_copy(a->arena, topic->name);
+    placement_count(&a->m->placed, topic->partitions, topic->partitions_count, -1);
     image_remove_topic(apply_image(a), c->topic_id);
     topic_changed(a, c->topic_id);
     /* Delete the committed offsets. Otherwise groups would begin at them in a new topic of the same
@@ -269,7 +271,7 @@ enum error_code apply_create_partitions(struct apply *a, const struct create_par
     int factor = old->partitions[0].replicas_count;
     int32_t *rows = NULL;
     if (c->assignments_count < 0)
-        err = placement_choose(a->m->img, c->count - first, factor, a->arena, &rows);
+        err = placement_choose(a->m->img, &a->m->placed, c->count - first, factor, a->arena, &rows);
     if (err != ERR_NONE)
         return err;
     struct image_topic *topic = image_edit_topic(apply_image(a), old->id);
@@ -279,6 +281,7 @@ enum error_code apply_create_partitions(struct apply *a, const struct create_par
                         rows == NULL ? c->assignments[i].broker_ids
                                      : rows + (size_t)i * (size_t)factor,
                         factor);
+    placement_count(&a->m->placed, topic->partitions + first, c->count - first, 1);
     topic_changed(a, topic->id);
     return ERR_NONE;
 }

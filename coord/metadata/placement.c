@@ -36,21 +36,33 @@ static struct candidate *candidate_find(struct placement *pl, int32_t node_id)
     return NULL;
 }
 
-static void count_partition(struct placement *pl, const struct image_partition *p)
+static struct placement_load *load_get(struct placement_counts *counts, int32_t node_id)
 {
-    for (int i = 0; i < p->replicas_count; i++) {
-        struct candidate *c = candidate_find(pl, p->replicas[i]);
-        if (c == NULL)
-            continue;
-        c->replicas++;
-        c->leaders += i == 0;
+    FOR_EACH (load, counts->loads.items, counts->loads.count) {
+        if (load->node_id == node_id)
+            return load;
     }
-    pl->placed++;
+    vec_push(&counts->loads, (struct placement_load){.node_id = node_id});
+    return &counts->loads.items[counts->loads.count - 1];
 }
 
-static void placement_init(struct placement *pl, const struct image *img, struct arena *arena)
+void placement_count(struct placement_counts *counts, const struct image_partition *partitions,
+                     int32_t partitions_count, int sign)
 {
-    *pl = (struct placement){0};
+    FOR_EACH (p, partitions, partitions_count) {
+        for (int i = 0; i < p->replicas_count; i++) {
+            struct placement_load *load = load_get(counts, p->replicas[i]);
+            load->replicas += sign;
+            load->leaders += i == 0 ? sign : 0;
+        }
+        counts->partitions += sign;
+    }
+}
+
+static void placement_init(struct placement *pl, const struct image *img,
+                           const struct placement_counts *counts, struct arena *arena)
+{
+    *pl = (struct placement){.placed = counts->partitions};
     pl->candidates = arena_need(arena, ((size_t)img->brokers_count + 1) * sizeof(*pl->candidates));
     for (int i = 0; i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
@@ -61,9 +73,12 @@ static void placement_init(struct placement *pl, const struct image *img, struct
             (struct candidate){.node_id = b->node_id, .rack = b->rack, .active = active};
         pl->active_count += active;
     }
-    FOR_EACH (topic, img->topics, img->topics_count) {
-        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
-            count_partition(pl, p);
+    FOR_EACH (load, counts->loads.items, counts->loads.count) {
+        struct candidate *c = candidate_find(pl, load->node_id);
+        if (c == NULL)
+            continue;
+        c->leaders = load->leaders;
+        c->replicas = load->replicas;
     }
 }
 
@@ -142,12 +157,13 @@ static void place(struct placement *pl, int replication_factor, int32_t *replica
     pl->placed++;
 }
 
-enum error_code placement_choose(const struct image *img, int32_t partitions_count,
-                                 int replication_factor, struct arena *arena, int32_t **replicas)
+enum error_code placement_choose(const struct image *img, const struct placement_counts *counts,
+                                 int32_t partitions_count, int replication_factor,
+                                 struct arena *arena, int32_t **replicas)
 {
     *replicas = NULL;
     struct placement pl;
-    placement_init(&pl, img, arena);
+    placement_init(&pl, img, counts, arena);
     if (replication_factor < 1 || replication_factor > pl.count || pl.active_count == 0)
         return ERR_INVALID_REPLICATION_FACTOR;
     int32_t *rows =

@@ -1,5 +1,5 @@
 /*
- * Chooses brokers for the replicas of new partitions. Pure: a function of the image only.
+ * Chooses brokers for the replicas of new partitions. Pure.
  *
  * The first replica goes to the active broker that leads the fewest partitions. The others go to
  * the brokers with the fewest replicas, on racks that the partition does not have yet. Inactive
@@ -11,6 +11,24 @@
 #include "coord/metadata/image.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
+#include "proto/base/vec.h"
+
+struct placement_load {
+    int32_t node_id;
+    int64_t leaders; /* partitions whose first replica it has */
+    int64_t replicas;
+};
+
+/* Sums over all partitions of an image. The state machine keeps them up to date, so that a new
+ * topic does not have to count the others. Zeroed: no partitions. */
+struct placement_counts {
+    VEC(struct placement_load) loads;
+    int64_t partitions;
+};
+
+/* Adds these partitions to the sums (sign 1), or takes them out (sign -1). */
+void placement_count(struct placement_counts *counts, const struct image_partition *partitions,
+                     int32_t partitions_count, int sign);
 
 /* True when new replicas may be placed on this broker. False when all its log folders are cordoned
  * (cordon.h). */
@@ -18,6 +36,6 @@ bool placement_allows(const struct image *img, int32_t node_id);
 
 /* replicas: partitions_count rows of replication_factor node ids each.
  *   ERR_INVALID_REPLICATION_FACTOR  too few brokers that may get replicas, or none is active */
-enum error_code placement_choose(const struct image *img, int32_t partitions_count,
-                                 int replication_factor, struct arena *arena,
-                                 int32_t **replicas) MUST_CHECK;
+enum error_code placement_choose(const struct image *img, const struct placement_counts *counts,
+                                 int32_t partitions_count, int replication_factor,
+                                 struct arena *arena, int32_t **replicas) MUST_CHECK;

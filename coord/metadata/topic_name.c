@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "coord/metadata/image_internal.h"
 #include "proto/base/vec.h"
 
 #define TOPIC_NAME_SIZE_MAX 249
@@ -54,30 +55,38 @@ enum error_code topic_name_check(struct slice name, char reason[200])
     return check_form(name, reason);
 }
 
-static uint8_t folded(uint8_t c)
+static bool any_begins_with(const struct image *img, struct slice prefix)
 {
-    return c == '.' ? '_' : c;
+    int32_t at = image_topic_position(img, prefix);
+    return at < img->topics_count && img->topics[at]->name.size >= prefix.size &&
+           memcmp(img->topics[at]->name.data, prefix.data, prefix.size) == 0;
 }
 
-static bool collide(struct slice a, struct slice b)
+/* Tries '.' and '_' at each such place of `spelling` from `at` on, as long as a topic begins like
+ * that. It finds the first topic in the order of names; the refusal names it, on all versions. */
+static const struct image_topic *find_spelling(const struct image *img, struct slice name,
+                                               uint8_t *spelling, size_t at)
 {
-    if (a.size != b.size)
-        return false;
-    for (size_t i = 0; i < a.size; i++) {
-        if (folded(a.data[i]) != folded(b.data[i]))
-            return false;
+    while (at < name.size && spelling[at] != '.' && spelling[at] != '_')
+        at++;
+    if (at == name.size) {
+        struct slice whole = slice_of(spelling, name.size);
+        return slice_equal(whole, name) ? NULL : image_find_topic(img, whole);
     }
-    return true;
+    const struct image_topic *found = NULL;
+    for (const char *c = "._"; *c != '\0' && found == NULL; c++) {
+        spelling[at] = (uint8_t)*c;
+        if (any_begins_with(img, slice_of(spelling, at + 1)))
+            found = find_spelling(img, name, spelling, at + 1);
+    }
+    return found;
 }
 
 const struct image_topic *topic_name_find_colliding(const struct image *img, struct slice name)
 {
-    if (name.size == 0 ||
-        (memchr(name.data, '.', name.size) == NULL && memchr(name.data, '_', name.size) == NULL))
+    uint8_t spelling[TOPIC_NAME_SIZE_MAX];
+    if (name.size == 0 || name.size > sizeof(spelling))
         return NULL;
-    FOR_EACH (topic, img->topics, img->topics_count) {
-        if (collide((*topic)->name, name) && !slice_equal((*topic)->name, name))
-            return *topic;
-    }
-    return NULL;
+    memcpy(spelling, name.data, name.size);
+    return find_spelling(img, name, spelling, 0);
 }

@@ -3,6 +3,8 @@
  * must come to the same state, and what has to hold does after every command.
  */
 #include "access_kit.h"
+#include "coord/metadata/image_diff.h"
+#include "coord/metadata/metadata_internal.h"
 #include "metadata_kit.h"
 
 #include "proto/base/rng.h"
@@ -325,6 +327,37 @@ static void check_slots(const struct image *before, const struct image *img)
     }
 }
 
+/* A node that has read a snapshot counts anew, and has to place replicas as the others do. */
+static void check_counts(const struct placement_counts *kept, const struct image *img)
+{
+    struct placement_counts rest = {.partitions = kept->partitions};
+    FOR_EACH (load, kept->loads.items, kept->loads.count)
+        vec_push(&rest.loads, *load);
+    FOR_EACH (topic, img->topics, img->topics_count)
+        placement_count(&rest, (*topic)->partitions, (*topic)->partitions_count, -1);
+    assert_int_equal(rest.partitions, 0);
+    FOR_EACH (load, rest.loads.items, rest.loads.count)
+        assert_true(load->leaders == 0 && load->replicas == 0);
+    vec_deinit(&rest.loads);
+}
+
+/* The difference has the topics that changed, and no others. */
+static void check_diff(const struct image *from, const struct image *to)
+{
+    int changed = 0;
+    FOR_EACH (topic, to->topics, to->topics_count)
+        changed += image_find_topic_by_id(from, (*topic)->id) != *topic;
+    FOR_EACH (topic, from->topics, from->topics_count)
+        changed += image_find_topic_by_id(to, (*topic)->id) == NULL;
+    for (struct image_diff d = image_diff_begin(from, to, false); image_diff_next(&d); changed--) {
+        struct uuid id = d.after != NULL ? d.after->id : d.before->id;
+        assert_ptr_not_equal(d.before, d.after);
+        assert_ptr_equal(d.before, image_find_topic_by_id(from, id));
+        assert_ptr_equal(d.after, image_find_topic_by_id(to, id));
+    }
+    assert_int_equal(changed, 0);
+}
+
 static void check_world(struct world *w)
 {
     struct image *img = metadata_image(w->a.m);
@@ -337,6 +370,8 @@ static void check_world(struct world *w)
         }
     }
     check_slots(w->before, img);
+    check_counts(&w->a.m->placed, img);
+    check_diff(w->held[0] != NULL ? w->held[0] : w->before, img);
     image_unref(w->before);
     w->before = img;
 }

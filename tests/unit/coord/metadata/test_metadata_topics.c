@@ -29,6 +29,9 @@ static void names_follow_the_rules(void **state)
     assert_int_equal(kit_topic(&k, longest, 1, 1), ERR_NONE);
     assert_int_equal(kit_topic(&k, "c.x", 1, 1), ERR_NONE);
     assert_int_equal(kit_topic(&k, "c_x", 1, 1), ERR_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(kit_topic(&k, "c_x.y_", 1, 1), ERR_NONE);
+    assert_int_equal(kit_topic(&k, "c.x.y", 1, 1), ERR_NONE);
+    assert_int_equal(kit_topic(&k, "c.x_y.", 1, 1), ERR_INVALID_TOPIC_EXCEPTION);
     assert_int_equal(kit_topic(&k, "c.x", 1, 1), ERR_TOPIC_ALREADY_EXISTS);
     assert_int_equal(kit_topic(&k, "__cluster_metadata", 1, 1), ERR_INVALID_REQUEST);
     assert_true(kit_value(&k).size > 0); /* says why */
