@@ -44,6 +44,7 @@ struct controller {
     int64_t ticked_ms;
     int64_t rebalance_ms;  /* next check */
     int64_t balance_ms;    /* next check */
+    int64_t marked_index;  /* index of an image whose brokers needed no new marks; -1: none */
     int64_t offline_index; /* index of the image last searched for partitions without a leader */
     int offline;           /* number of partitions without a leader in that image */
     uint32_t offline_said; /* checksum of the last explanation for the first of them */
@@ -68,6 +69,7 @@ struct controller *controller_new(const struct controller_options *options)
 {
     struct controller *c = mem_zalloc(sizeof(*c));
     c->options = *options;
+    c->marked_index = -1;
     return c;
 }
 
@@ -409,11 +411,14 @@ static void mark_propose(int32_t node_id, struct slice value, struct controller_
     command_encode_alter_resource(command_add(fx), &alter);
 }
 
-static void marks_propose(const struct image *img, enum balance_state state,
+static void marks_propose(struct controller *c, const struct image *img, enum balance_state state,
                           struct controller_effects *fx)
 {
     struct balance_marks marks = {0};
-    balance_marks_find(img, state, &marks);
+    if (state == BALANCE_GOES_ON && c->marked_index == img->index)
+        return;
+    balance_marks_find(img, state, &marks); /* this looks at all partitions */
+    c->marked_index = state == BALANCE_GOES_ON && marks.list.count == 0 ? img->index : -1;
     FOR_EACH (m, marks.list.items, marks.list.count) {
         mark_propose(m->node_id, m->value, fx);
         if (slice_equals_text(m->value, "false") && !drain_is_wanted(img, m->node_id))
@@ -508,7 +513,7 @@ static void balance(struct controller *c, const struct image *img, bool sized, i
         wanted && sized &&
         balance_next(img, &c->sizes, &c->laggards.stuck, c->options.balance_moves_max, &moves);
     moves_propose(&moves, "balance", fx);
-    marks_propose(img,
+    marks_propose(c, img,
                   !settled         ? BALANCE_GOES_ON
                   : moves.left_out ? BALANCE_LEFT_OUT
                                    : BALANCE_EVEN,
