@@ -15,7 +15,6 @@
 struct followed {
     struct fetcher_key key;
     struct list link; /* in the fetcher's `changed`, while its position has to be looked at */
-    bool assigned;    /* used only within fetcher_assign() */
     bool flushing;    /* it has fetched records that are not on disk yet */
     /* It backs off because it had no position, maybe because of a flush that it does not know
      * of. */
@@ -31,6 +30,7 @@ struct fetcher {
     int64_t backoff_ms;
     struct map partitions; /* struct fetcher_key -> struct followed */
     struct list changed;
+    struct map left;   /* the keys of partitions that have left, and are still in the session */
     int64_t resume_ms; /* no request before this time, after one has failed */
     int64_t hold_ms;   /* until this time, the next request waits for a running flush */
     int64_t last_number;
@@ -58,6 +58,7 @@ void fetcher_free(struct fetcher *f)
     MAP_FOR_EACH (entry, &f->partitions)
         free(entry->value);
     map_deinit(&f->partitions);
+    map_deinit(&f->left);
     free(f);
 }
 
@@ -74,21 +75,13 @@ static void changed(struct fetcher *f, struct followed *p)
 
 /* --- Which partitions --- */
 
-static void removed(struct fetcher *f, struct followed *p)
-{
-    /* The leader removes the partition from the session because of the metadata, as this node does.
-     * If it still sends records, they are ignored. A new session does not have the partition. */
-    list_remove(&p->link);
-    map_remove(&f->partitions, MAP_KEY(p->key));
-    free(p);
-}
-
 static void session_over(struct fetcher *f)
 {
     f->session_id = 0;
     f->session_epoch = EPOCH_OPENS;
     f->session_since = f->last_number + 1;
     f->opening = false;
+    map_deinit(&f->left);
     MAP_FOR_EACH (entry, &f->partitions) {
         struct followed *p = entry->value;
         p->in_session = false;
@@ -97,38 +90,31 @@ static void session_over(struct fetcher *f)
     }
 }
 
-void fetcher_assign(struct fetcher *f, const struct fetcher_key *keys, int count)
+void fetcher_follow(struct fetcher *f, const struct fetcher_key *key)
 {
-    MAP_FOR_EACH (entry, &f->partitions)
-        ((struct followed *)entry->value)->assigned = false;
-    for (int i = 0; i < count; i++) {
-        struct followed *p = followed_find(f, &keys[i]);
-        if (p == NULL) {
-            p = mem_zalloc(sizeof(*p));
-            p->key = keys[i];
-            p->asked_in = NOT_ASKED;
-            map_put(&f->partitions, MAP_KEY(p->key), p);
-        }
-        p->assigned = true;
-        p->resume_ms = 0; /* there may be a new epoch, so try again at once */
-        changed(f, p);
+    struct followed *p = followed_find(f, key);
+    if (p == NULL) {
+        p = mem_zalloc(sizeof(*p));
+        p->key = *key;
+        p->asked_in = NOT_ASKED;
+        p->in_session = map_remove(&f->left, MAP_KEY(*key)) != NULL;
+        map_put(&f->partitions, MAP_KEY(*key), p);
     }
-    struct list gone;
-    list_init(&gone);
-    bool session_has_gone = false;
-    MAP_FOR_EACH (entry, &f->partitions) {
-        struct followed *p = entry->value;
-        if (p->assigned)
-            continue;
-        session_has_gone = session_has_gone || p->in_session;
-        list_remove(&p->link);
-        list_push_back(&gone, &p->link);
-    }
-    struct list *link;
-    while ((link = list_pop_front(&gone)) != NULL)
-        removed(f, CONTAINER_OF(link, struct followed, link));
-    if (session_has_gone)
-        session_over(f);
+    p->resume_ms = 0; /* there may be a new epoch, so try again at once */
+    changed(f, p);
+}
+
+void fetcher_leave(struct fetcher *f, const struct fetcher_key *key)
+{
+    struct followed *p = map_remove(&f->partitions, MAP_KEY(*key));
+    if (p == NULL)
+        return;
+    if (p->in_session)
+        map_put(&f->left, MAP_KEY(*key), f);
+    list_remove(&p->link);
+    free(p);
+    if (f->partitions.count == 0)
+        session_over(f); /* the leader may drop a session that is not used */
 }
 
 /* --- The request --- */
@@ -211,6 +197,25 @@ static void left_out_keep(struct building *b, bool told)
     }
 }
 
+static void left_forget(struct fetcher *f, bool session, struct fetcher_request *out)
+{
+    MAP_FOR_EACH (entry, &f->left)
+        if (session)
+            memcpy(&out->forgotten[out->forgotten_count++], entry->key.data, entry->key.size);
+    map_deinit(&f->left);
+}
+
+/* The number of partitions that the next request looks at. */
+static size_t candidates_count(const struct fetcher *f)
+{
+    size_t count = 0;
+    if (f->session_id == 0)
+        return f->partitions.count;
+    LIST_FOR_EACH (p, &f->changed, struct followed, link)
+        count++;
+    return count;
+}
+
 static bool any_fetchable(const struct fetcher *f, int64_t now_ms)
 {
     MAP_FOR_EACH (entry, &f->partitions) {
@@ -239,14 +244,15 @@ static bool is_held(const struct fetcher *f, int64_t now_ms)
 bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *position_of, void *arg,
                   struct arena *arena, struct fetcher_request *out)
 {
-    size_t count = f->partitions.count;
     *out = (struct fetcher_request){.number = f->last_number + 1};
-    if (f->out >= REQUESTS_OUT_MAX || f->opening || now_ms < f->resume_ms || count == 0)
+    if (f->out >= REQUESTS_OUT_MAX || f->opening || now_ms < f->resume_ms ||
+        f->partitions.count == 0)
         return false;
     if ((f->out > 0 && list_is_empty(&f->changed)) || is_held(f, now_ms))
         return false;
+    size_t count = candidates_count(f);
     out->asks = arena_need(arena, count * sizeof(*out->asks));
-    out->forgotten = arena_need(arena, count * sizeof(*out->forgotten));
+    out->forgotten = arena_need(arena, (count + f->left.count) * sizeof(*out->forgotten));
     struct building b = {f, out, now_ms, position_of, arg, {0}};
     bool session = f->session_id != 0;
     list_init(&b.left_out);
@@ -259,6 +265,7 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
     left_out_keep(&b, send && session);
     if (!send)
         return false;
+    left_forget(f, session, out);
     out->session_id = f->session_id;
     out->session_epoch = session ? f->session_epoch : f->refused ? EPOCH_NONE : EPOCH_OPENS;
     /* The answer to the first request brings the session, so it must not wait. */

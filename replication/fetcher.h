@@ -63,9 +63,11 @@ typedef bool fetcher_position_of(void *arg, const struct fetcher_key *key,
 struct fetcher *fetcher_new(int64_t backoff_ms);
 void fetcher_free(struct fetcher *f);
 
-/* Sets the partitions that follow this leader. Known partitions keep their state, but each one's
- * position is asked for again. */
-void fetcher_assign(struct fetcher *f, const struct fetcher_key *keys, int count);
+/* This partition follows the leader. If it did before, it keeps its state, but its position is
+ * asked for again. */
+void fetcher_follow(struct fetcher *f, const struct fetcher_key *key);
+/* This partition no longer follows the leader. The next request takes it out of the session. */
+void fetcher_leave(struct fetcher *f, const struct fetcher_key *key);
 
 /* Builds the next request; its arrays are in the arena. Returns false if there is nothing to ask
  * for now. fetcher_pause_ms() then tells when to try again. */

@@ -23,6 +23,7 @@ struct peer {
     struct fetchers *fetchers;
     struct net_thread *thread;
     int32_t node_id;
+    struct peer_news *noted; /* the wiring's thread only; NULL: nothing */
     /* NET thread only */
     struct client *client; /* NULL: the leader's address is not known yet */
     struct event *timer;
@@ -42,11 +43,16 @@ struct fetchers {
     VEC(struct peer *) peers; /* guarded by lock; peers exist until fetchers_stop() */
 };
 
-/* A new assignment for a peer, or the end of a flush. */
+struct assignment {
+    struct fetcher_key key;
+    bool follows; /* false: not any more */
+};
+
+/* New assignments for a peer, or the end of a flush. */
 struct peer_news {
     struct peer *peer;
     struct image *img; /* has the leader's address */
-    VEC(struct fetcher_key) partitions;
+    VEC(struct assignment) partitions;
     struct fetcher_key flushed;
 };
 
@@ -303,8 +309,15 @@ static void assignment_run(void *arg)
     struct peer *p = news->peer;
     if (!p->stopped) {
         const struct image_broker *leader = image_find_broker(news->img, p->node_id);
-        peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher", &p->client);
-        fetcher_assign(p->fetcher, news->partitions.items, (int)news->partitions.count);
+        if (leader != NULL)
+            peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
+                          &p->client);
+        FOR_EACH (a, news->partitions.items, news->partitions.count) {
+            if (a->follows)
+                fetcher_follow(p->fetcher, &a->key);
+            else
+                fetcher_leave(p->fetcher, &a->key);
+        }
         poll_leader(p);
     }
     vec_deinit(&news->partitions);
@@ -340,30 +353,61 @@ static struct peer *peer_get(struct fetchers *fs, int32_t node_id)
     return p;
 }
 
-static bool follows(const struct image_partition *part, int32_t self, int32_t leader)
+/* Returns the broker that this node follows for the partition, or -1. */
+static int32_t followed_of(const struct image_topic *topic, int32_t index, int32_t self)
 {
-    return part->leader == leader && ids_contain(part->replicas, part->replicas_count, self);
+    const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
+    bool follows =
+        p != NULL && p->leader != self && ids_contain(p->replicas, p->replicas_count, self);
+    return follows ? p->leader : -1;
 }
 
-static void assignment_send(struct fetchers *fs, struct image *img, int32_t leader)
+static struct peer_news *noted_get(struct fetchers *fs, int32_t leader)
 {
-    struct peer_news *news = mem_zalloc(sizeof(*news));
-    for (int i = 0; i < img->topics_count; i++)
-        for (int32_t k = 0; k < img->topics[i]->partitions_count; k++)
-            if (follows(&img->topics[i]->partitions[k], fs->parts.self->id, leader)) {
-                struct fetcher_key key = {img->topics[i]->id, k, 0};
-                vec_push(&news->partitions, key);
-            }
-    news->img = image_ref(img);
-    news->peer = peer_get(fs, leader);
-    net_call(news->peer->thread, assignment_run, news);
+    struct peer *p = peer_get(fs, leader);
+    if (p->noted == NULL) {
+        p->noted = mem_zalloc(sizeof(*p->noted));
+        p->noted->peer = p;
+    }
+    return p->noted;
+}
+
+static void assignment_note(struct fetchers *fs, int32_t leader, struct assignment a)
+{
+    struct peer_news *news = noted_get(fs, leader);
+    vec_push(&news->partitions, a);
+}
+
+void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
+                         const struct image_topic *topic)
+{
+    const struct image_topic *newest = topic != NULL ? topic : before;
+    int32_t self = fs->parts.self->id;
+    for (int32_t i = 0; i < newest->partitions_count; i++) {
+        struct fetcher_key key = {newest->id, i, 0};
+        int32_t was = followed_of(before, i, self), is = followed_of(topic, i, self);
+        if (was >= 0 && was != is)
+            assignment_note(fs, was, (struct assignment){key, false});
+        if (is >= 0)
+            assignment_note(fs, is, (struct assignment){key, true});
+    }
 }
 
 void fetchers_update(struct fetchers *fs, struct image *img)
 {
-    for (int i = 0; i < img->brokers_count; i++)
-        if (img->brokers[i]->node_id != fs->parts.self->id)
-            assignment_send(fs, img, img->brokers[i]->node_id);
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if ((*b)->node_id != fs->parts.self->id)
+            (void)noted_get(fs, (*b)->node_id); /* its address may be new */
+    mutex_lock(&fs->lock);
+    for (size_t i = 0; i < fs->peers.count; i++) {
+        struct peer *p = fs->peers.items[i];
+        if (p->noted == NULL)
+            continue;
+        p->noted->img = image_ref(img);
+        net_call(p->thread, assignment_run, p->noted);
+        p->noted = NULL;
+    }
+    mutex_unlock(&fs->lock);
 }
 
 struct fetchers *fetchers_start(const struct fetchers_parts *parts)

@@ -27,8 +27,11 @@ struct fetchers_parts {
 struct fetchers *fetchers_start(const struct fetchers_parts *parts);
 void fetchers_stop(struct fetchers *fs); /* `fs` may be NULL */
 
-/* Applies a new image's leaders. Runs on the BACKGROUND thread of the wiring, after the replicas
- * have taken their roles. */
+/* These two run on the BACKGROUND thread of the wiring, after the replicas have taken their roles.
+ * The first notes the leaders of a topic; `before` is NULL for a new one, `topic` for a deleted
+ * one. The second passes on what was noted, and the brokers' addresses. */
+void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
+                         const struct image_topic *topic);
 void fetchers_update(struct fetchers *fs, struct image *img);
 /* Callbacks for replicas_callbacks. Any thread. */
 void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id, int32_t partition);

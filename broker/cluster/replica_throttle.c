@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/config/node_settings.h"
+#include "coord/metadata/image_diff.h"
 #include "coord/metadata/image_resources.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
@@ -69,13 +70,13 @@ static int64_t rate_of(const struct image *img, int32_t node_id, struct slice na
     return rate > 0 && rate < INT64_MAX ? rate : 0;
 }
 
-static int arriving_at(const struct image *img, int32_t node_id)
+/* `topic` may be NULL. */
+static int arriving_at(const struct image_topic *topic, int32_t node_id)
 {
     int count = 0;
-    FOR_EACH (topic, img->topics, img->topics_count) {
-        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
-            count += p->adding_count > 0 && ids_contain(p->adding, p->adding_count, node_id);
-    }
+    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++)
+        count +=
+            ids_contain(topic->partitions[i].adding, topic->partitions[i].adding_count, node_id);
     return count;
 }
 
@@ -85,9 +86,12 @@ void replica_throttle_published(struct replica_throttle *t, struct image *img)
         rate_of(img, t->node_id, SLICE("leader.replication.throttled.rate")),
         rate_of(img, t->node_id, SLICE("follower.replication.throttled.rate")),
         node_setting_number(t->config, img, CONFIG_REPLICA_MOVE_RATE)};
-    int arriving = arriving_at(img, t->node_id);
     mutex_lock(&t->lock);
     struct image *before = t->newest;
+    int arriving = t->arriving;
+    struct image_diff diff = image_diff_begin(before, img, false);
+    while (image_diff_next(&diff))
+        arriving += arriving_at(diff.after, t->node_id) - arriving_at(diff.before, t->node_id);
     t->newest = image_ref(img);
     if (arriving != t->arriving)
         t->arrived_ms = clock_monotonic_ms();

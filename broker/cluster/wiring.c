@@ -10,6 +10,7 @@
 #include "broker/config/node_settings.h"
 #include "broker/config/topic_settings.h"
 #include "coord/metadata/command.h"
+#include "coord/metadata/image_diff.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
@@ -169,6 +170,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     struct partition_config config = w->defaults;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
+    fetchers_note_topic(w->parts.fetchers, before, topic);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct image_partition *p = &topic->partitions[i];
         if (!ids_contain(p->replicas, p->replicas_count, self)) {
@@ -177,6 +179,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
                 replicas_remove(replicas, topic->id, i);
             continue;
         }
+        if (atomic_load(&w->stopping))
+            continue; /* the next start creates what is missing */
         if (is_lost(w, topic, i)) {
             failures_look(w->failures, img, topic, i);
             continue;
@@ -211,6 +215,7 @@ static void refused_turn(struct wiring *w)
         if (topic != NULL)
             topic_apply(w, w->applied, topic, topic);
     }
+    fetchers_update(w->parts.fetchers, w->applied);
     vec_deinit(&now.topics);
     if (refused->topics.count == 0)
         refused->pause_ms = REFUSED_PAUSE_MIN_MS;
@@ -226,21 +231,35 @@ static int wait_ms(const struct wiring *w)
     return ms < 0 ? left_ms : MIN(ms, left_ms);
 }
 
-/* Removes this node's replicas of deleted topics: with `name_reused` those whose
- * name a new topic has, otherwise the others. */
-static void topics_remove(struct wiring *w, const struct image *before, const struct image *img,
-                          bool name_reused)
+static void topic_remove(struct wiring *w, const struct image_topic *t)
 {
-    for (int i = 0; i < before->topics_count; i++) {
-        const struct image_topic *t = before->topics[i];
-        if (image_find_topic_by_id(img, t->id) != NULL ||
-            (image_find_topic(img, t->name) != NULL) != name_reused)
+    for (int32_t k = 0; k < t->partitions_count; k++)
+        if (ids_contain(t->partitions[k].replicas, t->partitions[k].replicas_count,
+                        w->parts.self->id))
+            replicas_remove(w->parts.replicas, t->id, k);
+}
+
+/* Applies the topics that have changed, or `all`. Deletions come last, because they take long. But
+ * images in between were skipped, so a new topic may need the folder names of a deleted one. */
+static void topics_apply(struct wiring *w, struct image *img, bool all)
+{
+    VEC(const struct image_topic *) deleted = {0};
+    struct image_diff diff = image_diff_begin(w->applied, img, all);
+    while (image_diff_next(&diff)) {
+        if (diff.after != NULL) {
+            topic_apply(w, img, diff.after, diff.before);
             continue;
-        for (int32_t k = 0; k < t->partitions_count; k++)
-            if (ids_contain(t->partitions[k].replicas, t->partitions[k].replicas_count,
-                            w->parts.self->id))
-                replicas_remove(w->parts.replicas, t->id, k);
+        }
+        fetchers_note_topic(w->parts.fetchers, diff.before, NULL);
+        if (image_find_topic(img, diff.before->name) != NULL)
+            topic_remove(w, diff.before);
+        else
+            vec_push(&deleted, diff.before);
     }
+    fetchers_update(w->parts.fetchers, img);
+    FOR_EACH (topic, deleted.items, deleted.count)
+        topic_remove(w, *topic);
+    vec_deinit(&deleted);
 }
 
 static bool broker_configs_changed(const struct image *a, const struct image *b)
@@ -388,19 +407,11 @@ static void image_apply(struct wiring *w, struct image *img)
     bool configs_changed = broker_configs_changed(before, img);
     if (configs_changed)
         topic_partition_config(w->parts.config, img, NULL, &w->defaults);
-    bool all = configs_changed || presence_changed(before, img);
-    /* Images in between were skipped, so a new topic may need the folder name that a deleted topic
-     * still has. Those deletions come first. The others come last, because they take long. */
-    if (before != NULL)
-        topics_remove(w, before, img, true);
-    for (int i = 0; i < img->topics_count; i++) {
-        const struct image_topic *topic = img->topics[i];
-        const struct image_topic *old = before ? image_find_topic_by_id(before, topic->id) : NULL;
-        if (all || topic != old)
-            topic_apply(w, img, topic, old);
+    topics_apply(w, img, configs_changed || presence_changed(before, img));
+    if (atomic_load(&w->stopping)) { /* some roles may be missing */
+        image_unref(img);
+        return;
     }
-    if (before != NULL)
-        topics_remove(w, before, img, false);
     mutex_lock(&w->lock);
     w->applied = img;
     mutex_unlock(&w->lock);
@@ -412,7 +423,6 @@ static void image_apply(struct wiring *w, struct image *img)
     }
     settings_apply(w, img);
     w->parts.applied(w->parts.arg, img);
-    fetchers_update(w->parts.fetchers, img);
     index_reached(w, img->index);
 }
 
@@ -485,7 +495,7 @@ static void wiring_run(void *arg)
         inbox_wait(&w->inbox, wait_ms(w));
         inbox_drain(&w->inbox);
         image_take(w);
-        if (w->applied != NULL) {
+        if (w->applied != NULL && !atomic_load(&w->stopping)) {
             refused_turn(w);
             failures_turn(w->failures, w->applied);
         }

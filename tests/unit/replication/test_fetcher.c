@@ -38,10 +38,13 @@ static bool position_of(void *arg, const struct fetcher_key *k, struct fetcher_p
 
 static void assign(struct bench *b, int count)
 {
-    struct fetcher_key keys[PARTITIONS];
-    for (int32_t i = 0; i < count; i++)
-        keys[i] = key(i);
-    fetcher_assign(b->f, keys, count);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        struct fetcher_key k = key(i);
+        if (i < count)
+            fetcher_follow(b->f, &k);
+        else
+            fetcher_leave(b->f, &k);
+    }
 }
 
 static void bench_init(struct bench *b, int count)
@@ -277,11 +280,32 @@ static void answer_of_a_former_session_is_not_taken(void **state)
     bench_init(&b, 2);
     open_session(&b);
     assert_string_equal(next(&b), "9/1:");
-    assign(&b, 1); /* partition 1 is followed elsewhere: the session has it still */
+    assign(&b, 0);
+    assign(&b, 1);
     assert_string_equal(next(&b), "0/0!: 0@0");
     assert_false(answer(&b, 2));
     assert_true(answer(&b, 3));
     assert_string_equal(next(&b), "9/1:");
+    bench_deinit(&b);
+}
+
+static void partition_that_leaves_is_forgotten_and_the_session_goes_on(void **state)
+{
+    (void)state;
+    struct bench b;
+    bench_init(&b, 4);
+    open_session(&b);
+    assert_string_equal(next(&b), "9/1:");
+    assign(&b, 1);
+    assign(&b, 3); /* two return before the leader was told; one of them has no position yet */
+    b.offsets[2] = -1;
+    assert_string_equal(next(&b), "9/2: 1@0 -2 -3");
+    assert_true(answer(&b, 2));
+    assert_true(takes(&b, 2, 0));
+    for (int32_t i = 1; i < 4; i++)
+        assert_false(takes(&b, 2, i));
+    assert_true(answer(&b, 3));
+    assert_string_equal(next(&b), "9/3:");
     bench_deinit(&b);
 }
 
@@ -334,6 +358,7 @@ int main(void)
         cmocka_unit_test(partition_without_a_position_is_looked_at_again),
         cmocka_unit_test(failed_request_pauses_and_opens_a_new_session),
         cmocka_unit_test(answer_of_a_former_session_is_not_taken),
+        cmocka_unit_test(partition_that_leaves_is_forgotten_and_the_session_goes_on),
         cmocka_unit_test(leader_that_gives_no_session_is_asked_for_everything),
         cmocka_unit_test(newer_leader_epoch_is_told),
     };
