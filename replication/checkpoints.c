@@ -269,6 +269,7 @@ struct lines {
 };
 
 struct collected {
+    int log_dir;
     struct lines recovery_points;
     struct lines high_watermarks;
     struct lines log_starts;
@@ -362,19 +363,22 @@ static void notes_end(struct collected *c, bool stored)
     vec_deinit(&c->truncated);
 }
 
-void checkpoints_write(struct replicas *rs)
+static void collect_if_here(void *arg, struct replica *r)
 {
+    struct collected *c = arg;
+    if (ENTRY(r)->log_dir == c->log_dir)
+        collect(ENTRY(r), c);
+}
+
+bool checkpoints_write(struct replicas *rs)
+{
+    bool current = true;
     for (int i = 0; i < rs->dirs_count; i++) {
-        struct collected c = {0};
+        struct collected c = {.log_dir = i};
         if (rs->dirs[i].failed)
             continue; /* its checkpoints are still right for its replicas */
-        mutex_lock(&rs->lock);
-        MAP_FOR_EACH (entry, &rs->table) {
-            struct replica_entry *e = entry->value;
-            if (e->log_dir == i)
-                collect(e, &c);
-        }
-        mutex_unlock(&rs->lock);
+        replicas_each(rs, collect_if_here, &c);
+        current = current && c.truncated.count == 0; /* a note may need another try */
         FOR_EACH (e, rs->dirs[i].left_alone.items, (ptrdiff_t)rs->dirs[i].left_alone.count)
             collect(*e, &c);
         bool all = file_write(rs, &rs->dirs[i], CHECKPOINT_RECOVERY_POINTS, &c.recovery_points);
@@ -384,10 +388,11 @@ void checkpoints_write(struct replicas *rs)
         all = file_write(rs, &rs->dirs[i], CHECKPOINT_CLEANED_OFFSETS, &c.cleaned_offsets) && all;
         /* The ids are written last, so that a new id is there only if the other files were written
          * for its log. */
-        if (all)
-            (void)file_write(rs, &rs->dirs[i], CHECKPOINT_IDS, &c.ids);
+        all = all && file_write(rs, &rs->dirs[i], CHECKPOINT_IDS, &c.ids);
+        current = current && all;
         buffer_deinit(&c.ids.text);
     }
+    return current;
 }
 
 void checkpoints_deinit(struct log_dir *dir)

@@ -79,6 +79,8 @@ static int swap(struct work *work)
     mutex_lock(&r->lock);
     struct log *log = log_of(r);
     enum error_code err = log != NULL ? compaction_swap(work->compaction, log) : ERR_NONE;
+    ENTRY(r)->as_closed = false;
+    replica_changed(ENTRY(r));
     if (err != ERR_NONE && log_is_failed(log))
         replica_offline(ENTRY(r), "compaction");
     mutex_unlock(&r->lock);
@@ -92,6 +94,7 @@ static void finish(struct work *work, int err, int64_t started_ms)
     mutex_lock(&r->lock);
     struct log *log = log_of(r);
     compaction_end(work->compaction, log, &stats);
+    replica_changed(ENTRY(r));
     mutex_unlock(&r->lock);
     if (err == 0)
         LOG_INFO("compacted",

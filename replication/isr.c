@@ -122,6 +122,16 @@ void isr_note_fetch(struct partition *p, struct follower *f, int64_t fetch_offse
     f->fetch_leader_end = leader_end;
 }
 
+void partition_follower_stayed(struct partition *p, int32_t replica, int64_t offset,
+                               int64_t fetch_ms)
+{
+    struct follower *f = p->role == PARTITION_LEADER ? isr_find_follower(p, replica) : NULL;
+    if (f == NULL || !in_isr(p, replica) || f->end_offset != offset)
+        return;
+    f->caught_up_ms = MAX(f->caught_up_ms, fetch_ms);
+    f->fetch_ms = MAX(f->fetch_ms, fetch_ms);
+}
+
 static bool is_caught_up(const struct partition *p, const struct follower *f, int64_t now_ms)
 {
     return f->caught_up_ms != FOLLOWER_NEVER &&
@@ -168,6 +178,18 @@ bool partition_is_replicated(const struct partition *p)
             return false;
     }
     return true;
+}
+
+bool partition_is_settled(const struct partition *p, int64_t now_ms)
+{
+    if (p->role != PARTITION_LEADER)
+        return true;
+    for (int i = 0; i < p->state.replicas_count; i++) {
+        const struct follower *f = &p->followers[i];
+        if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS)
+            return false;
+    }
+    return !p->proposed && partition_is_replicated(p);
 }
 
 static void log_isr(const struct partition *p, const char *event, const struct isr_proposal *to)

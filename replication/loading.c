@@ -21,6 +21,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
@@ -29,6 +30,7 @@
 #define THREADS_A_DIR_MAX 64
 #define PROGRESS_MS       5000
 #define PROGRESS_POLL_MS  20
+#define DELETE_MS         1000 /* a start leaves further deleted folders to the remover */
 #define DELETED_FOLDER    "-delete"
 
 struct loading {
@@ -119,6 +121,9 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     }
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
                                       e->base.index, config, log, said->high_watermark);
+    size_t snapshots = log->snapshots.count;
+    e->as_closed = dir->clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
+                   log->snapshots.items[snapshots - 1] == log_end_offset(log);
     /* The folder is new, and its partition.metadata was just written. */
     if (said->made_ms == 0 && compare_made(e, path) != 0)
         e->checkpointed.made_in = -1; /* checkpoint_note() reads it later */
@@ -148,6 +153,7 @@ enum error_code replica_start_over(struct replica_entry *e, const struct partiti
     struct partition *p = e->base.partition;
     e->base.partition = NULL;
     waiters_cut(e, 0);
+    replica_set_busy(e);
     if (p != NULL)
         log_close(partition_take_log(p));
     partition_free(p);
@@ -452,6 +458,10 @@ static int folder_found(void *arg, const char *name)
     } else if (ends_with(name, DELETED_FOLDER)) {
         char path[FS_PATH_MAX];
         snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir->index].path, name);
+        if (clock_monotonic_ms() - dir->loading->started_ms > DELETE_MS) {
+            vec_push(&rs->dirs[dir->index].undeleted, mem_strdup(path));
+            return 0;
+        }
         int rc = log_remove_folder(rs->fs, path);
         if (rc < 0)
             LOG_WARN("could not remove a deleted partition's folder", "dir=%s error=\"%s\"", path,
@@ -561,6 +571,7 @@ struct loading *loading_new(struct replicas *rs, bool *usable)
     struct loading *l = mem_zalloc(sizeof(*l));
     int failed = 0;
     l->rs = rs;
+    l->started_ms = clock_monotonic_ms();
     mutex_init(&l->lock);
     l->dirs = mem_zalloc((size_t)rs->dirs_count * sizeof(*l->dirs));
     for (int i = 0; i < rs->dirs_count; i++) {

@@ -347,6 +347,8 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
     }
     e->former_dir = e->log_dir;
     e->log_dir = move->dir;
+    e->as_closed = false;
+    replica_set_busy(e);
     e->wanted_dir = -1;
     return partition_change_log(e->base.partition, partition_take_log(move->copy));
 }

@@ -455,6 +455,42 @@ int64_t partition_low_watermark(const struct partition *p)
     return low;
 }
 
+/* --- Idle readers --- */
+
+static bool is_noted_in_sync(struct partition *p, const struct follower_fetch *fetch)
+{
+    const struct follower *f = isr_find_follower(p, fetch->replica);
+    return f != NULL && node_in(p->state.isr, p->state.isr_count, f->node_id) &&
+           f->broker_epoch == fetch->broker_epoch && f->end_offset == fetch->fetch_offset &&
+           f->log_start_offset == fetch->log_start_offset;
+}
+
+bool partition_is_idle_for(struct partition *p, const struct partition_reader *reader)
+{
+    const struct follower_fetch *fetch = &reader->fetch;
+    struct partition_read read;
+    enum error_code err = reader->any_role ? partition_check_readable(p, fetch->leader_epoch)
+                                           : partition_check_leader(p, fetch->leader_epoch);
+    if (err == ERR_NONE)
+        err = partition_read(p, fetch->fetch_offset, fetch->last_fetched_epoch, READ_TO_LOG_END, -1,
+                             false, &read);
+    if (err != ERR_NONE || read.diverging || read.high_watermark != reader->high_watermark ||
+        read.log_start_offset != reader->log_start_offset)
+        return false;
+    if (fetch->replica < 0)
+        return fetch->fetch_offset >= p->high_watermark;
+    return fetch->fetch_offset == log_end_offset(p->log) && is_noted_in_sync(p, fetch);
+}
+
+struct partition_marks partition_marks(const struct partition *p)
+{
+    return (struct partition_marks){.leader_epoch = p->state.leader_epoch,
+                                    .partition_epoch = p->state.partition_epoch,
+                                    .log_start_offset = log_start_offset(p->log),
+                                    .high_watermark = p->high_watermark,
+                                    .log_end_offset = log_end_offset(p->log)};
+}
+
 /* --- Follower --- */
 
 bool partition_fetch_position(const struct partition *p, int64_t *fetch_offset,

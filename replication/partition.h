@@ -144,6 +144,9 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
  * and adds followers that have caught up. */
 void partition_tick(struct partition *p, int64_t now_ms, struct partition_effects *fx);
 
+/* Ask this after a tick. True: later ticks do nothing, until another call changes the partition. */
+bool partition_is_settled(const struct partition *p, int64_t now_ms);
+
 /* The controller refused this proposal, or its answer was lost. The leader tries again later. If
  * another proposal was sent meanwhile, nothing happens. (An accepted proposal comes back through
  * partition_apply().) */
@@ -208,6 +211,35 @@ enum error_code partition_delete_records(struct partition *p, int64_t offset,
  * all replicas are included, because a replica outside the ISR may then be elected. Members of an
  * unsettled proposal are always included. */
 int64_t partition_low_watermark(const struct partition *p);
+
+/* --- Idle readers (watch.h) --- */
+
+/* Where a consumer or a follower reads, and what it was told last. */
+struct partition_reader {
+    struct follower_fetch fetch; /* fetch.replica is -1 for a consumer */
+    bool any_role;               /* a follower may answer, too */
+    int64_t high_watermark;
+    int64_t log_start_offset;
+};
+
+/* Whether the same fetch again would tell neither side anything new. That stays so while
+ * partition_marks() is the same, and this follower sends no other fetch. A follower outside the ISR
+ * is never idle, because its fetches bring it back. */
+bool partition_is_idle_for(struct partition *p, const struct partition_reader *reader);
+
+struct partition_marks {
+    int32_t leader_epoch;
+    int32_t partition_epoch;
+    int64_t log_start_offset;
+    int64_t high_watermark;
+    int64_t log_end_offset;
+};
+struct partition_marks partition_marks(const struct partition *p);
+
+/* An idle follower went on fetching from `offset` until fetch_ms, and the log ended there all that
+ * time. Call it before the next tick after an append. */
+void partition_follower_stayed(struct partition *p, int32_t replica, int64_t offset,
+                               int64_t fetch_ms);
 
 /* --- Follower --- */
 

@@ -6,17 +6,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 #include "replication/log/log.h"
+
+#define STOP_MS 2000 /* what is left this long after a stop is deleted by the next start */
 
 struct remover {
     const struct fs *fs; /* constant */
     pthread_t thread;
     sem_t work; /* posted once for each folder, and once to end the thread */
     struct mutex lock;
-    VEC(char *) folders; /* guarded by lock */
+    VEC(char *) folders;      /* guarded by lock */
+    _Atomic int64_t until_ms; /* nothing is deleted after this time */
 };
 
 static void folder_remove(const struct fs *fs, char *folder)
@@ -32,24 +36,26 @@ static void folder_remove(const struct fs *fs, char *folder)
 static void remover_run(void *arg)
 {
     struct remover *rm = arg;
-    char *folder;
-    do {
+    for (;;) {
         while (sem_wait(&rm->work) != 0)
             CHECK(errno == EINTR);
         mutex_lock(&rm->lock);
-        folder = rm->folders.count > 0 ? rm->folders.items[0] : NULL;
-        if (folder != NULL)
-            vec_remove(&rm->folders, 0);
+        char *folder = rm->folders.count > 0 ? rm->folders.items[--rm->folders.count] : NULL;
         mutex_unlock(&rm->lock);
-        if (folder != NULL)
+        if (folder == NULL)
+            return;
+        if (clock_monotonic_ms() < atomic_load(&rm->until_ms))
             folder_remove(rm->fs, folder);
-    } while (folder != NULL);
+        else
+            free(folder);
+    }
 }
 
 struct remover *remover_start(const struct fs *fs)
 {
     struct remover *rm = mem_zalloc(sizeof(*rm));
     rm->fs = fs;
+    atomic_init(&rm->until_ms, INT64_MAX);
     mutex_init(&rm->lock);
     CHECK(sem_init(&rm->work, 0, 0) == 0);
     CHECK(thread_start(&rm->thread, &BACKGROUND, "remover", remover_run, rm) == 0);
@@ -60,6 +66,7 @@ void remover_stop(struct remover *rm)
 {
     if (rm == NULL)
         return;
+    atomic_store(&rm->until_ms, clock_monotonic_ms() + STOP_MS);
     CHECK(sem_post(&rm->work) == 0);
     pthread_join(rm->thread, NULL);
     vec_deinit(&rm->folders);

@@ -13,7 +13,8 @@ struct remover;
 
 /* `fs` must live longer than the remover. */
 struct remover *remover_start(const struct fs *fs);
-/* Waits until all folders that it was given are deleted. `rm` may be NULL. */
+/* Waits until all folders that it was given are deleted, but begins none after two seconds.
+ * `rm` may be NULL. */
 void remover_stop(struct remover *rm);
 /* Deletes `folder` on the remover's thread, or at once if `rm` is NULL. Takes ownership of the
  * string `folder`, which is on the heap. Any thread. */

@@ -40,6 +40,8 @@ struct replica_entry *replica_entry_new(struct replicas *rs, int log_dir, struct
     mutex_init(&e->base.lock);
     mutex_init(&e->base.rules_lock);
     list_init(&e->waiters);
+    list_init(&e->follower_watches);
+    list_init(&e->consumer_watches);
     e->base.topic = slice_of(e->topic, topic.size);
     e->base.topic_id = topic_id;
     e->base.index = index;
@@ -164,6 +166,7 @@ bool replica_remove(struct replica_entry *e)
     if (!again)
         leave_log(e);
     int err = give_up_name(e);
+    replica_set_busy(e);
     mutex_unlock(&e->base.lock);
     if (err == 0)
         entry_forget(e);

@@ -1,5 +1,5 @@
 /*
- * The table of this node's replicas, and the background thread.
+ * The table of this node's replicas, and the calls that change them.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -11,22 +11,28 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
-#include "replication/log/age_clock.h"
 #include "replication/moves.h"
 #include "replication/remover.h"
 #include "replication/replicas_internal.h"
 
-#define TICK_MS             250
-#define TICK_EMPTY_MS       1000 /* while there are no replicas */
 #define OPEN_FILES_MIN      64
 #define OPEN_FILES_FALLBACK 512
 
 /* --- What the pure logic asks for --- */
 
+void replica_changed(struct replica_entry *e)
+{
+    if (e->base.partition != NULL)
+        watches_check(e);
+    replica_set_busy(e);
+}
+
 void replica_effects(struct replica_entry *e, const struct partition_effects *fx)
 {
     struct partition *p = e->base.partition;
     const struct replicas_callbacks *up = &e->owner->options.callbacks;
+    replica_changed(e);
+    e->as_closed = e->as_closed && !fx->appended && !fx->cut;
     if (fx->role_changed)
         waiters_role_changed(e);
     if (fx->cut)
@@ -68,6 +74,7 @@ static void check_log(struct replica_entry *e, enum error_code err, const char *
     if (err != ERR_KAFKA_STORAGE_ERROR)
         return;
     const struct log *log = partition_log(e->base.partition);
+    e->as_closed = false;
     if (log_is_failed(log))
         replica_offline(e, doing);
     else if (log_met_full_disk(log)) /* otherwise the error came from the leader */
@@ -92,8 +99,6 @@ static bool is_known(const struct replica *r, const struct batch_header *header)
 
 /* --- Opening --- */
 
-static void background_run(void *arg);
-
 static void replicas_free(struct replicas *rs)
 {
     loading_free(rs->loading);
@@ -103,11 +108,16 @@ static void replicas_free(struct replicas *rs)
     map_deinit(&rs->wanted_dirs);
     for (int i = 0; i < rs->dirs_count; i++) {
         free(rs->dirs[i].path);
+        FOR_EACH (path, rs->dirs[i].undeleted.items, rs->dirs[i].undeleted.count)
+            free(*path);
+        vec_deinit(&rs->dirs[i].undeleted);
         checkpoints_deinit(&rs->dirs[i]);
     }
     free(rs->dirs);
     file_cache_unref(rs->file_table.files);
     traffics_deinit(&rs->traffics);
+    vec_deinit(&rs->busy.keys);
+    mutex_deinit(&rs->busy_lock);
     mutex_deinit(&rs->lock);
     free(rs);
 }
@@ -133,6 +143,8 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     rs->dirs_count = options->log_dirs_count;
     rs->dirs = mem_zalloc((size_t)rs->dirs_count * sizeof(*rs->dirs));
     mutex_init(&rs->lock);
+    mutex_init(&rs->busy_lock);
+    rs->ticking = true;
     traffics_init(&rs->traffics);
     for (int i = 0; i < rs->dirs_count; i++)
         rs->dirs[i].path = mem_strdup(options->log_dirs[i]);
@@ -165,6 +177,9 @@ bool replicas_load(struct replicas *rs)
     rs->scrubber = scrubber_start(rs, &rs->options.scrubber);
     rs->mover = mover_start(rs, &rs->options.mover);
     rs->remover = remover_start(rs->fs);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        while (dir->undeleted.count > 0)
+            remover_add(rs->remover, rs->fs, dir->undeleted.items[--dir->undeleted.count]);
     CHECK(thread_start(&rs->background, &BACKGROUND, "replicas", background_run, rs) == 0);
     atomic_store(&rs->loaded, true);
     return true;
@@ -505,6 +520,8 @@ enum error_code replica_follower_fetched(struct replicas *rs, struct replica *r,
     mutex_lock(&r->lock);
     enum error_code err = none_here(r);
     if (r->partition != NULL) {
+        /* This may be a late request of an earlier session. The present one then corrects it. */
+        watches_fire_follower(ENTRY(r), fetch->replica);
         err = partition_follower_fetched(r->partition, fetch, clock_monotonic_ms(), &fx);
         replica_effects(ENTRY(r), &fx);
         waiters_wake_low_watermark(ENTRY(r), partition_low_watermark(r->partition));
@@ -532,6 +549,7 @@ enum error_code replica_delete_records(struct replicas *rs, struct replica *r, i
     enum error_code err = none_here(r);
     if (r->partition != NULL) {
         err = partition_delete_records(r->partition, offset, log_start);
+        replica_changed(ENTRY(r));
         if (err == ERR_NONE)
             waiters_wake(ENTRY(r), WAIT_APPENDED_DATA, ERR_NONE);
         store_start(ENTRY(r));
@@ -560,96 +578,7 @@ enum error_code replica_fetched(struct replicas *rs, struct replica *r,
     return err;
 }
 
-/* --- Background --- */
-
-static void tick_one(void *arg, struct replica *r)
-{
-    (void)arg;
-    struct partition_effects fx = {0};
-    mutex_lock(&r->lock);
-    bool removed = ENTRY(r)->removed;
-    if (r->partition != NULL) {
-        partition_tick(r->partition, clock_monotonic_ms(), &fx);
-        replica_effects(ENTRY(r), &fx);
-        if (!ENTRY(r)->flushing && flush_is_due(ENTRY(r)))
-            flush_queue(ENTRY(r));
-    }
-    mutex_unlock(&r->lock);
-    if (removed)
-        (void)replica_remove(ENTRY(r));
-}
-
-static void retention_one(void *arg, struct replica *r)
-{
-    const int64_t *age_ms = arg;
-    mutex_lock(&r->lock);
-    if (r->partition != NULL) {
-        struct log *log = partition_log(r->partition);
-        log_apply_retention(log, *age_ms, partition_high_watermark(r->partition));
-    }
-    mutex_unlock(&r->lock);
-}
-
-static void remove_deleted(void *arg, struct replica *r)
-{
-    const int64_t *age_ms = arg;
-    mutex_lock(&r->lock);
-    if (r->partition != NULL)
-        log_remove_deleted(partition_log(r->partition), *age_ms);
-    mutex_unlock(&r->lock);
-}
-
-static int64_t tick_ms(struct replicas *rs)
-{
-    mutex_lock(&rs->lock);
-    int64_t ms = rs->table.count > 0 ? TICK_MS : TICK_EMPTY_MS;
-    mutex_unlock(&rs->lock);
-    return ms;
-}
-
-static void background_run(void *arg)
-{
-    struct replicas *rs = arg;
-    struct age_clock clock = {0};
-    int64_t checkpoint_ms = clock_monotonic_ms(), retention_ms = checkpoint_ms;
-    while (!rest_for(&rs->rest, tick_ms(rs))) {
-        int64_t now_ms = clock_monotonic_ms();
-        int64_t age_ms = age_clock_ms(&clock, now_ms, clock_wall_ms());
-        replicas_each(rs, tick_one, NULL);
-        reserve_tick(rs);
-        dirs_check(rs);
-        if (now_ms - checkpoint_ms >= rs->options.checkpoint_interval_ms ||
-            atomic_exchange(&rs->checkpoint_now, false)) {
-            checkpoint_ms = now_ms;
-            dirs_glance(rs);
-            checkpoints_write(rs);
-            replicas_each(rs, remove_deleted, &age_ms);
-        }
-        if (now_ms - retention_ms >= rs->options.retention_check_interval_ms) {
-            retention_ms = now_ms;
-            replicas_each(rs, retention_one, &age_ms);
-        }
-    }
-}
-
 /* --- Closing --- */
-
-static void close_one(void *arg, struct replica *r)
-{
-    bool *all_flushed = arg;
-    mutex_lock(&r->lock);
-    waiters_wake_all(ENTRY(r), ERR_NOT_LEADER_OR_FOLLOWER);
-    struct log *log = r->partition ? partition_log(r->partition) : NULL;
-    struct log_flush flush = {0};
-    enum error_code err = ERR_NONE;
-    while (err == ERR_NONE && log != NULL && log_flush_begin(log, &flush))
-        err = log_flush_end(log, &flush, log_flush_sync(log, &flush));
-    if (err == ERR_NONE && log != NULL)
-        err = log_checkpoint(log);
-    *all_flushed = *all_flushed && err == ERR_NONE && log != NULL &&
-                   log_flushed_end_offset(log) == log_end_offset(log);
-    mutex_unlock(&r->lock);
-}
 
 /* Closes the replicas before all of them were loaded. Only recovery has written anything, and the
  * checkpoints are the old ones. So if all folders were closed cleanly before, they still are. */
@@ -681,10 +610,9 @@ void replicas_close(struct replicas *rs)
     remover_stop(rs->remover);
     rs->remover = NULL;
     rest_deinit(&rs->rest);
-    bool all_flushed = true;
-    replicas_each(rs, close_one, &all_flushed);
+    bool clean = closing_run(rs);
     checkpoints_write(rs);
-    if (all_flushed)
+    if (clean)
         clean_markers_write(rs);
     replicas_free(rs);
 }

@@ -55,6 +55,7 @@ struct replicas_options {
     int flush_threads;              /* num.flush.threads, default 4 */
     int recovery_threads;           /* num.recovery.threads.per.data.dir; 0: 2 */
     int64_t progress_ms;            /* interval of log lines during a long start; 0: 5000 */
+    int64_t close_ms;               /* time for closing the logs cleanly; 0: 20000 */
     int open_files_max;             /* log.open.files.max; 0: half of the process's limit */
     int64_t reserve_bytes;          /* log.dir.reserve.bytes: reserved for a full disk; 0: none */
     int64_t checkpoint_interval_ms; /* replica.high.watermark.checkpoint.interval.ms, 5000 */
@@ -244,6 +245,7 @@ struct waiter {
     uint64_t cuts; /* for WAIT_HIGH_WATERMARK: as in partition_append_result */
     void (*wake)(struct waiter *w, enum error_code err);
     struct replica *replica; /* with a reference while the request waits */
+    struct watcher *watcher; /* the same, if it waits for a session instead (watch.h) */
 };
 
 /* Lets the request wait. Returns false if there is nothing to wait for: the caller then goes on at

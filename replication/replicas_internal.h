@@ -36,6 +36,10 @@ struct replica_entry {
 
     /* Guarded by base.lock; only flush_link is guarded by owner->flush_lock. */
     struct list waiters;
+    struct list follower_watches, consumer_watches;
+    struct partition_marks watched; /* at the last watches_check() */
+    bool busy;                      /* it gets the next tick */
+    bool as_closed;                 /* its log is as the last clean stop left it */
     bool write_caching;
     bool flushing;      /* it is being flushed, or is queued for that */
     int64_t flushed_ms; /* when the last flush ended */
@@ -89,6 +93,7 @@ struct log_dir {
     /* Replicas that are also in another log folder, and served from there. Written while
      * loading. */
     VEC(struct replica_entry *) left_alone;
+    VEC(char *) undeleted; /* folders that the start had no time to delete; for the remover */
     /* The lines of the checkpoint files, only while loading. The key is "topic index", the value is
      * the offset + 1 as a pointer. */
     struct map recovery_points;
@@ -99,6 +104,17 @@ struct log_dir {
     /* The content of each checkpoint file, so that an unchanged file is not written again. Used
      * only by the thread that writes them. */
     struct buffer written[CHECKPOINT_FILES_COUNT];
+};
+
+/* The table's key. It is compared as bytes, so it must not have padding. */
+struct replica_key {
+    struct uuid topic_id;
+    int32_t index;
+    int32_t zero;
+};
+
+struct replica_keys {
+    VEC(struct replica_key) keys;
 };
 
 struct replicas {
@@ -123,6 +139,11 @@ struct replicas {
     _Atomic int logs_left;      /* logs that are not open yet */
     _Atomic bool loaded;        /* all logs are open and all threads run */
 
+    bool ticking;           /* constant; false in simulations, which have no background thread */
+    struct mutex busy_lock; /* taken after a replica's lock, or alone */
+    /* Guarded by busy_lock. References would keep the files of removed replicas. */
+    struct replica_keys busy;
+
     pthread_t background;
     struct rest rest;        /* pauses of the background thread */
     struct mover *mover;     /* NULL: there is only one log folder */
@@ -130,18 +151,12 @@ struct replicas {
     /* Guarded by lock. Log folders for replicas that do not exist yet: struct replica_key -> index
      * + 1. */
     struct map wanted_dirs;
+    _Atomic bool scrub_now;       /* damage was found, which the scrubber has to heal */
     _Atomic bool checkpoint_now;  /* write the checkpoints at the next tick */
     struct cleaner *cleaner;      /* NULL: not enabled */
     struct scrubber *scrubber;    /* NULL: not enabled */
     _Atomic int64_t broker_epoch; /* for the clean-shutdown markers; -1: unknown */
     _Atomic bool stopping;
-};
-
-/* The table's key. It is compared as bytes, so it must not have padding. */
-struct replica_key {
-    struct uuid topic_id;
-    int32_t index;
-    int32_t zero;
 };
 
 static inline struct replica_key replica_key(struct uuid topic_id, int32_t index)
@@ -155,6 +170,8 @@ static inline struct replica_key replica_key(struct uuid topic_id, int32_t index
 
 /* Does what the pure logic asked for. The replica's lock is held. */
 void replica_effects(struct replica_entry *e, const struct partition_effects *fx);
+/* Call this after a change of the log that has no effects. The replica's lock is held. */
+void replica_changed(struct replica_entry *e);
 /* Notes that a closed segment of `size` bytes has a bad batch where `reading` ended, so that the
  * scrubber repairs it. Returns false if the log no longer has this segment, or was truncated
  * meanwhile: then there is no damage. */
@@ -215,6 +232,21 @@ void waiters_role_changed(struct replica_entry *e);
  * other records have taken that place. */
 void waiters_cut(struct replica_entry *e, int64_t offset);
 
+/* watch.c. The replica's lock is held. Fires the watches for which the partition has changed. */
+void watches_check(struct replica_entry *e);
+void watches_fire(struct replica_entry *e); /* all of them */
+void watches_fire_follower(struct replica_entry *e, int32_t follower);
+/* For waiter_remove(); no lock is held. */
+void watcher_unpark(struct waiter *waiter);
+
+/* background.c. The thread's function; `arg` is struct replicas. */
+void background_run(void *arg);
+/* Asks for a tick, and for new checkpoints. The replica's lock is held. */
+void replica_set_busy(struct replica_entry *e);
+
+/* closing.c. No other thread uses the replicas any more. Returns whether all logs are clean. */
+bool closing_run(struct replicas *rs);
+
 /* flush.c */
 int flush_start(struct replicas *rs) MUST_CHECK;
 void flush_stop(struct replicas *rs);
@@ -263,8 +295,9 @@ struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic
 /* Updates e->checkpointed from the open log. The replica's lock is held. */
 void checkpoint_note(struct replica_entry *e);
 void checkpoints_forget(struct log_dir *dir);
-/* Writes the checkpoint files that have changed, in every log folder. */
-void checkpoints_write(struct replicas *rs);
+/* Writes the checkpoint files that have changed, in every log folder. Returns whether all are
+ * up to date now. */
+bool checkpoints_write(struct replicas *rs);
 void checkpoints_deinit(struct log_dir *dir);
 /* Writes the clean-shutdown marker into every log folder that has not failed. */
 void clean_markers_write(struct replicas *rs);

@@ -13,8 +13,9 @@
 #include "replication/replicas_internal.h"
 #include "replication/scrub.h"
 
-#define LOOK_MS  1000 /* pause between two searches for segments that are due */
-#define SLICE_MS 20   /* longest pause before `stopping` is checked again */
+#define LOOK_MS       1000 /* pause between two searches for segments that are due */
+#define LOOK_REPLICAS 200  /* a search that finds nothing is followed by a pause for each so many */
+#define SLICE_MS      20   /* longest pause before `stopping` is checked again */
 
 struct scrubber {
     struct replicas *replicas; /* constant */
@@ -127,6 +128,7 @@ bool replica_note_damage(struct replica *r, const struct segment *seg, int64_t s
     bool damaged = is_current(log_of(r), seg, size);
     if (damaged) {
         ENTRY(r)->damaged = true;
+        atomic_store(&ENTRY(r)->owner->scrub_now, true);
         ENTRY(r)->repair = (struct repair){.segment = seg->base_offset,
                                            .position = reading->position,
                                            .offset = reading->expected_offset};
@@ -320,6 +322,7 @@ static void scrub_replica(struct scrubber *s, struct replica *r)
 
 struct due {
     const struct scrubber *scrubber;
+    int replicas;
     /* Keys instead of references, which would keep the files of removed replicas. */
     VEC(struct replica_key) keys;
 };
@@ -327,6 +330,7 @@ struct due {
 static void consider(void *arg, struct replica *r)
 {
     struct due *due = arg;
+    due->replicas++;
     mutex_lock(&r->lock);
     bool is = ENTRY(r)->damaged || due_segment(due->scrubber, r) != NULL;
     mutex_unlock(&r->lock);
@@ -334,7 +338,8 @@ static void consider(void *arg, struct replica *r)
         vec_push(&due->keys, replica_key(r->topic_id, r->index));
 }
 
-static void scrub_all(struct scrubber *s)
+/* Returns how many searches to leave out. */
+static int scrub_all(struct scrubber *s)
 {
     struct due due = {.scrubber = s};
     int64_t started_ms = clock_monotonic_ms();
@@ -346,19 +351,23 @@ static void scrub_all(struct scrubber *s)
             scrub_replica(s, r);
         replica_unref(r);
     }
+    int skipped = due.keys.count > 0 ? 0 : due.replicas / LOOK_REPLICAS;
     vec_deinit(&due.keys);
     if (s->segments > 0)
         LOG_INFO("scrubbed",
                  "segments=%" PRId64 " bytes=%" PRId64 " damaged=%" PRId64 " ms=%" PRId64,
                  s->segments, s->bytes, s->damaged, clock_monotonic_ms() - started_ms);
+    return skipped;
 }
 
 static void scrubber_run(void *arg)
 {
     struct scrubber *s = arg;
-    do
-        scrub_all(s);
-    while (!rest_for(&s->rest, LOOK_MS));
+    int skipped = 0;
+    do {
+        if (atomic_exchange(&s->replicas->scrub_now, false) || skipped-- == 0)
+            skipped = scrub_all(s);
+    } while (!rest_for(&s->rest, LOOK_MS));
 }
 
 struct scrubber *scrubber_start(struct replicas *rs, const struct scrubber_options *options)

@@ -74,6 +74,8 @@ bool waiter_park(struct replica *r, struct waiter *w, enum error_code *err)
 void waiter_remove(struct waiter *w)
 {
     struct replica *r = w->replica;
+    if (w->watcher != NULL)
+        watcher_unpark(w);
     if (r == NULL)
         return;
     mutex_lock(&r->lock);
@@ -115,6 +117,7 @@ void waiters_wake_low_watermark(struct replica_entry *e, int64_t low_watermark)
 
 void waiters_wake_all(struct replica_entry *e, enum error_code err)
 {
+    watches_fire(e);
     LIST_FOR_EACH (w, &e->waiters, struct waiter, link)
         wake(w, w->kind == WAIT_HIGH_WATERMARK ? after_append(err) : err);
 }
@@ -129,6 +132,7 @@ void waiters_role_changed(struct replica_entry *e)
 void waiters_cut(struct replica_entry *e, int64_t offset)
 {
     e->cuts++;
+    watches_fire(e);
     LIST_FOR_EACH (w, &e->waiters, struct waiter, link)
         if (w->kind == WAIT_HIGH_WATERMARK && w->offset > offset)
             wake(w, after_append(ERR_NOT_LEADER_OR_FOLLOWER));

@@ -35,6 +35,16 @@ static void copy_range(struct node *node, const struct file_range *range, struct
     range->release(range->owner);
 }
 
+/* Whether a server's session could leave this fetch out, with no tick to make up for it. */
+static bool is_idle(const struct replica *r, const struct follower_fetch *fetch)
+{
+    struct partition_marks marks = partition_marks(r->partition);
+    struct partition_reader reader = {.fetch = *fetch,
+                                      .high_watermark = marks.high_watermark,
+                                      .log_start_offset = marks.log_start_offset};
+    return r->settled && partition_is_idle_for(r->partition, &reader);
+}
+
 void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
 {
     struct partition *p = r->partition;
@@ -50,8 +60,13 @@ void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
                              s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES, true, &read);
     if (err == ERR_NONE) {
         copy_range(&s->nodes[r->node], &read.log.range, &answer->bytes);
+        bool idle = is_idle(r, &m->fetch);
         err = partition_follower_fetched(p, &m->fetch, s->now_ms, &fx);
-        replica_react(s, r, &fx);
+        if (idle &&
+            (err != ERR_NONE || answer->bytes.size > 0 || fx.propose || fx.watermark_advanced))
+            fail(s, "node %d: a fetch of partition %d was idle, and had news", r->node, r->index);
+        if (!idle)
+            replica_react(s, r, &fx);
     }
     s->seen.fenced_fetches += err == ERR_FENCED_LEADER_EPOCH || err == ERR_UNKNOWN_LEADER_EPOCH;
     s->seen.stale_broker_fetches += err == ERR_STALE_BROKER_EPOCH;

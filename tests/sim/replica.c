@@ -51,6 +51,7 @@ static void flush_start(struct sim *s, struct replica *r)
 
 void replica_react(struct sim *s, struct replica *r, const struct partition_effects *fx)
 {
+    r->settled = false;
     if (fx->appended)
         flush_start(s, r);
     if (fx->propose)
@@ -303,8 +304,13 @@ static void leave(struct sim *s, struct replica *r)
 static void tick(struct sim *s, struct replica *r)
 {
     struct partition_effects fx = {0};
+    bool settled = r->settled;
     partition_tick(r->partition, s->now_ms, &fx);
+    if (settled && (fx.propose || fx.watermark_advanced))
+        fail(s, "node %d: partition %d was settled, and needed a tick", r->node, r->index);
+    settled = settled || partition_is_settled(r->partition, s->now_ms);
     replica_react(s, r, &fx);
+    r->settled = settled;
     flush_start(s, r);
 }
 

@@ -187,6 +187,7 @@ struct replica {
     bool hosts, leaving; /* has a replica; which is no longer its own */
     struct partition *partition;
     bool flushing;
+    bool settled;    /* a server would give it no more ticks */
     bool offline;    /* its log failed, or could not be opened, and the process lives on */
     int64_t told_ms; /* when it last reported that, or that it is back */
     int64_t tried_ms;

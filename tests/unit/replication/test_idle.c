@@ -1,0 +1,252 @@
+/* Replicas with nothing to do: watches, ticks, and a stop. */
+#include "replicas_fixture.h"
+
+#include "proto/base/clock.h"
+#include "replication/replicas_internal.h"
+#include "replication/watch.h"
+
+#define CONSUMER (-1)
+#define LAG_MS   600000 /* as in apply() */
+
+/* A leader with one committed record, and a session. */
+struct scene {
+    struct replicas *rs;
+    struct replica *r;
+    struct watcher *watcher;
+};
+
+static void commit(struct scene *s, int64_t end)
+{
+    struct parked w;
+    assert_true(park(&w, s->r, WAIT_HIGH_WATERMARK, end));
+    follower_at(s->rs, s->r, 2, end);
+    assert_int_equal(unpark(&w), ERR_NONE);
+}
+
+static struct scene scene_begin(void)
+{
+    struct scene s = {.rs = replicas_start(), .watcher = watcher_new()};
+    s.r = lead(s.rs, 2);
+    commit(&s, produce(s.rs, s.r));
+    return s;
+}
+
+static void scene_end(struct scene *s)
+{
+    replica_unref(s->r);
+    replicas_close(s->rs);
+    watcher_close(s->watcher);
+}
+
+/* The watch is its own owner. */
+static struct watch *watch_at(struct scene *s, int32_t replica, int64_t offset, int64_t watermark)
+{
+    struct partition_reader reader = {.fetch = {.replica = replica,
+                                                .broker_epoch = 5,
+                                                .leader_epoch = -1,
+                                                .fetch_offset = offset,
+                                                .last_fetched_epoch = -1},
+                                      .high_watermark = watermark};
+    struct watch *watch = replica_watch(s->r, s->watcher, &reader);
+    if (watch != NULL)
+        watch_set_owner(watch, watch);
+    return watch;
+}
+
+static void assert_fired_alone(struct scene *s, struct watch *watch)
+{
+    assert_non_null(watch);
+    assert_ptr_equal(watcher_take(s->watcher), watch);
+    assert_null(watcher_take(s->watcher));
+    watch_end(watch);
+}
+
+static bool park_on(struct parked *parked, struct watcher *watcher)
+{
+    *parked = (struct parked){.w = {.watcher = watcher, .wake = on_wake}};
+    sem_init(&parked->woken, 0, 0);
+    return watcher_park(&parked->w);
+}
+
+static void a_reader_that_lacks_something_gets_no_watch(void **state)
+{
+    (void)state;
+    struct scene s = scene_begin();
+    assert_null(watch_at(&s, CONSUMER, 0, 1)); /* a record */
+    assert_null(watch_at(&s, CONSUMER, 1, 0)); /* the high watermark */
+    assert_null(watch_at(&s, CONSUMER, 2, 1)); /* an error */
+    follower_at(s.rs, s.r, 3, 1);
+    assert_null(watch_at(&s, 3, 1, 1)); /* its place in the ISR */
+    produce(s.rs, s.r);
+    assert_null(watch_at(&s, 2, 1, 1)); /* a record that came after its read */
+    assert_null(watch_at(&s, 2, 2, 1)); /* the leader has not noted this position */
+    scene_end(&s);
+}
+
+static void an_append_fires_for_followers_and_a_commit_for_consumers(void **state)
+{
+    (void)state;
+    struct scene s = scene_begin();
+    struct watch *follower = watch_at(&s, 2, 1, 1), *consumer = watch_at(&s, CONSUMER, 1, 1);
+    struct parked request, late;
+    assert_true(park_on(&request, s.watcher));
+    int64_t end = produce(s.rs, s.r);
+    assert_int_equal(unpark(&request), ERR_NONE);
+    assert_false(park_on(&late, s.watcher));
+    assert_fired_alone(&s, follower);
+    commit(&s, end);
+    assert_fired_alone(&s, consumer);
+    scene_end(&s);
+}
+
+static void whatever_changes_a_read_fires_the_watch(void **state)
+{
+    (void)state;
+    struct scene s = scene_begin();
+    struct watch *watch = watch_at(&s, 2, 1, 1);
+    assert_int_equal(apply(s.rs, led_by(ME, 1, 1, 2)), ERR_NONE); /* the same again */
+    assert_null(watcher_take(s.watcher));
+    assert_int_equal(apply(s.rs, led_by(ME, 1, 2, 3)), ERR_NONE);
+    assert_fired_alone(&s, watch);
+    watch = watch_at(&s, 2, 1, 1);
+    follower_at(s.rs, s.r, 2, 0); /* a late request of an earlier session */
+    assert_fired_alone(&s, watch);
+    watch = watch_at(&s, CONSUMER, 1, 1);
+    assert_int_equal(apply(s.rs, led_by(ME, 2, 3, 3)), ERR_NONE);
+    assert_fired_alone(&s, watch);
+    watch = watch_at(&s, CONSUMER, 1, 1);
+    assert_int_equal(replica_delete_records(s.rs, s.r, 1, &(int64_t){0}), ERR_NONE);
+    assert_fired_alone(&s, watch);
+    scene_end(&s);
+}
+
+static void a_removal_fires_the_watch_and_frees_those_that_ended(void **state)
+{
+    (void)state;
+    struct scene s = scene_begin();
+    struct watch *watch = watch_at(&s, CONSUMER, 1, 1);
+    for (int i = 0; i < 10; i++)
+        watch_end(watch_at(&s, CONSUMER, 1, 1));
+    replicas_remove(s.rs, topic_t, 0);
+    assert_fired_alone(&s, watch);
+    scene_end(&s);
+}
+
+static bool shrinks_at(struct replica *r, int64_t now_ms)
+{
+    struct partition_effects fx = {0};
+    mutex_lock(&r->lock);
+    partition_tick(r->partition, now_ms, &fx);
+    mutex_unlock(&r->lock);
+    return fx.propose;
+}
+
+static void check_lag_counts_from_last_request(bool forgotten)
+{
+    struct scene s = scene_begin();
+    struct watch *watch = watch_at(&s, 2, 1, 1);
+    int64_t heard_ms = clock_monotonic_ms() + 10 * LAG_MS;
+    watcher_heard(s.watcher, heard_ms);
+    if (forgotten) {
+        watch_end(watch);
+        watcher_heard(s.watcher, heard_ms + LAG_MS); /* this one is about other partitions */
+    }
+    produce(s.rs, s.r);
+    assert_false(shrinks_at(s.r, heard_ms + LAG_MS));
+    assert_true(shrinks_at(s.r, heard_ms + LAG_MS + 1));
+    watch_end(forgotten ? NULL : watch);
+    scene_end(&s);
+}
+
+static void an_idle_follower_lags_from_the_last_request_of_its_session(void **state)
+{
+    (void)state;
+    check_lag_counts_from_last_request(false);
+}
+
+static void requests_count_only_while_the_partition_is_in_the_session(void **state)
+{
+    (void)state;
+    check_lag_counts_from_last_request(true);
+}
+
+static bool is_busy(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    bool busy = ENTRY(r)->busy;
+    mutex_unlock(&r->lock);
+    return busy;
+}
+
+static void ticks_end_with_the_work_and_return_with_a_record(void **state)
+{
+    (void)state;
+    struct scene s = scene_begin();
+    struct partition_state same = led_by(ME, 1, 1, 2);
+    struct partition_config config = {.log = log_config_default(), .replica_lag_time_max_ms = 1};
+    assert_int_equal(replicas_apply(s.rs, SLICE("t"), topic_t, 0, &same, &config), ERR_NONE);
+    for (int i = 0; is_busy(s.r); i++) {
+        assert_true(i < WAIT_S * 100);
+        usleep(10000);
+    }
+    assert_int_equal(gate_count(&gate.proposals), 0);
+    produce(s.rs, s.r);
+    gate_await(&gate.proposals, 1); /* the follower does not fetch it */
+    scene_end(&s);
+}
+
+/* Starts, appends to so many of 130 partitions, and stops. Returns the syncs of the stop. */
+static int syncs_of_a_stop(int32_t written)
+{
+    struct partition_config config = config_alone();
+    struct replicas *rs = replicas_start();
+    for (int32_t i = 0; i < 130; i++) {
+        struct replica *r = lead_alone(rs, i, &config);
+        if (i < written)
+            produce(rs, r);
+        replica_unref(r);
+    }
+    int before = gate_count(&gate.syncs);
+    replicas_close(rs);
+    return gate_count(&gate.syncs) - before;
+}
+
+static void a_stop_syncs_only_the_logs_that_have_changed(void **state)
+{
+    (void)state;
+    gate.of = ".timeindex";
+    assert_int_equal(syncs_of_a_stop(20), 20);
+    assert_int_equal(syncs_of_a_stop(0), 0);
+    assert_int_equal(syncs_of_a_stop(3), 3);
+}
+
+static void a_stop_without_time_keeps_the_records_and_is_not_clean(void **state)
+{
+    (void)state;
+    struct scene s = scene_begin();
+    replicas_set_broker_epoch(s.rs, 7);
+    s.rs->options.close_ms = -1;
+    scene_end(&s);
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 2);
+    assert_int_equal(replicas_clean_epoch(rs), -1);
+    assert_int_equal(end_of(r), 1);
+    replica_unref(r);
+    replicas_close(rs);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        REPLICAS_TEST(a_reader_that_lacks_something_gets_no_watch),
+        REPLICAS_TEST(an_append_fires_for_followers_and_a_commit_for_consumers),
+        REPLICAS_TEST(whatever_changes_a_read_fires_the_watch),
+        REPLICAS_TEST(a_removal_fires_the_watch_and_frees_those_that_ended),
+        REPLICAS_TEST(an_idle_follower_lags_from_the_last_request_of_its_session),
+        REPLICAS_TEST(requests_count_only_while_the_partition_is_in_the_session),
+        REPLICAS_TEST(ticks_end_with_the_work_and_return_with_a_record),
+        REPLICAS_TEST(a_stop_syncs_only_the_logs_that_have_changed),
+        REPLICAS_TEST(a_stop_without_time_keeps_the_records_and_is_not_clean),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
