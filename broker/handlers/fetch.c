@@ -2,10 +2,11 @@
  * Fetch sends whole record batches from the page cache to the socket. The request is parked until
  * there is enough data or its time is up.
  *
- * A session (fetch_sessions.h) turns the request into a plan: all partitions to read, in their
- * order. Each round reads all of them. If there is too little data, the round releases what it
- * read, and the request is parked on these partitions. The first batch is always sent whole
- * (KIP-74). The answer leaves out what the session's client already knows.
+ * A session (fetch_sessions.h) turns the request into a plan: the partitions that may have news, in
+ * their order. Each round reads all of them. If there is too little data, the round releases what
+ * it read, and the request is parked on these partitions, and on the session for its idle ones. The
+ * first batch is always sent whole (KIP-74). The answer leaves out what the session's client
+ * already knows.
  *
  * A follower may send its next request while one is parked here. The parked request is then
  * answered at once, so that the records that the follower has written to its disk are acknowledged
@@ -21,6 +22,7 @@
 #include "broker/requests/read_replica.h"
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
+#include "coord/metadata/image_access.h"
 #include "proto/base/clock.h"
 #include "replication/first_read.h"
 #include "replication/reads.h"
@@ -33,6 +35,7 @@ struct fetch_state {
     struct fetch_plan plan;
     struct fetch_partition_result *found; /* the results for plan.wants, in the same order */
     struct replica **sources; /* in the same order: where records were read; only during a round */
+    int capacity;             /* of `found` and `sources` */
     int64_t deadline_ms;
     int32_t replica_id; /* -1: a consumer */
     bool poses;         /* a client that may not be a replica; all its partitions are refused */
@@ -44,6 +47,7 @@ struct fetch_state {
 };
 
 struct fetch_round {
+    struct watcher *watcher; /* the session's, with a reference; NULL: there is none */
     int64_t bytes;
     int32_t bytes_left;
     /* A partition has news that must not wait: an error, a diverging epoch, a better replica, or a
@@ -58,6 +62,13 @@ static const struct image_topic *topic_of(const struct request *req, const struc
     return req->header.api_version >= BY_ID_VERSION
                ? image_find_topic_by_id(req->image, w->topic_id)
                : image_find_topic(req->image, w->topic);
+}
+
+/* Returns a reference, or NULL. */
+static struct replica *replica_of(const struct request *req, const struct fetch_want *w)
+{
+    const struct image_topic *topic = topic_of(req, w);
+    return topic ? replicas_find(req->node->replicas, topic->id, w->partition) : NULL;
 }
 
 /* --- Reading --- */
@@ -126,19 +137,28 @@ static void read_fill(struct request *req, const struct partition_read *read,
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
+static struct follower_fetch position_of(const struct fetch_state *st, const struct fetch_want *w)
+{
+    return (struct follower_fetch){.replica = st->replica_id,
+                                   .broker_epoch = st->replica_epoch,
+                                   .leader_epoch = w->current_leader_epoch,
+                                   .fetch_offset = w->fetch_offset,
+                                   .last_fetched_epoch = w->last_fetched_epoch,
+                                   .log_start_offset = w->log_start_offset};
+}
+
+static bool reads_any_role(const struct request *req, const struct fetch_state *st)
+{
+    return st->replica_id < 0 && req->header.api_version >= READ_REPLICA_VERSION;
+}
+
 static enum error_code follower_note(struct request *req, const struct fetch_state *st,
                                      struct replica *r, const struct fetch_want *w)
 {
     if (st->replica_id < 0 || st->followed)
         return ERR_NONE;
-    enum error_code err = replica_follower_fetched(
-        req->node->replicas, r,
-        &(struct follower_fetch){.replica = st->replica_id,
-                                 .broker_epoch = st->replica_epoch,
-                                 .leader_epoch = w->current_leader_epoch,
-                                 .fetch_offset = w->fetch_offset,
-                                 .last_fetched_epoch = w->last_fetched_epoch,
-                                 .log_start_offset = w->log_start_offset});
+    struct follower_fetch position = position_of(st, w);
+    enum error_code err = replica_follower_fetched(req->node->replicas, r, &position);
     /* partition_read() finds this error, too, and also returns the log's start. The follower needs
      * both. */
     return err == ERR_OFFSET_OUT_OF_RANGE ? ERR_NONE : err;
@@ -150,7 +170,7 @@ static struct replica_read read_wanted(const struct request *req, const struct f
     const struct fetch_request *in = req->in;
     return (struct replica_read){
         .current_leader_epoch = w->current_leader_epoch,
-        .any_role = st->replica_id < 0 && req->header.api_version >= READ_REPLICA_VERSION,
+        .any_role = reads_any_role(req, st),
         .offset = w->fetch_offset,
         .last_fetched_epoch = w->last_fetched_epoch,
         .upto = read_upto(req, st),
@@ -262,7 +282,10 @@ static void read_all(struct request *req, struct fetch_state *st, struct fetch_r
         st->found[i].error_code = (int16_t)err;
         if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION || err == ERR_UNKNOWN_TOPIC_ID)
             st->found[i].aborted_transactions_count = 0; /* not null, as in Apache Kafka */
-        round->failed = round->failed || err != ERR_NONE ||
+        /* A DeleteRecords request waits until the follower has the new start. */
+        bool shortened = st->replica_id >= 0 && w->told_high_watermark >= 0 &&
+                         st->found[i].log_start_offset > w->told_log_start_offset;
+        round->failed = round->failed || err != ERR_NONE || shortened ||
                         (watermarks && st->found[i].high_watermark > w->told_high_watermark);
     }
     st->followed = true;
@@ -337,7 +360,26 @@ static void topics_fill(struct request *req, const struct fetch_state *st,
     }
 }
 
-static void answer(struct request *req, struct fetch_state *st)
+/* Sets a watch on the plan's partition i, if neither the request nor the answer has news of it. */
+static struct watch *watch_if_idle(const struct request *req, const struct fetch_state *st, int i,
+                                   struct watcher *watcher)
+{
+    const struct fetch_want *w = &st->plan.wants[i];
+    const struct fetch_partition_result *o = &st->found[i];
+    if (watcher == NULL || !w->may_idle || o->error_code != ERR_NONE || o->records.file != NULL ||
+        o->high_watermark != w->told_high_watermark)
+        return NULL;
+    struct partition_reader reader = {.fetch = position_of(st, w),
+                                      .any_role = reads_any_role(req, st),
+                                      .high_watermark = o->high_watermark,
+                                      .log_start_offset = o->log_start_offset};
+    struct replica *r = replica_of(req, w);
+    struct watch *watch = r != NULL ? replica_watch(r, watcher, &reader) : NULL;
+    replica_unref(r);
+    return watch;
+}
+
+static void answer(struct request *req, struct fetch_state *st, struct watcher *watcher)
 {
     thread_assert(&NET);
     struct node *node = req->node;
@@ -348,6 +390,7 @@ static void answer(struct request *req, struct fetch_state *st)
                                       .high_watermark = st->found[i].high_watermark,
                                       .log_start_offset = st->found[i].log_start_offset,
                                       .records = st->found[i].records.file != NULL,
+                                      .watch = watch_if_idle(req, st, i, watcher),
                                       .must_tell = st->found[i].diverging_epoch.end_offset >= 0 ||
                                                    st->found[i].preferred_read_replica >= 0};
     mutex_lock(&node->fetch_sessions_lock);
@@ -405,16 +448,15 @@ static void round_again(struct request *req)
     round_run(req);
 }
 
-static void park_all(struct request *req, const struct fetch_state *st, int64_t wait_ms)
+static void park_all(struct request *req, const struct fetch_state *st, struct watcher *watcher,
+                     int64_t wait_ms)
 {
     thread_assert(&NET);
     enum waiter_kind kind = st->replica_id >= 0 ? WAIT_APPENDED_DATA : WAIT_COMMITTED_DATA;
     bool watermarks = follower_wants_watermarks(req, st);
     for (int i = 0; i < st->plan.count; i++) {
         const struct fetch_want *w = &st->plan.wants[i];
-        const struct image_topic *topic = topic_of(req, w);
-        struct replica *r =
-            topic ? replicas_find(req->node->replicas, topic->id, w->partition) : NULL;
+        struct replica *r = replica_of(req, w);
         if (r == NULL)
             continue;
         /* A consumer has seen everything below this watermark, and it was too little. A follower
@@ -425,6 +467,8 @@ static void park_all(struct request *req, const struct fetch_state *st, int64_t 
             request_await_data(req, r, WAIT_COMMITTED_DATA, st->found[i].high_watermark);
         replica_unref(r);
     }
+    if (watcher != NULL)
+        request_await_watcher(req, watcher);
     request_when_any(req, wait_ms, round_again);
 }
 
@@ -438,6 +482,23 @@ static int32_t bytes_most(const struct request *req, const struct fetch_state *s
     return (int32_t)MIN(MIN((int64_t)MAX(in->max_bytes, 0), most), quota_limit_most(&st->quota));
 }
 
+/* Adds the session's partitions that are no longer idle, and makes room for the results. */
+static void plan_extend(struct request *req, struct fetch_state *st, struct fetch_round *round)
+{
+    struct node *node = req->node;
+    if (st->plan.kind == FETCH_INCREMENTAL) {
+        mutex_lock(&node->fetch_sessions_lock);
+        round->watcher = fetch_sessions_extend(node->fetch_sessions, &req->arena, &st->plan);
+        mutex_unlock(&node->fetch_sessions_lock);
+        round->failed = round->watcher == NULL;
+    }
+    if (st->capacity == st->plan.capacity)
+        return;
+    st->capacity = st->plan.capacity;
+    st->found = arena_need(&req->arena, sizeof(*st->found) * (size_t)st->capacity);
+    st->sources = arena_need(&req->arena, sizeof(struct replica *) * (size_t)st->capacity);
+}
+
 static void round_run(struct request *req)
 {
     thread_assert(&NET);
@@ -446,6 +507,7 @@ static void round_run(struct request *req)
     int32_t most = bytes_most(req, st);
     int32_t enough = MIN(in->min_bytes, most - most / 8); /* whole batches rarely fill it */
     struct fetch_round round = {.bytes_left = most};
+    plan_extend(req, st, &round);
     read_all(req, st, &round);
     int64_t wait_ms = st->deadline_ms - clock_monotonic_ms();
     if (round.failed || round.bytes >= enough || wait_ms <= 0 || st->interrupted) {
@@ -454,12 +516,13 @@ static void round_run(struct request *req)
         if (held)
             answer_empty(req, st);
         else
-            answer(req, st);
-        return;
+            answer(req, st, round.watcher);
+    } else {
+        sources_release(st, false);
+        reads_release(st);
+        park_all(req, st, round.watcher, wait_ms);
     }
-    sources_release(st, false);
-    reads_release(st);
-    park_all(req, st, wait_ms);
+    watcher_unref(round.watcher);
 }
 
 /* Ends the wait of the same follower's previous request on this connection. Returns false if that
@@ -506,8 +569,14 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
         st->poses = true;
         st->replica_id = -1;
     }
+    bool checked = st->replica_id < 0 && req->image != NULL && access_is_checked(req);
+    struct fetch_terms terms = {.version = req->header.api_version,
+                                .replica_id = st->replica_id,
+                                .replica_epoch = st->replica_epoch,
+                                .refused = st->poses || !self_has_lease(&node->self),
+                                .acls_version = checked ? image_acls_version(req->image) : 0};
     mutex_lock(&node->fetch_sessions_lock);
-    enum error_code err = fetch_sessions_begin(node->fetch_sessions, in, req->header.api_version,
+    enum error_code err = fetch_sessions_begin(node->fetch_sessions, in, &terms,
                                                clock_monotonic_ms(), &req->arena, &st->plan);
     mutex_unlock(&node->fetch_sessions_lock);
     if (err != ERR_NONE)
@@ -518,9 +587,6 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
         req->run_us = 0; /* followers are never throttled */
     if (st->replica_id < 0 && req->header.api_version >= READ_REPLICA_VERSION)
         st->near = read_replica_near(req, in->rack_id);
-    st->found = fetch_partition_result_array(&req->arena, st->plan.count);
-    CHECK(st->found != NULL || st->plan.count == 0);
-    st->sources = arena_need(&req->arena, sizeof(struct replica *) * (size_t)st->plan.count);
     req->state = st;
     return ERR_NONE;
 }

@@ -14,10 +14,12 @@
 #define BY_ID_VERSION  13
 
 struct remembered {
-    struct list link; /* an entry of the session's order */
+    struct list link;    /* in the session's `active`, unless it is idle */
+    struct watch *watch; /* NULL: it is active */
     struct fetch_want want;
     int64_t high_watermark; /* what the last answer reported, -1: report it again */
     int64_t log_start_offset;
+    int64_t turn;
     bool was_known;
     bool tell;    /* the client may not have used the last answer, so report the partition again */
     char topic[]; /* want.topic points here */
@@ -30,7 +32,10 @@ struct fetch_session {
     bool follower;
     int64_t created_ms;
     int64_t used_ms;
-    struct list order;
+    struct fetch_terms terms; /* of the last request */
+    struct watcher *watcher;
+    struct list active;
+    int64_t turns;         /* the largest turn of a partition */
     struct map partitions; /* key_of() -> struct remembered */
 };
 
@@ -69,6 +74,14 @@ static struct slice key_of(struct buffer *scratch, struct slice topic, struct uu
     return buffer_slice(scratch);
 }
 
+static void activate(struct fetch_session *s, struct remembered *r)
+{
+    watch_end(r->watch);
+    r->watch = NULL;
+    if (!list_is_linked(&r->link))
+        list_push_back(&s->active, &r->link);
+}
+
 static void session_set(struct fetch_session *s, struct buffer *scratch,
                         const struct fetch_want *want)
 {
@@ -80,9 +93,10 @@ static void session_set(struct fetch_session *s, struct buffer *scratch,
         if (size > 0)
             memcpy(r->topic, want->topic.data, size);
         r->high_watermark = r->log_start_offset = -1;
-        list_push_back(&s->order, &r->link);
+        r->turn = ++s->turns;
         map_put(&s->partitions, key, r);
     }
+    activate(s, r);
     /* A follower has two requests under way. When it changes its offset, it ignores the answer for
      * the old one, and with it the watermark and the log start there. So the next answer must
      * report them again. A request does not end its wait for this. */
@@ -96,15 +110,19 @@ static void session_forget(struct fetch_session *s, struct slice key)
     struct remembered *r = map_remove(&s->partitions, key);
     if (r == NULL)
         return;
+    watch_end(r->watch);
     list_remove(&r->link);
     free(r);
 }
 
 static void session_free(struct fetch_session *s)
 {
-    struct list *link;
-    while ((link = list_pop_front(&s->order)) != NULL)
-        free(CONTAINER_OF(link, struct remembered, link));
+    MAP_FOR_EACH (entry, &s->partitions) {
+        struct remembered *r = entry->value;
+        watch_end(r->watch);
+        free(r);
+    }
+    watcher_close(s->watcher);
     map_deinit(&s->partitions);
     free(s);
 }
@@ -162,28 +180,68 @@ static void plan_from_request(const struct fetch_request *in, struct arena *aren
     for (int i = 0; i < in->topics_count; i++)
         count += MAX(in->topics[i].partitions_count, 0);
     plan->wants = arena_need(arena, sizeof(*plan->wants) * (size_t)count);
+    plan->capacity = count;
     for (int i = 0; i < in->topics_count; i++)
         for (int k = 0; k < in->topics[i].partitions_count; k++)
             plan->wants[plan->count++] =
                 want_of(&in->topics[i], &in->topics[i].partitions[k], plan->by_id);
 }
 
-static void plan_from_session(const struct fetch_session *s, struct arena *arena,
-                              struct fetch_plan *plan)
+static void plan_reserve(struct fetch_plan *plan, struct arena *arena, int capacity)
 {
-    plan->wants = arena_need(arena, sizeof(*plan->wants) * s->partitions.count);
-    struct slice last = SLICE_NULL;
-    LIST_FOR_EACH (r, &s->order, struct remembered, link) {
-        struct fetch_want *want = &plan->wants[plan->count++];
-        *want = r->want;
-        want->told_high_watermark = r->high_watermark;
-        want->was_known = r->was_known;
-        if (s->by_id)
-            continue;
-        if (slice_is_null(last) || !slice_equal(last, r->want.topic))
-            last = arena_copy(arena, r->want.topic);
-        want->topic = last;
-    }
+    struct fetch_want *wants = arena_need(arena, sizeof(*wants) * (size_t)capacity);
+    if (plan->count > 0)
+        memcpy(wants, plan->wants, sizeof(*wants) * (size_t)plan->count);
+    plan->wants = wants;
+    plan->capacity = capacity;
+}
+
+static void plan_add(struct fetch_plan *plan, struct arena *arena, const struct remembered *r)
+{
+    if (plan->count == plan->capacity)
+        plan_reserve(plan, arena, 2 * plan->capacity + 1);
+    struct fetch_want *want = &plan->wants[plan->count++];
+    *want = r->want;
+    want->told_high_watermark = r->high_watermark;
+    want->told_log_start_offset = r->log_start_offset;
+    want->was_known = r->was_known;
+    want->turn = r->turn;
+    if (plan->by_id)
+        return;
+    bool same = plan->count > 1 && slice_equal(want[-1].topic, want->topic);
+    want->topic = same ? want[-1].topic : arena_copy(arena, want->topic);
+}
+
+static int by_turn(const void *a, const void *b)
+{
+    const struct fetch_want *x = a, *y = b;
+    return (x->turn > y->turn) - (x->turn < y->turn);
+}
+
+static void plan_from_session(struct fetch_session *s, struct arena *arena, struct fetch_plan *plan)
+{
+    int count = 0;
+    for (struct remembered *r; (r = watcher_take(s->watcher)) != NULL;)
+        activate(s, r);
+    LIST_FOR_EACH (r, &s->active, struct remembered, link)
+        count++;
+    plan_reserve(plan, arena, count);
+    LIST_FOR_EACH (r, &s->active, struct remembered, link)
+        plan_add(plan, arena, r);
+    if (count > 1)
+        qsort(plan->wants, (size_t)count, sizeof(*plan->wants), by_turn);
+}
+
+static void session_set_terms(struct fetch_session *s, const struct fetch_terms *terms)
+{
+    const struct fetch_terms *old = &s->terms;
+    if (old->version == terms->version && old->replica_id == terms->replica_id &&
+        old->replica_epoch == terms->replica_epoch && old->refused == terms->refused &&
+        old->acls_version == terms->acls_version)
+        return;
+    s->terms = *terms;
+    MAP_FOR_EACH (entry, &s->partitions)
+        activate(s, entry->value);
 }
 
 /* Applies a request's changes to the session. Returns false if there is no room for the new
@@ -211,10 +269,11 @@ static bool session_update(const struct fetch_sessions *fs, struct fetch_session
 }
 
 enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fetch_request *in,
-                                     int16_t version, int64_t now_ms, struct arena *arena,
-                                     struct fetch_plan *plan)
+                                     const struct fetch_terms *terms, int64_t now_ms,
+                                     struct arena *arena, struct fetch_plan *plan)
 {
-    *plan = (struct fetch_plan){.kind = FETCH_SESSIONLESS, .by_id = version >= BY_ID_VERSION};
+    *plan =
+        (struct fetch_plan){.kind = FETCH_SESSIONLESS, .by_id = terms->version >= BY_ID_VERSION};
     if (in->session_epoch == EPOCH_NONE || in->session_epoch == EPOCH_OPENS) {
         session_remove(fs, in->session_id); /* the client does not use that session any more */
         plan->kind = in->session_epoch == EPOCH_OPENS ? FETCH_OPENS : FETCH_SESSIONLESS;
@@ -238,11 +297,26 @@ enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fet
     }
     s->epoch = epoch_after(s->epoch);
     s->used_ms = now_ms;
+    session_set_terms(s, terms);
+    watcher_heard(s->watcher, now_ms); /* this counts only for partitions that are still idle */
     plan->kind = FETCH_INCREMENTAL;
     plan->session_id = s->id;
     plan->epoch = s->epoch;
     plan_from_session(s, arena, plan);
     return ERR_NONE;
+}
+
+struct watcher *fetch_sessions_extend(struct fetch_sessions *fs, struct arena *arena,
+                                      struct fetch_plan *plan)
+{
+    struct fetch_session *s = map_find(&fs->sessions, MAP_KEY(plan->session_id));
+    if (s == NULL || s->epoch != plan->epoch)
+        return NULL;
+    for (struct remembered *r; (r = watcher_take(s->watcher)) != NULL;) {
+        activate(s, r);
+        plan_add(plan, arena, r);
+    }
+    return watcher_ref(s->watcher);
 }
 
 /* --- The answer --- */
@@ -299,7 +373,8 @@ static int32_t session_open(struct fetch_sessions *fs, const struct fetch_plan *
     s->by_id = plan->by_id;
     s->follower = follower;
     s->created_ms = s->used_ms = now_ms;
-    list_init(&s->order);
+    s->watcher = watcher_new();
+    list_init(&s->active);
     do
         s->id = (int32_t)rng_below(&fs->rng, INT32_MAX) + 1;
     while (map_find(&fs->sessions, MAP_KEY(s->id)) != NULL);
@@ -322,6 +397,7 @@ static bool note(struct remembered *r, const struct fetch_news *n)
     r->log_start_offset = n->log_start_offset;
     r->was_known = r->was_known || n->error_code != ERR_UNKNOWN_TOPIC_ID;
     r->tell = false;
+    r->want.may_idle = true;
     return told;
 }
 
@@ -334,9 +410,13 @@ static void news_note(struct fetch_session *s, const struct fetch_plan *plan,
         struct slice key = key_of(&scratch, want->topic, want->topic_id, s->by_id, want->partition);
         struct remembered *r = map_find(&s->partitions, key);
         news[i].include = r == NULL || note(r, &news[i]);
-        if (r != NULL && news[i].records) {
+        if (r != NULL && news[i].records)
+            r->turn = ++s->turns;
+        if (!news[i].include && news[i].watch != NULL) {
+            r->watch = news[i].watch;
+            news[i].watch = NULL;
+            watch_set_owner(r->watch, r);
             list_remove(&r->link);
-            list_push_back(&s->order, &r->link);
         }
     }
     buffer_deinit(&scratch);
@@ -351,13 +431,17 @@ enum error_code fetch_sessions_end(struct fetch_sessions *fs, const struct fetch
         *session_id = session_open(fs, plan, follower, now_ms);
     struct fetch_session *s =
         *session_id != 0 ? map_find(&fs->sessions, MAP_KEY(*session_id)) : NULL;
+    enum error_code err = ERR_NONE;
     if (plan->kind == FETCH_INCREMENTAL && s == NULL)
-        return ERR_FETCH_SESSION_ID_NOT_FOUND;
-    if (plan->kind == FETCH_INCREMENTAL && s->epoch != plan->epoch)
-        return ERR_INVALID_FETCH_SESSION_EPOCH;
-    if (s != NULL)
+        err = ERR_FETCH_SESSION_ID_NOT_FOUND;
+    else if (plan->kind == FETCH_INCREMENTAL && s->epoch != plan->epoch)
+        err = ERR_INVALID_FETCH_SESSION_EPOCH;
+    else if (s != NULL)
         news_note(s, plan, news);
-    for (int i = 0; i < plan->count; i++)
+    for (int i = 0; i < plan->count; i++) {
         news[i].include = news[i].include || plan->kind != FETCH_INCREMENTAL;
-    return ERR_NONE;
+        watch_end(news[i].watch);
+        news[i].watch = NULL;
+    }
+    return err;
 }

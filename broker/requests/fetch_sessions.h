@@ -7,8 +7,12 @@
  *   epoch 0      the request names all partitions and asks for a session
  *   epoch n > 0  a request of a session; n grows by one each time, any other n is refused
  *
- * This module is pure: it gets requests and the time, and returns plans and answers. The caller
- * holds its own lock around every call.
+ * A partition without news becomes idle: a watch (replication/watch.h) stands for it, and plans
+ * leave it out. It is active again when the watch fires, or when a request names it. So a request
+ * costs what has changed, however many partitions its session has.
+ *
+ * This module gets requests and the time, and returns plans and answers. The caller holds its own
+ * lock around every call.
  *
  * The cache is full when it has slots_max sessions, or partitions_max partitions in all of them. A
  * new session then replaces another one only by the rules of the KIP. A session that was unused for
@@ -21,6 +25,7 @@
 #include "proto/base/arena.h"
 #include "proto/errors.h"
 #include "proto/messages.h"
+#include "replication/watch.h"
 
 struct fetch_sessions;
 
@@ -46,7 +51,10 @@ struct fetch_want {
     int64_t log_start_offset; /* the follower's */
     int32_t bytes_max;
     int64_t told_high_watermark; /* what the session's last answer reported, -1: none */
-    bool was_known;              /* within the session, there was a topic of this id */
+    int64_t told_log_start_offset;
+    bool was_known; /* within the session, there was a topic of this id */
+    bool may_idle;  /* it is in a session, and this request does not name it */
+    int64_t turn;   /* partitions with smaller numbers are served first */
 };
 
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_OPENS, FETCH_INCREMENTAL };
@@ -59,6 +67,17 @@ struct fetch_plan {
     int32_t epoch;      /* the session's epoch while this request is answered */
     struct fetch_want *wants;
     int count;
+    int capacity; /* of `wants` */
+};
+
+/* What the result of a read depends on, besides the partition. If it differs from that of the
+ * session's last request, all partitions are read. */
+struct fetch_terms {
+    int16_t version;
+    int32_t replica_id; /* -1: a consumer */
+    int64_t replica_epoch;
+    bool refused;         /* no partition may be read now */
+    int64_t acls_version; /* 0: no ACLs apply */
 };
 
 /* Applies a request's changes to its session and makes the plan. The plan is in the arena and does
@@ -67,8 +86,13 @@ struct fetch_plan {
  *   ERR_FETCH_SESSION_ID_NOT_FOUND, ERR_INVALID_FETCH_SESSION_EPOCH,
  *   ERR_FETCH_SESSION_TOPIC_ID_ERROR */
 enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fetch_request *in,
-                                     int16_t version, int64_t now_ms, struct arena *arena,
-                                     struct fetch_plan *plan) MUST_CHECK;
+                                     const struct fetch_terms *terms, int64_t now_ms,
+                                     struct arena *arena, struct fetch_plan *plan) MUST_CHECK;
+
+/* Adds the partitions to an incremental plan whose watches have fired since. Returns a reference to
+ * the session's watcher, or NULL if fetch_sessions_end() is going to fail. */
+struct watcher *fetch_sessions_extend(struct fetch_sessions *fs, struct arena *arena,
+                                      struct fetch_plan *plan);
 
 /* The result of reading one partition of the plan. */
 struct fetch_news {
@@ -76,8 +100,9 @@ struct fetch_news {
     int64_t high_watermark;
     int64_t log_start_offset;
     bool records;
-    bool must_tell; /* the answer has a diverging epoch or a preferred replica */
-    bool include;   /* set by fetch_sessions_end(): the partition belongs in the answer */
+    bool must_tell;      /* the answer has a diverging epoch or a preferred replica */
+    struct watch *watch; /* makes the partition idle; fetch_sessions_end() takes it. Or NULL */
+    bool include;        /* set by fetch_sessions_end(): the partition belongs in the answer */
 };
 
 /* Decides which partitions go into the answer, and opens a session if the client asked for one and

@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/reads.h"
+#include "replication/watch.h"
 
 #define BUSY_THROTTLE_MS_MAX 1000         /* the limit for the request quota, as in Apache Kafka */
 #define ANSWER_BYTES_MAX     (256u << 20) /* enough for the settings of 25,000 topics */
@@ -330,7 +331,7 @@ static void park(struct request *req, struct replica *r, struct waiter waiter, i
     req->parked++;
     list_push_back(&req->waits, &w->link);
     enum error_code err = ERR_NONE;
-    if (waiter_park(r, &w->waiter, &err))
+    if (r != NULL ? waiter_park(r, &w->waiter, &err) : watcher_park(&w->waiter))
         return;
     list_remove(&w->link);
     req->outstanding--;
@@ -355,6 +356,11 @@ void request_await_data(struct request *req, struct replica *r, enum waiter_kind
                         int64_t offset)
 {
     park(req, r, (struct waiter){.kind = kind, .offset = offset}, NULL);
+}
+
+void request_await_watcher(struct request *req, struct watcher *watcher)
+{
+    park(req, NULL, (struct waiter){.watcher = watcher}, NULL);
 }
 
 bool request_interrupt(struct request *req)

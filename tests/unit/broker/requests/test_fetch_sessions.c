@@ -83,7 +83,8 @@ static enum error_code begin(struct client *c)
 {
     for (size_t i = 0; i < ARRAY_COUNT(c->news); i++)
         c->news[i] = (struct fetch_news){.high_watermark = 10};
-    return fetch_sessions_begin(c->cache, &c->in, c->version, c->now_ms, &c->arena, &c->plan);
+    struct fetch_terms terms = {.version = c->version};
+    return fetch_sessions_begin(c->cache, &c->in, &terms, c->now_ms, &c->arena, &c->plan);
 }
 
 static enum error_code end(struct client *c)
