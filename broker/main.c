@@ -13,6 +13,7 @@
 #include "broker/requests/descriptors.h"
 #include "broker/requests/read_replica.h"
 #include "broker/service.h"
+#include "broker/storage_command.h"
 #include "cli/cli.h"
 #include "cli/kafka_names.h"
 #include "proto/base/log_format.h"
@@ -267,6 +268,8 @@ static bool is_help(const char *word)
 int main(int argc, char **argv)
 {
     const char *verb = argc > 1 ? argv[1] : "";
+    if (argc > 0 && storage_command_is(argv[0]))
+        return storage_command(argc, argv);
     if (argc > 0 && kafka_names_know(argv[0]))
         return kafka_names_run(argc, argv);
     if (strcmp(verb, "version") == 0 || strcmp(verb, "--version") == 0) {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/access/users/first_users.h"
+#include "broker/access/users/users_file.h"
 #include "broker/cluster/folders.h"
 #include "broker/config/node_settings.h"
 #include "coord/quorum/addresses.h"
@@ -49,7 +50,7 @@ static int split(const char *list, char **out, int max)
     return count;
 }
 
-static int make_dirs(char *path)
+int node_data_make_dirs(char *path)
 {
     for (char *at = path + 1;; at++) {
         if (*at != '/' && *at != '\0')
@@ -169,7 +170,8 @@ void node_data_warn_overruled(const struct node *n)
 
 typedef int quorum_action(struct node *n, const struct quorum_options *options);
 
-/* Starts it with the users in create.users, which count if this node forms the cluster. */
+/* Starts it with the users in create.users and in bootstrap.users, which count if this node forms
+ * the cluster. */
 static int quorum_run(struct node *n, const struct quorum_options *options)
 {
     struct slice text = slice_from_text(config_text(&n->config, CONFIG_CREATE_USERS));
@@ -179,10 +181,12 @@ static int quorum_run(struct node *n, const struct quorum_options *options)
     struct arena arena;
     arena_init(&arena, 0);
     const char *right = slice_is_null(text) ? NULL : first_users_read(text, &arena, &users, &count);
+    int rc = right == NULL ? users_file_read(options->dir, &arena, &users, &count)
+                           : config_refuse(&n->config, CONFIG_CREATE_USERS, right);
     all.users = users;
     all.users_count = count;
-    int rc = right == NULL ? quorum_start(&all, &n->quorum)
-                           : config_refuse(&n->config, CONFIG_CREATE_USERS, right);
+    if (rc == 0)
+        rc = quorum_start(&all, &n->quorum);
     arena_deinit(&arena);
     return rc;
 }
@@ -203,7 +207,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
     if (rc < 0)
         return rc;
     n->quorum_dir = folders_full_path(mem_strdup(dir));
-    rc = make_dirs(n->quorum_dir);
+    rc = node_data_make_dirs(n->quorum_dir);
     if (rc == 0)
         rc = voters_parse(list, voters, VOTERS_MAX, &count);
     if (rc == 0 && begins_alone(&n->config, voters, count))
@@ -264,7 +268,8 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
     int rc = count > 0 ? 0 : -EINVAL;
     for (int i = 0; i < count; i++) {
         dirs[i] = folders_full_path(dirs[i]);
-        (void)make_dirs(dirs[i]); /* a failure is logged; the others are used without it */
+        (void)node_data_make_dirs(
+            dirs[i]); /* a failure is logged; the others are used without it */
     }
     if (rc == 0)
         rc = folders_tell_apart(dirs, &count);

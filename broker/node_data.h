@@ -12,3 +12,6 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
                    const struct replicas_callbacks *replicas) MUST_CHECK;
 /* Logs the settings in the node's file that the cluster overrules. */
 void node_data_warn_overruled(const struct node *n);
+
+/* Creates a folder and its parents. Returns 0, or -errno after logging the reason. */
+int node_data_make_dirs(char *path);

@@ -6,7 +6,6 @@
 
 #include "cli/cli.h"
 #include "cli/commands.h"
-#include "proto/base/rng.h"
 
 enum meaning {
     ACTION,   /* `to` is the command */
@@ -352,34 +351,10 @@ static int run_tool(const struct tool *tool, const char *name, int count, char *
     return status;
 }
 
-/* Kafka's images call it before the broker's first start. */
-static int run_storage(int count, char **words)
-{
-    const char *verb = count > 0 ? words[0] : "";
-    char id[UUID_TEXT_SIZE];
-    for (int i = 1; i < count; i++)
-        if (strncmp(words[i], "--add-scram", 11) == 0 || strcmp(words[i], "-S") == 0)
-            return say(STATUS_USAGE, "kafka-storage: no user is made here. Set create.users, or "
-                                     "KAFKA_CREATE_USERS, before the cluster's first start");
-    if (strcmp(verb, "format") == 0) {
-        puts("Nothing is to be formatted: the broker makes its folders itself.");
-        return STATUS_DONE;
-    }
-    if (strcmp(verb, "random-uuid") != 0)
-        return say(STATUS_USAGE, "kafka-storage: use random-uuid or format");
-    do
-        uuid_to_text(rng_system_uuid(), id);
-    while (*id == '-'); /* it would look like an option */
-    puts(id);
-    return STATUS_DONE;
-}
-
 int kafka_names_run(int argc, char **argv)
 {
     char *name = tool_name(argv[0]);
     int status = -1;
-    if (strcmp(name, "storage") == 0)
-        status = run_storage(argc - 1, argv + 1);
     FOR_EACH (tool, TOOLS, ARRAY_COUNT(TOOLS))
         if (strcmp(tool->name, name) == 0)
             status = run_tool(tool, name, argc - 1, argv + 1);

@@ -157,3 +157,25 @@ def test_a_cluster_begins_with_its_first_users_and_does_not_restore_them(make_cl
     for node in cluster.ids():
         assert "its first users are not set up again" in cluster.log(node)
         assert "the-first" not in cluster.log(node)
+
+
+def test_kafka_storage_adds_users_before_the_first_start_only(make_cluster):
+    cluster = make_cluster(1, **{"sasl.enabled.mechanisms": ",".join(MECHANISMS)})
+    cluster.stop(1)
+
+    def add(*words):
+        return subprocess.run(
+            ["kafka-storage.sh", "format", "--cluster-id", "x", "--standalone", "-c",
+             cluster.dir / "node-1" / "server.properties", *words], executable=BINARY,
+            capture_output=True, text=True, check=False)
+
+    users = ["--add-scram", "SCRAM-SHA-512=[name=jörg b,password=one]",
+             "-S", 'SCRAM-SHA-256=[name="ann",password="t,wo"]']
+    assert (add(*users).returncode, add("--ignore-formatted", *users).returncode) == (1, 0)
+    shutil.rmtree(cluster.data(1))
+    assert "needs a name=" in add("--add-scram=SCRAM-SHA-512=[password=x]").stderr
+    assert add(*users).returncode == 0
+    assert (cluster.data(1) / "bootstrap.users").stat().st_mode & 0o077 == 0
+    cluster.start(1, env=client_listeners(cluster, 1))
+    until(lambda: may_log_in(cluster, 1, "jörg b", "one"), what="a login")
+    until(lambda: may_log_in(cluster, 1, "ann", "t,wo", "SCRAM-SHA-256"), what="a login")
