@@ -16,6 +16,7 @@
 #include "broker/storage_command.h"
 #include "cli/cli.h"
 #include "cli/kafka_names.h"
+#include "proto/base/clock.h"
 #include "proto/base/log_format.h"
 #include "proto/base/logging.h"
 
@@ -180,6 +181,15 @@ static void tell_serving(const char *announce)
     }
 }
 
+static void await_stop(struct node *n, const sigset_t *signals)
+{
+    int64_t ms = service_watch_interval_ms();
+    const struct timespec interval = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+    /* The wait also ends when the process was paused (SIGSTOP) and goes on. */
+    while (sigtimedwait(signals, NULL, ms > 0 ? &interval : NULL) < 0)
+        service_watch(&n->watch, &n->net, clock_monotonic_ms());
+}
+
 static int run(struct node *n, const char *announce)
 {
     const struct timespec now = {0};
@@ -200,8 +210,7 @@ static int run(struct node *n, const char *announce)
     /* A signal during the start ends it early. */
     if (sigtimedwait(&signals, NULL, &now) < 0) {
         tell_serving(announce);
-        while (sigwaitinfo(&signals, NULL) < 0 && errno == EINTR)
-            continue; /* the process was paused (SIGSTOP) and goes on */
+        await_stop(n, &signals);
     }
     service_tell("STOPPING=1");
     node_stop(n);

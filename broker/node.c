@@ -203,9 +203,10 @@ static void accept_when_useful(struct node *n)
             server_accept(n->server);
             accepting = true;
         }
-        if (service_start_news(&start, clock_monotonic_ms(), replicas_loaded(n->replicas),
+        if (service_start_news(&start, clock_monotonic_ms(), replicas_logs_left(n->replicas),
                                atomic_load(&n->open_replicas) == NULL, news, sizeof(news)))
             service_tell(news);
+        service_watch(&n->watch, &n->net, clock_monotonic_ms());
         usleep(UNFENCED_POLL_US);
     }
     if (!accepting && !stop_is_wanted())

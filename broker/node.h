@@ -10,6 +10,7 @@
 #include "broker/cluster/barrier.h"
 #include "broker/config/config.h"
 #include "broker/self.h"
+#include "broker/service.h"
 #include "coord/quorum/quorum.h"
 #include "replication/replicas.h"
 
@@ -40,6 +41,7 @@ struct node {
     struct self self;
     const char *restore_from; /* for node_restore() only */
     struct net net;
+    struct service_watch watch;
     struct tls *tls;             /* for connections to other brokers; NULL: those are plain */
     struct relay *relay;         /* TLS of the CONTROLLER port; NULL: that is plain */
     struct server *server;       /* listeners and connections */

@@ -8,9 +8,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "broker/net/net.h"
 #include "proto/base/logging.h"
 
 #define NEWS_INTERVAL_MS 5000
+#define FEEDS_PER_LIMIT  6
 
 void service_tell(const char *news)
 {
@@ -31,7 +33,7 @@ void service_tell(const char *news)
     close(fd);
 }
 
-bool service_start_news(struct service_start *s, int64_t now_ms, int logs_loaded, bool loading,
+bool service_start_news(struct service_start *s, int64_t now_ms, int logs_left, bool loading,
                         char *news, size_t size)
 {
     if (s->began_ms == 0)
@@ -41,9 +43,34 @@ bool service_start_news(struct service_start *s, int64_t now_ms, int logs_loaded
     s->told_ms = now_ms;
     s->ready = !loading;
     if (loading)
-        snprintf(news, size, "EXTEND_TIMEOUT_USEC=%d000000\nSTATUS=loading logs, %d loaded",
-                 6 * NEWS_INTERVAL_MS / 1000, logs_loaded);
+        snprintf(news, size, "EXTEND_TIMEOUT_USEC=%d000000\nSTATUS=loading logs, %d left",
+                 6 * NEWS_INTERVAL_MS / 1000, logs_left);
     else
         snprintf(news, size, "READY=1\nSTATUS=waiting for the other nodes");
     return true;
+}
+
+int64_t service_watch_interval_ms(void)
+{
+    const char *limit_us = getenv("WATCHDOG_USEC");
+    return limit_us != NULL ? MAX(strtoll(limit_us, NULL, 10), 0) / 1000 / FEEDS_PER_LIMIT : 0;
+}
+
+static void answer(void *arg)
+{
+    struct service_watch *w = arg;
+    w->unanswered--;
+}
+
+void service_watch(struct service_watch *w, struct net *net, int64_t now_ms)
+{
+    int64_t interval_ms = service_watch_interval_ms();
+    if (interval_ms == 0 || now_ms - w->asked_ms < interval_ms || w->unanswered > 0)
+        return;
+    service_tell("WATCHDOG=1");
+    int count = net->count;
+    w->asked_ms = now_ms;
+    w->unanswered = count;
+    for (int i = 0; i < count; i++)
+        net_call(&net->threads[i], answer, w);
 }

@@ -52,7 +52,7 @@ static void loading_extends_the_limit_until_the_logs_are_there(void **state)
     assert_false(service_start_news(&s, 1000, 0, true, news, sizeof(news)));
     assert_false(service_start_news(&s, 5999, 3, true, news, sizeof(news)));
     assert_true(service_start_news(&s, 6000, 4, true, news, sizeof(news)));
-    assert_string_equal(news, "EXTEND_TIMEOUT_USEC=30000000\nSTATUS=loading logs, 4 loaded");
+    assert_string_equal(news, "EXTEND_TIMEOUT_USEC=30000000\nSTATUS=loading logs, 4 left");
     assert_false(service_start_news(&s, 6001, 5, false, news, sizeof(news)));
     assert_true(service_start_news(&s, 11000, 9, false, news, sizeof(news)));
     assert_string_equal(news, "READY=1\nSTATUS=waiting for the other nodes");
