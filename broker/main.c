@@ -18,7 +18,7 @@
 #include "cli/kafka_names.h"
 #include "proto/base/clock.h"
 #include "proto/base/log_format.h"
-#include "proto/base/logging.h"
+#include "proto/base/log_levels.h"
 
 extern char **environ;
 
@@ -110,10 +110,10 @@ static const char HELP[] =
 
 static void log_level_set(const struct config *c)
 {
-    static const char *const NAMES[] = {"DEBUG", "INFO", "WARN", "ERROR"};
-    for (int i = 0; i < 4; i++)
-        if (strcmp(NAMES[i], config_text(c, CONFIG_LOG_LEVEL)) == 0)
-            log_set_level((enum log_level)i);
+    log_levels_set(LOG_ROOT, log_level_read(slice_from_text(config_text(c, CONFIG_LOG_LEVEL))));
+    /* Changes and refusals are logged in a quiet node, too. */
+    log_levels_set(SLICE("audit"), LOG_LEVEL_INFO);
+    log_levels_set(SLICE("access"), LOG_LEVEL_INFO);
 }
 
 /* This comes before the settings are checked, because what is wrong with them is logged, too. */

@@ -12,7 +12,7 @@
 #include "coord/metadata/resource_config.h"
 #include "coord/metadata/topic_name.h"
 #include "coord/metadata/voters.h"
-#include "proto/base/logging.h"
+#include "proto/base/log_levels.h"
 
 #define AT_ONCE 20 /* more resources than this would occupy a network thread for too long */
 
@@ -253,18 +253,33 @@ static void defaults_fill(struct request *req, const struct describe_configs_res
     }
 }
 
-static void loggers_fill(struct request *req, struct describe_configs_result *o)
+struct loggers {
+    const struct describe_configs_resource *in;
+    VEC(struct describe_configs_config) list;
+};
+
+static void logger_add(void *arg, struct slice name, enum log_level level)
 {
-    static const char *const LEVELS[] = {"DEBUG", "INFO", "WARN", "ERROR", "OFF"};
-    enum log_level level = LOG_LEVEL_DEBUG;
-    while (level < LOG_LEVEL_OFF && !log_level_enabled(level))
-        level++;
-    o->configs = describe_configs_config_array(&req->arena, 1);
-    o->configs_count = 1;
-    o->configs[0].name = SLICE("root");
-    o->configs[0].value = slice_from_text(LEVELS[level]);
-    o->configs[0].config_source = CONFIG_SOURCE_BROKER_LOGGER;
-    o->configs[0].config_type = CONFIG_STRING;
+    struct loggers *found = arg;
+    struct describe_configs_config c;
+    describe_configs_config_init(&c);
+    c.name = name;
+    c.value = slice_from_text(log_level_name(level));
+    c.config_source = CONFIG_SOURCE_BROKER_LOGGER;
+    c.config_type = CONFIG_STRING;
+    if (asked_for(found->in, name))
+        vec_push(&found->list, c);
+}
+
+static void loggers_fill(struct request *req, const struct describe_configs_resource *in,
+                         struct describe_configs_result *o)
+{
+    struct loggers found = {.in = in};
+    log_levels_each(logger_add, &found);
+    o->configs = describe_configs_config_array(&req->arena, (int32_t)found.list.count);
+    FOR_EACH (c, found.list.items, found.list.count)
+        o->configs[o->configs_count++] = *c;
+    vec_deinit(&found.list);
 }
 
 /* --- Resources --- */
@@ -288,7 +303,7 @@ static enum error_code describe_broker(struct request *req,
         return ERR_INVALID_REQUEST;
     }
     if (loggers)
-        loggers_fill(req, o);
+        loggers_fill(req, in, o);
     else
         broker_fill(req, in, o);
     return ERR_NONE;

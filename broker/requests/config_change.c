@@ -20,9 +20,7 @@
 #include "coord/metadata/topic_config.h"
 #include "coord/metadata/topic_name.h"
 #include "coord/metadata/voters.h"
-#include "proto/base/logging.h"
-
-#define LOGGER_ROOT "root"
+#include "proto/base/log_levels.h"
 
 static enum error_code refuse(char reason[200], enum error_code code, const char *fmt, ...)
     PRINTF(3, 4);
@@ -190,17 +188,6 @@ static enum error_code check_broker(struct request *req, const struct config_cha
     return err;
 }
 
-static int level_of(struct slice text)
-{
-    static const char *const LEVELS[] = {"DEBUG", "INFO", "WARN", "ERROR", "OFF"};
-    for (int i = 0; i < (int)ARRAY_COUNT(LEVELS); i++)
-        if (slice_equals_text(text, LEVELS[i]))
-            return i;
-    if (slice_equals_text(text, "TRACE"))
-        return LOG_LEVEL_DEBUG;
-    return slice_equals_text(text, "FATAL") ? LOG_LEVEL_ERROR : -1;
-}
-
 static enum error_code check_loggers(struct request *req, const struct config_change *c,
                                      char reason[200])
 {
@@ -209,27 +196,30 @@ static enum error_code check_loggers(struct request *req, const struct config_ch
     enum error_code err = check_own_id(req, c->name, reason);
     for (int32_t i = 0; err == ERR_NONE && i < c->ops_count; i++) {
         const struct command_config_op *op = &c->ops[i];
-        if (!slice_equals_text(op->name, LOGGER_ROOT))
+        if (!log_levels_has(op->name))
             return refuse(reason, ERR_INVALID_CONFIG, "Logger %.*s does not exist!",
                           (int)MIN(op->name.size, 100), (const char *)op->name.data);
+        if (op->operation == CONFIG_DELETE && !slice_equal(op->name, LOG_ROOT))
+            continue;
         if (op->operation == CONFIG_DELETE)
             return refuse(reason, ERR_INVALID_REQUEST,
                           "Removing the log level of the root logger is not allowed");
         if (op->operation != CONFIG_SET)
             return refuse(reason, ERR_INVALID_REQUEST,
                           "APPEND and SUBTRACT are not for log levels");
-        if (level_of(op->value) < 0)
+        if (log_level_read(op->value) < 0)
             return refuse(reason, ERR_INVALID_CONFIG,
-                          "Cannot set the log level of root to a value that is none of "
-                          "TRACE, DEBUG, INFO, WARN, ERROR, FATAL, OFF");
+                          "Cannot set the log level of %.*s to a value that is none of "
+                          "TRACE, DEBUG, INFO, WARN, ERROR, FATAL, OFF",
+                          SLICE_ARG(op->name));
     }
     return err;
 }
 
 static void set_loggers(const struct config_change *c)
 {
-    for (int32_t i = 0; i < c->ops_count; i++)
-        log_set_level((enum log_level)level_of(c->ops[i].value));
+    FOR_EACH (op, c->ops, c->ops_count)
+        log_levels_set(op->name, op->operation == CONFIG_SET ? log_level_read(op->value) : -1);
 }
 
 static enum error_code check_topic(struct request *req, const struct config_change *c,

@@ -9,21 +9,16 @@
 #include <unistd.h>
 
 #include "proto/base/log_format.h"
+#include "proto/base/log_levels.h"
 
 #define LINE_MAX_BYTES 2048
 
-static _Atomic int level_now = LOG_LEVEL_INFO;
 static _Atomic int format_now = LOG_FORMAT_TEXT;
-static const char *const LEVEL_NAMES[] = {"DEBUG", "INFO", "WARN", "ERROR"};
+static _Atomic(const struct log_listener *) listener_now;
 
-void log_set_level(enum log_level level)
+void log_set_listener(const struct log_listener *listener)
 {
-    atomic_store_explicit(&level_now, (int)level, memory_order_relaxed);
-}
-
-int log_level_enabled(enum log_level level)
-{
-    return (int)level >= atomic_load_explicit(&level_now, memory_order_relaxed);
+    atomic_store(&listener_now, listener);
 }
 
 void log_set_format(enum log_format format)
@@ -63,22 +58,27 @@ static size_t text_line(const struct log_head *head, char *line, size_t size, co
     return strlen(line);
 }
 
-void log_write(enum log_level level, const char *file, const char *event, const char *fmt, ...)
+void log_write(enum log_level level, const struct log_file *file, const char *event,
+               const char *fmt, ...)
 {
-    if (!log_level_enabled(level))
+    const struct log_listener *listener = atomic_load(&listener_now);
+    va_list args;
+    if (listener != NULL && level > LOG_LEVEL_DEBUG) {
+        va_start(args, fmt);
+        listener->heard(listener->arg, event, fmt, args);
+        va_end(args);
+    }
+    if (level < file->level)
         return;
-    const char *slash = strrchr(file, '/');
-    const char *component = slash ? slash + 1 : file;
     char line[LINE_MAX_BYTES], time[40];
     struct log_head head = {.time = time,
-                            .level = LEVEL_NAMES[level],
+                            .level = log_level_name(level),
                             .event = event,
-                            .component = component,
-                            .component_size = (int)strcspn(component, ".")};
+                            .component = file->component,
+                            .component_size = file->component_size};
     enum log_format format = atomic_load_explicit(&format_now, memory_order_relaxed);
     size_t size;
     stamp(time, sizeof(time));
-    va_list args;
     va_start(args, fmt);
     if (format == LOG_FORMAT_TEXT) {
         size = text_line(&head, line, sizeof(line) - 1, fmt, args);
