@@ -15,6 +15,7 @@
 #include "broker/coordinators/producer_ids.h"
 #include "broker/coordinators/txn_append.h"
 #include "broker/coordinators/txns.h"
+#include "broker/events/events.h"
 #include "broker/metrics/metrics.h"
 #include "broker/metrics/telemetry.h"
 #include "broker/net/relay.h"
@@ -26,6 +27,7 @@
 #include "broker/requests/server.h"
 #include "broker/service.h"
 #include "broker/web_port.h"
+#include "broker/why/facts.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -40,6 +42,14 @@
 
 /* --- Callbacks of the other parts --- */
 
+/* Returns -1 if the image may be an old one, which this node reads after its start. */
+static int32_t decided_by(const struct node *n, const struct image *img)
+{
+    struct quorum_status status;
+    quorum_status(n->quorum, &status);
+    return status.leader || wiring_is_complete(n->wiring, img) ? status.leader_id : -1;
+}
+
 static void on_published(void *arg, struct image *img)
 {
     struct node *n = arg;
@@ -50,6 +60,7 @@ static void on_published(void *arg, struct image *img)
     link_status_changed(n->link); /* the image may have a registration or a fencing */
     groups_published(n->groups);
     txns_published(n->txns, img);
+    events_published(n->events, img, decided_by(n, img));
 }
 
 static void on_status_changed(void *arg, const struct quorum_status *status)
@@ -259,18 +270,23 @@ static int data_start(struct node *n)
     return node_data_open(n, &quorum, &replicas);
 }
 
+static struct peers *peers_make(struct node *n)
+{
+    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
+    return peers_start(&(struct peers_parts){.net = &n->net,
+                                             .listener = n->config.inter_broker_listener,
+                                             .tls = n->tls,
+                                             .controller_tls = relay_tls(n->relay),
+                                             .authorized = authorized,
+                                             .controller_address = on_controller_address,
+                                             .arg = n});
+}
+
 /* Starts what connects this node with the others. The callbacks of the replicas need these parts.
  * They come only after the logs are loaded. */
 static int cluster_start(struct node *n)
 {
-    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
-    n->peers = peers_start(&(struct peers_parts){.net = &n->net,
-                                                 .listener = n->config.inter_broker_listener,
-                                                 .tls = n->tls,
-                                                 .controller_tls = relay_tls(n->relay),
-                                                 .authorized = authorized,
-                                                 .controller_address = on_controller_address,
-                                                 .arg = n});
+    n->peers = peers_make(n);
     n->fetchers = fetchers_start(&(struct fetchers_parts){.config = &n->config,
                                                           .self = &n->self,
                                                           .net = &n->net,
@@ -344,6 +360,7 @@ static void coordinators_start(struct node *n)
 {
     n->scans = scans_start();
     struct coordinator_parts parts = {.config = &n->config,
+                                      .events = n->events,
                                       .self = &n->self,
                                       .quorum = n->quorum,
                                       .peers = n->peers,
@@ -352,6 +369,20 @@ static void coordinators_start(struct node *n)
     n->groups = groups_start(&parts);
     n->txns = txns_start(&parts);
     n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
+}
+
+static int events_begin(struct node *n)
+{
+    n->facts = mem_alloc(sizeof(*n->facts));
+    *n->facts = (struct facts_parts){.node_id = n->self.id,
+                                     .events = n->events,
+                                     .peers = peers_make(n),
+                                     .quorum = n->quorum,
+                                     .replicas = n->replicas,
+                                     .groups = n->groups};
+    return events_start(
+        n->events, events_table_new(n->quorum_dir, config_number(&n->config, CONFIG_EVENTS_ROWS),
+                                    config_number(&n->config, CONFIG_EVENTS_BYTES)));
 }
 
 /* From now on the callbacks use the parts. What was published and reported before is repeated. */
@@ -375,6 +406,7 @@ static void parts_are_up(struct node *n)
 int node_start(struct node *n)
 {
     self_init(&n->self, (int32_t)config_number(&n->config, CONFIG_NODE_ID));
+    n->events = events_new(n->self.id);
     n->producer_ids = producer_ids_new(n->self.id);
     n->suspects = suspects_new();
     fetch_sessions_make(n);
@@ -394,7 +426,9 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
-    rc = web_port_start(n, &n->web_port);
+    rc = events_begin(n);
+    if (rc == 0)
+        rc = web_port_start(n, &n->web_port);
     if (rc < 0)
         return rc;
     link_begin(n);
@@ -451,6 +485,8 @@ void node_stop(struct node *n)
     atomic_store(&n->self.stopping, true);
     server_stop(n->server);
     web_port_stop(n->web_port);
+    events_stop(n->events); /* its readers use the groups */
+    peers_stop(n->facts->peers);
     groups_stop(n->groups);
     txns_stop(n->txns);
     scans_stop(n->scans); /* groups and transactions use it */
@@ -468,6 +504,9 @@ void node_stop(struct node *n)
     web_port_free(n->web_port);
     replicas_close(n->replicas);
     net_free(&n->net);
+    events_free(n->events);
+    peers_free(n->facts->peers);
+    free(n->facts);
     peers_free(n->peers);
     server_free(n->server);
     tls_free(n->tls);

@@ -63,6 +63,8 @@ struct node {
     struct mutex fetch_sessions_lock;
     struct fetch_sessions *fetch_sessions; /* guarded by fetch_sessions_lock */
     struct suspects *suspects;             /* brokers that have probably died */
+    struct events *events;                 /* what this node has seen happen */
+    struct facts_parts *facts;             /* for questions about events and reasons */
     struct quotas *quotas;
     struct replica_throttle *replica_throttle;
     struct telemetry *telemetry;

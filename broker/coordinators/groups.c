@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "broker/coordinators/takeover.h"
+#include "broker/events/from_groups.h"
 #include "broker/requests/scans.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -282,6 +283,7 @@ static void submit_group(struct groups *gs, struct group_slot *slot, struct slic
 void group_outcome_apply(struct groups *gs, struct group_slot *slot, struct slice id,
                          struct hosted_group *g, struct group_outcome *o)
 {
+    events_of_group(gs->parts.events, id, &o->fx);
     if (o->fx.persist_number != 0)
         submit_group(gs, slot, id, g, o->fx.persist_number);
     atomic_fetch_add(&o->refs, (int)o->fx.replies.count);

@@ -52,6 +52,7 @@ void groups_consumer_heartbeat(struct groups *gs, struct request *req, struct sl
 struct group_leaving {
     struct slice member_id;
     struct slice instance_id;
+    struct slice reason; /* KIP-800 */
     enum error_code err; /* the result */
 };
 /* Returns the error of the whole request. Each member also has its own. */

@@ -134,7 +134,9 @@ void groups_consumer_leave(struct groups *gs, struct slice id, struct hosted_gro
     struct consumer_event event = group_event(gs);
     bool left = false;
     FOR_EACH (m, members, count) {
-        m->err = group_consumer_leave_classic(g->consumer, m->member_id, m->instance_id);
+        size_t note = fx->notes.count;
+        m->err = group_consumer_leave_classic(g->consumer, m->member_id, m->instance_id, fx);
+        group_note_said(fx, note, m->reason);
         left = left || m->err == ERR_NONE;
     }
     if (left)

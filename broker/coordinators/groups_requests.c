@@ -155,8 +155,11 @@ enum error_code groups_heartbeat(struct groups *gs, struct slice id, struct slic
 static void leave_classic(struct group_classic *g, struct group_leaving *members, int count,
                           struct group_effects *fx)
 {
-    FOR_EACH (m, members, count)
+    FOR_EACH (m, members, count) {
+        size_t note = fx->notes.count;
         m->err = group_classic_leave(g, m->member_id, m->instance_id, fx);
+        group_note_said(fx, note, m->reason);
+    }
     group_classic_left(g, clock_monotonic_ms(), fx);
 }
 

@@ -15,6 +15,7 @@ struct coordinator_parts {
     const struct config *config;
     struct self *self;
     struct quorum *quorum;
+    struct events *events;
     struct peers *peers;       /* connections to other brokers */
     struct scans *scans;       /* reads of whole tables */
     struct net_thread *thread; /* runs the timers, and receives the results of commands */

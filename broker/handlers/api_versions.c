@@ -44,7 +44,7 @@ static void keys_fill(struct request *req, struct api_versions_response *out)
     for (size_t i = 0; i < api_table_count; i++) {
         const struct api_info *api = &api_table[i];
         const struct handler *h = handler_find(api->key);
-        if (h == NULL || (h->flags & HANDLER_INTERNAL) ||
+        if (h == NULL || (h->flags & (HANDLER_INTERNAL | HANDLER_OWN)) ||
             ((h->flags & HANDLER_TELEMETRY) && !telemetry))
             continue;
         struct api_versions_api_key *key = &out->api_keys[out->api_keys_count++];

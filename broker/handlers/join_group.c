@@ -58,6 +58,7 @@ HANDLER(join_group)
         .protocol_type = in->protocol_type,
         .protocols = protocols,
         .protocols_count = MAX(in->protocols_count, 0),
+        .reason = in->reason,
         .unique = rng_system_uuid(),
         .needs_known_id = req->header.api_version >= VERSION_MEMBER_ID,
         .can_skip_assignment = req->header.api_version >= VERSION_SKIP_ASSIGNMENT,

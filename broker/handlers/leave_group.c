@@ -22,7 +22,8 @@ HANDLER(leave_group)
         arena_need(&req->arena, sizeof(*members) * ((size_t)MAX(in->members_count, 0) + 1));
     for (int i = 0; i < in->members_count; i++)
         members[i] = (struct group_leaving){.member_id = in->members[i].member_id,
-                                            .instance_id = in->members[i].group_instance_id};
+                                            .instance_id = in->members[i].group_instance_id,
+                                            .reason = in->members[i].reason};
     out->error_code =
         (int16_t)groups_leave(req->node->groups, in->group_id, members, MAX(in->members_count, 0));
     if (out->error_code == ERR_NONE) {

@@ -195,7 +195,8 @@ void dispatch(struct request *req)
         return;
     }
     req->arena.limit_bytes = 0;
-    if (req->handler->flags == HANDLER_PUBLIC && request_quota(req, QUOTA_REQUEST).rate > 0)
+    if ((req->handler->flags & ~HANDLER_OWN) == HANDLER_PUBLIC &&
+        request_quota(req, QUOTA_REQUEST).rate > 0)
         req->run_us = req->start_us;
     if (!is_forbidden(req))
         lease_wait_handle(req);

@@ -11,7 +11,8 @@ enum handler_flags {
     HANDLER_PUBLIC = 0,
     HANDLER_INTERNAL = 1,  /* for brokers only; ApiVersions does not list it */
     HANDLER_TELEMETRY = 4, /* ApiVersions lists it if client.telemetry.enable is set */
-    HANDLER_FREE = 2       /* brokers send it, too, so it does not count for the request quota */
+    HANDLER_OWN = 16, /* for clients, but Kafka has no such API; ApiVersions does not list it */
+    HANDLER_FREE = 2  /* brokers send it, too, so it does not count for the request quota */
 };
 
 /* A line of broker/handlers/needs.def. */

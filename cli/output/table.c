@@ -3,7 +3,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "cli/output/say.h"
 
@@ -91,17 +90,4 @@ void bytes_text(int64_t bytes, char out[24])
         unit++;
     }
     snprintf(out, 24, unit == 0 || value >= 99.5 ? "%.0f %s" : "%.1f %s", value, UNITS[unit]);
-}
-
-void time_text(int64_t ms, char out[32])
-{
-    time_t seconds = (time_t)(ms / 1000 - (ms % 1000 < 0));
-    char text[24];
-    struct tm parts;
-    if (gmtime_r(&seconds, &parts) == NULL || parts.tm_year > 8099 || parts.tm_year < -1900) {
-        snprintf(out, 32, "%lld", (long long)ms);
-        return;
-    }
-    strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
-    snprintf(out, 32, "%s.%03dZ", text, (int)(ms - (int64_t)seconds * 1000));
 }

@@ -3,6 +3,7 @@
 
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
+#include "proto/time_text.h"
 
 /* `heads` has the columns' titles, separated by '|'. Columns with '>' in front are aligned to the
  * right. Cells are added one after the other. */
@@ -19,5 +20,3 @@ void table_print(struct table *t);
 
 /* "1.2 GB". */
 void bytes_text(int64_t bytes, char out[24]);
-/* RFC 3339, in UTC, with milliseconds. */
-void time_text(int64_t ms, char out[32]);

@@ -15,6 +15,7 @@ void group_effects_init(struct group_effects *fx)
 void group_effects_deinit(struct group_effects *fx)
 {
     vec_deinit(&fx->replies);
+    vec_deinit(&fx->notes);
     arena_deinit(&fx->arena);
 }
 
@@ -192,8 +193,10 @@ static void join_complete(struct group_classic *g, int64_t now_ms, struct group_
 {
     GROUP_MEMBERS(m, g)
     {
-        if (m->join_token == NULL && slice_is_null(m->instance_id))
+        if (m->join_token == NULL && slice_is_null(m->instance_id)) {
+            group_note(fx, NOTE_NOT_JOINED, m, m->rebalance_timeout_ms);
             group_member_remove(g, m);
+        }
     }
     g->shrunk = false;
     if (g->members_count > 0 && !leader_elect(g)) {
@@ -204,6 +207,7 @@ static void join_complete(struct group_classic *g, int64_t now_ms, struct group_
         return;
     }
     g->generation = g->generation == INT32_MAX ? 1 : g->generation + 1;
+    group_note_rebalanced(fx, g->generation, g->members_count);
     if (g->members_count == 0)
         become_empty(g, fx);
     else
@@ -343,12 +347,15 @@ static void expire_members(struct group_classic *g, int64_t now_ms, struct group
     GROUP_MEMBERS(m, g)
     {
         bool waits = !m->is_new && (m->join_token != NULL || m->sync_token != NULL);
-        if (sync_over && !m->synced)
+        if (sync_over && !m->synced) {
+            group_note(fx, NOTE_NOT_SYNCED, m, m->rebalance_timeout_ms);
             group_member_drop(g, m, ERR_UNKNOWN_MEMBER_ID, fx);
-        else if (m->deadline_ms <= now_ms && waits)
+        } else if (m->deadline_ms <= now_ms && waits) {
             group_member_alive(m, now_ms); /* a client that waits for us sends no heartbeat */
-        else if (m->deadline_ms <= now_ms)
+        } else if (m->deadline_ms <= now_ms) {
+            group_note(fx, NOTE_SILENT, m, m->session_timeout_ms);
             group_member_drop(g, m, ERR_UNKNOWN_MEMBER_ID, fx);
+        }
     }
 }
 

@@ -19,6 +19,7 @@
  */
 #pragma once
 
+#include "coord/groups/group_notes.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
 #include "proto/base/list.h"
@@ -140,6 +141,7 @@ struct group_reply {
 struct group_effects {
     struct arena arena;
     VEC(struct group_reply) replies;
+    VEC(struct group_note) notes;
     uint64_t persist_number; /* not 0: write the group, then call group_classic_persisted() */
 };
 
@@ -160,6 +162,7 @@ struct group_join {
     struct slice protocol_type;
     const struct group_protocol *protocols;
     int32_t protocols_count;
+    struct slice reason;      /* for the notes (KIP-800) */
     struct uuid unique;       /* makes the id of a new member unique */
     bool needs_known_id;      /* version 4+: a dynamic member has to join twice (KIP-394) */
     bool can_skip_assignment; /* version 9+ (KIP-814) */

@@ -118,6 +118,7 @@ static void leave(struct group_consumer *g, const struct consumer_heartbeat *in,
                         "The static member was fenced by another member.");
         return;
     }
+    group_note_consumer(fx, NOTE_LEFT, m, 0);
     if (is_static && in->epoch == CONSUMER_EPOCH_LEAVE_STATIC) {
         m->epoch = CONSUMER_EPOCH_LEAVE_STATIC; /* it keeps its partitions until it is removed */
         m->revoking.count = 0;
@@ -125,6 +126,7 @@ static void leave(struct group_consumer *g, const struct consumer_heartbeat *in,
         g->unwritten = true;
     } else {
         member_drop(g, m, event);
+        group_note_rebalanced(fx, g->epoch, g->members_count);
     }
     consumer_answer_left(g, in);
     consumer_flush(g, fx);
@@ -150,15 +152,31 @@ static bool is_whole(const struct consumer_heartbeat *in)
            in->has_owned;
 }
 
+void consumer_epoch_follow_member(struct group_consumer *g, const struct consumer_member *m,
+                                  bool wants_others, const struct consumer_event *event,
+                                  struct group_effects *fx)
+{
+    int32_t before = g->epoch;
+    if (m->epoch == 0 || wants_others)
+        group_note_consumer(fx, m->epoch == 0 ? NOTE_JOINED : NOTE_SUBSCRIBED, m, 0);
+    consumer_epoch_follow(g, wants_others || g->epoch == 0, event);
+    if (g->epoch == before)
+        return;
+    group_note_rebalanced(fx, g->epoch, g->members_count);
+    if (!wants_others && before != 0)
+        group_note_said(fx, fx->notes.count - 1, SLICE("its topics or their partitions changed"));
+}
+
 static void beat(struct group_consumer *g, const struct consumer_heartbeat *in,
-                 struct consumer_member *m, const struct consumer_event *event)
+                 struct consumer_member *m, const struct consumer_event *event,
+                 struct group_effects *fx)
 {
     struct partition_set before = {0};
     partition_set_copy(&before, &m->assigned);
     bool wants_others = consumer_member_update(g, m, in);
     g->unwritten |= m->is_classic;
     consumer_classic_clear(m);
-    consumer_epoch_follow(g, wants_others || g->epoch == 0, event);
+    consumer_epoch_follow_member(g, m, wants_others, event, fx);
     consumer_assign(g, event);
     if (wants_others || !consumer_member_is_reconciled(g, m))
         consumer_reconcile(g, m, in->has_owned ? &in->owned : NULL, event);
@@ -195,7 +213,7 @@ void group_consumer_heartbeat(struct group_consumer *g, const struct consumer_he
     if (no.err != ERR_NONE)
         consumer_refuse(fx, in->token, no.err, no.text);
     else
-        beat(g, in, m, event);
+        beat(g, in, m, event, fx);
     consumer_flush(g, fx);
 }
 
@@ -273,6 +291,21 @@ static int64_t member_deadline(const struct consumer_member *m)
     return MIN(deadline_ms, m->classic.sync_deadline_ms);
 }
 
+static void expiry_note(const struct group_consumer *g, const struct consumer_member *m,
+                        struct group_effects *fx)
+{
+    int64_t deadline_ms = member_deadline(m);
+    if (deadline_ms == m->session_deadline_ms)
+        group_note_consumer(fx, NOTE_SILENT, m,
+                            m->is_classic ? m->classic.session_ms : g->config.session_ms);
+    else if (deadline_ms == m->revoke_deadline_ms)
+        group_note_consumer(fx, NOTE_NOT_REVOKED, m, m->rebalance_timeout_ms);
+    else if (deadline_ms == m->classic.join_deadline_ms)
+        group_note_consumer(fx, NOTE_NOT_JOINED, m, m->rebalance_timeout_ms);
+    else
+        group_note_consumer(fx, NOTE_NOT_SYNCED, m, m->rebalance_timeout_ms);
+}
+
 int group_consumer_tick(struct group_consumer *g, const struct consumer_event *event,
                         struct group_effects *fx)
 {
@@ -281,9 +314,12 @@ int group_consumer_tick(struct group_consumer *g, const struct consumer_event *e
     {
         if (member_deadline(m) > event->now_ms)
             continue;
+        expiry_note(g, m, fx);
         member_drop(g, m, event);
         out++;
     }
+    if (out > 0)
+        group_note_rebalanced(fx, g->epoch, g->members_count);
     consumer_flush(g, fx);
     return out;
 }

@@ -159,7 +159,8 @@ enum error_code group_consumer_heartbeat_classic(struct group_consumer *g, struc
                                                  const struct consumer_event *event) MUST_CHECK;
 /* Call group_consumer_left() once after all that leave together, if at least one did. */
 enum error_code group_consumer_leave_classic(struct group_consumer *g, struct slice id,
-                                             struct slice instance_id) MUST_CHECK;
+                                             struct slice instance_id,
+                                             struct group_effects *fx) MUST_CHECK;
 void group_consumer_left(struct group_consumer *g, const struct consumer_event *event,
                          struct group_effects *fx);
 

@@ -96,7 +96,7 @@ static enum error_code join_static(struct group_consumer *g, const struct group_
 
 static void join_as(struct group_consumer *g, const struct group_join *in,
                     struct consumer_member *m, const struct embedded_subscription *sub,
-                    const struct consumer_event *event)
+                    const struct consumer_event *event, struct group_effects *fx)
 {
     struct consumer_heartbeat said = {
         .instance_id = in->instance_id,
@@ -112,7 +112,7 @@ static void join_as(struct group_consumer *g, const struct group_join *in,
     bool wants_others = consumer_member_update(g, m, &said);
     consumer_classic_set(m, in->session_timeout_ms, in->protocols, in->protocols_count);
     g->unwritten = true;
-    consumer_epoch_follow(g, wants_others || g->epoch == 0, event);
+    consumer_epoch_follow_member(g, m, wants_others, event, fx);
     consumer_assign(g, event);
     if (wants_others || !consumer_member_is_reconciled(g, m))
         consumer_reconcile(g, m, &sub->owned, event);
@@ -166,7 +166,7 @@ void group_consumer_join(struct group_consumer *g, const struct group_join *in,
     if (err != ERR_NONE)
         group_refuse_join(fx, in->token, err, id);
     else
-        join_as(g, in, m, &sub, event);
+        join_as(g, in, m, &sub, event, fx);
     partition_set_deinit(&sub.owned);
     consumer_flush(g, fx);
 }
@@ -272,15 +272,17 @@ enum error_code group_consumer_heartbeat_classic(struct group_consumer *g, struc
 /* --- LeaveGroup --- */
 
 enum error_code group_consumer_leave_classic(struct group_consumer *g, struct slice id,
-                                             struct slice instance_id)
+                                             struct slice instance_id, struct group_effects *fx)
 {
     struct consumer_member *m;
     enum error_code err = classic_find(g, id, instance_id, &m);
     /* An administrator removes a static member by its instance id alone (KIP-345). */
     if (err == ERR_FENCED_INSTANCE_ID && id.size == 0)
         err = m->is_classic ? ERR_NONE : ERR_UNKNOWN_MEMBER_ID;
-    if (err == ERR_NONE)
+    if (err == ERR_NONE) {
+        group_note_consumer(fx, NOTE_LEFT, m, 0);
         consumer_member_remove(g, m);
+    }
     return err;
 }
 
@@ -288,5 +290,6 @@ void group_consumer_left(struct group_consumer *g, const struct consumer_event *
                          struct group_effects *fx)
 {
     consumer_epoch_follow(g, true, event);
+    group_note_rebalanced(fx, g->epoch, g->members_count);
     consumer_flush(g, fx);
 }

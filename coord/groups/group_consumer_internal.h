@@ -56,6 +56,10 @@ void consumer_epochs_renew(struct group_consumer *g);
 /* Begins a new epoch if `bump` is set, or if the topics that the members subscribe to have
  * changed. */
 void consumer_epoch_follow(struct group_consumer *g, bool bump, const struct consumer_event *event);
+/* The same after a member was updated, with notes of what happened (group_consumer.c). */
+void consumer_epoch_follow_member(struct group_consumer *g, const struct consumer_member *m,
+                                  bool wants_others, const struct consumer_event *event,
+                                  struct group_effects *fx);
 /* Makes a new assignment if the current epoch has none and the interval between assignments is
  * over. */
 void consumer_assign(struct group_consumer *g, const struct consumer_event *event);

@@ -15,6 +15,13 @@ static void join_park(struct group_member *m, void *token, struct group_effects 
     m->rejoin_number = 0;
 }
 
+static void join_note(enum group_note_kind kind, const struct group_member *m,
+                      const struct group_join *in, struct group_effects *fx)
+{
+    group_note(fx, kind, m, 0);
+    group_note_said(fx, fx->notes.count - 1, in->reason);
+}
+
 static void join_add(struct group_classic *g, struct slice id, const struct group_join *in,
                      int64_t now_ms, struct group_effects *fx)
 {
@@ -26,6 +33,7 @@ static void join_add(struct group_classic *g, struct slice id, const struct grou
     /* The member does not know its id yet, so it cannot send heartbeats or join again. */
     m->deadline_ms = now_ms + GROUP_NEW_MEMBER_JOIN_MS;
     g->newcomers = true;
+    join_note(NOTE_JOINED, m, in, fx);
     group_rebalance(g, now_ms, fx);
 }
 
@@ -33,6 +41,8 @@ static void join_update(struct group_classic *g, struct group_member *m,
                         const struct group_join *in, int64_t now_ms, struct group_effects *fx)
 {
     group_member_update(m, in);
+    if (g->state != GROUP_PREPARING_REBALANCE)
+        join_note(NOTE_REJOINED, m, in, fx);
     join_park(m, in->token, fx);
     group_member_alive(m, now_ms);
     group_rebalance(g, now_ms, fx);
@@ -52,6 +62,7 @@ static void join_replace(struct group_classic *g, struct group_member *m, struct
     group_member_update(m, in);
     m->join_token = in->token;
     group_member_alive(m, now_ms);
+    join_note(NOTE_RETURNED, m, in, fx);
     if (g->state != GROUP_STABLE || !slice_equal(group_protocol_select(g), g->protocol_name)) {
         group_rebalance(g, now_ms, fx);
         return;

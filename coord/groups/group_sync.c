@@ -89,8 +89,10 @@ enum error_code group_classic_leave(struct group_classic *g, struct slice member
     } else {
         err = group_member_check(g, member_id, instance_id, &m);
     }
-    if (err == ERR_NONE)
+    if (err == ERR_NONE) {
+        group_note(fx, NOTE_LEFT, m, 0);
         group_member_drop(g, m, ERR_UNKNOWN_MEMBER_ID, fx);
+    }
     return err;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coord/database/database_internal.h"
+#include "coord/database/events_table.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/slice.h"
 
@@ -73,14 +74,12 @@ static int print_all(sqlite3 *db, const char *query, FILE *out)
     return 0;
 }
 
-/* Opens a copy in memory. Reading the file itself would keep the node from reusing its WAL, which
+/* Makes a copy in memory. Reading the file itself would keep the node from reusing its WAL, which
  * would grow until the reader has finished. That can take long, for example when the output goes to
  * `less`. */
-static int copy_open(const char *path, sqlite3 **copy, unsigned char **bytes)
+static int copy_read(const char *path, unsigned char **bytes, int64_t *size)
 {
     sqlite3 *file = NULL;
-    int64_t size = 0;
-    *copy = NULL;
     *bytes = NULL;
     int rc = sqlite3_open_v2(path, &file, SQLITE_OPEN_READONLY, NULL);
     if (rc == SQLITE_OK)
@@ -88,13 +87,22 @@ static int copy_open(const char *path, sqlite3 **copy, unsigned char **bytes)
     if (rc == SQLITE_OK)
         rc = sqlite3_exec(file, "BEGIN; SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL);
     if (rc == SQLITE_OK)
-        rc = database_copy(file, bytes, &size);
+        rc = database_copy(file, bytes, size);
     sqlite3_close(file);
     if (rc != SQLITE_OK) {
         fprintf(stderr, "millrace: cannot read %s: %s\n", path, sqlite3_errstr(rc));
         return -ENOENT;
     }
-    rc = sqlite3_open(":memory:", copy);
+    return 0;
+}
+
+static int copy_open(const char *path, sqlite3 **copy, unsigned char **bytes)
+{
+    int64_t size = 0;
+    *copy = NULL;
+    if (copy_read(path, bytes, &size) < 0)
+        return -ENOENT;
+    int rc = sqlite3_open(":memory:", copy);
     /* Do not let a query write to other files. */
     (void)sqlite3_limit(*copy, SQLITE_LIMIT_ATTACHED, 0);
     if (rc == SQLITE_OK && sqlite3_deserialize(*copy, "main", *bytes, size, size,
@@ -121,6 +129,22 @@ static int hide_secrets(void *arg, int action, const char *table, const char *co
     return SQLITE_IGNORE;
 }
 
+/* Adds the table `events`. If that fails, only queries that use it fail. Returns the copy, which
+ * the caller frees after closing the database. */
+static unsigned char *events_attach(sqlite3 *db, const char *quorum_dir)
+{
+    char path[4096];
+    unsigned char *bytes;
+    int64_t size = 0;
+    snprintf(path, sizeof(path), "%s/" EVENTS_FILE, quorum_dir);
+    (void)sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 1);
+    if (copy_read(path, &bytes, &size) == 0 &&
+        sqlite3_exec(db, "ATTACH ':memory:' AS node", NULL, NULL, NULL) == SQLITE_OK)
+        (void)sqlite3_deserialize(db, "node", bytes, size, size, SQLITE_DESERIALIZE_READONLY);
+    (void)sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
+    return bytes;
+}
+
 int sql_run(const char *quorum_dir, const char *query, FILE *out)
 {
     char path[4096];
@@ -132,11 +156,14 @@ int sql_run(const char *quorum_dir, const char *query, FILE *out)
     const char *lacks = result == 0 ? check_database(quorum_dir, db) : NULL;
     if (lacks != NULL)
         fprintf(stderr, "millrace: not all is here: %s\n", lacks);
+    unsigned char *events =
+        result == 0 && strcasestr(query, "events") ? events_attach(db, quorum_dir) : NULL;
     if (result == 0 && sqlite3_set_authorizer(db, hide_secrets, NULL) != SQLITE_OK)
         result = -EIO;
     if (result == 0)
         result = print_all(db, query, out);
     sqlite3_close(db);
+    free(events);
     free(bytes);
     return result;
 }

@@ -393,11 +393,14 @@ TEST(classic_members_are_checked_as_ever)
     assert_int_equal(join_version(k, 3, true), ERR_MEMBER_ID_REQUIRED);
     assert_int_equal(join_version(k, 3, true), ERR_NONE);
     assert_int_equal(k->c->g.members_count, 4);
+    struct group_effects fx;
+    group_effects_init(&fx);
     assert_int_equal(
-        group_consumer_leave_classic(&k->c->g, slice_from_text(k->clients[3].id), SLICE_NULL),
+        group_consumer_leave_classic(&k->c->g, slice_from_text(k->clients[3].id), SLICE_NULL, &fx),
         ERR_NONE);
-    assert_int_equal(group_consumer_leave_classic(&k->c->g, SLICE("m0"), SLICE_NULL),
+    assert_int_equal(group_consumer_leave_classic(&k->c->g, SLICE("m0"), SLICE_NULL, &fx),
                      ERR_UNKNOWN_MEMBER_ID);
+    group_effects_deinit(&fx);
     mk_free(k);
 }
 

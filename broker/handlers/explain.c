@@ -1,0 +1,103 @@
+/* Explain: why a topic, a group, a broker or a drain is as it is. The rules are in broker/why. */
+#include <ctype.h>
+
+#include "broker/config/topic_settings.h"
+#include "broker/node.h"
+#include "broker/why/gather.h"
+#include "broker/why/why.h"
+#include "proto/base/clock.h"
+
+/* Returns -1 if the text is no node id. */
+static int32_t id_of(struct slice text)
+{
+    int64_t id = 0;
+    FOR_EACH (digit, text.data, text.size) {
+        id = id * 10 + (*digit - '0');
+        if (!isdigit(*digit) || id > INT32_MAX)
+            return -1;
+    }
+    return (int32_t)id;
+}
+
+static enum error_code group_explain(struct gathering *g, struct why *w, struct slice name)
+{
+    struct committed_offset *offsets;
+    int count, shown = 0;
+    if (quorum_read_offsets(g->parts->quorum, name, w->arena, &offsets, &count) < 0)
+        return ERR_COORDINATOR_NOT_AVAILABLE;
+    FOR_EACH (o, offsets, count)
+        if (access_view_shows(g->view, ACL_TOPIC, o->topic, ACL_DESCRIBE))
+            offsets[shown++] = *o;
+    return why_group(w, name, offsets, shown);
+}
+
+static enum error_code explain(struct gathering *g, struct why *w)
+{
+    const struct explain_request *in = g->req->in;
+    if (slice_equals_text(in->resource, "topic"))
+        return why_topic(w, in->subject, in->partition);
+    if (slice_equals_text(in->resource, "group"))
+        return group_explain(g, w, in->subject);
+    if (slice_equals_text(in->resource, "drain"))
+        return why_drain(w, id_of(in->subject));
+    return why_broker(w, id_of(in->subject));
+}
+
+static void fill(struct gathering *g)
+{
+    struct request *req = g->req;
+    struct explain_response *out = req->out;
+    struct config_node settings = topic_config_node(&req->node->config);
+    struct quorum_status status;
+    quorum_status(g->parts->quorum, &status);
+    struct why w = {.arena = &req->arena,
+                    .now_ms = clock_wall_ms(),
+                    .img = req->image,
+                    .controller = status.leader_id,
+                    .votes = quorum_status_votes(&status, id_of(g->question.subject)),
+                    .events = g->events,
+                    .events_count = g->events_count};
+    if (access_view_shows(g->view, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
+        w.settings = &settings;
+    FOR_EACH (s, g->merge.sources, g->merge.count)
+        why_learn(&w, &s->facts);
+    if (status.leader_id < 0)
+        why_say(&w, WHY_PROBLEM,
+                "This broker knows no active controller. Nothing is decided until it reaches a "
+                "majority of the voters. What follows is the last known state.");
+    out->error_code = (int16_t)explain(g, &w);
+    FOR_EACH (id, g->unavailable, g->unavailable_count)
+        why_say(&w, WHY_FACT, "Node %d did not answer, so what only it knows is missing here.",
+                *id);
+    out->reasons = explain_reason_array(&req->arena, (int32_t)w.reasons.count);
+    FOR_EACH (reason, w.reasons.items, out->error_code == ERR_NONE ? w.reasons.count : 0)
+        out->reasons[out->reasons_count++] = *reason;
+    why_deinit(&w);
+}
+
+HANDLER(explain)
+{
+    thread_assert(&NET);
+    bool by_id =
+        slice_equals_text(in->resource, "broker") || slice_equals_text(in->resource, "drain");
+    bool by_name =
+        slice_equals_text(in->resource, "topic") || slice_equals_text(in->resource, "group");
+    bool valid = in->subject.size > 0 && (by_name || (by_id && id_of(in->subject) >= 0));
+    struct gathering g = {
+        .req = req,
+        .parts = req->node->facts,
+        .question = {.resource = by_id ? SLICE("broker") : in->resource,
+                     .subject =
+                         by_id ? arena_printf(&req->arena, "%d", id_of(in->subject)) : in->subject,
+                     .partition = in->partition,
+                     .limit = WHY_EVENTS,
+                     .explains = true},
+        .fill = fill};
+    enum error_code err = valid ? gather_begin(&g, SLICE("")) : ERR_INVALID_REQUEST;
+    if (err == ERR_NONE)
+        return;
+    out->error_code = (int16_t)err;
+    if (!valid)
+        out->error_message = SLICE("Name a topic or a group, or give the number of a broker.");
+    request_reply(req);
+}
