@@ -84,6 +84,17 @@ static const struct option CONSUME[] = {
     {'q', "quiet", NULL, "for kcat's sake"},
     {0}};
 
+static const struct option EVENTS[] = {
+    {'f', "follow", NULL, "go on, and print new events as they happen"},
+    {'t', "topic", "TOPIC", "only those of this topic"},
+    {'g', "group", "GROUP", "only those of this group"},
+    {0, "broker", "BROKER", "only those of the broker with this id"},
+    {'k', "kind", "EVENT,...", "only these kinds, such as leader,isr or config"},
+    {0, "since", "TIME", "all from this time on, as in 2h or 2026-02-14T10:30"},
+    {'n', "count", "COUNT", "so many of the newest; 50 without --since"},
+    {0}};
+static const struct option WHY_TOPIC[] = {{'p', "partition", "NUMBER", "only this partition"}, {0}};
+
 #define MANY INT16_MAX
 
 const struct command COMMANDS[] = {
@@ -116,6 +127,13 @@ const struct command COMMANDS[] = {
      run_config_set, false},
     {"config", "unset", "KIND NAME KEY ...", 3, MANY, DRY_RUN, "Goes back to defaults.",
      run_config_unset, false},
+    {"events", NULL, "", 0, 0, EVENTS, "Failovers, rebalances, and who changed what.", run_events,
+     false},
+    {"why", "topic", "TOPIC", 1, 1, WHY_TOPIC, "Why is it offline, behind, or so large?", run_why,
+     false},
+    {"why", "group", "GROUP", 1, 1, NULL, "Why does it rebalance, or lag?", run_why, false},
+    {"why", "broker", "BROKER", 1, 1, NULL, "Why is it down, or refusing clients?", run_why, false},
+    {"why", "drain", "BROKER", 1, 1, NULL, "Why has its drain not ended?", run_why, false},
     {"doctor", NULL, "", 0, 0, NULL, "Why does it not work? Looks from where you are.", run_doctor,
      true},
     {"completion", NULL, "SHELL", 1, 1, NULL, "Makes Tab work in bash, zsh and fish.",

@@ -30,6 +30,9 @@ int run_produce(struct cluster *c, const struct args *a);
 void interrupts_catch(void);
 /* 0, or the exit status for the signal that came. */
 int interrupts_seen(void);
+/* events.c, why.c */
+int run_events(struct cluster *c, const struct args *a);
+int run_why(struct cluster *c, const struct args *a);
 /* doctor.c */
 int run_doctor(struct cluster *c, const struct args *a);
 /* complete.c */
