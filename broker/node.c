@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/audit/audit.h"
 #include "broker/cluster/controller_host.h"
 #include "broker/cluster/fetchers.h"
 #include "broker/cluster/first_topics.h"
@@ -146,6 +147,11 @@ static void on_applied(void *arg, const struct image *img)
 static void on_answered(struct node *n, const struct handler *handler, int64_t duration_us)
 {
     metrics_answered(n->metrics, handler, duration_us);
+}
+
+static void on_ended(struct request *req)
+{
+    audit_request(req->node->events, req);
 }
 
 static void on_broker_lost(struct node *n, uint64_t connection)
@@ -353,6 +359,7 @@ static void server_open(struct node *n)
                                                    .access = authorized ? &n->access : NULL,
                                                    .node = n,
                                                    .answered = on_answered,
+                                                   .ended = on_ended,
                                                    .broker_lost = on_broker_lost});
 }
 

@@ -369,6 +369,9 @@ HANDLER(describe_configs)
 {
     thread_assert(&NET);
     req->state = access_view(req);
+    /* fill() may run on another thread, and logs no refusals. */
+    FOR_EACH (r, in->resources, MIN(in->resources_count, AT_ONCE))
+        (void)!access_check_config(req, r->resource_type, r->resource_name, ACL_DESCRIBE_CONFIGS);
     if (in->resources_count > AT_ONCE) {
         scans_reply(req->node->scans, req, fill);
         return;

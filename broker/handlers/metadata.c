@@ -1,5 +1,6 @@
 /* Metadata: brokers, topics and leaders from the newest image that this node has applied. It also
  * creates missing topics automatically. */
+#include "broker/audit/audit.h"
 #include "broker/cluster/suspects.h"
 #include "broker/cluster/wiring.h"
 #include "broker/node.h"
@@ -241,6 +242,13 @@ static void finish(struct request *req)
 
 /* --- Automatic creation: it is tried once, then the newer image is used for the answer --- */
 
+static void created(struct request *req, void *arg, enum error_code err, struct slice value)
+{
+    (void)value;
+    if (err == ERR_NONE)
+        audit_topic_created(req->node->events, req, *(const struct slice *)arg);
+}
+
 static bool create_missing(struct request *req, const struct metadata_request *in)
 {
     thread_assert(&NET);
@@ -257,7 +265,7 @@ static bool create_missing(struct request *req, const struct metadata_request *i
         if (all == NULL)
             all = submissions_new(req, config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS),
                                   finish);
-        topic_create_default(req, all, name);
+        topic_create_default(req, all, &in->topics[i].name, created);
     }
     if (all == NULL)
         return false;

@@ -48,6 +48,8 @@ struct server_parts {
     const struct access_settings *access; /* NULL: every client may do everything */
     struct node *node;                    /* for handlers and the callbacks */
     void (*answered)(struct node *node, const struct handler *handler, int64_t duration_us);
+    /* Once for each request: before its answer is sent, or when it ends without one. */
+    void (*ended)(struct request *req);
     /* A connection on which a broker's hellos came was closed. */
     void (*broker_lost)(struct node *node, uint64_t connection);
 };
@@ -108,6 +110,8 @@ struct conn {
     bool closed;
     int refs; /* one until it is closed, and one for each request; requests may outlive it */
     int64_t last_active_ms;
+    int64_t commit_us; /* for the audit: its last commit from outside a group; 0: none */
+    uint32_t commit_hash;
     char peer[64];       /* address:port, for log lines */
     char local_host[64]; /* the address that the client connected to */
     int32_t local_port;

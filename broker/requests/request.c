@@ -91,6 +91,8 @@ static void splices_release(struct request *req)
 static void request_free(struct request *req)
 {
     thread_assert(&NET);
+    if (!req->replied)
+        req->parts->ended(req);
     splices_release(req);
     wire_writer_deinit(&req->writer);
     buffer_deinit(&req->answer);
@@ -162,6 +164,7 @@ static void replied(struct request *req)
     CHECK(!req->replied);
     req->replied = true;
     timer_stop(req);
+    req->parts->ended(req);
     req->parts->answered(req->node, req->handler, clock_monotonic_us() - req->start_us);
     if (req->abandoned) {
         if (req->outstanding == 0)

@@ -6,10 +6,11 @@
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
 
-void topic_create_default(struct request *req, struct submissions *all, struct slice name)
+void topic_create_default(struct request *req, struct submissions *all, const struct slice *name,
+                          request_submitted *done)
 {
     struct create_topic c = {
-        .name = name,
+        .name = *name,
         .topic_id = rng_system_uuid(),
         .partitions = (int32_t)config_number(req->parts->config, CONFIG_NUM_PARTITIONS),
         .replication_factor = (int16_t)config_number(req->parts->config, CONFIG_REPLICATION_FACTOR),
@@ -19,5 +20,5 @@ void topic_create_default(struct request *req, struct submissions *all, struct s
     CHECK(request_count_partitions(req, INT16_MAX, c.partitions) == ERR_NONE);
     struct buffer command = {0};
     command_encode_create_topic(&command, &c);
-    submissions_add(req, all, &command, NULL, NULL);
+    submissions_add_custom(req, all, &command, done, (void *)name);
 }

@@ -5,5 +5,6 @@
 
 #include "broker/requests/submissions.h"
 
-/* Submits a topic with num.partitions and default.replication.factor. */
-void topic_create_default(struct request *req, struct submissions *all, struct slice name) ON(NET);
+/* Submits a topic with num.partitions and default.replication.factor. done() gets `name`. */
+void topic_create_default(struct request *req, struct submissions *all, const struct slice *name,
+                          request_submitted *done) ON(NET);

@@ -123,7 +123,7 @@ static void minimum_tell(struct why *w, const struct span *s)
         few += p->leader >= 0 && p->isr_count < MIN(minimum, p->replicas_count);
     }
     if (never > 0)
-        why_say(w, WHY_PROBLEM,
+        why_say(w, WHY_FACT,
                 "min.insync.replicas is %lld, which is more than the replicas of %s. "
                 "So acks=all keeps fewer copies than the setting asks for.",
                 (long long)minimum, why_counted(w, never, "partition"));

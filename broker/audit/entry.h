@@ -1,0 +1,36 @@
+/* What the files of this folder share. */
+#pragma once
+
+#include "broker/requests/request.h"
+
+struct audit {
+    struct events *events;
+    struct request *req;
+    const char *kind;
+    bool unanswered; /* the client left before the result was known */
+    int refused;     /* entries so far */
+    /* Of the next entry. The texts are pairs of keys and values. */
+    struct buffer change, before;
+    int16_t err;
+    bool done; /* at least one part of it succeeded */
+};
+
+#define AUDITED(name, key, kind)                                                                   \
+    void audit_##name(struct audit *a, const struct name##_request *in,                            \
+                      const struct name##_response *out);
+#include "broker/audit/audit.def"
+#undef AUDITED
+
+/* Defines one of these functions. After an error of the whole request, the answer may have fewer
+ * items than the request. */
+#define AUDIT(name)                                                                                \
+    void audit_##name(struct audit *a, const struct name##_request *in __attribute__((unused)),    \
+                      const struct name##_response *out)
+
+/* Appends a blank and a pair to one of the texts, unless it is full. */
+void audit_add(struct buffer *text, const char *fmt, ...) PRINTF(2, 3);
+/* Notes the result of one part of the next entry, such as a partition. Add its pair before. */
+void audit_part(struct audit *a, int16_t err);
+/* Writes the entry. If `err` is ERR_NONE, the parts decide. `details` is for the event. */
+void audit_entry(struct audit *a, int16_t err, const char *resource, struct slice name,
+                 const char *details);
