@@ -84,6 +84,13 @@ def describe_configs():
     return asked
 
 
+def of_subjects():
+    def ask(resource, subject):
+        return Case(lambda t: {"resource": resource, "subject": subject or t["name"]})
+    return {"of a topic": ask("topic", None), "of a group": ask("group", MINE),
+            "of others": ask("broker", "1")}
+
+
 def share_state():
     return of_topic(lambda t: {"group_id": MINE, "topics": [
         {"topic_id": t["topic_id"], "partitions": [{"partition": 0}]}]})
@@ -220,4 +227,6 @@ REQUESTS = {
     "delete_share_group_state": share_state(),
     "read_share_group_state_summary": share_state(),
     "unregister_controller": case(controller_id=9),
+    "list_events": of_subjects(),
+    "explain": of_subjects(),
 }

@@ -24,6 +24,8 @@ CHANGING = {"metadata", "delete_topics", "delete_groups", "offset_delete"}
 TOPIC, MISSING = "mine", "mine-missing"
 # What needs a state of its own; the test with this name has it.
 ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_its_name_to_who_may",
+             ("list_events", "to see settings"): "test_hidden_settings_and_users_in_events",
+             ("explain", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("describe_transactions", "to see it"): "test_hidden_topics_of_a_transaction",
              ("consumer_group_describe", "of its members"): "test_hidden_topics_of_a_group"}
 # (user, listener, mechanism). The ACLs are for these clients, and never for the other user.
@@ -52,7 +54,7 @@ class World:
 
     def versions(self, name):
         first = APIS[name].versions[0]  # Produce tells more than it serves
-        return [v for v in self.served[APIS[name].key] if v >= first]
+        return [v for v in self.served.get(APIS[name].key, [0]) if v >= first]
 
     def ask_as_admin(self, name, **values):
         return ask(self.admin, name, self.versions(name)[-1], **values)
@@ -211,6 +213,24 @@ def test_who_may_delete_nothing_gives_the_controller_no_work(world):
         refused = world.ask("DeleteTopics", 6, timeout_ms=1000, topics=[{"name": MISSING}])
         assert codes(refused) == {29}
     assert log_end() - before < 50  # others may write, too
+
+
+@pytest.mark.parametrize("api", ["ListEvents", "Explain"])
+@pytest.mark.parametrize("kind, resource, subject, key", [
+    (2, "topic", TOPIC, "segment.ms"), (32, "group", MINE, "consumer.session.timeout.ms"),
+    (4, "broker", "1", "log.roll.ms")])
+def test_hidden_settings_and_users_in_events(world, api, kind, resource, subject, key):
+    with world.node.as_user("admin") as admin:
+        assert codes(ask(admin, "IncrementalAlterConfigs", 1, resources=[
+            {"resource_type": kind, "resource_name": subject,
+             "configs": [{"name": key, "value": "54321"}]}])) == {0}
+    on = ("CLUSTER", "kafka-cluster") if resource == "broker" else (resource.upper(), subject)
+    for more in [], [("DESCRIBE_CONFIGS", *on)]:
+        world.allow(("DESCRIBE", *on), *more)
+        told = str(world.ask(api, 0, resource=resource, subject=subject))
+        assert "settings were changed" in told
+        assert ("=54321" in told) == bool(more)
+        assert ("User:admin" in told) == (resource == "broker")
 
 
 def test_hidden_topics_of_a_transaction(world):

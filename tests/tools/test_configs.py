@@ -96,6 +96,11 @@ def test_log_levels(tools):
     alter(tools, *on, "--add-config", "root=ERROR")
     assert "root=ERROR" in describe(tools, *on)
     alter(tools, *on, "--add-config", "root=INFO")
+    logger = "fetchers" if "fetchers=" in before else "kafka.server.ReplicaManager"
+    alter(tools, *on, "--add-config", f"{logger}=DEBUG")
+    assert f" {logger}=DEBUG" in describe(tools, *on)
+    alter(tools, *on, "--delete-config", logger)
+    assert f" {logger}=DEBUG" not in describe(tools, *on)
     assert "no.such.logger" in refused(tools, *on, "--add-config", "no.such.logger=INFO")
 
 
