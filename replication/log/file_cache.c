@@ -12,6 +12,7 @@ struct file_cache {
     int open_max; /* constant */
     atomic_int refs;
     struct mutex lock;
+    pthread_cond_t evicted; /* a file's `evicting` has ended */
     struct list idle;       /* guarded by lock; files without unsynced bytes */
     struct list idle_dirty; /* guarded by lock */
     int open_count;         /* guarded by lock */
@@ -24,6 +25,7 @@ struct file_cache *file_cache_new(const struct fs *fs, int open_max)
     cache->open_max = open_max;
     atomic_init(&cache->refs, 1);
     mutex_init(&cache->lock);
+    pthread_cond_init(&cache->evicted, NULL);
     list_init(&cache->idle);
     list_init(&cache->idle_dirty);
     return cache;
@@ -40,6 +42,7 @@ void file_cache_unref(struct file_cache *cache)
     if (cache == NULL || atomic_fetch_sub_explicit(&cache->refs, 1, memory_order_acq_rel) > 1)
         return;
     mutex_deinit(&cache->lock);
+    pthread_cond_destroy(&cache->evicted);
     free(cache);
 }
 
@@ -65,13 +68,22 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
     list_remove(&f->link);
     f->users++;
     f->dirty = false;
+    f->evicting = true;
     mutex_unlock(&cache->lock);
     int err = cache->fs.sync(cache->fs.arg, f->file);
     mutex_lock(&cache->lock);
+    f->evicting = false;
+    pthread_cond_broadcast(&cache->evicted);
     if (err != 0 && f->sync_error == 0)
         f->sync_error = err;
     if (--f->users == 0)
         list_push_front(f->dirty ? &cache->idle_dirty : &cache->idle, &f->link);
+}
+
+static void eviction_await(struct file_cache *cache, const struct cached_file *f) HOLDS(cache->lock)
+{
+    while (f->evicting)
+        pthread_cond_wait(&cache->evicted, &cache->lock.m);
 }
 
 /* Returns the idle file to close first: one without unsynced bytes, if there is any. */
@@ -162,6 +174,7 @@ void file_cache_release(struct file_cache *cache, struct cached_file *f)
 void file_cache_remove(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);
+    eviction_await(cache, f);
     if (f->file.fd >= 0)
         close_file(cache, f);
     mutex_unlock(&cache->lock);
@@ -177,6 +190,7 @@ void file_cache_wrote(struct file_cache *cache, struct cached_file *f)
 int file_cache_sync(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);
+    eviction_await(cache, f); /* of two syncs, the kernel tells only one of an error */
     f->dirty = false;
     int earlier = f->sync_error;
     mutex_unlock(&cache->lock);

@@ -26,6 +26,7 @@ struct cached_file {
     struct fs_file file;
     int users;
     bool dirty;     /* written since the last sync began */
+    bool evicting;  /* some thread syncs it, in order to close it */
     int sync_error; /* error of a sync before the file was closed */
 };
 

@@ -118,11 +118,75 @@ static void a_missing_file_leaves_nothing_behind(void **state)
 
 #define CACHE_TEST(name) cmocka_unit_test_setup_teardown(name, cache_setup, cache_teardown)
 
+/* --- While another thread syncs file 0, in order to close it --- */
+
+static struct rest began, goes_on;
+static _Atomic bool fails_once, ended;
+
+static int slow_sync(void *arg, struct fs_file file)
+{
+    (void)arg, (void)file;
+    if (!atomic_exchange(&fails_once, false))
+        return 0; /* the kernel tells of an error once */
+    rest_end(&began);
+    (void)rest_for(&goes_on, 100); /* cut short only if the test's thread did not wait */
+    ended = true;
+    return -EIO;
+}
+
+static void *use_another(void *arg)
+{
+    use(1);
+    return arg;
+}
+
+static pthread_t eviction_begin(void)
+{
+    pthread_t thread;
+    file_cache_unref(faults.fs.files);
+    faults.fs.sync = slow_sync;
+    faults.fs.files = file_cache_new(&faults.fs, 1);
+    rest_init(&began), rest_init(&goes_on);
+    fails_once = true;
+    ended = false;
+    acquire(0);
+    file_cache_wrote(faults.fs.files, &files[0]);
+    file_cache_release(faults.fs.files, &files[0]);
+    assert_int_equal(pthread_create(&thread, NULL, use_another, NULL), 0);
+    assert_true(rest_for(&began, 60000));
+    return thread;
+}
+
+static void a_flush_hears_of_the_error_that_another_sync_was_told(void **state)
+{
+    (void)state;
+    pthread_t thread = eviction_begin();
+    acquire(0);
+    int err = file_cache_sync(faults.fs.files, &files[0]);
+    rest_end(&goes_on);
+    pthread_join(thread, NULL);
+    file_cache_release(faults.fs.files, &files[0]);
+    assert_int_equal(err, -EIO);
+}
+
+static void a_file_is_not_freed_under_the_thread_that_syncs_it(void **state)
+{
+    (void)state;
+    pthread_t thread = eviction_begin();
+    file_cache_remove(faults.fs.files, &files[0]);
+    bool waited = ended;
+    rest_end(&goes_on);
+    pthread_join(thread, NULL);
+    assert_true(waited);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CACHE_TEST(the_file_used_least_recently_is_closed),
         CACHE_TEST(files_in_use_stay_open),
+        CACHE_TEST(a_flush_hears_of_the_error_that_another_sync_was_told),
+        CACHE_TEST(a_file_is_not_freed_under_the_thread_that_syncs_it),
         CACHE_TEST(unsynced_bytes_are_synced_before_the_file_is_closed),
         CACHE_TEST(an_error_of_that_sync_is_not_lost),
         CACHE_TEST(a_missing_file_leaves_nothing_behind),
