@@ -8,16 +8,28 @@
 #include <string.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/wakeup.h"
 #include "replication/replicas_internal.h"
 
-static void push(struct replica_entry *e)
+/* Returns false if a flush is under way, after which the next one follows. Otherwise the caller
+ * sees to it that a thread takes one entry from the queue. */
+static bool push(struct replica_entry *e)
 {
     struct replicas *rs = e->owner;
+    e->dirty = e->flushing || e->flush_reserved;
+    if (e->dirty)
+        return false;
+    e->flushing = true;
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
     mutex_lock(&rs->flush_lock);
     list_push_back(&rs->flush_queue, &e->flush_link);
     mutex_unlock(&rs->flush_lock);
-    sem_post(&rs->flush_work);
+    return true;
+}
+
+static void wake_one(void *flush_work)
+{
+    sem_post(flush_work);
 }
 
 bool flush_is_due(const struct replica_entry *e)
@@ -34,13 +46,8 @@ bool flush_is_due(const struct replica_entry *e)
 
 void flush_queue(struct replica_entry *e)
 {
-    if (e->flushing || e->flush_reserved) {
-        e->dirty = true;
-        return;
-    }
-    e->flushing = true;
-    e->dirty = false;
-    push(e);
+    if (push(e))
+        wakeup(wake_one, &e->owner->flush_work);
 }
 
 static void follower_flushed(const struct replica_entry *e, const struct partition *p)
@@ -51,8 +58,9 @@ static void follower_flushed(const struct replica_entry *e, const struct partiti
                                     e->base.index);
 }
 
-/* Takes over the result of a sync. The replica's lock is held. */
-static void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error)
+/* Takes over the result of a sync. The replica's lock is held. Returns true if the next flush is
+ * due. */
+static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error)
 {
     struct partition *p = e->base.partition;
     struct partition_effects fx = {0};
@@ -60,12 +68,12 @@ static void flush_finish(struct replica_entry *e, struct log_flush *flush, int s
     e->flushed_ms = clock_monotonic_ms();
     if (p == NULL) { /* the replica was removed meanwhile */
         log_flush_drop(flush);
-        return;
+        return false;
     }
     enum error_code err = log_flush_end(partition_log(p), flush, sync_error);
     if (log_is_failed(partition_log(p)) || e->doomed) {
         replica_offline(e, sync_error < 0 ? strerror(-sync_error) : "flush");
-        return;
+        return false;
     }
     if (partition_role(p) == PARTITION_LEADER) {
         partition_flushed(p, clock_monotonic_ms(), &fx);
@@ -78,11 +86,11 @@ static void flush_finish(struct replica_entry *e, struct log_flush *flush, int s
         reserve_give(e->owner, e->log_dir);
     /* One flush takes only a few segments, and more may have been closed meanwhile. After an error,
      * the next tick tries again. */
-    if (err == ERR_NONE && (e->dirty || flush_is_due(e)))
-        flush_queue(e);
+    return err == ERR_NONE && (e->dirty || flush_is_due(e));
 }
 
-static void flush_one(struct replica_entry *e)
+/* Returns true if the replica is in the queue again, and no thread was woken for it. */
+static bool flush_one(struct replica_entry *e)
 {
     struct log_flush flush = {0};
     mutex_lock(&e->base.lock);
@@ -103,29 +111,33 @@ static void flush_one(struct replica_entry *e)
     }
     mutex_unlock(&e->base.lock);
     if (!any)
-        return;
+        return false;
     int rc = log_flush_sync(log, &flush);
+    wakeups_hold();
     mutex_lock(&e->base.lock);
-    flush_finish(e, &flush, rc);
+    bool again = flush_finish(e, &flush, rc) && push(e);
     mutex_unlock(&e->base.lock);
+    wakeups_release();
+    return again;
 }
 
 static void flush_run(void *arg)
 {
     struct replicas *rs = arg;
-    for (;;) {
-        while (sem_wait(&rs->flush_work) != 0)
+    for (bool again = false;;) {
+        while (!again && sem_wait(&rs->flush_work) != 0)
             CHECK(errno == EINTR);
         mutex_lock(&rs->flush_lock);
         struct list *link = list_pop_front(&rs->flush_queue);
         mutex_unlock(&rs->flush_lock);
+        again = false;
         if (link == NULL) {
             if (atomic_load(&rs->stopping))
                 return;
             continue;
         }
         struct replica_entry *e = CONTAINER_OF(link, struct replica_entry, flush_link);
-        flush_one(e);
+        again = flush_one(e);
         replica_unref(&e->base);
     }
 }

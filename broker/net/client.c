@@ -16,6 +16,7 @@
 #include "broker/net/tls.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/wakeup.h"
 #include "proto/frame.h"
 
 #define ANSWER_BYTES_MAX (256u << 20)
@@ -97,7 +98,7 @@ static void disconnect(struct client *c)
     free(c->frame);
     c->frame = NULL;
     c->head_size = c->frame_got = c->frame_size = 0;
-    c->ahead = (struct read_ahead){0};
+    read_ahead_deinit(&c->ahead);
     evbuffer_drain(c->output, evbuffer_get_length(c->output));
 }
 
@@ -471,7 +472,9 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
         if (c->frame != NULL && c->frame_got == c->frame_size) {
             int connection = c->fd;
             uint8_t *frame = c->frame;
+            wakeups_hold();
             answer(c);
+            wakeups_release();
             if (c->fd == connection && c->frame == frame) {
                 free(c->frame);
                 c->frame = NULL;

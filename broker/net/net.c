@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "proto/base/logging.h"
+#include "proto/base/wakeup.h"
 
 #define DRAIN_ROUNDS_MAX  1000
 #define EVENTS_UNTIL_LOOK 8 /* events that run before the loop checks the sockets again */
@@ -25,7 +26,7 @@ static void inbox_readable(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     struct net_thread *t = arg;
-    inbox_drain(&t->inbox);
+    inbox_run(&t->inbox);
 }
 
 /* The current network thread, which may use only its own events. NULL: after the loops have ended,
@@ -101,7 +102,7 @@ static int thread_open(struct net_thread *t, int index)
     if (t->base == NULL)
         return -ENOMEM;
     t->inbox_event =
-        event_new(t->base, inbox_fd(&t->inbox), EV_READ | EV_PERSIST, inbox_readable, t);
+        event_new(t->base, inbox_fd(&t->inbox), EV_READ | EV_PERSIST | EV_ET, inbox_readable, t);
     CHECK(t->inbox_event != NULL && event_add(t->inbox_event, NULL) == 0);
     char name[32];
     snprintf(name, sizeof(name), "net-%d", index);
@@ -189,9 +190,18 @@ void net_free(struct net *net)
     *net = (struct net){0};
 }
 
+static void wake(void *inbox)
+{
+    inbox_wake(inbox);
+}
+
 void net_post(struct net_thread *thread, struct inbox_message *message)
 {
-    inbox_post(&thread->inbox, message);
+    inbox_put(&thread->inbox, message);
+    if (thread == running)
+        event_active(thread->inbox_event, EV_READ, 0); /* no system call */
+    else
+        wakeup(wake, &thread->inbox);
 }
 
 static void call_run(struct inbox_message *message)
@@ -208,8 +218,7 @@ void net_call(struct net_thread *thread, void (*fn)(void *arg), void *arg)
 {
     struct net_call_message *call = mem_zalloc(sizeof(*call));
     *call = (struct net_call_message){.message.run = call_run, .fn = fn, .arg = arg};
-    if (!inbox_post(&thread->inbox, &call->message))
-        free(call);
+    net_post(thread, &call->message);
 }
 
 void net_call_wait(struct net_thread *thread, void (*fn)(void *arg), void *arg)

@@ -2,11 +2,21 @@
 #include "broker/net/read_ahead.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 
 #include "broker/net/tls.h"
 #include "proto/base/check.h"
+
+#define AHEAD_BYTES 8192
+
+void read_ahead_deinit(struct read_ahead *a)
+{
+    free(a->bytes);
+    *a = (struct read_ahead){0};
+}
 
 void read_ahead_begin(struct read_ahead *a)
 {
@@ -18,32 +28,36 @@ bool read_ahead_any(const struct read_ahead *a)
     return a->at < a->end || (a->tls != NULL && tls_pending(a->tls));
 }
 
-static ssize_t ask(struct read_ahead *a, int fd, void *out, size_t size)
+static ssize_t from_socket(struct read_ahead *a, int fd, void *out, size_t size)
 {
-    if (a->tls != NULL) /* TLS returns one record at a time, so there may be more */
-        return tls_recv(a->tls, out, size);
+    uint8_t more[AHEAD_BYTES];
+    struct iovec parts[] = {{out, size}, {more, sizeof(more)}};
     if (a->drained) {
         errno = EAGAIN;
         return -1;
     }
-    ssize_t n = recv(fd, out, size, 0);
-    a->drained = n > 0 && (size_t)n < size;
-    return n;
+    ssize_t n = recvmsg(fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, 0);
+    a->drained = n > 0 && (size_t)n < size + sizeof(more);
+    if (n <= (ssize_t)size)
+        return n;
+    a->at = 0;
+    a->end = (size_t)n - size;
+    a->bytes = memcpy(mem_alloc(a->end), more, a->end);
+    return (ssize_t)size;
 }
 
 ssize_t read_ahead_recv(struct read_ahead *a, int fd, void *out, size_t size)
 {
-    if (a->at == a->end) {
-        if (size >= sizeof(a->bytes))
-            return ask(a, fd, out, size);
-        ssize_t n = ask(a, fd, a->bytes, sizeof(a->bytes));
-        if (n <= 0)
-            return n;
-        a->at = 0;
-        a->end = (size_t)n;
-    }
+    if (a->tls != NULL) /* it has a buffer of its own */
+        return tls_recv(a->tls, out, size);
+    if (a->at == a->end)
+        return from_socket(a, fd, out, size);
     size_t taken = MIN(size, a->end - a->at);
     memcpy(out, a->bytes + a->at, taken);
     a->at += taken;
+    if (a->at == a->end) {
+        free(a->bytes);
+        a->bytes = NULL;
+    }
     return (ssize_t)taken;
 }

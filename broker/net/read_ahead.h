@@ -15,11 +15,13 @@ struct tls_conn;
 
 struct read_ahead {
     struct tls_conn *tls; /* NULL: the socket's bytes are plain */
-    uint8_t bytes[512];
+    uint8_t *bytes; /* owned; NULL while there are none, so that an idle connection costs nothing */
     size_t at, end; /* the bytes in the buffer that were not taken yet */
     bool drained;   /* the socket had no more data */
 };
 
+/* Drops what was not taken. The struct is then zero, and may be used again. */
+void read_ahead_deinit(struct read_ahead *a);
 /* Call it when the socket may have new data. */
 void read_ahead_begin(struct read_ahead *a);
 /* Works like recv() without flags on a non-blocking socket. */

@@ -26,6 +26,7 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/wakeup.h"
 
 #define FRAME_FIRST_BYTES 65536u /* first allocation for a frame; it grows as bytes arrive */
 #define TURN_US           1000   /* a connection reads for this long, then others have their turn */
@@ -66,7 +67,9 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     thread_assert(&NET);
+    wakeups_hold();
     conn_read_turn(arg);
+    wakeups_release();
 }
 
 /* --- Request memory --- */
@@ -282,7 +285,8 @@ void conn_close(struct conn *c, const char *reason)
     unsettle(c);
     output_deinit(&c->output);
     tls_conn_free(c->tls);
-    c->tls = c->ahead.tls = NULL;
+    c->tls = NULL;
+    read_ahead_deinit(&c->ahead);
     close(c->fd);
     free(c->frame);
     if (c->frame_capacity != 0)
@@ -502,6 +506,12 @@ static void conn_read_turn(struct conn *c)
 
 /* --- Writing --- */
 
+static bool next_is_woken(const struct conn *c)
+{
+    return !list_is_empty(&c->requests) &&
+           request_is_woken(CONTAINER_OF(c->requests.next, struct request, link));
+}
+
 void conn_flush(struct conn *c)
 {
     if (c->proxy != NULL) {
@@ -524,7 +534,10 @@ void conn_flush(struct conn *c)
     }
     if (c->closed)
         return;
-    if (any || c->closing)
+    /* One high watermark often answers several requests. They then share one write. */
+    if (any && !c->closing && next_is_woken(c))
+        event_active(c->writable, EV_WRITE, 0);
+    else if (any || c->closing)
         conn_write(c);
     if (!c->closed && !c->closing && !over_bounds(c))
         reading_set(c, true);

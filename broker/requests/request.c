@@ -319,6 +319,12 @@ static void waiter_wake(struct waiter *waiter, enum error_code err)
     net_post(thread, &w->message);
 }
 
+bool request_is_woken(const struct request *req)
+{
+    return !list_is_empty(&req->waits) &&
+           atomic_load(&CONTAINER_OF(req->waits.next, struct request_wait, link)->woken);
+}
+
 static void park(struct request *req, struct replica *r, struct waiter waiter, int16_t *error_code)
 {
     struct request_wait *w = arena_need(&req->arena, sizeof(*w));

@@ -200,3 +200,5 @@ struct slice request_client_host(struct request *req);
 struct request *request_new(struct conn *conn, uint8_t *frame, size_t size) ON(NET);
 void request_abandon(struct request *req) ON(NET); /* the connection was closed */
 void request_release(struct request *req) ON(NET); /* the connection took its answer */
+/* Returns true if what the request waits for first has happened, so that it goes on soon. */
+bool request_is_woken(const struct request *req);

@@ -131,20 +131,34 @@ int inbox_fd(const struct inbox *in)
     return in->fd;
 }
 
-bool inbox_post(struct inbox *in, struct inbox_message *message)
+/* `message` may be NULL. Returns false if the inbox is closed. */
+static bool deliver(struct inbox *in, struct inbox_message *message, bool wake)
 {
     mutex_lock(&in->lock);
     bool open = !in->closed;
-    bool was_empty = list_is_empty(&in->messages);
-    if (open)
+    if (open && message != NULL)
         list_push_back(&in->messages, &message->link);
+    wake = wake && !in->woken && !list_is_empty(&in->messages);
+    in->woken = in->woken || wake;
     mutex_unlock(&in->lock);
-    if (open && was_empty) {
-        uint64_t one = 1;
-        ssize_t written = write(in->fd, &one, sizeof(one));
-        CHECK(written == sizeof(one) || errno == EAGAIN);
-    }
+    if (wake)
+        CHECK(eventfd_write(in->fd, 1) == 0 || errno == EAGAIN);
     return open;
+}
+
+bool inbox_post(struct inbox *in, struct inbox_message *message)
+{
+    return deliver(in, message, true);
+}
+
+bool inbox_put(struct inbox *in, struct inbox_message *message)
+{
+    return deliver(in, message, false);
+}
+
+void inbox_wake(struct inbox *in)
+{
+    deliver(in, NULL, true);
 }
 
 void inbox_close(struct inbox *in)
@@ -159,11 +173,16 @@ int inbox_drain(struct inbox *in)
     uint64_t ignored;
     ssize_t got = read(in->fd, &ignored, sizeof(ignored));
     CHECK(got == sizeof(ignored) || errno == EAGAIN || errno == EINTR);
+    return inbox_run(in);
+}
 
+int inbox_run(struct inbox *in)
+{
     struct list batch;
     list_init(&batch);
     mutex_lock(&in->lock);
     list_splice(&batch, &in->messages);
+    in->woken = false;
     mutex_unlock(&in->lock);
 
     int count = 0;

@@ -83,6 +83,7 @@ struct inbox {
     struct list messages; /* guarded by lock */
     int fd;               /* constant after init */
     bool closed;          /* guarded by lock */
+    bool woken;           /* guarded by lock; the reader was woken for the waiting messages */
 };
 
 int inbox_init(struct inbox *in) MUST_CHECK;
@@ -91,8 +92,13 @@ int inbox_fd(const struct inbox *in);
 /* Posts a message, on any thread. After inbox_close() the message is dropped, and false is
  * returned. */
 bool inbox_post(struct inbox *in, struct inbox_message *message);
+/* The two halves of inbox_post(). The inbox must live until inbox_wake() has returned. */
+bool inbox_put(struct inbox *in, struct inbox_message *message);
+void inbox_wake(struct inbox *in);
 void inbox_close(struct inbox *in);
 /* Runs the waiting messages in order, on the reader's thread. Returns their number. */
 int inbox_drain(struct inbox *in);
+/* Like inbox_drain(), but inbox_fd() stays readable. It is for an edge-triggered reader. */
+int inbox_run(struct inbox *in);
 /* Waits until there is a message, at most timeout_ms. It is for readers without an event loop. */
 void inbox_wait(struct inbox *in, int timeout_ms);

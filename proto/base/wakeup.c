@@ -1,0 +1,39 @@
+/* The wake-ups that a thread holds back. */
+#include "proto/base/wakeup.h"
+
+#include <stdbool.h>
+
+#define HELD_MAX 32 /* with more work than this, the others had better begin */
+
+static _Thread_local struct {
+    bool on;
+    int count;
+    void (*wake[HELD_MAX])(void *arg);
+    void *arg[HELD_MAX];
+} held;
+
+static void wake_all(void)
+{
+    for (int i = 0; i < held.count; i++)
+        held.wake[i](held.arg[i]);
+    held.count = 0;
+}
+
+void wakeups_hold(void)
+{
+    held.on = true;
+}
+
+void wakeups_release(void)
+{
+    held.on = false;
+    wake_all();
+}
+
+void wakeup(void (*wake)(void *arg), void *arg)
+{
+    held.wake[held.count] = wake;
+    held.arg[held.count++] = arg;
+    if (!held.on || held.count == HELD_MAX)
+        wake_all();
+}
