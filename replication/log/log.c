@@ -325,7 +325,11 @@ enum error_code log_checkpoint(struct log *log)
         return ERR_KAFKA_STORAGE_ERROR;
     if (log->fresh && log_active(log)->size == 0)
         return ERR_NONE; /* there is nothing to store */
-    int err = log_store_snapshot(log);
+    int err = log_unfill(log);
+    if (err == 0 && log_active(log)->filled_size > 0)
+        err = log_sync_segment(log_active(log));
+    if (err == 0)
+        err = log_store_snapshot(log);
     if (err == 0)
         err = segment_store_indexes(log_active(log));
     if (err == 0)

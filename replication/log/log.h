@@ -51,6 +51,7 @@ struct log_config {
     bool compact_enabled; /* cleanup.policy has compact */
     /* preallocate: a new segment reserves its disk blocks at once. */
     bool preallocate;
+    int32_t fill_after_flushes; /* log.fill.after.flushes (log_fill.c); 0: never */
 };
 
 /* Returns Apache Kafka's defaults. */

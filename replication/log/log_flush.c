@@ -30,10 +30,10 @@ bool log_flush_is_due(const struct log *log, int64_t waited_ms)
             log->flushed_end_offset < log_active(log)->base_offset);
 }
 
-/* Returns the first segment that a flush has to sync. If all records of a segment were on disk when
+/* If all records of a segment were on disk when
  * it was sealed, its indexes must still be synced. If an entry of the transaction index were lost,
  * consumers would see aborted records. */
-static size_t flush_from(const struct log *log)
+size_t log_first_unsynced(const struct log *log)
 {
     size_t i = log_segment_floor(log, log->flushed_end_offset);
     while (i > 0 && !atomic_load(&log->segments.items[i - 1]->indexed))
@@ -47,7 +47,7 @@ bool log_flush_begin(struct log *log, struct log_flush *flush)
         (struct log_flush){.end_offset = log->flushed_end_offset, .truncations = log->truncations};
     if (log->failed)
         return false;
-    for (size_t i = flush_from(log);
+    for (size_t i = log_first_unsynced(log);
          i < log->segments.count && flush->segments_count < (int)ARRAY_COUNT(flush->segments);
          i++) {
         struct segment *seg = log->segments.items[i];
@@ -192,6 +192,7 @@ enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync
     if (log->failed)
         return ERR_KAFKA_STORAGE_ERROR;
     log->fresh = log->fresh && !flush->first;
+    log->fill.flushes++;
     log->epochs_synced = flush->epochs_put;
     if (flush->truncations == log->truncations && flush->end_offset > log->flushed_end_offset) {
         log_note_flushed(log, flush->end_offset);

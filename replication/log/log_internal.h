@@ -26,6 +26,13 @@ struct log_deleted {
     int64_t remove_at_ms;
 };
 
+/* How busy a log is (log_fill.c). */
+struct log_fill {
+    int64_t since_ms;
+    int64_t flushes, written_bytes; /* since then */
+    int64_t ahead_bytes;            /* the file grows by this many zeros at a time */
+};
+
 struct log {
     const struct fs *fs; /* constant */
     char *dir;           /* only log_succeed() changes it */
@@ -48,6 +55,7 @@ struct log {
     struct mutex start_lock;
     int64_t lives; /* how often the log began anew; written under both locks */
     int64_t flushed_end_offset;
+    struct log_fill fill;
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */
     bool uncleanable;              /* compaction found damage, and is not tried again */
     int64_t cleaned_offset;        /* everything below it was compacted */
@@ -115,8 +123,18 @@ void log_note_flushed(struct log *log, int64_t offset);
 int64_t log_tell_recovery_point(struct log *log);
 /* Notes that this checkpoint is on disk. No truncation before it needs a note any more. */
 void log_recovery_point_stored(struct log *log);
+/* Returns the index of the first segment that has something which is not durable. */
+size_t log_first_unsynced(const struct log *log);
 /* Makes a segment durable. The lock is held. */
 int log_sync_segment(struct segment *seg) MUST_CHECK;
+
+/* Writes zeros ahead, if that pays. Call it after segment_write(), and before segment_note(). */
+void log_fill(struct log *log, int64_t written_bytes, int64_t now_ms);
+/* These cut the zeros off, without a sync. 0 or -errno. */
+int log_unfill(struct log *log) MUST_CHECK;
+int log_unfill_if_quiet(struct log *log, int64_t now_ms) MUST_CHECK;
+/* Returns true if the file has zeros where the next batch would begin. */
+bool log_fill_follows(struct segment *seg);
 
 /* Lets `next`, which has the same records as `log`, take its place. The folder of `next` is renamed
  * to `dir`. `next` takes over what the records do not tell: epochs without records, and how far the

@@ -54,7 +54,7 @@ static int cut_segments(struct log *log, int64_t offset)
 /* Syncs everything that is left. The log is then flushed to its end. */
 static int sync_all(struct log *log)
 {
-    for (size_t i = log_segment_floor(log, log->flushed_end_offset); i < log->segments.count; i++) {
+    for (size_t i = log_first_unsynced(log); i < log->segments.count; i++) {
         int err = log_sync_segment(log->segments.items[i]);
         if (err != 0)
             return fs_error_final(err);

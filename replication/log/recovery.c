@@ -300,8 +300,10 @@ static enum error_code corrupt(const struct segment *seg, int64_t recovery_point
 static enum error_code cut_behind(struct log *log, size_t i, int64_t file_size)
 {
     struct segment *seg = log->segments.items[i];
-    LOG_WARN("cut torn tail", "segment=%s offset=%" PRId64 " bytes=%" PRId64 " later_segments=%zu",
-             seg->path, seg->end_offset, file_size - seg->size, log->segments.count - i - 1);
+    if (i + 1 < log->segments.count || !log_fill_follows(seg))
+        LOG_WARN("cut torn tail",
+                 "segment=%s offset=%" PRId64 " bytes=%" PRId64 " later_segments=%zu", seg->path,
+                 seg->end_offset, file_size - seg->size, log->segments.count - i - 1);
     int err = drop_segments(log, i + 1);
     if (err == 0)
         err = segment_acquire(seg);

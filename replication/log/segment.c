@@ -128,7 +128,12 @@ int64_t segment_newest_ms(const struct segment *seg)
 
 void segment_path(const struct segment *seg, const char *suffix, char path[FS_PATH_MAX])
 {
-    snprintf(path, FS_PATH_MAX, "%s%s%s", seg->path, suffix, seg->ending);
+    /* Not snprintf(), because this runs for each write and each read. */
+    const char *parts[] = {seg->path, suffix, seg->ending};
+    char *at = path;
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+        at = mempcpy(at, parts[i], strnlen(parts[i], (size_t)(path + FS_PATH_MAX - 1 - at)));
+    *at = '\0';
 }
 
 int segment_create(struct segment *seg)
@@ -213,7 +218,10 @@ int segment_trim(struct segment *seg)
     int err = segment_acquire(seg);
     if (err != 0)
         return err;
+    file_cache_wrote(seg->files, &seg->log);
     err = seg->fs->truncate(seg->fs->arg, seg->log.file, seg->size);
+    if (err == 0)
+        seg->filled_size = MIN(seg->filled_size, seg->size);
     segment_release(seg);
     return err;
 }
@@ -348,6 +356,7 @@ int segment_cut(struct segment *seg, int64_t size)
     if (err != 0)
         return err;
     seg->size = size;
+    seg->filled_size = MIN(seg->filled_size, size);
     seg->unread_size = MIN(seg->unread_size, size);
     err = segment_load_tail(seg); /* finds the end offset, which the time index needs */
     if (err == 0)
@@ -386,8 +395,10 @@ int segment_sync_indexes(struct segment *seg)
 
 int segment_sync(struct segment *seg)
 {
+    /* If it is sealed during this sync, the cut of its zeros needs another one. */
+    bool sealed = atomic_load(&seg->sealed);
     int err = file_cache_sync(seg->files, &seg->log);
-    if (err == 0 && atomic_load(&seg->sealed)) {
+    if (err == 0 && sealed) {
         err = segment_sync_indexes(seg);
         if (err == 0)
             atomic_store(&seg->indexed, true);

@@ -424,6 +424,22 @@ bool disk_is_faulty(const struct disk *d)
     return d->stopped || d->stopping || d->sync_fails || d->full || d->error != 0;
 }
 
+/* Of what was written over zeros, any sectors may have reached the disk, in any order. */
+static void keep_some_sectors(struct file *f, struct rng *rng)
+{
+    enum { SECTOR = 64 };
+    size_t size = MIN(f->now.size, f->synced.size), zeros = f->synced.size;
+    while (zeros > 0 && f->synced.data[zeros - 1] == 0)
+        zeros--;
+    if (f->deaf || zeros >= size || memcmp(f->now.data, f->synced.data, zeros) != 0)
+        return;
+    for (size_t at = zeros / SECTOR * SECTOR; at < size; at += SECTOR) {
+        size_t n = MIN(size - at, (size_t)SECTOR);
+        if (memcmp(f->now.data + at, f->synced.data + at, n) != 0 && rng_below(rng, 2) == 0)
+            memcpy(f->synced.data + at, f->now.data + at, n);
+    }
+}
+
 int64_t disk_crash(struct disk *d, struct rng *rng)
 {
     int64_t lost = 0;
@@ -441,6 +457,7 @@ int64_t disk_crash(struct disk *d, struct rng *rng)
             resize(&f->now, keep);
             make_durable(f);
         } else {
+            keep_some_sectors(f, rng);
             f->now.size = 0;
             buffer_append(&f->now, f->synced.data, f->synced.size);
         }

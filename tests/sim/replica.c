@@ -126,6 +126,7 @@ static struct partition_config config_of(const struct sim *s, const struct image
                                  .replica_lag_time_max_ms = s->plan.lag_ms};
     const struct image_topic *topic = img ? image_find_topic(img, SLICE(TOPIC)) : NULL;
     c.log.segment_bytes = 1024;
+    c.log.fill_after_flushes = s->seed % 4 == 0 ? 3 : 0;
     c.log.file_delete_delay_ms = 200;
     /* Time stamps are the records' numbers, so they seem to be of 1970. */
     c.log.segment_ms = c.log.retention_ms = WALL_MS + 100 * DAY_MS;
