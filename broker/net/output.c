@@ -2,6 +2,8 @@
 #include "broker/net/output.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +12,8 @@
 #define COPIED_PIECE_MAX (32 << 10)  /* for larger pieces sendfile is cheaper */
 #define COPIED_BYTES_MAX (256 << 10) /* of all copied pieces that wait for a slow client */
 #define TINY_PIECE_MAX   1024        /* sendfile needs this much memory for a piece anyway */
-#define PIECE_BYTES      (64 << 10)  /* under TLS, read from a file at a time */
+#define TLS_WRITE_MAX    (16 << 10)
+#define PIECE_BYTES      (64 << 10) /* under TLS, read from a file at a time */
 
 struct late {
     struct list link;
@@ -162,6 +165,8 @@ bool output_add(struct output *o, struct wire_writer *answer)
     size_t done = 0, taken = 0, count = answer->splices.count;
     struct wire_splice *splices = answer->splices.items;
     bool all = true;
+    if (o->tls != NULL && output_size(o) == 0 && tls_kernel_sends(o->tls))
+        o->tls = NULL;
     if (output_size(o) == 0)
         o->copied_bytes = 0;
     for (; all && taken < count; taken += all) {
@@ -195,7 +200,7 @@ static bool make_ready(struct output *o)
     return true;
 }
 
-ssize_t output_write(struct output *o, int fd)
+static ssize_t write_some(struct output *o, int fd)
 {
     if (o->tls == NULL)
         return evbuffer_write(o->ready, fd);
@@ -203,4 +208,25 @@ ssize_t output_write(struct output *o, int fd)
         if (!make_ready(o))
             return 0;
     return tls_write(o->tls, o->ready);
+}
+
+static void cork(struct output *o, int fd, bool on)
+{
+    if (o->corked != on)
+        setsockopt(fd, IPPROTO_TCP, TCP_CORK, &(int){on}, sizeof(int));
+    o->corked = on;
+}
+
+ssize_t output_write(struct output *o, int fd)
+{
+    /* A large answer takes several writes. Each would be a packet, and wake the client. */
+    if (output_size(o) > (o->tls != NULL ? TLS_WRITE_MAX : COPIED_PIECE_MAX))
+        cork(o, fd, true);
+    errno = 0;
+    ssize_t n = write_some(o, fd);
+    int err = errno;
+    if (n <= 0 || output_size(o) == 0)
+        cork(o, fd, false);
+    errno = err;
+    return n;
 }

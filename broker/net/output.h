@@ -17,8 +17,9 @@
 
 struct output {
     struct evbuffer *ready;
-    struct tls_conn *tls; /* NULL: a plain connection; not owned */
+    struct tls_conn *tls; /* NULL: a plain connection, or the kernel encrypts; not owned */
     struct list late;     /* TLS only */
+    bool corked;          /* the socket sends full packets only */
     size_t late_bytes;
     size_t copied_bytes; /* bytes copied from files since the output was last empty */
 };

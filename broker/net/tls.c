@@ -198,6 +198,8 @@ static SSL_CTX *context_new(struct tls *t)
      * data is noticed. */
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                      SSL_OP_IGNORE_UNEXPECTED_EOF);
+    if (!t->connects && !t->nodes && config_number(t->config, CONFIG_SSL_KERNEL) != 0)
+        SSL_CTX_set_options(context, SSL_OP_ENABLE_KTLS);
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_id_context(context, (const unsigned char *)"millrace", 8);

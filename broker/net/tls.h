@@ -68,6 +68,8 @@ ssize_t tls_peek(struct tls_conn *c, void *out, size_t size);
 ssize_t tls_recv(struct tls_conn *c, void *out, size_t size);
 /* Returns true if there is decrypted data, for which the socket will not become readable. */
 bool tls_pending(const struct tls_conn *c);
+/* Returns true if the kernel encrypts all that is written to the socket (ssl.kernel.enable). */
+bool tls_kernel_sends(const struct tls_conn *c);
 /* Works like evbuffer_write(). -1 with EINPROGRESS means that the other side has to send something
  * first. */
 ssize_t tls_write(struct tls_conn *c, struct evbuffer *bytes);

@@ -188,6 +188,11 @@ bool tls_pending(const struct tls_conn *c)
     return SSL_pending(c->ssl) > 0;
 }
 
+bool tls_kernel_sends(const struct tls_conn *c)
+{
+    return tls_is_open(c) && BIO_get_ktls_send(SSL_get_wbio(c->ssl));
+}
+
 ssize_t tls_write(struct tls_conn *c, struct evbuffer *bytes)
 {
     size_t size = MIN(evbuffer_get_length(bytes), (size_t)RECORD_BYTES), taken = 0;

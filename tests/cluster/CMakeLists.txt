@@ -12,6 +12,15 @@ foreach(file ${CLUSTER_TESTS})
     ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 endforeach()
 
+set(KERNEL_TLS ${CMAKE_CURRENT_SOURCE_DIR}/kernel_tls $<TARGET_FILE:millrace>)
+add_test(NAME kernel_tls COMMAND ${CMAKE_SOURCE_DIR}/tests/lib/own_kernel ${KERNEL_TLS} needed)
+add_test(NAME kernel_tls_here COMMAND ${CMAKE_SOURCE_DIR}/tests/lib/own_network ${KERNEL_TLS})
+set_tests_properties(kernel_tls kernel_tls_here PROPERTIES
+  LABELS cluster
+  TIMEOUT 300
+  SKIP_RETURN_CODE 77
+  ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
+
 # The same with many rounds, minutes each; by hand: MILLRACE_ROUNDS=50 tests/cluster/run FILE.
 option(NIGHTLY "Register the tests that need minutes" OFF)
 if(NIGHTLY)
