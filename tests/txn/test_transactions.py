@@ -6,7 +6,7 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 import txn
 from millrace_cluster import until
-from raw import api, groups, records
+from raw import api, groups, records, wire
 
 
 def committed(cluster, group, topic):
@@ -197,3 +197,25 @@ def test_next_transaction_begins_anywhere_as_soon_as_the_last_one_ended(cluster,
             assert one.commit_offset_first(conn, group, name, number) == txn.NONE
             assert one.end(True, version=5) == txn.NONE
     assert committed(cluster, group, name) == 19
+
+
+def test_a_transaction_that_ends_during_an_offset_fetch_is_pending_or_committed(
+        cluster, topic, name):
+    """With the offset from before it, the client would copy records twice. The many partitions make
+    the request take so long that the commit falls into it."""
+    unstable = (-1, 88)
+    w = wire.Writer(True).string(name)
+    w.array([topic], lambda t: w.string(t).array(range(30_000), w.i32).tags())
+    stable_only = w.i8(1).tags().done()
+    with txn.Raw(cluster, name) as one:
+        for offset in range(1, 9):
+            until(lambda: one.add_group(name) == txn.NONE, what="the end of the one before")
+            assert one.commit_offset(name, topic, offset) == txn.NONE
+            with cluster.connect(cluster.coordinator(name)) as conn:
+                sent = conn.send(wire.OFFSET_FETCH, 7, stable_only)
+                assert one.end(True) == txn.NONE
+                r = conn.receive(wire.OFFSET_FETCH, 7, sent)
+            r.i32()
+            first = r.array(lambda: (r.string(), r.array(
+                lambda: (r.i32(), r.i64(), r.i32(), r.string(), r.i16(), r.tags()))))[0][1][0]
+            assert (first[1], first[4]) in (unstable, (offset, txn.NONE))
