@@ -6,3 +6,10 @@ foreach(name log log_wire)
   add_dependencies(bench_${name} generated)
   add_dependencies(unit_tests bench_${name})
 endforeach()
+
+add_test(NAME instructions
+         COMMAND sh -c "exec \"$(../lib/venv)\" -B instructions \"$0\"" $<TARGET_FILE:millrace>
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(instructions PROPERTIES
+  TIMEOUT 300
+  ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
