@@ -1,208 +1,135 @@
 /*
- * The load of the benchmark: a librdkafka producer that fills one topic.
+ * The load for Millrace and Apache Kafka, with librdkafka. steps.h has its arguments.
  *
- *   load BOOTSTRAP TOPIC ACKS COUNT SIZE RATE
- *
- * Creates TOPIC (6 partitions, 3 replicas) and sends COUNT records of SIZE bytes; as fast as it can
- * when RATE is 0, else evenly at RATE records a second with a short linger. Prints one line:
- * seconds from the first send to the last acknowledgement, the p50, p99 and largest time from send
- * to acknowledgement in ms, and how many records were not acknowledged.
+ * CLIENT_SETTINGS in the environment has more of librdkafka's settings, as "key=value key=value".
+ * With a sasl.username among them, the topic gets an ACL for that user.
  */
 #include <librdkafka/rdkafka.h>
-#include <stdbool.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#define PARTITIONS   6
-#define REPLICAS     3
-#define QUEUED_MAX   "100000"
-#define FLUSH_MS     120000
-#define CREATE_MS    30000
-#define US_PER_SEC   1000000
-#define RANDOM_BYTES 65536
+#include "tests/bench/steps.h"
 
-struct load {
-    int64_t count;
-    int64_t *latencies_us; /* of acknowledged records, in the order of their acknowledgement */
-    int64_t acked;
-    int64_t failed;
-};
+#define WAIT_MS   60000
+#define BATCH_MAX 1000
 
-static int64_t now_us(void)
+static rd_kafka_t *producer;
+static rd_kafka_topic_t *topic;
+static rd_kafka_queue_t *reports;
+static char records[BATCH_MAX][RECORD_BYTES];
+static char error[256];
+
+static void settings_add(rd_kafka_conf_t *conf, const char *settings)
 {
-    struct timespec ts;
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (int64_t)ts.tv_sec * US_PER_SEC + ts.tv_nsec / 1000;
+    char key[128], value[512];
+    for (int size; sscanf(settings, " %127[^=]=%511s%n", key, value, &size) == 2; settings += size)
+        if (rd_kafka_conf_set(conf, key, value, error, sizeof(error)) != RD_KAFKA_CONF_OK)
+            die(key, error);
 }
 
-static void die(const char *what, const char *why)
+static rd_kafka_t *client_new(rd_kafka_type_t type, const struct load *load, const char *settings)
 {
-    fprintf(stderr, "load: %s: %s\n", what, why);
-    exit(1);
-}
-
-static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *msg, void *opaque)
-{
-    struct load *load = opaque;
-    (void)rk;
-    if (msg->err)
-        load->failed++;
-    else
-        load->latencies_us[load->acked++] = now_us() - (int64_t)(intptr_t)msg->_private;
-}
-
-static void set(rd_kafka_conf_t *conf, const char *key, const char *value)
-{
-    char error[256];
-    if (rd_kafka_conf_set(conf, key, value, error, sizeof error) != RD_KAFKA_CONF_OK)
-        die(key, error);
-}
-
-static rd_kafka_t *producer_new(struct load *load, const char *bootstrap, const char *acks,
-                                bool paced)
-{
-    char error[256];
+    char common[512];
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
-    set(conf, "bootstrap.servers", bootstrap);
-    set(conf, "acks", acks);
-    set(conf, "queue.buffering.max.messages", QUEUED_MAX);
-    set(conf, "linger.ms", paced ? "1" : "5");
-    set(conf, "topic.metadata.refresh.interval.ms", "1000");
-    rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
-    rd_kafka_conf_set_opaque(conf, load);
-    rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, error, sizeof error);
-    if (!rk)
-        die("producer", error);
-    return rk;
+    snprintf(common, sizeof(common), "bootstrap.servers=%s socket.nagle.disable=true",
+             load->addresses);
+    settings_add(conf, common);
+    settings_add(conf, settings);
+    if (getenv("CLIENT_SETTINGS") != NULL)
+        settings_add(conf, getenv("CLIENT_SETTINGS"));
+    rd_kafka_conf_set_events(conf, RD_KAFKA_EVENT_DR);
+    rd_kafka_t *client = rd_kafka_new(type, conf, error, sizeof(error));
+    if (client == NULL)
+        die("client", error);
+    return client;
 }
 
-/* Create the topic and wait until every partition has a leader. */
-static void topic_create(rd_kafka_t *rk, const char *topic)
+static rd_kafka_event_t *report_await(const char *what)
 {
-    char error[256];
-    rd_kafka_NewTopic_t *spec =
-        rd_kafka_NewTopic_new(topic, PARTITIONS, REPLICAS, error, sizeof error);
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(rk);
-    rd_kafka_CreateTopics(rk, &spec, 1, NULL, queue);
-    rd_kafka_event_t *event = rd_kafka_queue_poll(queue, CREATE_MS);
-    if (!event || rd_kafka_event_error(event))
-        die("create topic", event ? rd_kafka_event_error_string(event) : "timed out");
+    rd_kafka_event_t *event = rd_kafka_queue_poll(reports, WAIT_MS);
+    if (event == NULL || rd_kafka_event_error(event))
+        die(what, event != NULL ? rd_kafka_event_error_string(event) : "timed out");
+    return event;
+}
+
+static void acl_create(const char *name)
+{
+    char user[128] = "User:";
+    size_t size = sizeof(user) - 5;
+    if (rd_kafka_conf_get(rd_kafka_conf(producer), "sasl.username", user + 5, &size) != 0)
+        return;
+    rd_kafka_AclBinding_t *acl = rd_kafka_AclBinding_new(
+        RD_KAFKA_RESOURCE_TOPIC, name, RD_KAFKA_RESOURCE_PATTERN_LITERAL, user, "*",
+        RD_KAFKA_ACL_OPERATION_ALL, RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW, error, sizeof(error));
+    rd_kafka_CreateAcls(producer, &acl, 1, NULL, reports);
+    rd_kafka_event_t *event = report_await("create ACL");
+    const rd_kafka_error_t *refusal =
+        rd_kafka_acl_result_error(rd_kafka_CreateAcls_result_acls(event, &size)[0]);
+    if (refusal != NULL)
+        die("create ACL", rd_kafka_error_string(refusal));
     rd_kafka_event_destroy(event);
-    rd_kafka_queue_destroy(queue);
+    rd_kafka_AclBinding_destroy(acl);
+}
+
+static void load_open(const struct load *load)
+{
+    char settings[256];
+    if (load->batch > BATCH_MAX)
+        die("BATCH", "is above 1000");
+    snprintf(settings, sizeof(settings),
+             "acks=all batch.num.messages=%d linger.ms=%d batch.size=1048000 "
+             "message.max.bytes=1048000 allow.auto.create.topics=false",
+             (int)load->batch, load->batch > 1 ? 5 : 0);
+    producer = client_new(RD_KAFKA_PRODUCER, load, settings);
+    reports = rd_kafka_queue_get_main(producer);
+    acl_create(load->name);
+    rd_kafka_NewTopic_t *spec = rd_kafka_NewTopic_new(load->name, 1, -1, error, sizeof(error));
+    rd_kafka_CreateTopics(producer, &spec, 1, NULL, reports);
+    rd_kafka_event_destroy(report_await("create topic"));
     rd_kafka_NewTopic_destroy(spec);
-
-    int ready = 0;
-    for (int64_t end = now_us() + CREATE_MS * 1000LL; ready < PARTITIONS && now_us() < end;) {
-        const struct rd_kafka_metadata *md = NULL;
-        rd_kafka_topic_t *rkt = rd_kafka_topic_new(rk, topic, NULL);
-        ready = 0;
-        if (!rd_kafka_metadata(rk, 0, rkt, &md, 5000) && md->topic_cnt == 1) {
-            for (int i = 0; i < md->topics[0].partition_cnt; i++)
-                ready += md->topics[0].partitions[i].leader >= 0;
-        }
-        if (md)
-            rd_kafka_metadata_destroy(md);
-        rd_kafka_topic_destroy(rkt);
-        rd_kafka_poll(rk, 50);
-    }
-    if (ready < PARTITIONS)
-        die("create topic", "partitions without a leader");
+    topic = rd_kafka_topic_new(producer, load->name, NULL);
+    for (size_t i = 0; i < sizeof(records); i++)
+        records[i / RECORD_BYTES][i % RECORD_BYTES] = (char)rand();
 }
 
-static void wait_until(rd_kafka_t *rk, int64_t due_us)
+static void load_send(const struct load *load)
 {
-    rd_kafka_poll(rk, 0);
-    for (int64_t left = due_us - now_us(); left > 0; left = due_us - now_us()) {
-        struct timespec nap = {0, (left < 500 ? left : 500) * 1000};
-        nanosleep(&nap, NULL);
-        rd_kafka_poll(rk, 0);
+    for (int i = 0; i < load->batch; i++)
+        if (rd_kafka_produce(topic, 0, 0, records[i], RECORD_BYTES, NULL, 0, NULL) != 0)
+            die("produce", rd_kafka_err2str(rd_kafka_last_error()));
+}
+
+static void load_await(const struct load *load)
+{
+    static int64_t awaited, acknowledged;
+    for (awaited += load->batch; acknowledged < awaited;) {
+        rd_kafka_event_t *event = report_await("produce");
+        acknowledged += (int64_t)rd_kafka_event_message_count(event);
+        rd_kafka_event_destroy(event);
     }
 }
 
-/* One acknowledged record for each partition: connections are open, leaders and followers at work.
- * Just after its creation a topic may be unknown to some node, so this is tried again. */
-static void warm_up(rd_kafka_t *rk, struct load *load, const char *topic)
+static void load_consume(const struct load *load)
 {
-    int64_t end_us = now_us() + CREATE_MS * 1000LL;
-    do {
-        if (now_us() > end_us)
-            die("warm up", "not acknowledged");
-        load->acked = 0;
-        for (int32_t i = 0; i < PARTITIONS; i++)
-            rd_kafka_producev(rk, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(i),
-                              RD_KAFKA_V_VALUE("warm", 4), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
-                              RD_KAFKA_V_OPAQUE((void *)(intptr_t)now_us()), RD_KAFKA_V_END);
-        rd_kafka_flush(rk, FLUSH_MS);
-        rd_kafka_poll(rk, 100);
-    } while (load->acked < PARTITIONS);
-    load->acked = 0;
-    load->failed = 0;
-}
-
-static void send_all(rd_kafka_t *rk, struct load *load, const char *topic, size_t size,
-                     int64_t rate)
-{
-    char *data = malloc(size + RANDOM_BYTES);
-    for (size_t i = 0; i < size + RANDOM_BYTES; i++)
-        data[i] = (char)rand();
-
-    int64_t began_us = now_us();
+    /* With a full queue librdkafka would pause for a second. */
+    rd_kafka_t *consumer = client_new(
+        RD_KAFKA_CONSUMER, load, "queued.min.messages=10000000 queued.max.messages.kbytes=2000000");
+    rd_kafka_topic_t *source = rd_kafka_topic_new(consumer, load->name, NULL);
+    const struct rd_kafka_metadata *leaders;
+    if (rd_kafka_metadata(consumer, 0, source, &leaders, WAIT_MS) != 0 ||
+        rd_kafka_consume_start(source, 0, 0) != 0)
+        die("consume", "it cannot start");
+    rd_kafka_metadata_destroy(leaders);
     for (int64_t i = 0; i < load->count; i++) {
-        if (rate)
-            wait_until(rk, began_us + i * US_PER_SEC / rate);
-        rd_kafka_resp_err_t err;
-        while ((err = rd_kafka_producev(
-                    rk, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION((int32_t)(i % PARTITIONS)),
-                    RD_KAFKA_V_VALUE(data + i * 7919 % RANDOM_BYTES, size),
-                    RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
-                    RD_KAFKA_V_OPAQUE((void *)(intptr_t)now_us()), RD_KAFKA_V_END)))
-            if (err == RD_KAFKA_RESP_ERR__QUEUE_FULL)
-                rd_kafka_poll(rk, 100);
-            else
-                die("produce", rd_kafka_err2str(err));
-        if (i % 64 == 0)
-            rd_kafka_poll(rk, 0);
+        rd_kafka_message_t *record = rd_kafka_consume(source, 0, WAIT_MS);
+        if (record == NULL || record->err)
+            die("consume", record != NULL ? rd_kafka_message_errstr(record) : "timed out");
+        rd_kafka_message_destroy(record);
     }
-    rd_kafka_flush(rk, FLUSH_MS);
-    free(data);
-}
-
-static int compare(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
-}
-
-static double percentile_ms(const struct load *load, int percent)
-{
-    if (load->acked == 0)
-        return 0;
-    return (double)load->latencies_us[(load->acked - 1) * percent / 100] / 1000;
 }
 
 int main(int argc, char **argv)
 {
-    if (argc != 7)
-        die("usage", "load BOOTSTRAP TOPIC ACKS COUNT SIZE RATE");
-    struct load load = {.count = atoll(argv[4])};
-    load.latencies_us = calloc((size_t)load.count + PARTITIONS, sizeof *load.latencies_us);
-    int64_t rate = atoll(argv[6]);
-
-    rd_kafka_t *rk = producer_new(&load, argv[1], argv[3], rate != 0);
-    topic_create(rk, argv[2]);
-    warm_up(rk, &load, argv[2]);
-    int64_t began_us = now_us();
-    send_all(rk, &load, argv[2], (size_t)atoll(argv[5]), rate);
-    double seconds = (double)(now_us() - began_us) / US_PER_SEC;
-    rd_kafka_destroy(rk);
-
-    qsort(load.latencies_us, (size_t)load.acked, sizeof *load.latencies_us, compare);
-    printf("%.3f %.3f %.3f %.3f %lld\n", seconds, percentile_ms(&load, 50),
-           percentile_ms(&load, 99), percentile_ms(&load, 100),
-           (long long)(load.count - load.acked));
-    free(load.latencies_us);
-    return 0;
+    return steps_run(&(struct system){load_open, load_send, load_await, load_consume}, argc, argv);
 }

@@ -1,13 +1,13 @@
 """What is measured: clusters of either kind, their load programs, the table of the results."""
-import os
 import pathlib
 import subprocess
 import sys
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests" / "lib"), str(ROOT / "tests" / "lib" / "kafka")]
 
-from kafka_cluster import build_dir  # noqa: E402
+from kafka_cluster import build_dir, class_path  # noqa: E402
 from ports import port_block  # noqa: E402
 
 TARGETS = {
@@ -19,11 +19,7 @@ TARGETS = {
 
 def cpu_seconds(pids):
     """Of all of them together, since they began."""
-    total = 0
-    for pid in pids:
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / os.sysconf("SC_CLK_TCK")
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # clock_getcpuclockid(3)
 
 
 class Cluster:
@@ -31,8 +27,11 @@ class Cluster:
 
     def __init__(self, target, folder):
         script, options = TARGETS[target]
+        self.port = port_block()
         self.command = [str(ROOT / script), "--dir", str(folder / "state"), "--port",
-                        str(port_block()), *options]
+                        str(self.port), *options]
+        if target == "kafka":
+            class_path()  # fetched now, so that it does not count as time of the start
 
     def do(self, *words):
         done = subprocess.run([*self.command, *words], capture_output=True, text=True, timeout=240,
@@ -49,7 +48,8 @@ def build(name, *sources):
     """The load program with that name, with other files of the tree."""
     source = pathlib.Path(__file__).resolve().parent / f"{name}.c"
     program = build_dir() / f"bench-{name}"
-    if not program.exists() or program.stat().st_mtime < source.stat().st_mtime:
+    if not program.exists() or program.stat().st_mtime < max(
+            (ROOT / each).stat().st_mtime for each in (source, *sources)):
         subprocess.run(["cc", "-O2", "-std=gnu17", "-Wall", "-Wextra", "-I", str(ROOT),
                         "-o", str(program), str(source), *(str(ROOT / s) for s in sources),
                         "-lrdkafka", "-pthread"], check=True)

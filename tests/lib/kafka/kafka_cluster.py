@@ -166,6 +166,8 @@ class KafkaCluster:
                 "share.coordinator.state.topic.replication.factor": min(count, 3),
                 **self.settings,
             }
+            if "more.listeners" in settings:  # in them, {node} stands for the node's number
+                settings["listeners"] += "," + settings.pop("more.listeners").format(node=node)
             text = "".join(f"{key}={value}\n" for key, value in settings.items())
             (folder / "server.properties").write_text(text)
         self._format_storage()

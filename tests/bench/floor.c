@@ -1,0 +1,191 @@
+/*
+ * The floor: the least that three replicas and acks=all cost on this machine.
+ *
+ *   floor synced|cached FILE PORT [FOLLOWER_PORT FOLLOWER_PORT]      a server on loopback
+ *   floor ADDRESSES NAME COUNT BATCH WINDOW RATE                     the load (steps.h)
+ *
+ * The leader passes the bytes that arrive on to two followers, and appends them to its file. Each
+ * follower appends them to its own, and says how many it has. The leader tells the client how many
+ * all three have. With `synced`, bytes count after an fdatasync, which covers all that came since
+ * the last one. When the client has closed its side, the leader sends its file back.
+ *
+ * There is no protocol, checksum, index or partition. What a broker costs above this is its own.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/sendfile.h>
+#include <unistd.h>
+
+#include "tests/bench/steps.h"
+
+static char piece[256 << 10]; /* received and passed on at a time; it fits the processor's cache */
+
+static ssize_t must(ssize_t result, const char *what)
+{
+    if (result < 0)
+        die(what, strerror(errno));
+    return result;
+}
+
+static void write_all(int fd, const void *data, size_t size)
+{
+    for (size_t done = 0; done < size;)
+        done += (size_t)must(write(fd, (const char *)data + done, size - done), "write");
+}
+
+static int socket_open(const char *port, bool listens)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_port = htons((uint16_t)atoi(port)),
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    must((listens ? bind : connect)(fd, (struct sockaddr *)&address, sizeof(address)), port);
+    if (listens)
+        must(listen(fd, 1), "listen");
+    return fd;
+}
+
+/* Returns the newest count of bytes that a server has sent. Loopback does not tear them. */
+static int64_t count_read(int fd)
+{
+    int64_t counts[512];
+    ssize_t size = must(read(fd, counts, sizeof(counts)), "read");
+    if (size == 0 || size % 8 != 0)
+        die("floor", "a server is gone");
+    return counts[size / 8 - 1];
+}
+
+/* --- A server --- */
+
+struct server {
+    struct pollfd sockets[3]; /* towards the client, and the followers */
+    int count;                /* of sockets */
+    int file;
+    bool synced;
+    pthread_mutex_t lock;
+    pthread_cond_t more;
+    int64_t written, told; /* guarded by lock */
+    int64_t has[3];        /* guarded by lock; the bytes that count here, and at the followers */
+};
+
+static void note(struct server *s, int replica, int64_t bytes)
+{
+    pthread_mutex_lock(&s->lock);
+    s->has[replica] = bytes;
+    for (int i = 0; i < s->count; i++)
+        bytes = MIN(bytes, s->has[i]);
+    if (bytes > s->told)
+        write_all(s->sockets[0].fd, &bytes, sizeof(bytes));
+    s->told = bytes;
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void *sync_all(void *arg)
+{
+    for (struct server *s = arg;;) {
+        pthread_mutex_lock(&s->lock);
+        while (s->written == s->has[0])
+            pthread_cond_wait(&s->more, &s->lock);
+        int64_t written = s->written;
+        pthread_mutex_unlock(&s->lock);
+        must(fdatasync(s->file), "fdatasync");
+        note(s, 0, written);
+    }
+    return NULL;
+}
+
+/* Takes what has arrived. Returns false at the end. */
+static bool take(struct server *s)
+{
+    ssize_t size = must(read(s->sockets[0].fd, piece, sizeof(piece)), "read");
+    for (int i = 1; i < s->count; i++)
+        write_all(s->sockets[i].fd, piece, (size_t)size);
+    write_all(s->file, piece, (size_t)size);
+    pthread_mutex_lock(&s->lock);
+    s->written += size;
+    pthread_mutex_unlock(&s->lock);
+    if (s->synced)
+        pthread_cond_signal(&s->more);
+    else
+        note(s, 0, s->written);
+    return size > 0;
+}
+
+static _Noreturn void serve(int argc, char **argv)
+{
+    struct server s = {.count = argc - 3,
+                       .file = (int)must(open(argv[2], O_RDWR | O_CREAT | O_TRUNC, 0600), argv[2]),
+                       .synced = strcmp(argv[1], "synced") == 0,
+                       .lock = PTHREAD_MUTEX_INITIALIZER,
+                       .more = PTHREAD_COND_INITIALIZER};
+    for (int i = 0; i < s.count; i++)
+        s.sockets[i] = (struct pollfd){socket_open(argv[3 + i], i == 0), POLLIN, POLLIN};
+    s.sockets[0].fd = (int)must(accept(s.sockets[0].fd, NULL, NULL), "accept");
+    signal(SIGPIPE, SIG_IGN);
+    pthread_t thread;
+    if (s.synced)
+        pthread_create(&thread, NULL, sync_all, &s);
+    do {
+        if (s.count > 1)
+            must(poll(s.sockets, (nfds_t)s.count, -1), "poll");
+        for (int i = 1; i < s.count; i++)
+            if (s.sockets[i].revents != 0)
+                note(&s, i, count_read(s.sockets[i].fd));
+    } while (s.sockets[0].revents == 0 || take(&s));
+    for (off_t at = 0; at < s.written && sendfile(s.sockets[0].fd, s.file, &at, 1 << 20) > 0;)
+        continue;
+    for (;;)
+        pause(); /* the caller still reads this process's CPU time */
+}
+
+/* --- The load --- */
+
+static int leader;
+static char *batch;
+
+static void load_open(const struct load *load)
+{
+    leader = socket_open(load->addresses + strcspn(load->addresses, ":") + 1, false);
+    batch = malloc((size_t)load->batch * RECORD_BYTES);
+    for (int64_t i = 0; i < load->batch * RECORD_BYTES; i++)
+        batch[i] = (char)rand();
+}
+
+static void load_send(const struct load *load)
+{
+    write_all(leader, batch, (size_t)load->batch * RECORD_BYTES);
+}
+
+static void load_await(const struct load *load)
+{
+    static int64_t awaited, acknowledged;
+    for (awaited += load->batch * RECORD_BYTES; acknowledged < awaited;)
+        acknowledged = count_read(leader);
+}
+
+static void load_consume(const struct load *load)
+{
+    shutdown(leader, SHUT_WR);
+    for (int64_t left = load->count * RECORD_BYTES, size; left > 0; left -= size)
+        if ((size = must(read(leader, piece, sizeof(piece)), "read")) == 0)
+            die("floor", "the leader is gone");
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 4 || argc == 6)
+        serve(argc, argv);
+    return steps_run(&(struct system){load_open, load_send, load_await, load_consume}, argc, argv);
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"log"
+	"strings"
+
+	"github.com/rabbitmq/rabbitmq-stream-go-client/pkg/amqp"
+	"github.com/rabbitmq/rabbitmq-stream-go-client/pkg/message"
+	"github.com/rabbitmq/rabbitmq-stream-go-client/pkg/stream"
+)
+
+type rabbitStream struct {
+	env       *stream.Environment
+	name      string
+	producer  *stream.Producer
+	confirmed chan bool
+}
+
+func openRabbit(addresses, name string, inFlight int) system {
+	first, _, _ := strings.Cut(addresses, ",")
+	options := stream.NewEnvironmentOptions().SetUri("rabbitmq-stream://guest:guest@" + first)
+	env := must(stream.NewEnvironment(options.SetNoDelay(true)))
+	check(env.DeclareStream(name, stream.NewStreamOptions()))
+	if followers := must(env.StreamMetaData(name)).Replicas; len(followers) != 2 {
+		log.Fatalf("the stream has %d followers, not 2", len(followers))
+	}
+	s := &rabbitStream{env, name, must(env.NewProducer(name, nil)), make(chan bool, inFlight)}
+	confirmations := s.producer.NotifyPublishConfirmation()
+	go func() {
+		for some := range confirmations {
+			for _, one := range some {
+				s.confirmed <- one.IsConfirmed()
+			}
+		}
+	}()
+	return s
+}
+
+func (s *rabbitStream) send(record []byte, count int) {
+	batch := make([]message.StreamMessage, count)
+	for i := range batch {
+		batch[i] = amqp.NewMessage(record)
+	}
+	check(s.producer.BatchSend(batch))
+}
+
+func (s *rabbitStream) await() {
+	if !<-s.confirmed {
+		log.Fatal("a record was not confirmed")
+	}
+}
+
+func (s *rabbitStream) consume(count int) {
+	done := make(chan bool)
+	each := func(stream.ConsumerContext, *amqp.Message) {
+		if count--; count == 0 {
+			close(done)
+		}
+	}
+	options := stream.NewConsumerOptions().SetOffset(stream.OffsetSpecification{}.First())
+	must(s.env.NewConsumer(s.name, each, options.SetCRCCheck(false)))
+	<-done
+}
