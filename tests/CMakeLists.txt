@@ -7,6 +7,8 @@ foreach(folder proto replication coord broker cli)
     string(REPLACE "test_" "unit_${folder}_" name ${base})
     add_executable(${name} EXCLUDE_FROM_ALL ${source})
     target_link_libraries(${name} PRIVATE mr_${folder} ${CMOCKA_LIBRARY})
+    target_compile_options(${name} PRIVATE -O0
+                           $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>) # quicker to build
     add_dependencies(${name} generated)
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 120)

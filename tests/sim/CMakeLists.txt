@@ -1,16 +1,33 @@
-# replication/ and coord/ once more, with the mutants of proto/base/mutant.h in them. Libraries, so
-# that only what is used is linked.
-file(GLOB_RECURSE SIM_REPLICATION CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/replication/*.c)
-file(GLOB_RECURSE SIM_COORD CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coord/*.c)
-list(FILTER SIM_COORD EXCLUDE REGEX "coord/(quorum|database)/")
-add_library(sim_mutable STATIC EXCLUDE_FROM_ALL ${SIM_REPLICATION} ${SIM_COORD})
-target_compile_definitions(sim_mutable PRIVATE MILLRACE_MUTANTS)
-add_dependencies(sim_mutable generated)
+# replication/ and coord/ with the mutants of proto/base/mutant.h in them. Only files that have a
+# mutant, in themselves or in partition_internal.h, are compiled again.
+set(PLAIN "$<TARGET_OBJECTS:mr_replication>;$<TARGET_OBJECTS:mr_coord>")
+foreach(source ${REPLICATION_SOURCES} ${COORD_SOURCES})
+  file(STRINGS ${source} found REGEX "MUTANT|partition_internal")
+  if(found)
+    list(APPEND MUTATED ${source})
+    file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR} ${source})
+    set(PLAIN "$<FILTER:${PLAIN},EXCLUDE,/${name}>")
+  endif()
+endforeach()
+add_library(sim_mutated OBJECT EXCLUDE_FROM_ALL ${MUTATED})
+target_compile_definitions(sim_mutated PRIVATE MILLRACE_MUTANTS)
+add_dependencies(sim_mutated generated)
 
+# A library, so that only what is used is linked.
+function(mutable_library name left_out)
+  add_library(${name} STATIC EXCLUDE_FROM_ALL
+              "$<FILTER:${PLAIN};$<TARGET_OBJECTS:sim_mutated>,EXCLUDE,${left_out}>")
+  set_target_properties(${name} PROPERTIES LINKER_LANGUAGE C)
+endfunction()
+mutable_library(sim_mutable "coord/(quorum|database)/")
+
+add_library(sim_world OBJECT cli.c journal.c sim.c plan.c net.c quorum.c node.c replica.c
+            folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c
+            txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c)
+target_compile_definitions(sim_world PRIVATE MILLRACE_MUTANTS)
+add_dependencies(sim_world generated)
 foreach(program sim sim_txn)
-  add_executable(${program} main.c cli.c journal.c sim.c plan.c net.c quorum.c node.c replica.c
-                 folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c
-                 txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c)
+  add_executable(${program} main.c $<TARGET_OBJECTS:sim_world>)
   foreach(function thread_start pthread_join nanosleep clock_wall_ms clock_monotonic_ms
                    rng_system_uuid)
     target_link_options(${program} PRIVATE LINKER:--wrap=${function})
@@ -23,12 +40,7 @@ target_compile_definitions(sim_txn PRIVATE MILLRACE_MUTANTS SIM_TXN=true)
 
 # The quorum: all of coord/ but its sockets and its files, over a loop, disk and network of the
 # simulation's own, which take the places of libuv's and of libraft's.
-file(GLOB_RECURSE SIM_QUORUM CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coord/*.c)
-list(FILTER SIM_QUORUM EXCLUDE REGEX
-     "coord/quorum/(quorum_marker|quorum_check|transport[^/]*)\\.c$")
-add_library(sim_quorum_mutable STATIC EXCLUDE_FROM_ALL ${SIM_QUORUM})
-target_compile_definitions(sim_quorum_mutable PRIVATE MILLRACE_MUTANTS)
-add_dependencies(sim_quorum_mutable generated)
+mutable_library(sim_quorum_mutable "coord/quorum/(quorum_marker|quorum_check|transport)")
 add_executable(sim_quorum cli.c journal.c quorum/run.c quorum/events.c quorum/loop.c
                quorum/disk.c quorum/raft_io.c quorum/peers.c quorum/members.c quorum/figure8.c
                quorum/changes.c
