@@ -3,6 +3,7 @@ package main
 import (
 	"log"
 	"strings"
+	"time"
 
 	"github.com/rabbitmq/rabbitmq-stream-go-client/pkg/amqp"
 	"github.com/rabbitmq/rabbitmq-stream-go-client/pkg/message"
@@ -21,8 +22,11 @@ func openRabbit(addresses, name string, inFlight int) system {
 	options := stream.NewEnvironmentOptions().SetUri("rabbitmq-stream://guest:guest@" + first)
 	env := must(stream.NewEnvironment(options.SetNoDelay(true)))
 	check(env.DeclareStream(name, stream.NewStreamOptions()))
-	if followers := must(env.StreamMetaData(name)).Replicas; len(followers) != 2 {
-		log.Fatalf("the stream has %d followers, not 2", len(followers))
+	for end := time.Now().Add(time.Minute); len(must(env.StreamMetaData(name)).Replicas) < 2; {
+		if time.Now().After(end) {
+			log.Fatal("the stream does not get two followers")
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 	s := &rabbitStream{env, name, must(env.NewProducer(name, nil)), make(chan bool, inFlight)}
 	confirmations := s.producer.NotifyPublishConfirmation()
