@@ -6,13 +6,18 @@
 parse() reads the schemas into Api -> Message -> Struct -> Field. CWriter writes C code from that.
 Tests import this file to use parse().
 """
+from __future__ import annotations
+
 import argparse
 import pathlib
 import re
 import sys
+from collections.abc import Callable, Iterable, Iterator
+
+Versions = tuple[int, int]  # the first and the last
 
 # Each type: (C type, suffix of the wire functions, fewest bytes on the wire).
-PRIMITIVES = {
+PRIMITIVES: dict[str, tuple[str, str, int | tuple[int, int]]] = {
     "bool": ("bool", "bool", 1),
     "int8": ("int8_t", "i8", 1),
     "int16": ("int16_t", "i16", 2),
@@ -35,49 +40,49 @@ class SchemaError(Exception):
 
 
 class Field:
-    def __init__(self, name, type_name, is_array, versions):
+    def __init__(self, name: str, type_name: str, is_array: bool, versions: Versions) -> None:
         self.name = name
         self.type = type_name  # of one element, if it is an array; a primitive or a struct's name
         self.is_array = is_array
         self.versions = versions  # (first, last), only those that the parent has
-        self.nullable = None  # (first, last) or None
-        self.tag = None
-        self.default = None  # text as in the schema, or None
+        self.nullable: Versions | None = None
+        self.tag: int | None = None
+        self.default: str | None = None  # as in the schema
         self.ignorable = False
         self.common = False
-        self.struct = None  # Struct, or None for a primitive
+        self.struct: Struct | None = None  # None for a primitive
 
     @property
-    def is_pointer(self):
+    def is_pointer(self) -> bool:
         """A struct that can be null is a pointer; others are embedded."""
         return self.struct is not None and not self.is_array and self.nullable is not None
 
 
 class Struct:
-    def __init__(self, name, versions):
+    def __init__(self, name: str, versions: Versions) -> None:
         self.name = name  # of its C functions
         self.type = name  # C name without "struct "; several APIs may share it
         self.versions = versions
-        self.fields = []
+        self.fields: list[Field] = []
 
-    def own_fields(self):
-        return [f for f in self.fields if f.struct is not None]
+    def inner_structs(self) -> list[tuple[Field, Struct]]:
+        return [(f, f.struct) for f in self.fields if f.struct is not None]
 
 
 class Message:
-    def __init__(self, api, kind):
+    def __init__(self, api: Api, kind: str) -> None:
         self.api = api
         self.kind = kind  # request or response
         self.root = Struct(f"{api.snake}_{kind}", api.versions)
-        self.structs = []  # a struct comes after those that it contains
-        self.shared = {}
+        self.structs: list[Struct] = []  # a struct comes after those that it contains
+        self.shared: dict[str, Struct] = {}
 
-    def order_structs(self):
-        done = []
+    def order_structs(self) -> None:
+        done: list[Struct] = []
 
-        def visit(struct):
-            for field in struct.own_fields():
-                visit(field.struct)
+        def visit(struct: Struct) -> None:
+            for _, inner in struct.inner_structs():
+                visit(inner)
             if struct not in done:
                 done.append(struct)
 
@@ -86,24 +91,24 @@ class Message:
 
 
 class Api:
-    def __init__(self, key, name):
+    def __init__(self, key: int, name: str) -> None:
         self.key = key
         self.name = name
         self.snake = snake_case(name)
-        self.versions = None
+        self.versions: Versions
         self.flexible_from = VERSION_NONE
         self.unstable = False  # whether Kafka calls the last version unstable
-        self.messages = {}
+        self.messages: dict[str, Message] = {}
 
-    def flexible(self, version):
+    def flexible(self, version: int) -> bool:
         return version >= self.flexible_from
 
 
-def snake_case(name):
+def snake_case(name: str) -> str:
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
 
 
-def parse_versions(text, within):
+def parse_versions(text: str, within: Versions) -> Versions:
     match = re.fullmatch(r"(\d+)(\+|-(\d+))?", text)
     if not match:
         raise SchemaError(f"not a version range: {text}")
@@ -118,14 +123,14 @@ def parse_versions(text, within):
 class Parser:
     """Reads one .msg file: header lines, then `request` and `response` with indented fields."""
 
-    def __init__(self, path):
+    def __init__(self, path: pathlib.Path) -> None:
         self.path = path
-        self.api = None
-        self.message = None
-        self.stack = []  # (indent of the fields, Struct)
+        self.api: Api
+        self.message: Message
+        self.stack: list[tuple[int, Struct]] = []  # with the indent of its fields
         self.names = {"request", "response"}  # names of structs
 
-    def parse(self):
+    def parse(self) -> Api:
         for number, line in enumerate(self.path.read_text().splitlines(), 1):
             text = line.split("#")[0].rstrip()
             if not text:
@@ -143,7 +148,7 @@ class Parser:
             raise SchemaError(f"{self.path}: needs a request and a response")
         return self.api
 
-    def line(self, indent, words):
+    def line(self, indent: int, words: list[str]) -> None:
         if indent > 0:
             self.field_line(indent, words)
         elif words[0] == "api":
@@ -160,7 +165,7 @@ class Parser:
         else:
             raise SchemaError(f"unknown word {words[0]}")
 
-    def field_line(self, indent, words):
+    def field_line(self, indent: int, words: list[str]) -> None:
         while self.stack[-1][0] > indent:
             self.stack.pop()
         if self.stack[-1][0] != indent:
@@ -176,14 +181,14 @@ class Parser:
         if field.struct is not None and field.type not in self.message.shared:
             self.stack.append((indent + 2, field.struct))
 
-    def struct_new(self, name, versions):
+    def struct_new(self, name: str, versions: Versions) -> Struct:
         """Make a struct of this API. Request and response must not have two of one name."""
         if name in self.names:
             raise SchemaError(f"a second struct {name}")
         self.names.add(name)
         return Struct(f"{self.api.snake}_{name}", versions)
 
-    def parse_field(self, parent, words):
+    def parse_field(self, parent: Struct, words: list[str]) -> Field:
         name, type_name, *rest = words
         is_array = type_name.startswith("[]")
         type_name = type_name[2:] if is_array else type_name
@@ -206,7 +211,7 @@ class Parser:
         return field
 
     @staticmethod
-    def attribute(field, name, value):
+    def attribute(field: Field, name: str, value: str) -> None:
         if name == "nullable":
             field.nullable = parse_versions(value, field.versions) if value else field.versions
         elif name == "tag":
@@ -221,7 +226,7 @@ class Parser:
             raise SchemaError(f"unknown attribute {name}")
 
 
-def parse(paths):
+def parse(paths: Iterable[str | pathlib.Path]) -> list[Api]:
     apis = sorted((Parser(pathlib.Path(p)).parse() for p in paths), key=lambda api: api.key)
     for before, after in zip(apis, apis[1:]):
         if before.key == after.key:
@@ -229,7 +234,7 @@ def parse(paths):
     return apis
 
 
-def field_wire_size_min(api, field, version):
+def field_wire_size_min(api: Api, field: Field, version: int) -> int:
     if field.is_array:
         return 1 if api.flexible(version) else 4
     if field.struct is not None:
@@ -238,26 +243,26 @@ def field_wire_size_min(api, field, version):
     return size if isinstance(size, int) else size[1 if api.flexible(version) else 0]
 
 
-def struct_wire_size_min_in(api, struct, version):
+def struct_wire_size_min_in(api: Api, struct: Struct, version: int) -> int:
     present = [f for f in struct.fields
                if f.tag is None and f.versions[0] <= version <= f.versions[1]]
     size = sum(field_wire_size_min(api, f, version) for f in present)
     return size + (1 if api.flexible(version) else 0)
 
 
-def struct_wire_size_min(api, struct):
+def struct_wire_size_min(api: Api, struct: Struct) -> int:
     first, last = struct.versions
     return min(struct_wire_size_min_in(api, struct, v) for v in range(first, last + 1))
 
 
-def element_wire_size_min(api, field):
+def element_wire_size_min(api: Api, field: Field) -> int:
     if field.struct is not None:
         return max(1, struct_wire_size_min(api, field.struct))
     size = PRIMITIVES[field.type][2]
     return size if isinstance(size, int) else min(size)
 
 
-def range_condition(versions, within):
+def range_condition(versions: Versions, within: Versions) -> str | None:
     """A C condition on `version`, or None if it is always true."""
     parts = []
     if versions[0] > within[0]:
@@ -270,22 +275,22 @@ def range_condition(versions, within):
 class CWriter:
     """Writes the C code of all messages: header() and source()."""
 
-    def __init__(self, apis):
+    def __init__(self, apis: list[Api]) -> None:
         self.apis = apis
-        self.api = None
-        self.message = None
-        self.lines = []
-        self.types = {}  # lines of each struct's definition
+        self.api: Api
+        self.message: Message
+        self.lines: list[str] = []
+        self.types: dict[str, list[str]] = {}  # lines of each struct's definition
 
-    def put(self, text="", depth=0):
+    def put(self, text: str = "", depth: int = 0) -> None:
         self.lines.append("    " * depth + text if text else "")
 
-    def take(self):
+    def take(self) -> str:
         text = "\n".join(self.lines) + "\n"
         self.lines = []
         return text
 
-    def each_message(self):
+    def each_message(self) -> Iterator[Message]:
         for self.api in self.apis:
             for kind in ("request", "response"):
                 self.message = self.api.messages[kind]
@@ -293,7 +298,7 @@ class CWriter:
 
     # The header
 
-    def header(self):
+    def header(self) -> str:
         self.put("/* Written by proto/gen.py from proto/schema. */")
         self.put("#pragma once")
         self.put()
@@ -315,14 +320,14 @@ class CWriter:
             self.prototypes(message)
         return self.take()
 
-    def c_type(self, field):
+    def c_type(self, field: Field) -> str:
         if field.struct is not None:
             return f"struct {field.struct.type}"
         if field.type == "records" and self.message.kind == "response":
             return "struct records"
         return PRIMITIVES[field.type][0]
 
-    def struct_definition(self, struct):
+    def struct_definition(self, struct: Struct) -> None:
         begin = len(self.lines)
         self.put(f"struct {struct.type} {{")
         if not struct.fields:
@@ -348,7 +353,7 @@ class CWriter:
             del self.lines[begin:]
         self.types[struct.type] = lines
 
-    def prototypes(self, message):
+    def prototypes(self, message: Message) -> None:
         for struct in message.structs:
             name = struct.name
             self.put(f"void {name}_init(struct {struct.type} *out);")
@@ -362,7 +367,7 @@ class CWriter:
 
     # Defaults
 
-    def default_value(self, field):
+    def default_value(self, field: Field) -> str | None:
         """The C value of a missing field; None if it is all zero."""
         text = field.default
         if field.is_array:
@@ -382,7 +387,7 @@ class CWriter:
             return f"INT64_C({value})"
         return "INT32_MIN" if value == -(1 << 31) else str(value)
 
-    def init_functions(self, struct):
+    def init_functions(self, struct: Struct) -> None:
         name = struct.name
         values = []
         for field in struct.fields:
@@ -401,14 +406,14 @@ class CWriter:
             self.put("};", 1)
         else:
             self.put(f"*out = (struct {struct.type}){{0}};", 1)
-        for field in struct.own_fields():
+        for field, inner in struct.inner_structs():
             if not field.is_array and not field.is_pointer:
-                self.put(f"{field.struct.name}_init(&out->{field.name});", 1)
+                self.put(f"{inner.name}_init(&out->{field.name});", 1)
         self.put("}")
         if struct is not self.message.root:
             self.array_function(struct)
 
-    def array_function(self, struct):
+    def array_function(self, struct: Struct) -> None:
         name = struct.name
         self.put()
         self.put(f"struct {struct.type} *{name}_array(struct arena *arena, int32_t count)")
@@ -424,19 +429,19 @@ class CWriter:
 
     # Decoders
 
-    def flexible_value(self, struct):
+    def flexible_value(self, struct: Struct) -> str:
         if self.api.flexible_from <= struct.versions[0]:
             return "true"
         if self.api.flexible_from > struct.versions[1]:
             return "false"
         return f"version >= {self.api.flexible_from}"
 
-    def nullable_value(self, field):
+    def nullable_value(self, field: Field) -> str:
         if field.nullable is None:
             return "false"
         return range_condition(field.nullable, field.versions) or "true"
 
-    def get_value(self, field):
+    def get_value(self, field: Field) -> str:
         """A C expression that reads one element of a primitive type."""
         suffix = PRIMITIVES[field.type][1]
         if field.type not in LENGTH_PREFIXED:
@@ -447,7 +452,7 @@ class CWriter:
         flexible = "true" if field.tag is not None else "flexible"
         return f"wire_get_{suffix}(r, {flexible}, {nullable})"
 
-    def decode_value(self, field, depth):
+    def decode_value(self, field: Field, depth: int) -> None:
         target = f"out->{field.name}"
         flexible = "true" if field.tag is not None else "flexible"
         if field.is_array:
@@ -459,7 +464,7 @@ class CWriter:
                 self.put(f"{field.struct.name}_read(r, version, item);", depth + 1)
             else:
                 self.put(f"*item = {self.get_value(field)};", depth + 1)
-        elif field.is_pointer:
+        elif field.struct is not None and field.is_pointer:
             self.put(f"{target} = wire_get_presence(r, sizeof(*{target}));", depth)
             self.put(f"if ({target} != NULL)", depth)
             self.put(f"{field.struct.name}_read(r, version, {target});", depth + 1)
@@ -468,11 +473,12 @@ class CWriter:
         else:
             self.put(f"{target} = {self.get_value(field)};", depth)
 
-    def uses_flexible(self, struct):
+    def uses_flexible(self, struct: Struct) -> bool:
         return any(f.tag is None and (f.is_array or f.type in LENGTH_PREFIXED)
                    for f in struct.fields)
 
-    def put_guarded(self, field, struct, write_value):
+    def put_guarded(self, field: Field, struct: Struct,
+                    write_value: Callable[[Field, int], None]) -> None:
         condition = range_condition(field.versions, struct.versions)
         if condition:
             self.put(f"if ({condition}) {{", 1)
@@ -481,7 +487,7 @@ class CWriter:
         else:
             write_value(field, 1)
 
-    def read_function(self, struct):
+    def read_function(self, struct: Struct) -> None:
         flexible = self.flexible_value(struct)
         self.put()
         self.put(f"static void {struct.name}_read(struct wire_reader *r, int16_t version, "
@@ -499,7 +505,7 @@ class CWriter:
         self.read_tags(struct, flexible)
         self.put("}")
 
-    def read_tags(self, struct, flexible):
+    def read_tags(self, struct: Struct, flexible: str) -> None:
         if flexible == "false":
             return
         if flexible != "true":
@@ -528,7 +534,7 @@ class CWriter:
 
     # Encoders
 
-    def put_value(self, field, value, depth):
+    def put_value(self, field: Field, value: str, depth: int) -> None:
         if field.struct is not None:
             self.put(f"{field.struct.name}_write(w, version, {value});", depth)
             return
@@ -542,7 +548,7 @@ class CWriter:
         flexible = "true" if field.tag is not None else "flexible"
         self.put(f"wire_put_{suffix}(w, {flexible}, {nullable}, {value});", depth)
 
-    def encode_value(self, field, depth):
+    def encode_value(self, field: Field, depth: int) -> None:
         source = f"in->{field.name}"
         flexible = "true" if field.tag is not None else "flexible"
         if field.is_array:
@@ -557,7 +563,7 @@ class CWriter:
         else:
             self.put_value(field, f"&{source}" if field.struct is not None else source, depth)
 
-    def write_function(self, struct):
+    def write_function(self, struct: Struct) -> None:
         flexible = self.flexible_value(struct)
         self.put()
         self.put(f"static void {struct.name}_write(struct wire_writer *w, int16_t version, "
@@ -574,13 +580,13 @@ class CWriter:
         self.write_tags(struct, flexible)
         self.put("}")
 
-    def write_tags(self, struct, flexible):
+    def write_tags(self, struct: Struct, flexible: str) -> None:
         if flexible == "false":
             return
         if flexible != "true":
             self.put(f"if (!({flexible}))", 1)
             self.put("return;", 2)
-        tagged = sorted((f for f in struct.fields if f.tag is not None), key=lambda f: f.tag)
+        tagged = sorted((f for f in struct.fields if f.tag is not None), key=lambda f: f.tag or 0)
         if not tagged:
             self.put("wire_put_uvarint(w, 0);", 1)
             return
@@ -598,7 +604,7 @@ class CWriter:
             self.put("wire_tag_end(w, begin);", 2)
             self.put("}", 1)
 
-    def differs(self, field):
+    def differs(self, field: Field) -> str:
         """A C condition: the field differs from its default, so its tag must be written."""
         source = f"in->{field.name}"
         if field.is_array:
@@ -611,7 +617,7 @@ class CWriter:
             return f"!uuid_is_zero({source})"
         return f"{source} != {self.default_value(field) or '0'}"
 
-    def default_function(self, struct):
+    def default_function(self, struct: Struct) -> None:
         self.put()
         self.put(f"static bool {struct.name}_is_default(const struct {struct.type} *in)")
         self.put("{")
@@ -620,15 +626,15 @@ class CWriter:
 
     # The source
 
-    def tagged_structs(self, message):
+    def tagged_structs(self, message: Message) -> list[Struct]:
         found = []
         for struct in message.structs:
-            for field in struct.own_fields():
-                if field.tag is not None and not field.is_array and field.struct not in found:
-                    found.append(field.struct)
+            for field, inner in struct.inner_structs():
+                if field.tag is not None and not field.is_array and inner not in found:
+                    found.append(inner)
         return found
 
-    def message_functions(self, message):
+    def message_functions(self, message: Message) -> None:
         name = message.root.name
         tagged = self.tagged_structs(message)
         for struct in message.structs:
@@ -656,7 +662,7 @@ class CWriter:
         self.put()
         self.put(f"ANY({name})")
 
-    def growth(self, message):
+    def growth(self, message: Message) -> str:
         """The largest ratio of memory to wire bytes (README.md, "What a frame may cost")."""
         terms = ["GROWTH_MIN"]
         for struct in message.structs:
@@ -669,7 +675,7 @@ class CWriter:
                      for i in range(0, len(terms), 2)]
         return terms[0]
 
-    def source(self):
+    def source(self) -> str:
         self.put("/* Written by proto/gen.py from proto/schema. */")
         self.put('#include "proto/messages.h"')
         self.put()
@@ -702,9 +708,8 @@ class CWriter:
         self.put(f"const size_t api_table_count = {len(self.apis)};")
         return self.take()
 
-
     @staticmethod
-    def offset_in(root, name):
+    def offset_in(root: Struct, name: str) -> str:
         found = any(f.name == name for f in root.fields)
         return f"(int)offsetof(struct {root.name}, {name})" if found else "-1"
 
@@ -733,7 +738,7 @@ SOURCE_MACROS = """
 """
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description="messages.h and messages.c from schemas")
     parser.add_argument("--out", required=True, type=pathlib.Path)
     parser.add_argument("schemas", nargs="+")

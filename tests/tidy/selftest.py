@@ -138,6 +138,7 @@ CASES = [ # check, findings, files
     ("c_format", 1, {"proto/a.c": "int  a;\n"}),
     ("shell", 1, {"tests/run": "#!/usr/bin/env bash\nls $1\n"}),
     ("python", 1, {"tests/lib/tool.py": "import os\n"}),
+    ("python_types", 1, {"proto/tool.py": "def f(x):\n    return x\n"}),
 ]
 
 

@@ -468,6 +468,15 @@ def python(tree):
     yield from run_tool(tree, "pyflakes3", [], tree.python_files(), r"(.+?):(\d+):\d+:? (.*)")
 
 
+@check
+def python_types(tree):
+    """Python outside of tests/ has type annotations, and passes mypy."""
+    sources = [f for f in tree.python_files() if not f.startswith("tests/")]
+    yield from run_tool(tree, "mypy", ["--disallow-untyped-defs", "--scripts-are-modules",
+                                       f"--cache-dir={os.devnull}"],
+                        sources, r"(.+?):(\d+): error: (.*)")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--root", default=ROOT)
