@@ -46,13 +46,15 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_DELETE_OFFSET] =
         "DELETE FROM group_offsets WHERE group_id=? AND topic=? AND partition=?",
     [DATABASE_DELETE_OFFSETS] = "DELETE FROM group_offsets WHERE group_id=?",
-    [DATABASE_DELETE_TOPIC_OFFSETS] = "DELETE FROM group_offsets WHERE topic=?",
+    [DATABASE_DELETE_TOPIC_OFFSETS] =
+        "DELETE FROM group_offsets WHERE topic IN (SELECT value FROM json_each(?))",
     [DATABASE_OUTDATE_PENDING_OFFSET] =
         "UPDATE txn_offsets SET commit_time_ms=-1 WHERE group_id=? AND topic=? AND partition=?",
     [DATABASE_DELETE_PENDING_OFFSET] =
         "DELETE FROM txn_offsets WHERE group_id=? AND topic=? AND partition=?",
     [DATABASE_DELETE_PENDING_OFFSETS] = "DELETE FROM txn_offsets WHERE group_id=?",
-    [DATABASE_DELETE_TOPIC_PENDING_OFFSETS] = "DELETE FROM txn_offsets WHERE topic=?",
+    [DATABASE_DELETE_TOPIC_PENDING_OFFSETS] =
+        "DELETE FROM txn_offsets WHERE topic IN (SELECT value FROM json_each(?))",
     [DATABASE_PUT_TXN] = "INSERT OR REPLACE INTO transactions VALUES(?,?,?,?,?,?,?)",
     [DATABASE_DELETE_TXN] = "DELETE FROM transactions WHERE transactional_id=?",
     [DATABASE_PUT_TXN_OFFSET] = "INSERT OR REPLACE INTO txn_offsets VALUES(?,?,?,?,?,?,?,?,?)",
@@ -621,12 +623,44 @@ void database_give_up(struct database *s)
         atomic_store(&s->given_up, true);
 }
 
+static bool is_of_deleted_topic(const struct change *c)
+{
+    return c->kind == CHANGE_OFFSET_GONE && slice_is_null(c->key);
+}
+
+/* Deleting a topic's offsets reads all offsets. So topics that are deleted one after the other
+ * share one statement, which takes their names as JSON; topic names need no escapes. Returns the
+ * first change that was not written. */
+static const struct change *put_deleted_topics(struct database *s, const struct change *c,
+                                               const struct change *end, const struct image *img)
+{
+    struct change all = *c;
+    struct buffer names = {0};
+    for (; c < end && (c->kind == CHANGE_TOPIC || is_of_deleted_topic(c)); c++) {
+        if (c->kind == CHANGE_TOPIC)
+            put(s, c, img);
+        else
+            buffer_printf(&names, "%c\"" SLICE_FMT "\"", names.size == 0 ? '[' : ',',
+                          SLICE_ARG(c->topic));
+    }
+    buffer_printf(&names, "]");
+    all.topic = buffer_slice(&names);
+    delete_offsets(s, &all);
+    buffer_deinit(&names);
+    return c;
+}
+
 static bool apply_once(struct database *s, int64_t index, const struct changes *changes,
                        const struct image *img)
 {
     run(s, DATABASE_BEGIN);
-    FOR_EACH (change, changes->list.items, changes->list.count)
-        put(s, change, img);
+    const struct change *c = changes->list.items, *end = c + changes->list.count;
+    while (c < end) {
+        if (is_of_deleted_topic(c))
+            c = put_deleted_topics(s, c, end, img);
+        else
+            put(s, c++, img);
+    }
     put_cluster(s, "applied_index", SLICE_NULL, index);
     put_cluster(s, "image_index", SLICE_NULL, img->index);
     return commit(s);

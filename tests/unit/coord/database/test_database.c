@@ -730,10 +730,40 @@ static void refuses_bytes_that_are_no_snapshot(void **unused)
     node_close(&n);
 }
 
+static void topics_deleted_in_one_entry_lose_only_their_earlier_offsets(void **unused)
+{
+    (void)unused;
+    struct node n;
+    struct changes changes = {0};
+    node_open(&n);
+    /* A name after '+' gets an offset, one after '-' is deleted. */
+    for (const char *step = "+a+b+c+d-a-b+a-c"; *step != '\0'; step += 2) {
+        struct change c = {.kind = *step == '+' ? CHANGE_OFFSET : CHANGE_OFFSET_GONE,
+                           .key = *step == '+' ? SLICE("g") : SLICE_NULL,
+                           .topic = slice_of(step + 1, 1)};
+        vec_push(&changes.list, (struct change){.kind = CHANGE_TOPIC});
+        vec_push(&changes.list, c);
+    }
+    struct image *img = metadata_image(n.m);
+    database_apply(n.database, 1, &changes, img);
+    struct arena arena;
+    struct committed_offset *left;
+    int count;
+    arena_init(&arena, 0);
+    assert_int_equal(database_read_offsets(n.database, SLICE("g"), &arena, &left, &count), 0);
+    assert_int_equal(count, 2);
+    assert_true(slice_equals_text(left[0].topic, "a") && slice_equals_text(left[1].topic, "d"));
+    arena_deinit(&arena);
+    image_unref(img);
+    vec_deinit(&changes.list);
+    node_close(&n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_deleted_topic_takes_its_offsets_along),
+        cmocka_unit_test(topics_deleted_in_one_entry_lose_only_their_earlier_offsets),
         cmocka_unit_test(reads_what_was_committed),
         cmocka_unit_test(an_entry_waits_for_room_on_a_full_disk),
         cmocka_unit_test(a_full_quota_is_a_full_disk),
