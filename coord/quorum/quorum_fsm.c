@@ -11,8 +11,9 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
-#define LATER_ENTRIES 64
-#define LATER_BYTES   (1 << 20)
+#define LATER_ENTRIES  64
+#define LATER_BYTES    (1 << 20)
+#define TRAILING_BYTES (16 << 20)
 
 static void publish(struct quorum *q)
 {
@@ -134,6 +135,17 @@ static void snapshot_later(struct quorum *q)
     q->log_bytes = MIN(q->log_bytes, SNAPSHOT_LOG_BYTES - LATER_BYTES);
 }
 
+/* libraft keeps the entries behind a snapshot in memory. If the entries since the last snapshot
+ * were large, it keeps fewer. */
+static void trailing_limit(struct quorum *q)
+{
+    int64_t entries = (int64_t)(raft_last_applied(&q->raft) - q->raft.trail.snapshot.index);
+    int64_t trailing = q->options.snapshot_trailing;
+    if (q->log_bytes > TRAILING_BYTES)
+        trailing = MIN(trailing, 1 + entries * TRAILING_BYTES / q->log_bytes);
+    raft_set_snapshot_trailing(&q->raft, (unsigned)trailing);
+}
+
 static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct quorum *q = fsm->data;
@@ -163,6 +175,7 @@ static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
     (*bufs)[0] = (struct raft_buffer){NULL, 0};
     *n_bufs = 1;
     q->snapshot.bufs = *bufs;
+    trailing_limit(q);
     q->log_bytes = 0;
     raft_set_snapshot_threshold(&q->raft, (unsigned)q->options.snapshot_threshold);
     return 0;

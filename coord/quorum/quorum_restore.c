@@ -98,7 +98,7 @@ static void snapshot_provoke(struct quorum *q)
 {
     struct raft_barrier *req = mem_zalloc(sizeof(*req));
     raft_set_snapshot_threshold(&q->raft, 1);
-    raft_set_snapshot_trailing(&q->raft, TRAILING);
+    q->options.snapshot_trailing = TRAILING;
     if (raft_barrier(&q->raft, req, barrier_done) != 0)
         free(req);
 }

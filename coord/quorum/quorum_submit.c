@@ -24,6 +24,8 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
+#define BATCH_PARTITIONS 1000 /* a batch ends after the command that reaches this */
+
 struct forward_answer {
     struct inbox_message message;
     struct quorum *q;
@@ -137,17 +139,46 @@ static void own_expire(struct own_batch *own, int64_t now_ms)
     }
 }
 
+/* The partitions that a command creates or deletes. Their rows take time however short the command
+ * is, and the node sends no Raft message while it applies an entry. */
+static int32_t partitions_of(struct quorum *q, struct slice command)
+{
+    int kind = command.size > 0 ? command.data[0] : 0;
+    if (kind != COMMAND_CREATE_TOPIC && kind != COMMAND_CREATE_PARTITIONS &&
+        kind != COMMAND_DELETE_TOPIC)
+        return 0;
+    struct command c;
+    struct arena arena;
+    arena_init(&arena, 0);
+    int err = command_decode(command, &arena, &c);
+    arena_deinit(&arena); /* only numbers are read below */
+    if (err != 0)
+        return 0;
+    if (kind == COMMAND_CREATE_TOPIC)
+        return MAX(MAX(c.create_topic.partitions, c.create_topic.assignments_count), 1);
+    if (kind == COMMAND_CREATE_PARTITIONS)
+        return MAX(c.create_partitions.count, 1);
+    struct image *img = metadata_image(q->metadata);
+    const struct image_topic *topic = image_find_topic_by_id(img, c.delete_topic.topic_id);
+    int32_t count = topic != NULL ? topic->partitions_count : 0;
+    image_unref(img);
+    return count;
+}
+
 static void own_compose(struct quorum *q)
 {
     struct own_batch *own = &q->own;
     int32_t count = 0;
     size_t bytes = 0;
-    while (!list_is_empty(&q->queue) && bytes < QUORUM_ENTRY_BYTES && count < QUORUM_COMMANDS_MAX) {
+    int64_t partitions = 0;
+    while (!list_is_empty(&q->queue) && bytes < QUORUM_ENTRY_BYTES && count < QUORUM_COMMANDS_MAX &&
+           partitions < BATCH_PARTITIONS) {
         struct submission *s = CONTAINER_OF(list_pop_front(&q->queue), struct submission, link);
         q->queue_count--;
         list_push_back(&own->submissions, &s->link);
         count++;
         bytes += s->command.size;
+        partitions += partitions_of(q, buffer_slice(&s->command));
     }
     own->active = true;
     own->sequence = q->next_sequence++;
