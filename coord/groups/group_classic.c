@@ -33,9 +33,11 @@ void group_classic_deinit(struct group_classic *g)
         m->join_token = m->sync_token = NULL;
         group_member_remove(g, m);
     }
-    while (g->pending.count > 0)
-        group_pending_remove(g, 0);
-    vec_deinit(&g->pending);
+    group_pending_expire(g, GROUP_NEVER);
+    map_deinit(&g->pending);
+    map_deinit(&g->by_id);
+    map_deinit(&g->by_instance_id);
+    map_deinit(&g->supports);
     group_slice_free(&g->protocol_type);
     group_slice_free(&g->protocol_name);
     group_slice_free(&g->leader);
@@ -72,10 +74,12 @@ void group_refuse_join(struct group_effects *fx, void *token, enum error_code er
     reply->member_id = arena_copy(&fx->arena, member_id);
 }
 
-void group_tokens_fail(struct group_member *m, enum error_code err, struct group_effects *fx)
+void group_tokens_fail(struct group_classic *g, struct group_member *m, enum error_code err,
+                       struct group_effects *fx)
 {
     if (m->join_token != NULL) {
         struct group_reply *reply = group_reply_add(fx, GROUP_REPLY_JOIN, &m->join_token, err);
+        g->joined_count--;
         reply->member_id = arena_copy(&fx->arena, m->id);
     }
     if (m->sync_token != NULL)
@@ -94,10 +98,11 @@ static void members_fill(const struct group_classic *g, struct group_reply *repl
         arena_copy(&fx->arena, group_member_metadata(g, m))};
 }
 
-void group_reply_joined(const struct group_classic *g, struct group_member *m, struct slice leader,
+void group_reply_joined(struct group_classic *g, struct group_member *m, struct slice leader,
                         struct group_effects *fx)
 {
     struct group_reply *reply = group_reply_add(fx, GROUP_REPLY_JOIN, &m->join_token, ERR_NONE);
+    g->joined_count--;
     reply->generation = g->generation;
     reply->protocol_type = arena_copy(&fx->arena, g->protocol_type);
     reply->protocol_name = arena_copy(&fx->arena, g->protocol_name);
@@ -132,17 +137,9 @@ static int64_t rebalance_timeout_ms(const struct group_classic *g)
     return timeout_ms;
 }
 
-int32_t group_joined_count(const struct group_classic *g)
-{
-    int32_t count = 0;
-    GROUP_MEMBERS(m, g)
-    count += m->join_token != NULL;
-    return count;
-}
-
 static bool all_joined(const struct group_classic *g)
 {
-    return g->pending.count == 0 && group_joined_count(g) == g->members_count;
+    return g->pending.count == 0 && g->joined_count == g->members_count;
 }
 
 static void become_empty(struct group_classic *g, struct group_effects *fx)
@@ -284,7 +281,7 @@ void group_member_alive(struct group_member *m, int64_t now_ms)
 void group_member_drop(struct group_classic *g, struct group_member *m, enum error_code err,
                        struct group_effects *fx)
 {
-    group_tokens_fail(m, err, fx);
+    group_tokens_fail(g, m, err, fx);
     group_member_remove(g, m);
     g->shrunk = true;
 }
@@ -296,7 +293,7 @@ static void rejoin_answer(struct group_classic *g, struct group_member *m, enum 
 {
     m->rejoin_number = 0;
     if (err != ERR_NONE) {
-        group_tokens_fail(m, err, fx);
+        group_tokens_fail(g, m, err, fx);
         return;
     }
     group_reply_joined(g, m, m->rejoin_leader, fx);
@@ -328,13 +325,6 @@ void group_classic_persisted(struct group_classic *g, uint64_t number, enum erro
         group_member_alive(m, now_ms);
         group_reply_synced(g, m, fx);
     }
-}
-
-static void expire_pending(struct group_classic *g, int64_t now_ms)
-{
-    for (size_t i = g->pending.count; i-- > 0;)
-        if (g->pending.items[i].deadline_ms <= now_ms)
-            group_pending_remove(g, (int)i);
 }
 
 static void expire_members(struct group_classic *g, int64_t now_ms, struct group_effects *fx)
@@ -375,7 +365,7 @@ void group_classic_tick(struct group_classic *g, int64_t now_ms, struct group_ef
 {
     if (group_classic_deadline(g) > now_ms)
         return;
-    expire_pending(g, now_ms);
+    group_pending_expire(g, now_ms);
     expire_members(g, now_ms, fx);
     group_classic_left(g, now_ms, fx);
     if (g->state == GROUP_PREPARING_REBALANCE && g->join_deadline_ms <= now_ms)
@@ -387,15 +377,15 @@ int64_t group_classic_deadline(const struct group_classic *g)
     int64_t deadline_ms = MIN(g->join_deadline_ms, g->sync_deadline_ms);
     GROUP_MEMBERS(m, g)
     deadline_ms = MIN(deadline_ms, m->deadline_ms);
-    FOR_EACH (p, g->pending.items, g->pending.count)
-        deadline_ms = MIN(deadline_ms, p->deadline_ms);
+    MAP_FOR_EACH (entry, &g->pending)
+        deadline_ms = MIN(deadline_ms, *(const int64_t *)entry->value);
     return deadline_ms;
 }
 
 void group_classic_abandon(struct group_classic *g, enum error_code err, struct group_effects *fx)
 {
     GROUP_MEMBERS(m, g)
-    group_tokens_fail(m, err, fx);
+    group_tokens_fail(g, m, err, fx);
 }
 
 void group_classic_revive(struct group_classic *g, int64_t now_ms)

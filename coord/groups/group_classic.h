@@ -23,6 +23,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
 #include "proto/base/list.h"
+#include "proto/base/map.h"
 #include "proto/base/vec.h"
 #include "proto/errors.h"
 
@@ -64,11 +65,6 @@ struct group_member {
     bool synced;                /* it asked for its assignment in this generation */
 };
 
-struct group_pending {
-    struct slice id;
-    int64_t deadline_ms;
-};
-
 struct group_config {
     int32_t initial_delay_ms;
     int32_t session_min_ms;
@@ -85,7 +81,11 @@ struct group_classic {
     struct slice leader;        /* null: none */
     struct list members;        /* struct group_member.link */
     int32_t members_count;
-    VEC(struct group_pending) pending; /* given out by MEMBER_ID_REQUIRED, not joined yet */
+    int32_t joined_count;             /* members with a join_token */
+    struct map by_id, by_instance_id; /* -> struct group_member */
+    struct map supports;              /* a protocol's name -> struct group_support */
+    /* Ids that MEMBER_ID_REQUIRED gave out, and that have not joined yet -> int64_t deadline_ms */
+    struct map pending;
 
     bool shrunk; /* members left; group_classic_left() rebalances the others */
 

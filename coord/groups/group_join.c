@@ -6,12 +6,14 @@
 
 #define PENDING_MAX 10000 /* most ids in a group that were given out and have not joined yet */
 
-static void join_park(struct group_member *m, void *token, struct group_effects *fx)
+static void join_park(struct group_classic *g, struct group_member *m, void *token,
+                      struct group_effects *fx)
 {
     /* The client has given up its older request. */
     if (m->join_token != NULL)
-        group_tokens_fail(m, ERR_REBALANCE_IN_PROGRESS, fx);
+        group_tokens_fail(g, m, ERR_REBALANCE_IN_PROGRESS, fx);
     m->join_token = token;
+    g->joined_count++;
     m->rejoin_number = 0;
 }
 
@@ -29,7 +31,7 @@ static void join_add(struct group_classic *g, struct slice id, const struct grou
     if (g->members_count == 0)
         group_slice_set(&g->protocol_type, in->protocol_type);
     group_member_add(g, m);
-    m->join_token = in->token;
+    join_park(g, m, in->token, fx);
     /* The member does not know its id yet, so it cannot send heartbeats or join again. */
     m->deadline_ms = now_ms + GROUP_NEW_MEMBER_JOIN_MS;
     g->newcomers = true;
@@ -40,10 +42,10 @@ static void join_add(struct group_classic *g, struct slice id, const struct grou
 static void join_update(struct group_classic *g, struct group_member *m,
                         const struct group_join *in, int64_t now_ms, struct group_effects *fx)
 {
-    group_member_update(m, in);
+    group_member_update(g, m, in);
     if (g->state != GROUP_PREPARING_REBALANCE)
         join_note(NOTE_REJOINED, m, in, fx);
-    join_park(m, in->token, fx);
+    join_park(g, m, in->token, fx);
     group_member_alive(m, now_ms);
     group_rebalance(g, now_ms, fx);
 }
@@ -55,12 +57,12 @@ static void join_replace(struct group_classic *g, struct group_member *m, struct
 {
     bool leads = slice_equal(g->leader, m->id);
     struct slice leader = arena_copy(&fx->arena, g->leader);
-    group_tokens_fail(m, ERR_FENCED_INSTANCE_ID, fx);
-    group_slice_set(&m->id, id);
+    group_tokens_fail(g, m, ERR_FENCED_INSTANCE_ID, fx);
+    group_member_rename(g, m, id);
     if (leads)
         group_slice_set(&g->leader, id);
-    group_member_update(m, in);
-    m->join_token = in->token;
+    group_member_update(g, m, in);
+    join_park(g, m, in->token, fx);
     group_member_alive(m, now_ms);
     join_note(NOTE_RETURNED, m, in, fx);
     if (g->state != GROUP_STABLE || !slice_equal(group_protocol_select(g), g->protocol_name)) {
@@ -99,8 +101,7 @@ static void join_unknown(struct group_classic *g, const struct group_join *in, i
     } else if (g->pending.count >= PENDING_MAX) {
         group_refuse_join(fx, in->token, ERR_GROUP_MAX_SIZE_REACHED, SLICE(""));
     } else {
-        struct group_pending pending = {group_slice_copy(id), now_ms + in->session_timeout_ms};
-        vec_push(&g->pending, pending);
+        group_pending_add(g, id, now_ms + in->session_timeout_ms);
         group_refuse_join(fx, in->token, ERR_MEMBER_ID_REQUIRED, id);
     }
 }
@@ -108,9 +109,7 @@ static void join_unknown(struct group_classic *g, const struct group_join *in, i
 static void join_known(struct group_classic *g, const struct group_join *in, int64_t now_ms,
                        struct group_effects *fx)
 {
-    int pending = slice_is_null(in->instance_id) ? group_pending_find(g, in->member_id) : -1;
-    if (pending >= 0) {
-        group_pending_remove(g, pending);
+    if (slice_is_null(in->instance_id) && group_pending_remove(g, in->member_id)) {
         join_add(g, in->member_id, in, now_ms, fx);
         return;
     }
@@ -127,7 +126,7 @@ static void join_known(struct group_classic *g, const struct group_join *in, int
      * partitions again. */
     if ((g->state == GROUP_COMPLETING_REBALANCE && same) ||
         (g->state == GROUP_STABLE && same && !leads)) {
-        join_park(m, in->token, fx);
+        join_park(g, m, in->token, fx);
         group_member_alive(m, now_ms);
         group_reply_joined(g, m, g->leader, fx);
         return;
@@ -143,7 +142,7 @@ static bool has_room(const struct group_classic *g, const struct group_member *m
     if (g->state == GROUP_EMPTY)
         return true;
     if (g->state == GROUP_PREPARING_REBALANCE)
-        return (m != NULL && m->join_token != NULL) || group_joined_count(g) < size_max;
+        return (m != NULL && m->join_token != NULL) || g->joined_count < size_max;
     return m != NULL || g->members_count < size_max;
 }
 

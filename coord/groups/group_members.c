@@ -3,6 +3,12 @@
 
 #include "coord/groups/group_internal.h"
 
+/* How many members support a protocol. */
+struct group_support {
+    int32_t members;
+    int32_t votes; /* only within group_protocol_select() */
+};
+
 struct slice group_slice_copy(struct slice s)
 {
     if (slice_is_null(s))
@@ -37,7 +43,7 @@ static void protocols_free(struct group_member *m)
     m->protocols_count = 0;
 }
 
-void group_member_update(struct group_member *m, const struct group_join *in)
+static void member_fill(struct group_member *m, const struct group_join *in)
 {
     protocols_free(m);
     m->protocols = mem_zalloc(((size_t)in->protocols_count + 1) * sizeof(*m->protocols));
@@ -57,14 +63,52 @@ struct group_member *group_member_new(struct slice id, const struct group_join *
     m->instance_id = group_slice_copy(in->instance_id);
     m->assignment = group_slice_copy(SLICE(""));
     m->is_new = true;
-    group_member_update(m, in);
+    member_fill(m, in);
     return m;
+}
+
+/* Counts the member's protocols (sign 1), or takes them out (sign -1). */
+static void supports_count(struct group_classic *g, const struct group_member *m, int sign)
+{
+    struct map counted = {0}; /* a member may name a protocol twice */
+    FOR_EACH (p, m->protocols, m->protocols_count) {
+        if (map_put(&counted, p->name, p) != NULL)
+            continue;
+        struct group_support *support = map_find(&g->supports, p->name);
+        if (support == NULL) {
+            support = mem_zalloc(sizeof(*support));
+            map_put(&g->supports, p->name, support);
+        }
+        support->members += sign;
+        if (support->members == 0)
+            free(map_remove(&g->supports, p->name));
+    }
+    map_deinit(&counted);
 }
 
 void group_member_add(struct group_classic *g, struct group_member *m)
 {
     list_push_back(&g->members, &m->link);
     g->members_count++;
+    map_put(&g->by_id, m->id, m);
+    if (!slice_is_null(m->instance_id))
+        map_put(&g->by_instance_id, m->instance_id, m);
+    supports_count(g, m, 1);
+}
+
+void group_member_update(struct group_classic *g, struct group_member *m,
+                         const struct group_join *in)
+{
+    supports_count(g, m, -1);
+    member_fill(m, in);
+    supports_count(g, m, 1);
+}
+
+void group_member_rename(struct group_classic *g, struct group_member *m, struct slice id)
+{
+    map_remove(&g->by_id, m->id);
+    group_slice_set(&m->id, id);
+    map_put(&g->by_id, m->id, m);
 }
 
 void group_member_remove(struct group_classic *g, struct group_member *m)
@@ -72,6 +116,10 @@ void group_member_remove(struct group_classic *g, struct group_member *m)
     CHECK(m->join_token == NULL && m->sync_token == NULL);
     list_remove(&m->link);
     g->members_count--;
+    map_remove(&g->by_id, m->id);
+    if (!slice_is_null(m->instance_id))
+        map_remove(&g->by_instance_id, m->instance_id);
+    supports_count(g, m, -1);
     if (slice_equal(g->leader, m->id))
         group_slice_free(&g->leader);
     protocols_free(m);
@@ -86,23 +134,13 @@ void group_member_remove(struct group_classic *g, struct group_member *m)
 
 struct group_member *group_member_find(const struct group_classic *g, struct slice id)
 {
-    GROUP_MEMBERS(m, g)
-    {
-        if (slice_equal(m->id, id))
-            return m;
-    }
-    return NULL;
+    return map_find(&g->by_id, id);
 }
 
 struct group_member *group_member_find_instance(const struct group_classic *g,
                                                 struct slice instance_id)
 {
-    GROUP_MEMBERS(m, g)
-    {
-        if (!slice_is_null(m->instance_id) && slice_equal(m->instance_id, instance_id))
-            return m;
-    }
-    return NULL;
+    return map_find(&g->by_instance_id, instance_id);
 }
 
 bool group_member_matches(const struct group_member *m, const struct group_join *in)
@@ -116,39 +154,38 @@ bool group_member_matches(const struct group_member *m, const struct group_join 
     return true;
 }
 
-int group_pending_find(const struct group_classic *g, struct slice id)
+void group_pending_add(struct group_classic *g, struct slice id, int64_t deadline_ms)
 {
-    for (size_t i = 0; i < g->pending.count; i++)
-        if (slice_equal(g->pending.items[i].id, id))
-            return (int)i;
-    return -1;
+    int64_t *value = mem_alloc(sizeof(*value));
+    *value = deadline_ms;
+    free(map_put(&g->pending, id, value));
 }
 
-void group_pending_remove(struct group_classic *g, int at)
+bool group_pending_remove(struct group_classic *g, struct slice id)
 {
-    group_slice_free(&g->pending.items[at].id);
-    vec_remove(&g->pending, (size_t)at);
+    int64_t *deadline_ms = map_remove(&g->pending, id);
+    bool found = deadline_ms != NULL;
+    free(deadline_ms);
+    return found;
+}
+
+void group_pending_expire(struct group_classic *g, int64_t now_ms)
+{
+    VEC(struct slice) expired = {0};
+    MAP_FOR_EACH (entry, &g->pending)
+        if (*(const int64_t *)entry->value <= now_ms)
+            vec_push(&expired, entry->key);
+    FOR_EACH (id, expired.items, expired.count)
+        group_pending_remove(g, *id);
+    vec_deinit(&expired);
 }
 
 /* --- The vote --- */
 
-static bool member_supports(const struct group_member *m, struct slice name)
-{
-    FOR_EACH (p, m->protocols, m->protocols_count) {
-        if (slice_equal(p->name, name))
-            return true;
-    }
-    return false;
-}
-
 static bool all_support(const struct group_classic *g, struct slice name)
 {
-    GROUP_MEMBERS(m, g)
-    {
-        if (!member_supports(m, name))
-            return false;
-    }
-    return true;
+    const struct group_support *support = map_find(&g->supports, name);
+    return support != NULL && support->members == g->members_count;
 }
 
 bool group_protocols_fit(const struct group_classic *g, const struct group_join *in)
@@ -176,27 +213,28 @@ static struct slice vote(const struct group_classic *g, const struct group_membe
     return SLICE_NULL;
 }
 
-struct slice group_protocol_select(const struct group_classic *g)
+struct slice group_protocol_select(struct group_classic *g)
 {
-    struct arena arena;
-    arena_init(&arena, 0);
-    size_t count = (size_t)g->members_count;
-    struct slice *votes = arena_need(&arena, (count + 1) * sizeof(*votes));
-    size_t n = 0;
+    MAP_FOR_EACH (entry, &g->supports)
+        ((struct group_support *)entry->value)->votes = 0;
     GROUP_MEMBERS(m, g)
-    votes[n++] = vote(g, m);
+    {
+        struct group_support *support = map_find(&g->supports, vote(g, m));
+        if (support != NULL)
+            support->votes++;
+    }
+    /* In a tie, the vote of the member that joined first decides. */
     struct slice best = SLICE_NULL;
-    size_t best_votes = 0;
-    for (size_t i = 0; i < n; i++) {
-        size_t same = 0;
-        for (size_t k = i; k < n; k++)
-            same += slice_equal(votes[k], votes[i]);
-        if (same > best_votes) {
-            best = votes[i];
-            best_votes = same;
+    int32_t best_votes = 0;
+    GROUP_MEMBERS(m, g)
+    {
+        struct slice name = vote(g, m);
+        const struct group_support *support = map_find(&g->supports, name);
+        if (support != NULL && support->votes > best_votes) {
+            best = name;
+            best_votes = support->votes;
         }
     }
-    arena_deinit(&arena);
     return best;
 }
 

@@ -77,11 +77,8 @@ enum error_code group_classic_leave(struct group_classic *g, struct slice member
 {
     struct group_member *m;
     enum error_code err = ERR_NONE;
-    int pending = slice_is_null(instance_id) ? group_pending_find(g, member_id) : -1;
-    if (pending >= 0) {
-        group_pending_remove(g, pending);
+    if (slice_is_null(instance_id) && group_pending_remove(g, member_id))
         return ERR_NONE;
-    }
     /* An administrator removes a static member by its instance id alone (KIP-345). */
     if (!slice_is_null(instance_id) && member_id.size == 0) {
         m = group_member_find_instance(g, instance_id);
