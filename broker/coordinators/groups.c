@@ -23,6 +23,11 @@
 #define TICK_MAX_MS    3600000
 #define WRITE_MS       10000 /* the timeout for writing a group's state */
 
+/* Finding a group's next deadline looks at all members. A large group does not do so for each
+ * request, but at a tick soon after it. */
+#define LARGE_MEMBERS 64
+#define LARGE_TICK_MS 200
+
 struct group_write {
     struct inbox_message message;
     struct groups *groups;
@@ -150,7 +155,10 @@ enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has)
 
 void group_slot_due(struct groups *gs, struct group_slot *slot, struct hosted_group *g)
 {
-    g->due_ms = group_is_idle(g) ? clock_monotonic_ms() + IDLE_MS : group_deadline(g);
+    if ((size_t)group_members_count(g) + g->classic.pending.count >= LARGE_MEMBERS)
+        g->due_ms = MIN(g->due_ms, clock_monotonic_ms() + LARGE_TICK_MS);
+    else
+        g->due_ms = group_is_idle(g) ? clock_monotonic_ms() + IDLE_MS : group_deadline(g);
     slot->due_ms = MIN(slot->due_ms, g->due_ms);
     arm(gs, g->due_ms);
 }
@@ -269,15 +277,12 @@ static void submit_group(struct groups *gs, struct group_slot *slot, struct slic
                               .life = g->life,
                               .number = number};
     buffer_append_slice(&w->id, id);
-    struct buffer blob = {0}, command = {0};
+    struct buffer command = {0};
     g->since_ms = self_stamp_ms(gs->parts.self);
-    group_encode(g, &blob);
-    struct put_group c = {
-        .slot = slot->number, .slot_epoch = slot->epoch, .group = id, .value = buffer_slice(&blob)};
-    command_encode_put_group(&command, &c);
+    struct put_group to = {.slot = slot->number, .slot_epoch = slot->epoch, .group = id};
+    group_encode(gs, g, to, &command);
     quorum_submit(gs->parts.quorum, buffer_slice(&command), WRITE_MS, write_done, w);
     buffer_deinit(&command);
-    buffer_deinit(&blob);
 }
 
 void group_outcome_apply(struct groups *gs, struct group_slot *slot, struct slice id,

@@ -96,7 +96,9 @@ struct hosted_group *group_new(struct groups *gs);
 /* Decodes the database's bytes. Returns false if they cannot be read; the group is then a new
  * one. */
 bool group_decode(struct groups *gs, struct slice id, struct slice blob, struct hosted_group *g);
-void group_encode(const struct hosted_group *g, struct buffer *out);
+/* Encodes the command that writes the group. `to` says where, and has no value yet. */
+void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to,
+                  struct buffer *command);
 /* Turns a classic group without members into one of the consumer protocol. */
 void group_turn_consumer(struct groups *gs, struct slice id, struct hosted_group *g,
                          const struct image *img);
@@ -118,6 +120,7 @@ void group_configure(struct groups *gs, struct slice id, struct hosted_group *g,
 /* Returns true if the group has no members and the database has all of its state. */
 bool group_is_idle(const struct hosted_group *g);
 bool group_is_empty(const struct hosted_group *g); /* it has no members */
+int32_t group_members_count(const struct hosted_group *g);
 int64_t group_deadline(const struct hosted_group *g);
 void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int64_t now_ms,
                 struct group_effects *fx);

@@ -13,9 +13,12 @@
 #include "broker/coordinators/groups_internal.h"
 #include "coord/metadata/image_access.h"
 #include "coord/metadata/image_resources.h"
+#include "coord/metadata/level.h"
 #include "coord/metadata/resource_config.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+
+#define PARTS_MEMBERS_MIN 16 /* a smaller group is cheaper to write in one piece */
 
 struct hosted_group *group_new(struct groups *gs)
 {
@@ -246,19 +249,42 @@ int groups_stored_members(struct groups *gs, struct slice id)
     if (quorum_read_group(gs->parts.quorum, id, &arena, &blob) == 0 && !slice_is_null(blob)) {
         struct hosted_group *g = group_new(gs);
         if (group_decode(gs, id, blob, g))
-            count = g->consumer ? g->consumer->members_count : g->classic.members_count;
+            count = group_members_count(g);
         group_free(g);
     }
     arena_deinit(&arena);
     return count;
 }
 
-void group_encode(const struct hosted_group *g, struct buffer *out)
+static bool parts_encode(struct groups *gs, struct hosted_group *g, struct put_group to,
+                         struct buffer *command)
 {
+    struct image *img = quorum_image(gs->parts.quorum);
+    int32_t members_min = level_of(img) >= LEVEL_GROUP_PARTS ? PARTS_MEMBERS_MIN : INT32_MAX;
+    image_unref(img);
+    struct put_group_parts c = {.slot = to.slot, .slot_epoch = to.slot_epoch, .group = to.group};
+    struct arena arena;
+    arena_init(&arena, 0);
+    bool in_parts = group_consumer_encode_parts(g->consumer, g->since_ms, members_min, &arena, &c);
+    if (in_parts)
+        command_encode_put_group_parts(command, &c);
+    arena_deinit(&arena);
+    return in_parts;
+}
+
+void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to,
+                  struct buffer *command)
+{
+    struct buffer blob = {0};
+    if (g->consumer != NULL && parts_encode(gs, g, to, command))
+        return;
     if (g->consumer != NULL)
-        group_consumer_encode(g->consumer, g->since_ms, out);
+        group_consumer_encode(g->consumer, g->since_ms, &blob);
     else
-        group_classic_encode(&g->classic, g->since_ms, out);
+        group_classic_encode(&g->classic, g->since_ms, &blob);
+    to.value = buffer_slice(&blob);
+    command_encode_put_group(command, &to);
+    buffer_deinit(&blob);
 }
 
 /* --- Questions --- */
@@ -271,6 +297,11 @@ bool group_is_idle(const struct hosted_group *g)
 bool group_is_empty(const struct hosted_group *g)
 {
     return g->consumer ? g->consumer->members_count == 0 : g->classic.state == GROUP_EMPTY;
+}
+
+int32_t group_members_count(const struct hosted_group *g)
+{
+    return g->consumer ? g->consumer->members_count : g->classic.members_count;
 }
 
 bool group_subscribes(const struct hosted_group *g, struct slice topic)

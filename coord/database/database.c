@@ -42,6 +42,9 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_DELETE_TOKEN] = "DELETE FROM delegation_tokens WHERE token_id=?",
     [DATABASE_PUT_GROUP] = "INSERT OR REPLACE INTO \"groups\" VALUES(?,?)",
     [DATABASE_DELETE_GROUP] = "DELETE FROM \"groups\" WHERE group_id=?",
+    [DATABASE_PUT_GROUP_PART] = "INSERT OR REPLACE INTO group_parts VALUES(?,?,?)",
+    [DATABASE_DELETE_GROUP_PART] = "DELETE FROM group_parts WHERE group_id=? AND key=?",
+    [DATABASE_DELETE_GROUP_PARTS] = "DELETE FROM group_parts WHERE group_id=?",
     [DATABASE_PUT_OFFSET] = "INSERT OR REPLACE INTO group_offsets VALUES(?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_OFFSET] =
         "DELETE FROM group_offsets WHERE group_id=? AND topic=? AND partition=?",
@@ -378,6 +381,21 @@ static void put_group(struct database *s, const struct change *c)
     if (which == DATABASE_PUT_GROUP)
         database_bind_blob(s->statements[which], 2, c->value);
     run(s, which);
+    if (c->kind == CHANGE_GROUP_HEAD)
+        return;
+    database_bind_text(s->statements[DATABASE_DELETE_GROUP_PARTS], 1, c->key);
+    run(s, DATABASE_DELETE_GROUP_PARTS);
+}
+
+static void put_group_part(struct database *s, const struct change *c)
+{
+    enum database_statement which =
+        slice_is_null(c->part->value) ? DATABASE_DELETE_GROUP_PART : DATABASE_PUT_GROUP_PART;
+    database_bind_text(s->statements[which], 1, c->key);
+    database_bind_blob(s->statements[which], 2, c->part->key);
+    if (which == DATABASE_PUT_GROUP_PART)
+        database_bind_blob(s->statements[which], 3, c->part->value);
+    run(s, which);
 }
 
 static void bind_offset_key(sqlite3_stmt *st, const struct change *c)
@@ -537,7 +555,11 @@ static void put(struct database *s, const struct change *c, const struct image *
     case CHANGE_STREAM:
         put_stream(s, c);
         break;
+    case CHANGE_GROUP_PART:
+        put_group_part(s, c);
+        break;
     case CHANGE_GROUP:
+    case CHANGE_GROUP_HEAD:
         put_group(s, c);
         break;
     case CHANGE_OFFSET:

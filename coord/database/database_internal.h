@@ -30,6 +30,9 @@ enum database_statement {
     DATABASE_DELETE_TOKEN,
     DATABASE_PUT_GROUP,
     DATABASE_DELETE_GROUP,
+    DATABASE_PUT_GROUP_PART,
+    DATABASE_DELETE_GROUP_PART,
+    DATABASE_DELETE_GROUP_PARTS,
     DATABASE_PUT_OFFSET,
     DATABASE_DELETE_OFFSET,
     DATABASE_DELETE_OFFSETS,
@@ -56,7 +59,7 @@ enum database_statement {
 
 struct database_reader {
     sqlite3 *db;
-    sqlite3_stmt *offset, *offsets, *group, *groups, *each_group, *txn, *txns, *pending;
+    sqlite3_stmt *offset, *offsets, *group, *parts, *groups, *each_group, *txn, *txns, *pending;
 };
 
 struct database {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "coord/database/database_internal.h"
+#include "proto/base/buffer.h"
 #include "proto/base/logging.h"
 
 #define OFFSET_COLUMNS                                                                             \
@@ -38,6 +39,7 @@ static void reader_free(struct database_reader *r)
     sqlite3_finalize(r->offset);
     sqlite3_finalize(r->offsets);
     sqlite3_finalize(r->group);
+    sqlite3_finalize(r->parts);
     sqlite3_finalize(r->groups);
     sqlite3_finalize(r->each_group);
     sqlite3_finalize(r->txn);
@@ -58,6 +60,7 @@ static bool reader_prepare(struct database_reader *r)
         {&r->offsets, "SELECT " OFFSET_COLUMNS " FROM group_offsets WHERE group_id=?"
                       " ORDER BY topic, partition"},
         {&r->group, "SELECT value FROM \"groups\" WHERE group_id=?"},
+        {&r->parts, "SELECT value FROM group_parts WHERE group_id=? ORDER BY key"},
         {&r->groups, COMMITTERS "SELECT group_id FROM \"groups\" UNION SELECT id FROM committers"
                                 " WHERE id IS NOT NULL ORDER BY 1"},
         {&r->each_group, COMMITTERS
@@ -223,6 +226,22 @@ int database_list_txns(struct database *s, int state_min, int state_max, struct 
     return reader_return(s, r, r->txns, rc);
 }
 
+/* Joins a group's head and its parts. The statement that found the head is still open, so all is of
+ * one moment. Returns SQLITE_DONE, or an error. */
+static int parts_join(struct database_reader *r, struct slice group, struct slice head,
+                      struct buffer *out)
+{
+    int rc;
+    buffer_clear(out);
+    buffer_append_slice(out, head);
+    database_bind_text(r->parts, 1, group);
+    while ((rc = sqlite3_step(r->parts)) == SQLITE_ROW)
+        buffer_append_slice(out, database_column(r->parts, 0));
+    sqlite3_reset(r->parts);
+    sqlite3_clear_bindings(r->parts);
+    return rc;
+}
+
 int database_read_group(struct database *s, struct slice group, struct arena *arena,
                         struct slice *blob)
 {
@@ -232,8 +251,11 @@ int database_read_group(struct database *s, struct slice group, struct arena *ar
         return -EIO;
     database_bind_text(r->group, 1, group);
     int rc = sqlite3_step(r->group);
-    if (rc == SQLITE_ROW)
-        *blob = arena_copy(arena, database_column(r->group, 0));
+    struct buffer whole = {0};
+    if (rc == SQLITE_ROW &&
+        (rc = parts_join(r, group, database_column(r->group, 0), &whole)) == SQLITE_DONE)
+        *blob = arena_copy(arena, buffer_slice(&whole));
+    buffer_deinit(&whole);
     return reader_return(s, r, r->group, rc);
 }
 
@@ -263,7 +285,14 @@ int database_each_group(struct database *s, database_group_found *found, void *a
     if (r == NULL)
         return -EIO;
     int rc;
-    while ((rc = sqlite3_step(r->each_group)) == SQLITE_ROW)
-        found(arg, database_column(r->each_group, 0), database_column(r->each_group, 1));
+    struct buffer whole = {0};
+    while ((rc = sqlite3_step(r->each_group)) == SQLITE_ROW) {
+        struct slice id = database_column(r->each_group, 0),
+                     head = database_column(r->each_group, 1);
+        if (!slice_is_null(head) && (rc = parts_join(r, id, head, &whole)) != SQLITE_DONE)
+            break;
+        found(arg, id, slice_is_null(head) ? head : buffer_slice(&whole));
+    }
+    buffer_deinit(&whole);
     return reader_return(s, r, r->each_group, rc);
 }

@@ -41,6 +41,9 @@ const char database_schema[] =
     " PRIMARY KEY(resource, pattern, name, principal, host, operation, permission))"
     " WITHOUT ROWID;"
     "CREATE TABLE \"groups\"(group_id TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;"
+    /* The rest of a large group's value, in the order of the keys. */
+    "CREATE TABLE group_parts(group_id TEXT, key BLOB, value BLOB NOT NULL,"
+    " PRIMARY KEY(group_id, key)) WITHOUT ROWID;"
     "CREATE TABLE group_offsets(group_id TEXT, topic TEXT, partition INTEGER,"
     " committed_offset INTEGER NOT NULL, leader_epoch INTEGER NOT NULL, metadata TEXT,"
     " commit_time_ms INTEGER NOT NULL, expire_time_ms INTEGER NOT NULL,"

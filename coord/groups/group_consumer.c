@@ -22,6 +22,8 @@ void group_consumer_deinit(struct group_consumer *g)
 {
     CONSUMER_MEMBERS(m, g)
     consumer_member_remove(g, m);
+    map_deinit(&g->by_id);
+    map_deinit(&g->changed);
     consumer_answers_free(g);
     consumer_regexes_free(g);
 }
@@ -79,7 +81,9 @@ static struct refusal join_static(struct group_consumer *g, struct slice id,
 static struct refusal find_static(struct group_consumer *g, const struct consumer_heartbeat *in,
                                   struct slice id, struct consumer_member **member)
 {
-    struct consumer_member *m = consumer_member_find_instance(g, in->instance_id);
+    struct consumer_member *m = group_consumer_find(g, id); /* the quick way, which mostly does */
+    if (m == NULL || slice_is_null(m->instance_id) || !slice_equal(m->instance_id, in->instance_id))
+        m = consumer_member_find_instance(g, in->instance_id);
     if (in->epoch == 0)
         return join_static(g, id, m, member);
     if (m == NULL)
@@ -123,7 +127,7 @@ static void leave(struct group_consumer *g, const struct consumer_heartbeat *in,
         m->epoch = CONSUMER_EPOCH_LEAVE_STATIC; /* it keeps its partitions until it is removed */
         m->revoking.count = 0;
         m->revoke_deadline_ms = GROUP_NEVER;
-        g->unwritten = true;
+        consumer_member_changed(g, m);
     } else {
         member_drop(g, m, event);
         group_note_rebalanced(fx, g->epoch, g->members_count);
@@ -174,7 +178,8 @@ static void beat(struct group_consumer *g, const struct consumer_heartbeat *in,
     struct partition_set before = {0};
     partition_set_copy(&before, &m->assigned);
     bool wants_others = consumer_member_update(g, m, in);
-    g->unwritten |= m->is_classic;
+    if (m->is_classic)
+        consumer_member_changed(g, m);
     consumer_classic_clear(m);
     consumer_epoch_follow_member(g, m, wants_others, event, fx);
     consumer_assign(g, event);
@@ -315,11 +320,14 @@ int group_consumer_tick(struct group_consumer *g, const struct consumer_event *e
         if (member_deadline(m) > event->now_ms)
             continue;
         expiry_note(g, m, fx);
-        member_drop(g, m, event);
+        consumer_member_remove(g, m);
         out++;
     }
-    if (out > 0)
+    if (out > 0) {
+        consumer_epoch_follow(g, true, event);
+        g->epoch += out - 1; /* an epoch for each member, as in Kafka */
         group_note_rebalanced(fx, g->epoch, g->members_count);
+    }
     consumer_flush(g, fx);
     return out;
 }

@@ -74,6 +74,7 @@ struct consumer_member {
     struct consumer_classic classic;
 
     /* not durable */
+    size_t part_size; /* its share of the group's parts_size */
     int64_t session_deadline_ms;
     int64_t revoke_deadline_ms; /* GROUP_NEVER: it has nothing to give up */
 };
@@ -89,6 +90,7 @@ struct consumer_config {
 };
 
 struct consumer_answer;
+struct put_group_parts;
 
 struct group_consumer {
     struct consumer_config config; /* as it was at the last event */
@@ -99,6 +101,10 @@ struct group_consumer {
     int32_t members_count;
 
     /* not durable */
+    struct map by_id;        /* -> struct consumer_member */
+    struct map changed;      /* ids of members that came, changed or left since the last write */
+    bool in_parts;           /* the last write since the group was read was one of parts */
+    size_t parts_size;       /* of the members, as they were last written as parts */
     int64_t seen_index;      /* index of the image that topics_hash was last compared with */
     int64_t assign_after_ms; /* earliest time of the next assignment */
     bool unwritten;          /* something changed since the last write began */
@@ -226,5 +232,10 @@ bool group_consumer_is_blob(struct slice blob);
 void group_consumer_encode(const struct group_consumer *g, int64_t time_ms, struct buffer *out);
 int group_consumer_decode(struct group_consumer *g, struct slice blob, int64_t now_ms,
                           int64_t *time_ms) MUST_CHECK;
+/* Call it for each write. It sets out->head, ->whole and ->parts, in the arena: a part for each
+ * member that has changed. Returns false if the group has fewer than members_min members, or is
+ * very large. The caller then writes all of group_consumer_encode(). */
+bool group_consumer_encode_parts(struct group_consumer *g, int64_t time_ms, int32_t members_min,
+                                 struct arena *arena, struct put_group_parts *out) MUST_CHECK;
 
 #define CONSUMER_MEMBERS(m, g) LIST_FOR_EACH (m, &(g)->members, struct consumer_member, link)

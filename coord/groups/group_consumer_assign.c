@@ -151,6 +151,7 @@ void consumer_epochs_renew(struct group_consumer *g)
             m->epoch = m->previous_epoch = FIRST_EPOCH - (m->epoch < g->assignment_epoch);
         given_at(&m->assigned, FIRST_EPOCH - 1);
         given_at(&m->revoking, FIRST_EPOCH - 1);
+        consumer_member_changed(g, m);
     }
     g->epoch = FIRST_EPOCH + (g->epoch > g->assignment_epoch);
     g->assignment_epoch = FIRST_EPOCH;
@@ -251,7 +252,14 @@ void consumer_assign(struct group_consumer *g, const struct consumer_event *even
     assign(&group);
     int32_t i = 0;
     CONSUMER_MEMBERS(m, g)
-    partition_set_move(&m->target, &group.members[i++].out);
+    {
+        struct partition_set *target = &group.members[i++].out;
+        if (!partition_set_equal(&m->target, target)) {
+            partition_set_copy(&m->target, target);
+            consumer_member_changed(g, m);
+        }
+        partition_set_deinit(target);
+    }
     arena_deinit(&w.arena);
     g->assignment_epoch = g->epoch;
     g->assign_after_ms = event->now_ms + g->config.assignment_interval_ms;

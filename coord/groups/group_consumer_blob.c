@@ -6,10 +6,14 @@
  * Partitions are grouped by topic. What only some members have is in their tags.
  * Version 1 is a classic group (group_blob.c). When a group is read, the members' sessions begin
  * again.
+ *
+ * A large group is written in parts (PUT_GROUP_PARTS), which the database joins to the same bytes.
+ * The head ends with the number of members. Then there is a part for each member, and the tags.
  */
 #include <errno.h>
 
 #include "coord/groups/group_consumer_internal.h"
+#include "coord/metadata/command.h"
 #include "proto/wire.h"
 
 #define BLOB_VERSION       2
@@ -20,6 +24,12 @@
 #define PROTOCOL_WIRE_MIN  2
 #define TAG_CLASSIC        0 /* data of a member of the classic protocol */
 #define TAG_PRINCIPAL      1 /* the client for whom an expression is matched */
+
+#define KEY_MEMBER "m" /* followed by its id */
+#define KEY_TAGS   "t"
+/* The next coordinator writes all parts in one command. So a group must not grow part by part
+ * beyond the 8 MiB that the metadata log takes. */
+#define PARTS_SIZE_MAX (7 << 20)
 
 bool group_consumer_is_blob(struct slice blob)
 {
@@ -92,20 +102,87 @@ static void put_member(struct wire_writer *w, const struct consumer_member *m)
     put_tags(w, m);
 }
 
+static void put_head(struct wire_writer *w, const struct group_consumer *g, int64_t time_ms)
+{
+    wire_put_i8(w, BLOB_VERSION);
+    wire_put_i64(w, time_ms);
+    wire_put_i32(w, g->epoch);
+    wire_put_i32(w, g->assignment_epoch);
+    wire_put_i64(w, (int64_t)g->topics_hash);
+    wire_put_count(w, true, false, g->members_count);
+}
+
 void group_consumer_encode(const struct group_consumer *g, int64_t time_ms, struct buffer *out)
 {
     struct wire_writer w;
     wire_writer_init(&w, out);
-    wire_put_i8(&w, BLOB_VERSION);
-    wire_put_i64(&w, time_ms);
-    wire_put_i32(&w, g->epoch);
-    wire_put_i32(&w, g->assignment_epoch);
-    wire_put_i64(&w, (int64_t)g->topics_hash);
-    wire_put_count(&w, true, false, g->members_count);
+    put_head(&w, g, time_ms);
     CONSUMER_MEMBERS(m, g)
     put_member(&w, m);
     wire_put_uvarint(&w, 0);
     wire_writer_deinit(&w);
+}
+
+/* --- Encoding in parts --- */
+
+/* Moves what was written into the arena. */
+static struct slice written_take(struct wire_writer *w, struct arena *arena)
+{
+    struct slice bytes = arena_copy(arena, buffer_slice(w->out));
+    buffer_clear(w->out);
+    return bytes;
+}
+
+static struct command_part member_part(struct group_consumer *g, struct slice id,
+                                       struct wire_writer *w, struct arena *arena)
+{
+    buffer_append_slice(w->out, SLICE(KEY_MEMBER));
+    buffer_append_slice(w->out, id);
+    struct command_part part = {written_take(w, arena), SLICE_NULL};
+    struct consumer_member *m = group_consumer_find(g, id);
+    if (m == NULL)
+        return part;
+    put_member(w, m);
+    part.value = written_take(w, arena);
+    g->parts_size -= m->part_size;
+    m->part_size = part.key.size + part.value.size;
+    g->parts_size += m->part_size;
+    return part;
+}
+
+static void parts_fill(struct group_consumer *g, int64_t time_ms, struct arena *arena,
+                       struct put_group_parts *out)
+{
+    struct buffer bytes = {0};
+    struct wire_writer w;
+    wire_writer_init(&w, &bytes);
+    put_head(&w, g, time_ms);
+    out->head = written_take(&w, arena);
+    /* After the group was read, a write that had timed out may still have changed any part. */
+    out->whole = !g->in_parts;
+    const struct map *ids = out->whole ? &g->by_id : &g->changed;
+    out->parts = arena_need(arena, (ids->count + 1) * sizeof(*out->parts));
+    out->parts_count = 0;
+    MAP_FOR_EACH (entry, ids)
+        out->parts[out->parts_count++] = member_part(g, entry->key, &w, arena);
+    if (out->whole) {
+        wire_put_uvarint(&w, 0);
+        out->parts[out->parts_count++] =
+            (struct command_part){SLICE(KEY_TAGS), written_take(&w, arena)};
+    }
+    wire_writer_deinit(&w);
+    buffer_deinit(&bytes);
+}
+
+bool group_consumer_encode_parts(struct group_consumer *g, int64_t time_ms, int32_t members_min,
+                                 struct arena *arena, struct put_group_parts *out)
+{
+    bool large = g->members_count >= members_min;
+    if (large)
+        parts_fill(g, time_ms, arena, out);
+    map_deinit(&g->changed);
+    g->in_parts = large && g->parts_size <= PARTS_SIZE_MAX;
+    return g->in_parts;
 }
 
 /* --- Decoding --- */

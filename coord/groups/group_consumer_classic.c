@@ -45,14 +45,6 @@ void consumer_classic_set(struct consumer_member *m, int32_t session_ms,
     m->classic.protocols_count = count;
 }
 
-int32_t consumer_classic_count(const struct group_consumer *g)
-{
-    int32_t count = 0;
-    CONSUMER_MEMBERS(m, g)
-    count += m->is_classic;
-    return count;
-}
-
 static bool has_protocol(const struct consumer_member *m, struct slice name)
 {
     FOR_EACH (p, m->classic.protocols, m->classic.protocols_count) {
@@ -111,7 +103,7 @@ static void join_as(struct group_consumer *g, const struct group_join *in,
     };
     bool wants_others = consumer_member_update(g, m, &said);
     consumer_classic_set(m, in->session_timeout_ms, in->protocols, in->protocols_count);
-    g->unwritten = true;
+    consumer_member_changed(g, m);
     consumer_epoch_follow_member(g, m, wants_others, event, fx);
     consumer_assign(g, event);
     if (wants_others || !consumer_member_is_reconciled(g, m))

@@ -32,6 +32,8 @@ struct consumer_member *consumer_member_replace(struct group_consumer *g,
 /* Copies a member under a new id. Epochs, the deadline for giving up partitions and the data of the
  * classic protocol are not copied. */
 struct consumer_member *consumer_member_clone(const struct consumer_member *m, struct slice id);
+/* Call it whenever something durable of a member changes. The next write then has the member. */
+void consumer_member_changed(struct group_consumer *g, const struct consumer_member *m);
 void consumer_member_add(struct group_consumer *g, struct consumer_member *m);
 void consumer_member_remove(struct group_consumer *g, struct consumer_member *m);
 struct consumer_member *consumer_member_find_instance(const struct group_consumer *g,
@@ -96,7 +98,6 @@ void consumer_classic_set(struct consumer_member *m, int32_t session_ms,
                           const struct group_protocol *protocols, int32_t count);
 /* The member uses the consumer protocol now. */
 void consumer_classic_clear(struct consumer_member *m);
-int32_t consumer_classic_count(const struct group_consumer *g);
 
 /* --- Answers and writes (group_consumer_answers.c) --- */
 

@@ -101,26 +101,32 @@ static void member_free(struct consumer_member *m)
     free(m);
 }
 
+void consumer_member_changed(struct group_consumer *g, const struct consumer_member *m)
+{
+    map_put(&g->changed, m->id, g);
+    g->unwritten = true;
+}
+
 void consumer_member_add(struct group_consumer *g, struct consumer_member *m)
 {
+    /* The search begins at the end, because stored members come in their order. */
     struct list *at = &g->members;
-    CONSUMER_MEMBERS(other, g)
-    {
-        if (slice_compare(other->id, m->id) > 0) {
-            at = &other->link;
-            break;
-        }
-    }
+    while (at->prev != &g->members &&
+           slice_compare(CONTAINER_OF(at->prev, struct consumer_member, link)->id, m->id) > 0)
+        at = at->prev;
     list_insert_before(at, &m->link);
+    map_put(&g->by_id, m->id, m);
     g->members_count++;
-    g->unwritten = true;
+    consumer_member_changed(g, m);
 }
 
 void consumer_member_remove(struct group_consumer *g, struct consumer_member *m)
 {
     list_remove(&m->link);
+    map_remove(&g->by_id, m->id);
     g->members_count--;
-    g->unwritten = true;
+    g->parts_size -= m->part_size;
+    consumer_member_changed(g, m);
     member_free(m);
 }
 
@@ -142,12 +148,7 @@ struct consumer_member *consumer_member_replace(struct group_consumer *g,
 
 struct consumer_member *group_consumer_find(const struct group_consumer *g, struct slice id)
 {
-    CONSUMER_MEMBERS(m, g)
-    {
-        if (slice_equal(m->id, id))
-            return m;
-    }
-    return NULL;
+    return map_find(&g->by_id, id);
 }
 
 struct consumer_member *consumer_member_find_instance(const struct group_consumer *g,
@@ -207,6 +208,7 @@ bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
         names = old;
     }
     consumer_names_free(&names);
-    g->unwritten |= changed || others;
+    if (changed || others)
+        consumer_member_changed(g, m);
     return others;
 }

@@ -132,7 +132,7 @@ void consumer_reconcile(struct group_consumer *g, struct consumer_member *m,
     else
         step(g, m, owned, event->img);
     if (differs(&before, m)) {
-        g->unwritten = true;
+        consumer_member_changed(g, m);
         m->revoke_deadline_ms =
             m->state == CONSUMER_UNREVOKED ? event->now_ms + m->rebalance_timeout_ms : GROUP_NEVER;
     }

@@ -88,7 +88,12 @@ int group_consumer_from_classic(struct group_consumer *g, struct group_classic *
 
 bool group_consumer_is_classic_only(const struct group_consumer *g)
 {
-    return g->members_count > 0 && consumer_classic_count(g) == g->members_count;
+    CONSUMER_MEMBERS(m, g)
+    {
+        if (!m->is_classic)
+            return false;
+    }
+    return g->members_count > 0;
 }
 
 static void member_downgrade(struct group_classic *classic, const struct consumer_member *from)

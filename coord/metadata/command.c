@@ -226,6 +226,20 @@ static void fields_put_group(const struct codec *k, struct put_group *c)
     codec_nullable(k, &c->value);
 }
 
+static void fields_put_group_parts(const struct codec *k, struct put_group_parts *c)
+{
+    codec_i32(k, &c->slot);
+    codec_i32(k, &c->slot_epoch);
+    codec_slice(k, &c->group);
+    codec_slice(k, &c->head);
+    codec_bool(k, &c->whole);
+    CODEC_ARRAY(k, c->parts, &c->parts_count, 2);
+    FOR_EACH (part, c->parts, c->parts_count) {
+        codec_slice(k, &part->key);
+        codec_nullable(k, &part->value);
+    }
+}
+
 static void fields_commit_offsets(const struct codec *k, struct commit_offsets *c)
 {
     codec_i32(k, &c->slot);

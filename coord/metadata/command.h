@@ -42,6 +42,7 @@
     X(PUT_GROUP, 14, 1, put_group, put_group)                                                      \
     X(COMMIT_OFFSETS, 15, 1, commit_offsets, commit_offsets)                                       \
     X(DELETE_OFFSETS, 16, 1, delete_offsets, delete_offsets)                                       \
+    X(PUT_GROUP_PARTS, 17, 3, put_group_parts, put_group_parts)                                    \
     X(ALTER_RESOURCE, 20, 1, alter_resource, alter_resource)                                       \
     X(ALTER_REASSIGNMENT, 21, 1, alter_reassignment, alter_reassignment)                           \
     X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
@@ -237,6 +238,23 @@ struct put_group {
     int32_t slot_epoch;
     struct slice group;
     struct slice value; /* the group's state; null deletes it */
+};
+
+struct command_part {
+    struct slice key;
+    struct slice value; /* null deletes the part */
+};
+
+/* Changes some of a group's state. The state is the head, followed by the values of all its parts
+ * in the order of their keys. PUT_GROUP deletes the parts. */
+struct put_group_parts {
+    int32_t slot;
+    int32_t slot_epoch;
+    struct slice group;
+    struct slice head;
+    bool whole; /* the group has no parts but these */
+    struct command_part *parts;
+    int32_t parts_count;
 };
 
 struct command_offset {

@@ -83,6 +83,9 @@
 /* The metadata may be larger than 1 GiB. Older software stops at that size. */
 #define LEVEL_LARGE_METADATA 3
 
+/* A large group writes only the members that have changed (PUT_GROUP_PARTS). */
+#define LEVEL_GROUP_PARTS 3
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -29,7 +29,9 @@ enum change_kind {
     CHANGE_PRODUCER_IDS, /* next producer id in `number` */
     CHANGE_STREAM, /* a submitter's last batch: node_id, incarnation, sequence in `number`, value */
     CHANGE_GROUP,  /* group row: group id in `key`, state in `value` (null: deleted) */
-    CHANGE_OFFSET, /* committed offset: see struct change */
+    CHANGE_GROUP_HEAD,      /* as CHANGE_GROUP, but the group's parts stay */
+    CHANGE_GROUP_PART,      /* `part` of the group in `key` */
+    CHANGE_OFFSET,          /* committed offset: see struct change */
     CHANGE_OFFSET_GONE,     /* committed offsets are deleted: see struct change */
     CHANGE_TXN,             /* transactional id in `key`, its state in `value` (null: deleted) */
     CHANGE_TXN_OFFSET,      /* as CHANGE_OFFSET, pending until producer `number` ends its txn */
@@ -63,8 +65,9 @@ struct change {
     int64_t offset;     /* CHANGE_OFFSET, CHANGE_TXN_OFFSET; any number */
     int32_t leader_epoch;
     int64_t commit_time_ms;
-    int64_t expire_time_ms; /* -1: by offsets.retention.minutes */
-    const struct acl *acl;  /* in the arena of the apply */
+    int64_t expire_time_ms;          /* -1: by offsets.retention.minutes */
+    const struct command_part *part; /* in the arena of the apply */
+    const struct acl *acl;           /* in the arena of the apply */
 };
 
 /* A CHANGE_STREAM value has this many opaque bytes, then the encoded results. Null: deleted. */

@@ -27,6 +27,18 @@ enum error_code apply_put_group(struct apply *a, const struct put_group *c)
     return err;
 }
 
+enum error_code apply_put_group_parts(struct apply *a, const struct put_group_parts *c)
+{
+    enum error_code err = check_slot(a, c->slot, c->slot_epoch, c->group);
+    if (err != ERR_NONE)
+        return err;
+    enum change_kind kind = c->whole ? CHANGE_GROUP : CHANGE_GROUP_HEAD;
+    apply_changed(a, (struct change){.kind = kind, .key = c->group, .value = c->head});
+    FOR_EACH (part, c->parts, c->parts_count)
+        apply_changed(a, (struct change){.kind = CHANGE_GROUP_PART, .key = c->group, .part = part});
+    return ERR_NONE;
+}
+
 bool commit_is_late(const struct apply *a, const struct command_offset *row)
 {
     return image_find_topic(a->m->img, row->topic) == NULL &&

@@ -97,6 +97,7 @@ void replicas_return(struct apply *a, int32_t node_id);
 
 /* metadata_groups.c */
 enum error_code apply_put_group(struct apply *a, const struct put_group *c);
+enum error_code apply_put_group_parts(struct apply *a, const struct put_group_parts *c);
 enum error_code apply_commit_offsets(struct apply *a, const struct commit_offsets *c);
 enum error_code apply_delete_offsets(struct apply *a, const struct delete_offsets *c);
 

@@ -1,10 +1,14 @@
 """Work does not grow with what merely exists. These tests count; tests/bench/scale measures."""
+import contextlib
+
 import pytest
 
+import crowds
 import metrics
 from millrace_cluster import until
-from raw import api, wire
+from raw import api, consumer_groups, groups, wire
 from raw.records import batch
+from same_metadata import assert_same_metadata, tables_of
 
 IDLE = 150
 VERSION = 12
@@ -14,7 +18,8 @@ READS = "kafka_server_brokertopicmetrics_totalfetchrequests_total"
 @pytest.fixture(scope="module")
 def settings():
     """A follower whose wake-up is lost waits longer than any test."""
-    return {"replica_fetch_wait_max_ms": 200_000, "replica_lag_time_max_ms": 300_000}
+    return {"replica_fetch_wait_max_ms": 200_000, "replica_lag_time_max_ms": 300_000,
+            "group_initial_rebalance_delay_ms": 500}
 
 
 @pytest.fixture(scope="module")
@@ -77,3 +82,46 @@ def test_a_consumers_session_reads_only_the_partitions_with_news(shared, idle):
         produce(shared, idle, mine[-1])
         [news] = api.read_fetch(conn.receive(wire.FETCH, VERSION, sent), VERSION).partitions
     assert b"news" in news.records
+
+
+def test_a_large_classic_group_rebalances_with_all_its_members(shared):
+    with contextlib.ExitStack() as stack:
+        group = crowds.ClassicGroup(stack, shared, "classic", 100)
+        group.rebalance()
+        found = groups.describe_group(group.conns[0], "classic")
+    assert (found.state, len(found.members)) == ("Stable", 100)
+
+
+def test_a_join_writes_no_more_in_a_large_group_than_in_a_small_one(shared, idle):
+    node = shared.coordinator("large")
+    with shared.connect(node) as conn:
+        def written_by_join(number):
+            before = crowds.written_bytes([shared.pid(node)])
+            crowds.consumers_join(conn, "large", idle, range(number, number + 1))
+            return crowds.written_bytes([shared.pid(node)]) - before
+        written = [written_by_join(number) for number in range(300)]
+    assert min(written[280:]) < 1.5 * min(written[20:40])
+
+
+def test_the_next_coordinator_has_a_large_group_as_it_was(shared, idle):
+    def described():
+        with shared.connect(shared.coordinator("moving")) as conn:
+            found = consumer_groups.describe(conn, "moving")
+        return found.error == 0 and found
+
+    first = shared.coordinator("moving")
+    with shared.connect(first) as conn:
+        members = crowds.consumers_join(conn, "moving", idle, range(40))
+        assert {member.beat(-1).error for member in members[:10]} == {0}
+        until(lambda: all([m.beat().error == 0 and m.partitions() for m in members[10:]]),
+              what="partitions for all")
+    before = described()
+    assert_same_metadata(shared)
+    shared.kill(first)
+    assert until(described) == before
+    second = shared.coordinator("moving")
+    with shared.connect(second) as conn:
+        for member in members[10:]:
+            assert consumer_groups.heartbeat(conn, "moving", member.name, -1).error == 0
+    _, parts = tables_of(shared, second)[1]["group_parts"]
+    assert "moving" not in {group for group, *_ in parts}

@@ -48,6 +48,8 @@ struct consumer_kit {
     bool writes_held;
     uint64_t held; /* number of the write that is held, 0: none */
     int writes;
+    struct map parts; /* as the database would have them: key -> struct command_part */
+    struct arena parts_arena;
     struct ck_answer answers[CK_TOKENS];
     struct ck_member members[CK_MEMBERS];
 };
@@ -59,6 +61,7 @@ static inline struct consumer_kit *ck_new(int32_t brokers)
                                      .heartbeat_ms = 5000,
                                      .size_max = 100,
                                      .assignor = SLICE("uniform")};
+    arena_init(&k->parts_arena, 0);
     kit_init(&k->kit);
     kit_brokers(&k->kit, brokers);
     group_consumer_init(&k->g, &config);
@@ -69,6 +72,8 @@ static inline struct consumer_kit *ck_new(int32_t brokers)
 static inline void ck_free(struct consumer_kit *k)
 {
     group_consumer_deinit(&k->g);
+    map_deinit(&k->parts);
+    arena_deinit(&k->parts_arena);
     kit_deinit(&k->kit);
     for (int i = 0; i < CK_TOKENS; i++)
         partition_set_deinit(&k->answers[i].assignment);
@@ -113,6 +118,37 @@ static inline void ck_check(struct consumer_kit *k)
     partition_set_deinit(&held);
 }
 
+static inline int ck_by_key(const void *a, const void *b)
+{
+    const struct command_part *x = a, *y = b;
+    return slice_compare(x->key, y->key);
+}
+
+/* Writes what has changed. With the earlier parts, that must be the whole group. */
+static inline void ck_write_parts(struct consumer_kit *k)
+{
+    struct put_group_parts c = {0};
+    if (!group_consumer_encode_parts(&k->g, 0, 1, &k->parts_arena, &c))
+        return;
+    if (c.whole)
+        map_deinit(&k->parts);
+    FOR_EACH (part, c.parts, c.parts_count)
+        map_put(&k->parts, part->key, part);
+    VEC(struct command_part) sorted = {0};
+    vec_push(&sorted, ((struct command_part){SLICE(""), c.head}));
+    MAP_FOR_EACH (entry, &k->parts)
+        vec_push(&sorted, *(struct command_part *)entry->value);
+    qsort(sorted.items, sorted.count, sizeof(*sorted.items), ck_by_key);
+    struct buffer joined = {0}, whole = {0};
+    FOR_EACH (part, sorted.items, sorted.count)
+        buffer_append_slice(&joined, part->value);
+    group_consumer_encode(&k->g, 0, &whole);
+    assert_true(slice_equal(buffer_slice(&joined), buffer_slice(&whole)));
+    buffer_deinit(&joined);
+    buffer_deinit(&whole);
+    vec_deinit(&sorted);
+}
+
 static inline void ck_persisted(struct consumer_kit *k);
 
 static inline void ck_take(struct consumer_kit *k, struct group_effects *fx)
@@ -135,6 +171,7 @@ static inline void ck_take(struct consumer_kit *k, struct group_effects *fx)
     if (number == 0)
         return;
     assert_int_equal(k->held, 0); /* one at a time */
+    ck_write_parts(k);
     k->held = number;
     k->writes++;
     if (!k->writes_held)
