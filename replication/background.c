@@ -33,7 +33,9 @@ static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
            !partition_is_settled(e->base.partition, now_ms);
 }
 
-static void tick_one(struct replica *r, int64_t age_ms)
+/* With `checkpointed`, the checkpoints were written since retention last ran. Only then may the
+ * files of its segments go: until then they show a start why the log begins later. */
+static void tick_one(struct replica *r, int64_t age_ms, bool checkpointed)
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
@@ -45,7 +47,8 @@ static void tick_one(struct replica *r, int64_t age_ms)
         replica_effects(e, &fx);
         if (!e->flushing && flush_is_due(e))
             flush_queue(e);
-        log_remove_deleted(partition_log(r->partition), age_ms);
+        if (checkpointed)
+            log_remove_deleted(partition_log(r->partition), age_ms);
     }
     e->busy = false;
     if (needs_ticks(e, now_ms))
@@ -56,7 +59,7 @@ static void tick_one(struct replica *r, int64_t age_ms)
 }
 
 /* Returns whether any replica was busy. */
-static bool tick_busy(struct replicas *rs, int64_t age_ms)
+static bool tick_busy(struct replicas *rs, int64_t age_ms, bool checkpointed)
 {
     mutex_lock(&rs->busy_lock);
     struct replica_keys busy = rs->busy;
@@ -66,7 +69,7 @@ static bool tick_busy(struct replicas *rs, int64_t age_ms)
         const struct replica_key *key = &busy.keys.items[i];
         struct replica *r = replicas_find(rs, key->topic_id, key->index);
         if (r != NULL)
-            tick_one(r, age_ms);
+            tick_one(r, age_ms, checkpointed);
         replica_unref(r);
     }
     bool any = busy.keys.count > 0;
@@ -116,13 +119,14 @@ void background_run(void *arg)
         int64_t now_ms = clock_monotonic_ms();
         int64_t age_ms = age_clock_ms(&clock, now_ms, clock_wall_ms());
         bool asked = atomic_exchange(&rs->checkpoint_now, false);
-        changed = tick_busy(rs, age_ms) || changed || asked;
+        changed = tick_busy(rs, age_ms, false) || changed || asked;
         reserve_tick(rs);
         dirs_check(rs);
         if (asked || now_ms - checkpoint_ms >= rs->options.checkpoint_interval_ms) {
             checkpoint_ms = now_ms;
             dirs_glance(rs);
             changed = changed && !checkpoints_write(rs);
+            changed = tick_busy(rs, age_ms, true) || changed;
         }
         if (now_ms - retention_ms >= rs->options.retention_check_interval_ms) {
             retention_ms = now_ms;

@@ -2,6 +2,7 @@
 #include "replicas_fixture.h"
 
 #include "proto/base/clock.h"
+#include "replication/log/log_internal.h"
 #include "replication/replicas_internal.h"
 #include "replication/watch.h"
 
@@ -195,6 +196,35 @@ static void ticks_end_with_the_work_and_return_with_a_record(void **state)
     scene_end(&s);
 }
 
+/* Otherwise the start after a crash would take the missing segment for damage. */
+static void an_expired_segment_keeps_its_file_until_the_checkpoints_know(void **state)
+{
+    (void)state;
+    checkpoint_ms = 1000;
+    struct partition_config config = config_alone();
+    config.log.file_delete_delay_ms = 0;
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead_alone(rs, 0, &config);
+    struct parked w;
+    if (park(&w, r, WAIT_HIGH_WATERMARK, produce(rs, r)))
+        assert_int_equal(unpark(&w), ERR_NONE);
+    mutex_lock(&r->lock);
+    struct log *log = partition_log(r->partition);
+    assert_int_equal(log_apply_retention(log, clock_wall_ms(), 1), 1);
+    replica_changed(ENTRY(r));
+    for (int i = 0; log->deleted.count > 0; i++) {
+        mutex_unlock(&r->lock);
+        assert_true(i < WAIT_S * 100);
+        usleep(10000);
+        mutex_lock(&r->lock);
+    }
+    int64_t noted = ENTRY(r)->checkpointed.recovery_point;
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    replicas_close(rs);
+    assert_int_equal(noted, 1);
+}
+
 /* Starts, appends to so many of 130 partitions, and stops. Returns the syncs of the stop. */
 static int syncs_of_a_stop(int32_t written)
 {
@@ -245,6 +275,7 @@ int main(void)
         REPLICAS_TEST(an_idle_follower_lags_from_the_last_request_of_its_session),
         REPLICAS_TEST(requests_count_only_while_the_partition_is_in_the_session),
         REPLICAS_TEST(ticks_end_with_the_work_and_return_with_a_record),
+        REPLICAS_TEST(an_expired_segment_keeps_its_file_until_the_checkpoints_know),
         REPLICAS_TEST(a_stop_syncs_only_the_logs_that_have_changed),
         REPLICAS_TEST(a_stop_without_time_keeps_the_records_and_is_not_clean),
     };
