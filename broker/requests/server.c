@@ -372,8 +372,8 @@ static int listener_open(struct server *s, struct listener *l, const struct list
     bool secure = a->security_protocol == SECURITY_SSL || a->security_protocol == SECURITY_SASL_SSL;
     if (access_open(config, a, l) < 0 || (secure && tls_new(config, a, &l->tls) < 0))
         return -EINVAL;
-    if (secure && strcasecmp(a->name, config->inter_broker_listener) == 0 &&
-        config->controller.security_protocol == SECURITY_SSL &&
+    /* Nodes may come to any listener, because inter.broker.listener.name changes node by node. */
+    if (secure && config->controller.security_protocol == SECURITY_SSL &&
         tls_new_for_nodes(config, false, true, &l->nodes) < 0)
         return -EINVAL;
     int rc = server_listen(a, &l->fd);
