@@ -11,6 +11,7 @@
 #include "broker/cluster/first_topics.h"
 #include "broker/cluster/handover.h"
 #include "broker/cluster/link.h"
+#include "broker/config/config_access.h"
 #include "broker/config/node_settings.h"
 #include "broker/coordinators/groups.h"
 #include "broker/coordinators/producer_ids.h"
@@ -250,6 +251,7 @@ static int tls_start(struct node *n)
                  : 0;
     if (rc < 0)
         return rc;
+    config_warn_if_open(&n->config);
     const char *missed = relay_missed(&n->config);
     if (missed != NULL)
         LOG_WARN("every machine that reaches the CONTROLLER port can pose as a node",

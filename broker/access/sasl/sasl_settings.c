@@ -7,6 +7,7 @@
 
 #include "broker/access/sasl/jaas.h"
 #include "broker/access/sasl/sasl_internal.h"
+#include "broker/config/config_access.h"
 #include "coord/metadata/image.h"
 #include "proto/base/logging.h"
 
@@ -34,17 +35,12 @@ static int refuse(const struct reading *r, enum config_key key, const char *reas
     return -EINVAL;
 }
 
-static bool is_loopback(const char *host)
-{
-    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
-           strcmp(host, "::1") == 0;
-}
-
 static bool shows_passwords(const struct reading *r)
 {
     return r->mechanism == &sasl_plain &&
            r->listener->security_protocol == SECURITY_SASL_PLAINTEXT &&
-           !is_loopback(r->listener->host) && config_number(r->config, CONFIG_SASL_PLAIN_OPEN) == 0;
+           !config_is_loopback(r->listener->host) &&
+           config_number(r->config, CONFIG_SASL_PLAIN_OPEN) == 0;
 }
 
 /* --- sasl.jaas.config --- */

@@ -159,6 +159,26 @@ static void acls_need_nodes_that_nobody_can_pose_as(void **state)
     assert_right(PLAIN ACLS THREE "|super.users=User:admin; User:ANONYMOUS");
 }
 
+#define LOGINS "listeners=SASL_SSL://:9092," QUORUM
+
+static void with_logins_a_security_setting_without_effect_is_refused(void **state)
+{
+    (void)state;
+    assert_wrong(LOGINS "|ssl.clientauth=required");
+    assert_wrong(LOGINS "|authorizer.class=x");
+    assert_wrong(LOGINS "|sasl.oauthbearer.expected.audiences=a");
+    assert_wrong(LOGINS "|listener.name.sasl_ssl.ssl.clientauth=required");
+    assert_wrong(LOGINS "|listener.name.sasl_ssl.super.users=User:a");
+    assert_wrong(LOGINS "|principal.builder.class=com.acme.Builder");
+    assert_wrong(LOGINS "|super.users=User:admin");
+    assert_wrong(LOGINS "|allow.everyone.if.no.acl.found=false");
+    assert_right(LOGINS "|sasl.mechanism.inter.broker.protocol=PLAIN|ssl.protocol=TLS");
+    assert_right(LOGINS "|listener.name.sasl_ssl.oauthbearer.sasl.login.class=x");
+    assert_right(LOGINS "|listener.name.ssl.max.connections=5|ssl.keystore.filename=a");
+    assert_right(LOGINS "|delegation.token.expiry.check.interval.ms=1");
+    assert_right(PLAIN "|ssl.clientauth=required|super.users=User:admin");
+}
+
 static void a_super_user_has_a_type_and_a_name(void **state)
 {
     (void)state;
@@ -254,6 +274,7 @@ int main(void)
         cmocka_unit_test(brokers_use_the_protocol_that_was_asked_for),
         cmocka_unit_test(protection_that_is_not_there_is_refused),
         cmocka_unit_test(acls_need_nodes_that_nobody_can_pose_as),
+        cmocka_unit_test(with_logins_a_security_setting_without_effect_is_refused),
         cmocka_unit_test(a_super_user_has_a_type_and_a_name),
         cmocka_unit_test(protection_is_refused_in_the_environment_too),
         cmocka_unit_test(addresses_are_whole),
