@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/access/secrets/secrets_command.h"
 #include "broker/backup_command.h"
 #include "broker/commands.h"
 #include "broker/config/properties.h"
@@ -41,6 +42,10 @@ static const char HELP[] =
     "\n"
     "  millrace config [FILE.properties] [--set KEY=VALUE ...]\n"
     "      Every key with the value that a server would use; # marks the defaults.\n"
+    "\n"
+    "  millrace secrets FOLDER ID@HOST[,HOST...] ...\n"
+    "      Makes certificates for these nodes, and the password of a first administrator. Run it\n"
+    "      again on the same folder to add a node, or to renew. See deploy/security.md.\n"
     "\n"
     "  millrace cluster status FILE.properties\n"
     "      Which nodes vote and are up, which replicas move, which partitions are offline, and\n"
@@ -297,6 +302,8 @@ int main(int argc, char **argv)
         return cluster_command(argc, argv);
     if (strcmp(verb, "backup") == 0 || strcmp(verb, "restore") == 0)
         return backup_command(argc, argv);
+    if (strcmp(verb, "secrets") == 0)
+        return secrets_command(argc - 2, argv + 2);
     const char *announce = announce_take(&argc, argv);
     bool dev = strcmp(verb, "dev") == 0, show = strcmp(verb, "config") == 0;
     bool with_file = !dev && argc > 2 && strncmp(argv[2], "--", 2) != 0;

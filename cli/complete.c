@@ -149,7 +149,7 @@ static const struct option *option_before(const struct args *a, const char *word
 
 static void offer_commands(const char *noun, const char *begun)
 {
-    static const char *const SERVER[] = {"server", "dev", "cluster", "version"};
+    static const char *const SERVER[] = {"server", "dev", "secrets", "cluster", "version"};
     const char *last = "";
     for (const struct command *it = COMMANDS; it->noun != NULL; it++) {
         const char *word = noun == NULL ? it->noun : it->verb;
