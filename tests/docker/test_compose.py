@@ -5,10 +5,12 @@ What the three nodes have to have in common, what must differ, and that every se
 """
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -56,6 +58,7 @@ class Compose(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.four = services(cls.command, "--profile", "scale")
+        cls.secrets = cls.four.pop("secrets")
         cls.three = {name: s for name, s in cls.four.items() if "profiles" not in s}
 
     def test_three_nodes_and_a_fourth_in_the_profile_scale(self):
@@ -99,6 +102,37 @@ class Compose(unittest.TestCase):
         for node in self.four.values():
             for name in node["environment"]:
                 self.assertIn(name[len("KAFKA_"):].lower().replace("_", "."), keys)
+
+    def is_closed(self, volumes, security=""):
+        """Runs the service `secrets` in a folder. Its files stay those of this user."""
+        script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }\n' + self.secrets["command"][0]
+        subprocess.run([*self.secrets["entrypoint"], script.replace("$$", "$")], cwd=volumes,
+                       check=True, stdout=subprocess.DEVNULL,
+                       env={**os.environ, **self.secrets["environment"], "SECURITY": security})
+        (text,) = {(volumes / f"secrets/node-{n}/server.properties").read_text() for n in "1234"}
+        return "PLAINTEXT" not in text and "authorizer.class.name" in text
+
+    def new_volumes(self):
+        volumes = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in re.findall(r"/volumes/([\w/-]+)", str(self.secrets["volumes"])):
+            (volumes / name).mkdir(parents=True, exist_ok=True)
+        return volumes
+
+    def test_a_new_cluster_is_closed_and_stays_so_when_its_secrets_are_lost(self):
+        volumes = self.new_volumes()
+        self.assertTrue(self.is_closed(volumes))
+        (volumes / "data-2/quorum").mkdir()
+        shutil.rmtree(volumes / "secrets")
+        self.assertTrue(self.is_closed(volumes))
+        self.assertFalse(self.is_closed(volumes, "off"))
+
+    def test_a_cluster_that_was_open_stays_open_until_it_is_told_otherwise(self):
+        volumes = self.new_volumes()
+        (volumes / "data-2/quorum").mkdir()
+        self.assertEqual([self.is_closed(volumes, how) for how in ("", "", "on", "")],
+                         [False, False, True, True])
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.is_closed(volumes, "yes")
 
 
 def main():

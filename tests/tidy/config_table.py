@@ -86,7 +86,7 @@ def compare():
             findings.append(f"{key}: the table says {known[key][:2]}, the server "
                             f"{[code(default), allowed]}")
     for path in sorted(glob.glob(os.path.join(ROOT, "deploy", "config", "*.properties"))):
-        for key in re.findall(r"^#?([a-z][\w.]*)=", read(path), re.M):
+        for key in re.findall(r"^#?(?!config\.providers)([a-z][\w.]*)=", read(path), re.M):
             if key not in wanted and key not in ALSO.findall(read(DEFINITIONS)):
                 findings.append(f"{os.path.relpath(path, ROOT)}: the server knows no {key}")
     return findings
