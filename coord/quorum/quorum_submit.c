@@ -454,16 +454,27 @@ void quorum_submit_batch(struct quorum *q, struct slice batch, quorum_batch_done
 
 /* --- Arrival and timeouts --- */
 
-/* True when other nodes may not know this command yet. */
-static bool too_early(struct quorum *q, const struct submission *s)
+/* Refuses a command that other nodes may not know yet. */
+static bool refused_for_level(struct quorum *q, struct submission *s)
 {
     int level = command_level(buffer_slice(&s->command));
     if (level == LEVEL_FIRST)
         return false;
-    struct image *img = metadata_image(q->metadata);
-    bool early = level > level_of(img);
+    struct image *img = q->metadata != NULL ? metadata_image(q->metadata) : NULL;
+    bool known = img != NULL && img->cluster_id.size > 0;
+    bool allowed = known && level <= level_of(img);
     image_unref(img);
-    return early;
+    if (allowed)
+        return false;
+    if (known)
+        submission_answer(s, ERR_UNSUPPORTED_VERSION,
+                          SLICE("This needs a higher " LEVEL_FEATURE
+                                ": raise it once every broker has the new software"));
+    else
+        submission_answer(s, ERR_REQUEST_TIMED_OUT,
+                          SLICE("This node has not found its cluster yet"));
+    submission_free(s);
+    return true;
 }
 
 /* Refuses a command that the metadata has no room for. It must happen here, because a command in
@@ -487,13 +498,8 @@ static void submission_arrived(struct inbox_message *message)
 {
     struct submission *s = CONTAINER_OF(message, struct submission, message);
     struct quorum *q = s->q;
-    if (too_early(q, s)) {
-        submission_answer(s, ERR_UNSUPPORTED_VERSION,
-                          SLICE("This needs a higher " LEVEL_FEATURE
-                                ": raise it once every broker has the new software"));
-        submission_free(s);
+    if (refused_for_level(q, s))
         return;
-    }
     if (s->command.size > QUORUM_COMMAND_BYTES_MAX) {
         submission_answer(s, ERR_RECORD_LIST_TOO_LARGE, SLICE("More than the metadata log takes"));
         submission_free(s);

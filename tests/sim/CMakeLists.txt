@@ -43,7 +43,7 @@ target_compile_definitions(sim_txn PRIVATE MILLRACE_MUTANTS SIM_TXN=true)
 mutable_library(sim_quorum_mutable "coord/quorum/(quorum_marker|quorum_check|transport)")
 add_executable(sim_quorum cli.c journal.c quorum/run.c quorum/events.c quorum/loop.c
                quorum/disk.c quorum/raft_io.c quorum/peers.c quorum/members.c quorum/figure8.c
-               quorum/changes.c
+               quorum/changes.c quorum/access.c
                quorum/load.c quorum/check.c)
 target_compile_definitions(sim_quorum PRIVATE MILLRACE_MUTANTS)
 target_link_options(sim_quorum PRIVATE LINKER:--wrap=metadata_apply
@@ -69,6 +69,10 @@ foreach(program sim sim_txn sim_quorum sim_groups)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 300)
 endforeach()
+
+# These seeds also change users, ACLs and tokens.
+add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)
+set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 
 # Seeds that found a fault which few others find. What each shows:
 #   sim 1797499950043, 1797502297097   a replica that stopped cleanly keeps its place in the ELR

@@ -195,6 +195,8 @@ void load_step(void)
             submit(m, COMMAND_ALLOCATE_PRODUCER_IDS, &command, 0, 0);
         } else if (what <= 3) {
             commit_offset(m);
+        } else if (what <= 5 && access_is_planned(world->seed)) {
+            access_step(m);
         }
         running = NULL;
     }

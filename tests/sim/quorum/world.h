@@ -11,6 +11,7 @@
  *   figure8.c  a course of events that chance hardly ever draws
  *   changes.c  the voters change, and the leader dies meanwhile
  *   load.c     commands, and what their answers promise
+ *   access.c   the same for users, ACLs and tokens
  *   check.c    what has to be true
  *   run.c      a seed: its faults and its course
  *
@@ -175,10 +176,23 @@ struct batch_seen {
     int64_t sequence;
 };
 
+#define GRANTS 24
+
+/* A user, an ACL or a delegation token. */
+struct grant {
+    int kind;
+    char name[24];
+    bool there;
+    int64_t since_index;  /* from here on `there` has to hold; 0: it is not acknowledged */
+    struct member *asked; /* NULL: no command is under way */
+};
+
 struct world {
     uint64_t seed;
     struct quorum_plan plan;
     struct rng net, faults, load, disk, cuts;
+    struct grant grants[GRANTS];
+    int grants_made;
     int64_t now_ms;
     uint64_t order;
     bool healing;
@@ -264,6 +278,10 @@ void changes_run(void);
 /* load.c */
 void load_step(void);
 void load_want_voters(struct member *m, int count);
+
+/* access.c */
+bool access_is_planned(uint64_t seed);
+void access_step(struct member *m);
 
 /* check.c */
 void check_leads(struct member *m);
