@@ -10,7 +10,7 @@ set_tests_properties(clients PROPERTIES
 # Clients whose building takes longer than their tests, each with a cluster of its own.
 option(NIGHTLY "Register the tests that need minutes" OFF)
 if(NIGHTLY)
-  foreach(name java franz sarama kafkago rskafka)
+  foreach(name java franz sarama kafkago rskafka logins)
     add_test(NAME clients_${name}_nightly
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q -m nightly test_${name}.py)
     set_tests_properties(clients_${name}_nightly PROPERTIES
