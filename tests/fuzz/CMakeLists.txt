@@ -9,6 +9,9 @@ function(fuzz_target name)
     file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/corpus/${name})
     set(arguments -seed=1 -max_total_time=10 -timeout=10 -print_final_stats=1
                   ${CMAKE_CURRENT_BINARY_DIR}/corpus/${name})
+    if(name STREQUAL login) # what strangers send must stay cheap
+      list(APPEND arguments -max_len=65536 -malloc_limit_mb=32)
+    endif()
   else()
     add_executable(fuzz_${name} EXCLUDE_FROM_ALL fuzz_${name}.c replay.c)
     set(arguments --seconds 2)

@@ -8,14 +8,17 @@
 #include "broker/access/sasl/bearer.h"
 #include "broker/access/sasl/jaas.h"
 #include "broker/access/sasl/plain.h"
+#include "broker/access/sasl/sasl_state.h"
 #include "broker/access/sasl/scram.h"
 #include "broker/net/https_get.h"
 #include "broker/net/tls_subject.h"
 #include "coord/metadata/image_internal.h"
+#include "proto/frame.h"
+#include "proto/messages.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/broker/access/tokens.h"
 
-enum kind { PLAIN, SCRAM, BEARER, TOKEN, KEY_SET, JAAS, WEB, SUBJECT, KINDS };
+enum kind { PLAIN, SCRAM, BEARER, TOKEN, KEY_SET, JAAS, WEB, SUBJECT, FRAMES, KINDS };
 
 static bool has_nul(struct slice s)
 {
@@ -82,6 +85,42 @@ static void check_text(enum kind kind, struct slice input)
     free(text);
 }
 
+/* Returns false if the connection is closed. No mechanism ever says that it is complete. */
+static bool frame_take(struct sasl_session *s, struct slice frame, enum error_code answer)
+{
+    struct request_header header = {.api_key = API_SASL_AUTHENTICATE};
+    struct wire_reader r;
+    wire_reader_init(&r, frame, NULL);
+    if (s->state != SASL_RAW_TOKEN && request_header_decode(&r, &header) != 0)
+        return false;
+    struct sasl_request asked = {header.api_key, header.api_version,
+                                 api_find(header.api_key) != NULL};
+    enum sasl_verdict verdict = sasl_admit(s, &asked);
+    CHECK(verdict != SASL_REFUSE); /* a stranger does not get a second try at other requests */
+    if (verdict != SASL_SERVE)
+        return false;
+    CHECK(asked.key == API_API_VERSIONS || asked.key == API_SASL_HANDSHAKE ||
+          asked.key == API_SASL_AUTHENTICATE);
+    struct sasl_outcome outcome = sasl_served(s, &asked, answer, false);
+    CHECK(outcome.next != SASL_READY);
+    CHECK(asked.key != API_SASL_AUTHENTICATE || answer == ERR_NONE ||
+          (outcome.late && outcome.close));
+    s->state = outcome.next;
+    return !outcome.close;
+}
+
+/* One byte stands before each frame: its size, and in the highest bit whether it is refused. */
+static void check_frames(struct slice input)
+{
+    struct sasl_session session = {0};
+    for (bool open = true; open && input.size > 0;) {
+        size_t size = MIN((size_t)(input.data[0] & 0x7f), input.size - 1);
+        open = frame_take(&session, slice_of(input.data + 1, size),
+                          input.data[0] & 0x80 ? ERR_INVALID_REQUEST : ERR_NONE);
+        input = slice_of(input.data + 1 + size, input.size - 1 - size);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct plain p;
@@ -107,6 +146,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     case KEY_SET:
         token_keys_free(token_keys_read(input));
         break;
+    case FRAMES:
+        check_frames(input);
+        break;
     case SUBJECT:
         check_subject(input);
         break;
@@ -123,6 +165,10 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
         [SCRAM] = SLICE("n,a=a=2Cb,n=a=2Cb,r=abc\0c=biws,r=abcnonce,p=AAAA"),
         [BEARER] = SLICE("n,a=alice,\1host=x\1auth=Bearer a.b.c\1\1"),
         [TOKEN] = SLICE(GOOD),
+        [FRAMES] = SLICE("\12\0\22\0\0\0\0\0\1\0\0" /* ApiVersions */
+                         "\12\0\21\0\1\0\0\0\2\0\0" /* SaslHandshake */
+                         "\12\0\44\0\1\0\0\0\3\0\0" /* SaslAuthenticate */
+                         "\12\0\3\0\1\0\0\0\4\0\0"),
         [KEY_SET] = SLICE(KEYS),
         [JAAS] = SLICE("a.b.Module required user_a=\"b\\101\" /* x */ c='d'; // y"),
         [WEB] =
