@@ -18,6 +18,7 @@
 #include "broker/coordinators/txn_append.h"
 #include "broker/coordinators/txns.h"
 #include "broker/events/events.h"
+#include "broker/inspect/inspector.h"
 #include "broker/metrics/metrics.h"
 #include "broker/metrics/telemetry.h"
 #include "broker/net/relay.h"
@@ -348,8 +349,6 @@ static void link_begin(struct node *n)
 static void server_open(struct node *n)
 {
     bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
-    n->access.super_users = config_text(&n->config, CONFIG_SUPER_USERS);
-    n->access.open = config_number(&n->config, CONFIG_OPEN_WITHOUT_ACL) != 0;
     server_begin(n->server, &(struct server_parts){.config = &n->config,
                                                    .self = &n->self,
                                                    .net = &n->net,
@@ -423,6 +422,8 @@ int node_start(struct node *n)
     n->replica_throttle = replica_throttle_new(&n->config);
     n->telemetry = telemetry_new((size_t)config_number(&n->config, CONFIG_TELEMETRY_MAX_BYTES));
     n->metrics = metrics_new();
+    n->access.super_users = config_text(&n->config, CONFIG_SUPER_USERS);
+    n->access.open = config_number(&n->config, CONFIG_OPEN_WITHOUT_ACL) != 0;
     int rc = tls_start(n);
     if (rc == 0)
         rc = net_start(&n->net, 1 + node_network_threads(&n->config, NULL));
@@ -435,6 +436,7 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
+    n->inspector = inspector_new(n->quorum, n->replicas);
     rc = events_begin(n);
     if (rc == 0)
         rc = web_port_start(n, &n->web_port);
@@ -496,6 +498,7 @@ void node_stop(struct node *n)
     web_port_stop(n->web_port);
     events_stop(n->events); /* its readers use the groups */
     peers_stop(n->facts->peers);
+    inspector_free(n->inspector);
     groups_stop(n->groups);
     txns_stop(n->txns);
     scans_stop(n->scans); /* groups and transactions use it */

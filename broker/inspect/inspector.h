@@ -1,0 +1,16 @@
+/* The threads that answer consoles. They start when they are first needed. */
+#pragma once
+
+#include "broker/requests/request.h"
+
+struct inspector;
+
+struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas);
+/* Starts the threads, and with them the history, unless they run. Any thread. */
+void inspector_start(struct inspector *in);
+/* Call it after server_stop(), before the network threads stop. */
+void inspector_free(struct inspector *in);
+
+/* Each answers the request later. */
+void inspector_figures(struct inspector *in, struct request *req) ON(NET);
+void inspector_search(struct inspector *in, struct request *req) ON(NET);
