@@ -9,9 +9,8 @@
 #include "cli/records/format.h"
 #include "cli/records/producer.h"
 #include "proto/base/clock.h"
-#include "proto/base64.h"
 #include "proto/json.h"
-#include "proto/wire.h"
+#include "proto/record_json.h"
 
 #define READ_BYTES (256 << 10)
 #define WAIT_MS    1000
@@ -31,16 +30,6 @@ struct input {
 
 /* --- headers --- */
 
-static void bytes_add(struct buffer *out, struct slice bytes)
-{
-    struct wire_writer w;
-    wire_writer_init(&w, out);
-    /* A size is a signed varint, and null is -1. */
-    wire_put_uvarint(&w, slice_is_null(bytes) ? 1 : (uint32_t)bytes.size << 1);
-    wire_writer_deinit(&w);
-    buffer_append_slice(out, bytes);
-}
-
 static int headers_read(struct input *in, const struct args *a)
 {
     const char *text;
@@ -49,8 +38,9 @@ static int headers_read(struct input *in, const struct args *a)
         size_t size = strcspn(text, "=");
         if (size == 0)
             return say(STATUS_USAGE, "\"%s\" is no header. Write it as name=value", text);
-        bytes_add(&in->headers, slice_of(text, size));
-        bytes_add(&in->headers, slice_from_text(text[size] == '=' ? text + size + 1 : NULL));
+        record_headers_add(&in->headers, slice_of(text, size));
+        record_headers_add(&in->headers,
+                           slice_from_text(text[size] == '=' ? text + size + 1 : NULL));
         in->headers_count++;
     }
     return STATUS_DONE;
@@ -86,45 +76,6 @@ static int line_take(struct input *in, struct slice line)
     return add(in, clock_wall_ms(), key, value, buffer_slice(&in->headers), in->headers_count);
 }
 
-/* Reads a key or a value: null, a string, or {"base64":"…"}. 0 or -EINVAL. */
-static int json_bytes_read(struct arena *arena, const struct json *in, struct slice *out)
-{
-    const struct json *coded = in != NULL ? json_get(in, "base64") : NULL;
-    struct buffer bytes = {0};
-    *out = SLICE_NULL;
-    if (in == NULL || in->kind == JSON_NULL)
-        return 0;
-    if (in->kind == JSON_STRING) {
-        *out = in->text;
-        return 0;
-    }
-    int rc = coded != NULL && coded->kind == JSON_STRING && base64_decode(coded->text, &bytes)
-                 ? 0
-                 : -EINVAL;
-    if (rc == 0)
-        *out = arena_copy(arena, buffer_slice(&bytes));
-    buffer_deinit(&bytes);
-    return rc;
-}
-
-/* Reads [["name","value"],…], or kcat's ["name","value",…]. Returns their number or -EINVAL. */
-static int json_headers_read(struct arena *arena, const struct json *in, struct buffer *out)
-{
-    int count = 0;
-    const struct json *at = in != NULL && in->kind == JSON_LIST ? in->first : NULL;
-    for (; at != NULL; at = at->next, count++) {
-        const struct json *name = at->kind == JSON_LIST ? at->first : at;
-        const struct json *value = name != NULL ? name->next : NULL;
-        struct slice bytes;
-        if (value == NULL || name->kind != JSON_STRING || json_bytes_read(arena, value, &bytes) < 0)
-            return -EINVAL;
-        bytes_add(out, name->text);
-        bytes_add(out, bytes);
-        at = at->kind == JSON_LIST ? at : value;
-    }
-    return count;
-}
-
 /* Makes a record of a line that `consume --json` or kcat -J printed. */
 static int json_take(struct input *in, struct slice line)
 {
@@ -141,9 +92,9 @@ static int json_take(struct input *in, struct slice line)
     if (map != NULL && map->kind == JSON_MAP) {
         const struct json *payload = json_get(map, "value");
         payload = payload != NULL ? payload : json_get(map, "payload");
-        if (json_bytes_read(&arena, json_get(map, "key"), &key) == 0 &&
-            json_bytes_read(&arena, payload, &value) == 0)
-            count = json_headers_read(&arena, json_get(map, "headers"), &headers);
+        if (record_json_bytes(&arena, json_get(map, "key"), &key) == 0 &&
+            record_json_bytes(&arena, payload, &value) == 0)
+            count = record_json_headers(&arena, json_get(map, "headers"), &headers);
     }
     if (count < 0) {
         status = say(STATUS_USAGE,
