@@ -1,0 +1,187 @@
+/*
+ * A query gets a read-only connection of its own. Temporary tables without the secret columns stand
+ * in for the tables that have some. SQLite's authorizer could hide columns, too, but it is not
+ * asked for those of JOIN ... USING. So the compiled query is checked: it must not open the real
+ * tables.
+ */
+#include "coord/database/query.h"
+
+#include <sqlite3.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/vec.h"
+#include "proto/json.h"
+
+#define TIME_MS_MAX      2000
+#define MEMORY_BYTES_MAX (128 << 20)
+#define VALUE_BYTES_MAX  (256 << 10)
+#define ANSWER_BYTES_MAX (4 << 20)
+#define ROWS_MAX         1000
+#define COLUMNS_MAX      100
+#define PATTERN_MAX      200
+#define STEPS_PER_LOOK   10
+#define EXACT_MAX        ((int64_t)1 << 53) /* JavaScript rounds larger numbers */
+
+static const char SETUP[] =
+    "PRAGMA temp_store=MEMORY; BEGIN;"
+    "CREATE TEMP TABLE users AS SELECT name, mechanism, iterations FROM main.users"
+    " WHERE length(name) > 0;"
+    "CREATE TEMP TABLE delegation_tokens AS SELECT token_id, owner, requester, renewers,"
+    " issue_ms, expiry_ms, max_ms FROM main.delegation_tokens;";
+static const char IS_SECRET[] = "SELECT 1 FROM main.sqlite_schema WHERE rootpage=?"
+                                " AND tbl_name IN (SELECT name FROM temp.sqlite_schema)";
+
+struct query {
+    sqlite3 *db;
+    int64_t began_ms, memory_bytes; /* at the start */
+    const char *why;                /* NULL: SQLite's own message */
+};
+
+static int on_progress(void *arg)
+{
+    struct query *q = arg;
+    if (clock_monotonic_ms() - q->began_ms > TIME_MS_MAX)
+        q->why = "The query was stopped after 2 s.";
+    else if (sqlite3_memory_used() - q->memory_bytes > MEMORY_BYTES_MAX)
+        q->why = "The query was stopped at 128 MB of memory.";
+    return q->why != NULL;
+}
+
+static int on_action(void *arg, int action, const char *first, const char *second,
+                     const char *schema, const char *view)
+{
+    (void)schema, (void)view;
+    struct query *q = arg;
+    if (action == SQLITE_SELECT || action == SQLITE_READ || action == SQLITE_RECURSIVE ||
+        (action == SQLITE_PRAGMA && sqlite3_stricmp(first, "table_info") == 0) ||
+        (action == SQLITE_FUNCTION && sqlite3_stricmp(second, "load_extension") != 0 &&
+         sqlite3_strnicmp(second, "fts", 3) != 0))
+        return SQLITE_OK;
+    q->why = "Only SELECT on the metadata's tables, and PRAGMA table_info, are allowed.";
+    return SQLITE_DENY;
+}
+
+static bool query_open(struct query *q, const char *path)
+{
+    if (sqlite3_open_v2(path, &q->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
+        sqlite3_busy_timeout(q->db, TIME_MS_MAX) != SQLITE_OK ||
+        sqlite3_exec(q->db, SETUP, NULL, NULL, NULL) != SQLITE_OK)
+        return false;
+    sqlite3_drop_modules(q->db, NULL); /* some virtual tables read raw pages */
+    sqlite3_limit(q->db, SQLITE_LIMIT_ATTACHED, 0);
+    sqlite3_limit(q->db, SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX);
+    sqlite3_limit(q->db, SQLITE_LIMIT_COLUMN, COLUMNS_MAX);
+    sqlite3_limit(q->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, PATTERN_MAX);
+    sqlite3_progress_handler(q->db, STEPS_PER_LOOK, on_progress, q);
+    return sqlite3_set_authorizer(q->db, on_action, q) == SQLITE_OK;
+}
+
+/* A row of EXPLAIN has the opcode in column 1, the table's page in 3, and its database in 4. */
+static bool opens_no_secrets(struct query *q, sqlite3_stmt *statement)
+{
+    sqlite3_stmt *steps = NULL, *secret = NULL;
+    char *sql = sqlite3_mprintf("EXPLAIN %s", sqlite3_sql(statement));
+    int rc = SQLITE_ERROR;
+    bool safe = sqlite3_prepare_v2(q->db, IS_SECRET, -1, &secret, NULL) == SQLITE_OK &&
+                sqlite3_prepare_v2(q->db, sql, -1, &steps, NULL) == SQLITE_OK;
+    while (safe && (rc = sqlite3_step(steps)) == SQLITE_ROW) {
+        const char *opcode = (const char *)sqlite3_column_text(steps, 1);
+        if (sqlite3_column_int(steps, 4) != 0 ||
+            (sqlite3_stricmp(opcode, "OpenRead") != 0 && sqlite3_stricmp(opcode, "ReopenIdx") != 0))
+            continue;
+        sqlite3_bind_int(secret, 1, sqlite3_column_int(steps, 3));
+        safe = sqlite3_step(secret) == SQLITE_DONE;
+        sqlite3_reset(secret);
+    }
+    sqlite3_finalize(steps);
+    sqlite3_finalize(secret);
+    sqlite3_free(sql);
+    return safe && rc == SQLITE_DONE;
+}
+
+static bool query_prepare(struct query *q, const char *sql, sqlite3_stmt **statement)
+{
+    sqlite3_stmt *more = NULL;
+    if (sqlite3_prepare_v2(q->db, sql, -1, statement, &sql) != SQLITE_OK ||
+        sqlite3_prepare_v2(q->db, sql, -1, &more, NULL) != SQLITE_OK)
+        return false;
+    if (*statement == NULL || more != NULL || !sqlite3_stmt_readonly(*statement))
+        q->why = "Send one SELECT.";
+    else if (!sqlite3_stmt_isexplain(*statement) && !opens_no_secrets(q, *statement) &&
+             q->why == NULL)
+        q->why = "The query reads a table with secrets. Name it without \"main.\".";
+    sqlite3_finalize(more);
+    return q->why == NULL;
+}
+
+/* 16 bytes are shown as an id, other bytes as hex. */
+static void blob_put(struct buffer *b, struct slice bytes)
+{
+    struct buffer text = {0};
+    struct uuid id;
+    if (bytes.size == sizeof(id)) {
+        memcpy(&id, bytes.data, sizeof(id));
+        uuid_to_text(id, (char *)buffer_reserve(&text, UUID_TEXT_SIZE));
+        text.size = UUID_TEXT_SIZE - 1;
+    } else {
+        FOR_EACH (byte, bytes.data, bytes.size)
+            buffer_printf(&text, "%02x", *byte);
+    }
+    json_text(b, buffer_slice(&text));
+    buffer_deinit(&text);
+}
+
+static void value_put(struct buffer *b, sqlite3_stmt *row, int i)
+{
+    int type = sqlite3_column_type(row, i);
+    int64_t number = sqlite3_column_int64(row, i);
+    const void *bytes =
+        type == SQLITE_BLOB ? sqlite3_column_blob(row, i) : sqlite3_column_text(row, i);
+    struct slice value = slice_of(bytes, (size_t)sqlite3_column_bytes(row, i));
+    if (type == SQLITE_BLOB)
+        blob_put(b, value);
+    else if (type == SQLITE_INTEGER && number > -EXACT_MAX && number < EXACT_MAX)
+        json_number(b, number);
+    else
+        json_text(b, value);
+}
+
+static bool rows_put(const struct query *q, sqlite3_stmt *row, struct buffer *b)
+{
+    int rc, columns = sqlite3_column_count(row), count = 0;
+    json_open(b, '{');
+    json_key(b, "columns");
+    json_open(b, '[');
+    for (int i = 0; i < columns; i++)
+        json_text(b, slice_from_text(sqlite3_column_name(row, i)));
+    json_close(b, ']');
+    json_key(b, "rows");
+    json_open(b, '[');
+    while ((rc = sqlite3_step(row)) == SQLITE_ROW && count++ < ROWS_MAX &&
+           b->size < ANSWER_BYTES_MAX) {
+        json_open(b, '[');
+        for (int i = 0; i < columns; i++)
+            value_put(b, row, i);
+        json_close(b, ']');
+    }
+    json_close(b, ']');
+    json_key(b, "cut");
+    json_bool(b, rc == SQLITE_ROW);
+    json_key_number(b, "ms", clock_monotonic_ms() - q->began_ms);
+    json_close(b, '}');
+    return rc == SQLITE_ROW || rc == SQLITE_DONE;
+}
+
+enum error_code query_run(const char *path, const char *sql, struct buffer *out, struct buffer *why)
+{
+    struct query q = {.began_ms = clock_monotonic_ms(), .memory_bytes = sqlite3_memory_used()};
+    sqlite3_stmt *statement = NULL;
+    enum error_code err = query_open(&q, path) ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    if (err == ERR_NONE && !(query_prepare(&q, sql, &statement) && rows_put(&q, statement, out)))
+        err = ERR_INVALID_REQUEST;
+    if (err != ERR_NONE)
+        buffer_printf(why, "%s", q.why != NULL ? q.why : sqlite3_errmsg(q.db));
+    sqlite3_finalize(statement);
+    sqlite3_close(q.db);
+    return err;
+}
