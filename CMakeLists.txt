@@ -93,6 +93,16 @@ add_custom_command(
   VERBATIM)
 add_custom_target(generated DEPENDS ${GENERATED})
 
+# broker/console/openapi.py: the table of the API's routes, and their description.
+set(ROUTES ${CMAKE_BINARY_DIR}/generated/console/routes.c)
+add_custom_command(
+  OUTPUT ${ROUTES}
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/broker/console/openapi.py
+          ${PROJECT_VERSION} ${ROUTES}
+  DEPENDS ${CMAKE_SOURCE_DIR}/broker/console/openapi.py
+  VERBATIM)
+list(APPEND BROKER_SOURCES ${ROUTES})
+
 # web/pack.py: the console's files -> a table in C, in the build folder.
 file(GLOB_RECURSE WEB_FILES CONFIGURE_DEPENDS web/*.html web/*.css web/*.js web/*.svg)
 set(WEB_TABLE ${CMAKE_BINARY_DIR}/generated/web/files.c)

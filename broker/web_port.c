@@ -1,15 +1,21 @@
 /* Gives each HTTP request to the part that serves its path. */
 #include "broker/web_port.h"
 
-#include "broker/http/http.h"
+#include <strings.h>
+
+#include "broker/console/console.h"
+#include "broker/inspect/inspector.h"
 #include "broker/metrics/probes.h"
 #include "broker/metrics/scrape.h"
 #include "broker/node.h"
+
+#define BODY_BYTES_MAX (2 << 20) /* a message of the usual largest size fits, also in base64 */
 
 struct web_port {
     struct http *http;
     struct scrapes *scrapes;
     struct probes *probes;
+    struct console *console; /* NULL: there is none */
 };
 
 static void serve(void *arg, struct answer *a)
@@ -18,7 +24,29 @@ static void serve(void *arg, struct answer *a)
     const struct web_port *w = arg;
     if (scrapes_serve(w->scrapes, a) || probes_serve(w->probes, a))
         return;
-    answer_text(a, HTTP_NOTFOUND, "There is no such page.\n");
+    if (w->console != NULL)
+        console_serve(w->console, a);
+    else
+        answer_text(a, HTTP_NOTFOUND, "There is no such page. This node has no console.\n");
+}
+
+/* A node that only votes has no listeners for clients. So it cannot know which login they need. */
+static struct console *console_begin(struct node *n, struct net_thread *thread)
+{
+    if (!n->config.is_broker ||
+        strcasecmp(config_text(&n->config, CONFIG_HTTP_CONSOLE), "off") == 0)
+        return NULL;
+    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
+    inspector_start(n->inspector);
+    return console_start(&(struct console_parts){.config = &n->config,
+                                                 .self = &n->self,
+                                                 .access = authorized ? &n->access : NULL,
+                                                 .server = n->server,
+                                                 .quorum = n->quorum,
+                                                 .quorum_dir = n->quorum_dir,
+                                                 .peers = n->peers,
+                                                 .wiring = n->wiring,
+                                                 .thread = thread});
 }
 
 int web_port_start(struct node *n, struct web_port **out)
@@ -44,7 +72,8 @@ int web_port_start(struct node *n, struct web_port **out)
                                       config_number(&n->config, CONFIG_METRICS_PARTITIONS) != 0};
     w->scrapes = scrapes_new(&parts, http_thread(w->http));
     w->probes = probes_new(&parts, n->config.is_broker);
-    http_start(w->http, 0, serve, w);
+    w->console = console_begin(n, http_thread(w->http));
+    http_start(w->http, w->console != NULL ? BODY_BYTES_MAX : 0, serve, w);
     return 0;
 }
 
@@ -60,6 +89,7 @@ void web_port_stop(struct web_port *w)
         return;
     http_stop(w->http);
     scrapes_free(w->scrapes);
+    console_stop(w->console);
 }
 
 void web_port_free(struct web_port *w)

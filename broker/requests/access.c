@@ -223,13 +223,23 @@ struct slice access_principal(struct request *req)
     return permits_client(permits_of(req))->principal;
 }
 
+uint32_t access_operations_known(enum acl_resource resource)
+{
+    static const uint32_t KNOWN[] = {
+        [ACL_TOPIC] = OPERATIONS_OF_TOPIC,
+        [ACL_GROUP] = OPERATIONS_OF_GROUP,
+        [ACL_CLUSTER] = OPERATIONS_OF_CLUSTER,
+        [ACL_TRANSACTIONAL_ID] = ACCESS(ACL_WRITE) | ACCESS(ACL_DESCRIBE),
+        [ACL_DELEGATION_TOKEN] = ACCESS(ACL_DESCRIBE),
+        [ACL_USER] = ACCESS(ACL_CREATE_TOKENS) | ACCESS(ACL_DESCRIBE_TOKENS),
+    };
+    return KNOWN[resource];
+}
+
 int32_t access_operations(struct request *req, enum acl_resource resource, struct slice name)
 {
-    uint32_t known = resource == ACL_TOPIC   ? OPERATIONS_OF_TOPIC
-                     : resource == ACL_GROUP ? OPERATIONS_OF_GROUP
-                                             : OPERATIONS_OF_CLUSTER;
     uint32_t allowed = access_is_checked(req) ? find(req, resource, name) : ACCESS_EVERYTHING;
-    return (int32_t)(known & allowed);
+    return (int32_t)(access_operations_known(resource) & allowed);
 }
 
 int32_t access_operations_of_cluster(struct request *req)

@@ -42,6 +42,8 @@ bool proxy_serves(int16_t api_key)
         API_ALTER_USER_SCRAM_CREDENTIALS,
         API_CONSUMER_GROUP_DESCRIBE,
         API_DRAIN_BROKER,
+        API_LIST_EVENTS,
+        API_EXPLAIN,
         API_INSPECT_BROKER,
         API_SEARCH_RECORDS,
     };

@@ -64,6 +64,18 @@ struct sasl_exchange *sasl_exchange_new(struct sasl *s, struct slice mechanism, 
     return NULL;
 }
 
+struct sasl_exchange *sasl_exchange_new_password(struct sasl *s)
+{
+    FOR_EACH (enabled, s->enabled.items, s->enabled.count) {
+        if (enabled->mechanism != &sasl_plain && enabled->mechanism->scram == 0)
+            continue;
+        struct sasl_exchange *x = mem_zalloc(sizeof(*x));
+        *x = (struct sasl_exchange){.sasl = s, .mechanism = &sasl_plain};
+        return x;
+    }
+    return NULL;
+}
+
 void sasl_exchange_free(struct sasl_exchange *x)
 {
     if (x == NULL)

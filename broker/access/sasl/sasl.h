@@ -37,6 +37,9 @@ int64_t sasl_logins(const struct sasl *s, int32_t position, bool good);
 
 /* Returns NULL if the mechanism is not enabled on this listener. `raw`: tokens have no headers. */
 struct sasl_exchange *sasl_exchange_new(struct sasl *s, struct slice mechanism, bool raw);
+/* For the console, which gets the password itself: an exchange of PLAIN, also if the listener has
+ * only SCRAM. Returns NULL if it has neither. */
+struct sasl_exchange *sasl_exchange_new_password(struct sasl *s);
 void sasl_exchange_free(struct sasl_exchange *x); /* NULL is allowed */
 enum sasl_progress sasl_exchange_take(struct sasl_exchange *x, const struct image *img,
                                       struct slice token) MUST_CHECK;

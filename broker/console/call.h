@@ -1,0 +1,105 @@
+/* One request to the API. Its route runs on a thread of its own, and writes JSON to `out`. */
+#pragma once
+
+#include "broker/console/console.h"
+#include "coord/metadata/acl.h"
+#include "coord/quorum/quorum.h"
+#include "proto/json.h"
+
+struct call;
+
+/* The table is made of openapi.py. */
+struct route {
+    const char *method, *pattern;
+    const char *query, *body; /* the names of its parameters and fields, with commas between them */
+    bool public;              /* it needs no login */
+    bool changes;             /* read-only mode refuses it */
+    void (*run)(struct call *c);
+};
+extern const struct route ROUTES[];
+extern const size_t ROUTES_COUNT;
+extern const char OPENAPI[], OPENAPI_VERSION[];
+
+/* What all calls share. */
+struct console {
+    struct console_parts parts;
+    bool read_only;
+    bool joined;         /* HTTP thread only: this process has registered with the cluster */
+    struct buffer hosts; /* for guard_host_is_ours() */
+    struct logins *logins;
+    struct lines *lines;
+    _Atomic int calls, streams; /* streams are calls, too */
+    _Atomic bool querying;      /* SQL runs */
+    _Atomic bool stopping;
+};
+
+struct call {
+    struct console *console;
+    const struct console_parts *parts;
+    struct answer *answer; /* for the HTTP thread only */
+    const struct route *route;
+    pthread_t thread;
+    struct arena arena;
+    struct image *img; /* the newest when the call began */
+
+    /* the request */
+    const struct json *path, *query, *body; /* `body` may be NULL */
+    struct slice body_text, cookies, authorization;
+    struct slice subject;       /* of the client's certificate; null: it has none */
+    struct slice address, peer; /* `peer` has the port, too */
+    bool secure, wants_gzip, wants_stream;
+
+    struct slice user; /* null: not logged in */
+    bool by_cookie;
+    uint64_t stamp;          /* of the user's credentials when they were checked */
+    int64_t login_end_ms;    /* 0: none */
+    struct permits *permits; /* NULL: not needed yet */
+
+    /* the answer */
+    struct buffer out;
+    int status;
+    enum error_code error;
+    struct buffer message;
+    const char *header, *header_value; /* one more header; NULL: none */
+    bool packed;                       /* `out` is compressed */
+    bool streams, download, gone;
+    int64_t sent_ms;
+    sem_t woken; /* other threads post it when they have done something for the call */
+};
+
+/* Makes this the answer, unless there is an error already. These three return false. */
+bool call_fail(struct call *c, enum error_code err, const char *fmt, ...) PRINTF(3, 4);
+bool call_refuse(struct call *c, int status, enum error_code err, const char *message);
+#define call_invalid(c, ...) call_fail(c, ERR_INVALID_REQUEST, __VA_ARGS__)
+/* Takes a broker's error code and its message, which may be null. Returns call_ok(). */
+bool call_check(struct call *c, int16_t error_code, struct slice message);
+
+static inline bool call_ok(const struct call *c)
+{
+    return c->error == ERR_NONE;
+}
+
+/* Asks the ACLs. The other two fail the call if the answer is no, and return call_ok(). */
+bool call_may(struct call *c, enum acl_resource resource, struct slice name,
+              enum acl_operation operation);
+bool call_needs(struct call *c, enum acl_resource resource, struct slice name,
+                enum acl_operation operation);
+bool call_needs_cluster(struct call *c, enum acl_operation operation);
+
+#define CALL_ARRAY(c, type, count) ((type *)arena_need(&(c)->arena, sizeof(type) * (size_t)(count)))
+/* For loops: what is allocated between the two is freed by the second. */
+struct arena call_scratch(struct call *c);
+void call_scratch_end(struct call *c, struct arena kept);
+
+/* Sends `out` as the next lines of a stream, and waits until the client has taken them. Returns
+ * false if the stream has to end. */
+bool call_flush(struct call *c) MUST_CHECK;
+/* Waits for one post of `woken`. */
+void call_wait(struct call *c);
+/* Returns false if the call has to end. */
+bool call_pause(struct call *c, int64_t ms) MUST_CHECK;
+
+/* For console.c: makes `out` ready to be sent, and sends it. call_finish() frees the call. */
+void call_seal(struct call *c);
+void call_finish(struct call *c) ON(NET);
+void call_free(struct call *c);

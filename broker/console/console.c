@@ -1,0 +1,236 @@
+/* Admits requests on the HTTP thread, and gives each call a thread. */
+#include "broker/console/console.h"
+
+#include <event2/buffer.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "broker/cluster/wiring.h"
+#include "broker/console/arguments.h"
+#include "broker/console/ask.h"
+#include "broker/console/files.h"
+#include "broker/console/guard.h"
+#include "broker/console/login.h"
+#include "broker/console/url.h"
+
+#define PREFIX       "/api/v1/"
+#define CALLS_MAX    32 /* without streams */
+#define STOP_LOOK_US 2000
+#define POLICY                                                                                     \
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "                \
+    "img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'self'"
+
+static struct call *call_new(struct console *console, struct answer *a)
+{
+    struct call *c = mem_zalloc(sizeof(*c));
+    struct buffer subject = {0};
+    char *address;
+    uint16_t port;
+    *c =
+        (struct call){.console = console, .parts = &console->parts, .answer = a, .status = HTTP_OK};
+    arena_init(&c->arena, 0);
+    sem_init(&c->woken, 0, 0);
+    evhttp_connection_get_peer(evhttp_request_get_connection(answer_request(a)), &address, &port);
+    if (strncmp(address, "::ffff:", 7) == 0 && strchr(address, '.') != NULL)
+        address += 7; /* an IPv4 client of an IPv6 socket */
+    c->address = arena_text(&c->arena, address);
+    c->peer = arena_printf(&c->arena, "%s:%d", address, port);
+    c->cookies = arena_text(&c->arena, answer_asked(a, "Cookie"));
+    c->authorization = arena_text(&c->arena, answer_asked(a, "Authorization"));
+    c->secure = answer_tls(a) != NULL || answer_asked_has(a, "X-Forwarded-Proto", "https");
+    c->wants_gzip = answer_asked_has(a, "Accept-Encoding", "gzip");
+    c->wants_stream = answer_asked_has(a, "Accept", "application/x-ndjson");
+    if (answer_tls(a) != NULL && tls_conn_subject(answer_tls(a), &subject))
+        c->subject = arena_copy(&c->arena, buffer_slice(&subject));
+    buffer_deinit(&subject);
+    return c;
+}
+
+/* --- Admission --- */
+
+/* What holds for pages and API alike. A proxy on this machine makes strangers come from
+ * loopback. */
+static bool is_welcome(struct call *c)
+{
+    const struct answer *a = c->answer;
+    bool local =
+        guard_is_loopback((const char *)c->address.data) && answer_asked(a, "Forwarded") == NULL &&
+        answer_asked(a, "X-Forwarded-For") == NULL && answer_asked(a, "X-Forwarded-Proto") == NULL;
+    const char *refusal = login_refusal(c, local);
+    if (refusal != NULL)
+        return call_refuse(c, 403, ERR_POLICY_VIOLATION, refusal);
+    if (!guard_host_is_ours(answer_asked(a, "Host"), (const char *)c->console->hosts.data))
+        return call_refuse(c, 421, ERR_POLICY_VIOLATION,
+                           "This node does not know this host name. Add it to http.allowed.hosts.");
+    return true;
+}
+
+static const char *method_of(const struct evhttp_request *req)
+{
+    switch (evhttp_request_get_command(req)) {
+    case EVHTTP_REQ_GET:
+    case EVHTTP_REQ_HEAD:
+        return "GET";
+    case EVHTTP_REQ_POST:
+        return "POST";
+    case EVHTTP_REQ_PUT:
+        return "PUT";
+    case EVHTTP_REQ_PATCH:
+        return "PATCH";
+    case EVHTTP_REQ_DELETE:
+        return "DELETE";
+    default:
+        return "";
+    }
+}
+
+static bool route_find(struct call *c)
+{
+    struct slice path = slice_from_text(answer_path(c->answer) + strlen(PREFIX)),
+                 others = SLICE("");
+    FOR_EACH (route, ROUTES, ROUTES_COUNT) {
+        c->route = route;
+        c->path = url_match(&c->arena, route->pattern, path);
+        if (c->path == NULL)
+            continue;
+        if (strcmp(route->method, method_of(answer_request(c->answer))) == 0)
+            return true;
+        others = arena_printf(&c->arena, SLICE_FMT ", %s", SLICE_ARG(others), route->method);
+    }
+    if (others.size == 0)
+        return call_fail(c, ERR_RESOURCE_NOT_FOUND,
+                         "There is no such route. " PREFIX "openapi.json lists them.");
+    c->header = "Allow";
+    c->header_value = (const char *)others.data + 2;
+    return call_refuse(c, HTTP_BADMETHOD, ERR_INVALID_REQUEST, "This route has other methods.");
+}
+
+static bool admit(struct call *c)
+{
+    const struct answer *a = c->answer;
+    struct evhttp_request *req = answer_request(a);
+    struct evbuffer *body = evhttp_request_get_input_buffer(req);
+    size_t size = evbuffer_get_length(body);
+    const char *type = answer_asked(a, "Content-Type");
+    if (guard_is_cross_site(answer_asked(a, "Sec-Fetch-Site"), answer_asked(a, "Origin"),
+                            answer_asked(a, "Host")))
+        return call_refuse(c, 403, ERR_POLICY_VIOLATION,
+                           "Pages of other origins may not use this API.");
+    if (!route_find(c))
+        return false;
+    if (c->route->changes && c->console->read_only)
+        return call_refuse(c, 403, ERR_POLICY_VIOLATION,
+                           "This console is read-only: http.console=read.");
+    if ((size > 0 || (type != NULL && c->route->changes)) && !guard_is_json(type))
+        return call_refuse(c, 415, ERR_INVALID_REQUEST,
+                           "Send JSON, with Content-Type: application/json.");
+    if (c->console->calls - c->console->streams >= CALLS_MAX)
+        return call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED, "The console is busy. Try again.");
+    /* While a node replays its log, it may have old passwords and old ACLs. */
+    c->img = quorum_image(c->parts->quorum);
+    if (c->img != NULL && wiring_is_complete(c->parts->wiring, c->img))
+        c->console->joined = true;
+    if (!c->console->joined)
+        return call_fail(c, ERR_BROKER_NOT_AVAILABLE, "This node has not reached its cluster yet.");
+    uint8_t *text = arena_need(&c->arena, size);
+    evbuffer_remove(body, text, size);
+    c->body_text = slice_of(text, size);
+    c->query = url_query(&c->arena,
+                         slice_from_text(evhttp_uri_get_query(evhttp_request_get_evhttp_uri(req))));
+    return true;
+}
+
+/* --- Calls --- */
+
+static void call_done(void *arg)
+{
+    thread_assert(&NET);
+    struct call *c = arg;
+    struct console *console = c->console;
+    pthread_join(c->thread, NULL); /* posting this was the last thing that it did */
+    call_finish(c);
+    console->calls--;
+}
+
+static void call_run(void *arg)
+{
+    struct call *c = arg;
+    if (login_check(c) && arguments_check(c))
+        c->route->run(c);
+    call_seal(c);
+    net_call(c->parts->thread, call_done, c);
+}
+
+void console_serve(struct console *console, struct answer *a)
+{
+    const struct web_file *file = files_find(answer_path(a));
+    if (file == NULL && strncmp(answer_path(a), PREFIX, strlen(PREFIX)) != 0) {
+        answer_text(a, HTTP_NOTFOUND, "There is no such page.\n");
+        return;
+    }
+    answer_header(a, "Content-Security-Policy", POLICY);
+    answer_header(a, "X-Content-Type-Options", "nosniff");
+    answer_header(a, "Cross-Origin-Resource-Policy", "same-origin");
+    answer_header(a, "Referrer-Policy", "same-origin");
+    struct call *c = call_new(console, a);
+    if (is_welcome(c) && file != NULL) {
+        files_serve(file, a);
+        call_free(c);
+        return;
+    }
+    if (call_ok(c) && admit(c) &&
+        thread_start(&c->thread, &BACKGROUND, "console", call_run, c) == 0) {
+        console->calls++;
+        return;
+    }
+    call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED, "This node cannot start another thread.");
+    call_seal(c);
+    call_finish(c);
+}
+
+/* --- Start and stop --- */
+
+static void hosts_list(const struct config *config, struct buffer *out)
+{
+    const char *more = config_text(config, CONFIG_HTTP_ALLOWED_HOSTS);
+    char machine[256] = "";
+    (void)gethostname(machine, sizeof(machine) - 1);
+    buffer_printf(out, "%s,%s,%s", machine, config->http.host, more != NULL ? more : "");
+    FOR_EACH (l, config->listeners, config->listeners_count)
+        buffer_printf(out, ",%s", l->host);
+    FOR_EACH (l, config->advertised, config->advertised_count)
+        buffer_printf(out, ",%s", l->host);
+    buffer_append(out, "", 1);
+}
+
+struct console *console_start(const struct console_parts *parts)
+{
+    struct console *console = mem_zalloc(sizeof(*console));
+    console->parts = *parts;
+    console->read_only = strcasecmp(config_text(parts->config, CONFIG_HTTP_CONSOLE), "full") != 0;
+    console->logins = logins_new(parts);
+    console->lines = lines_new();
+    hosts_list(parts->config, &console->hosts);
+    return console;
+}
+
+static void stop_run(void *arg)
+{
+    thread_assert(&NET);
+    struct console *console = arg;
+    console->stopping = true;
+    lines_close(console->lines);
+}
+
+void console_stop(struct console *console)
+{
+    if (console == NULL)
+        return;
+    net_call_wait(console->parts.thread, stop_run, console);
+    while (console->calls > 0)
+        usleep(STOP_LOOK_US);
+    lines_free(console->lines);
+    logins_free(console->logins);
+    buffer_deinit(&console->hosts);
+    free(console);
+}

@@ -1,0 +1,62 @@
+/* Judges the headers of a request. */
+#include "broker/console/guard.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "proto/base/slice.h"
+
+static bool is_among(struct slice name, const char *names)
+{
+    struct slice rest = slice_from_text(names), one;
+    while (slice_next(&rest, ',', &one)) {
+        const uint8_t *port = memchr(one.data, ':', one.size);
+        bool any = one.size > 2 && memcmp(one.data, "*.", 2) == 0;
+        size_t size = (port != NULL ? (size_t)(port - one.data) : one.size) - any;
+        if (size > 0 && (any ? name.size > size : name.size == size) &&
+            strncasecmp((const char *)name.data + name.size - size, (const char *)one.data + any,
+                        size) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool guard_host_is_ours(const char *host, const char *names)
+{
+    struct in6_addr address;
+    char name[256];
+    if (host == NULL)
+        return true; /* browsers always send it */
+    bool v6 = host[0] == '[';
+    size_t size = strcspn(host + v6, v6 ? "]" : ":");
+    if (size == 0 || size >= sizeof(name))
+        return false;
+    snprintf(name, sizeof(name), "%.*s", (int)size, host + v6);
+    if (inet_pton(v6 ? AF_INET6 : AF_INET, name, &address) == 1)
+        return true;
+    struct slice plain = slice_of(name, size - (name[size - 1] == '.'));
+    return is_among(plain, "localhost") || is_among(plain, names);
+}
+
+/* Browsers leave Sec-Fetch-Site out over plain HTTP to other machines. */
+bool guard_is_cross_site(const char *sec_fetch_site, const char *origin, const char *host)
+{
+    if (sec_fetch_site != NULL)
+        return strcmp(sec_fetch_site, "same-origin") != 0 && strcmp(sec_fetch_site, "none") != 0;
+    if (origin == NULL)
+        return false;
+    const char *name = strstr(origin, "://");
+    return name == NULL || host == NULL || strcasecmp(name + 3, host) != 0;
+}
+
+bool guard_is_loopback(const char *address)
+{
+    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;
+}
+
+bool guard_is_json(const char *content_type)
+{
+    return content_type != NULL && strncasecmp(content_type, "application/json", 16) == 0 &&
+           strchr("; ", content_type[16]) != NULL;
+}

@@ -1,0 +1,313 @@
+/* Passwords, tokens, certificates and cookies, and the routes of the session. */
+#include "broker/console/login.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "broker/access/principal.h"
+#include "broker/access/principal_rules.h"
+#include "broker/access/sasl/sasl.h"
+#include "broker/console/attempts.h"
+#include "broker/console/routes/routes.h"
+#include "broker/console/sessions.h"
+#include "broker/requests/login_failures.h"
+#include "broker/requests/server.h"
+#include "broker/self.h"
+#include "coord/metadata/image_access.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "proto/base/map.h"
+#include "proto/base/rng.h"
+#include "proto/base64.h"
+#include "proto/utf8.h"
+
+struct logins {
+    /* constant */
+    VEC(struct sasl *) sasls;            /* of the listeners */
+    const struct principal_rules *rules; /* NULL: no listener takes certificates */
+    bool certificates_required;
+    struct login_failures *failures;
+    struct mutex lock;
+    struct sessions sessions; /* guarded by lock */
+    struct attempts attempts; /* guarded by lock */
+};
+
+struct logins *logins_new(const struct console_parts *parts)
+{
+    struct logins *l = mem_zalloc(sizeof(*l));
+    const struct listener *listener;
+    for (int i = 0; (listener = server_listener(parts->server, i)) != NULL; i++) {
+        const char *auth =
+            config_listener_text(parts->config, listener_name(listener), CONFIG_SSL_CLIENT_AUTH);
+        if (listener_sasl(listener) != NULL) {
+            vec_push(&l->sasls, listener_sasl(listener));
+        } else if (listener_tls(listener) != NULL && auth != NULL &&
+                   strcasecmp(auth, "none") != 0) {
+            l->rules = l->rules != NULL ? l->rules : listener_rules(listener);
+            l->certificates_required |= strcasecmp(auth, "required") == 0;
+        }
+    }
+    l->failures = login_failures_new();
+    mutex_init(&l->lock);
+    return l;
+}
+
+void logins_free(struct logins *l)
+{
+    vec_deinit(&l->sasls);
+    login_failures_free(l->failures);
+    sessions_deinit(&l->sessions);
+    mutex_deinit(&l->lock);
+    free(l);
+}
+
+static bool shows_certificate(const struct call *c)
+{
+    return c->console->logins->rules != NULL && !slice_is_null(c->subject);
+}
+
+const char *login_refusal(const struct call *c, bool local)
+{
+    const struct logins *l = c->console->logins;
+    if (l->sasls.count > 0 || shows_certificate(c) ||
+        config_number(c->parts->config, CONFIG_HTTP_CONSOLE_OPEN))
+        return NULL;
+    if (l->certificates_required)
+        return "This cluster requires client certificates. The console needs one, too, and "
+               "https in http.listener.";
+    return local ? NULL
+                 : "This cluster has no logins, so the console answers only on its own machine. "
+                   "Set up SASL, or let everybody in with http.console.open=true.";
+}
+
+/* A new password has a new key. So the stamp changes, and older logins end. */
+static uint64_t stamp_of(const struct image *img, struct slice user)
+{
+    struct scram_credential sha256 = {0}, sha512 = {0};
+    (void)image_scram_credential(img, user, SCRAM_SHA_256, &sha256);
+    (void)image_scram_credential(img, user, SCRAM_SHA_512, &sha512);
+    return (uint64_t)hash_bytes(sha256.stored_key) << 32 | hash_bytes(sha512.stored_key);
+}
+
+static void user_set(struct call *c, struct slice user)
+{
+    /* Other brokers would read another name than this one. */
+    if (user.size == 0 || user.size > INT16_MAX || !utf8_is_valid(user) ||
+        memchr(user.data, '\0', user.size) != NULL)
+        return;
+    c->user = arena_copy(&c->arena, user);
+    c->stamp = stamp_of(c->img, user);
+}
+
+/* --- Passwords and tokens --- */
+
+/* Frees the exchange, which may be NULL. */
+static void exchange_run(struct call *c, struct sasl_exchange *x, struct slice message)
+{
+    enum sasl_progress progress = x != NULL ? sasl_exchange_take(x, c->img, message) : SASL_FAILED;
+    while (progress == SASL_WORK || (progress == SASL_WAIT && call_pause(c, SASL_WAIT_MS)))
+        progress = sasl_exchange_work(x);
+    if (progress == SASL_DONE) {
+        int64_t lasts_ms = sasl_exchange_end_ms(x);
+        user_set(c, sasl_exchange_user(x));
+        c->login_end_ms = lasts_ms > 0 ? clock_monotonic_ms() + MIN(lasts_ms, SESSION_MS) : 0;
+    } else if (progress == SASL_LATER) {
+        call_fail(c, ERR_BROKER_NOT_AVAILABLE, "This node cannot check the login now.");
+    }
+    sasl_exchange_free(x);
+}
+
+static void failure_note(struct call *c, struct slice user)
+{
+    struct logins *l = c->console->logins;
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&l->lock);
+    attempts_failed(&l->attempts, c->address, user, now_ms);
+    mutex_unlock(&l->lock);
+    user.size = MIN(user.size, 256);
+    int64_t failures = login_failures_note(l->failures, c->address, user, now_ms);
+    if (failures > 0)
+        LOG_WARN("a client could not log in",
+                 "peer=" SLICE_FMT " listener=HTTP user=\"" SLICE_FMT "\" failures=%lld",
+                 SLICE_ARG(c->peer), SLICE_ARG(user), (long long)failures);
+    call_fail(c, ERR_SASL_AUTHENTICATION_FAILED, "The user name or the password is wrong.");
+}
+
+static void password_check(struct call *c, struct slice user, struct slice password)
+{
+    struct logins *l = c->console->logins;
+    mutex_lock(&l->lock);
+    int64_t wait_ms = attempts_wait_ms(&l->attempts, c->address, user, clock_monotonic_ms());
+    mutex_unlock(&l->lock);
+    c->user = SLICE_NULL;
+    if (wait_ms > 0) {
+        c->header = "Retry-After";
+        c->header_value =
+            (const char *)arena_printf(&c->arena, "%d", (int)(wait_ms / 1000) + 1).data;
+        call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED,
+                  "There were too many wrong passwords. Try again in %s s.", c->header_value);
+        return;
+    }
+    /* The message of PLAIN has a zero before the user and before the password. */
+    size_t size = user.size + password.size + 2;
+    uint8_t *message = arena_need(&c->arena, size);
+    memcpy(message + 1, user.data, user.size);
+    memcpy(message + 2 + user.size, password.data, password.size);
+    FOR_EACH (sasl, l->sasls.items, l->sasls.count)
+        if (slice_is_null(c->user))
+            exchange_run(c, sasl_exchange_new_password(*sasl), slice_of(message, size));
+    if (slice_is_null(c->user))
+        failure_note(c, user);
+}
+
+static void basic_check(struct call *c, const char *coded)
+{
+    struct buffer both = {0};
+    const uint8_t *colon = base64_decode(slice_from_text(coded), &both) && both.size > 0
+                               ? memchr(both.data, ':', both.size)
+                               : NULL;
+    if (colon != NULL) {
+        size_t size = (size_t)(colon - both.data);
+        password_check(c, slice_of(both.data, size), slice_of(colon + 1, both.size - size - 1));
+    }
+    buffer_deinit(&both);
+}
+
+static void bearer_check(struct call *c, const char *token)
+{
+    const struct logins *l = c->console->logins;
+    struct slice message = arena_printf(&c->arena, "n,,\1auth=Bearer %s\1\1", token);
+    FOR_EACH (sasl, l->sasls.items, l->sasls.count)
+        if (slice_is_null(c->user))
+            exchange_run(c, sasl_exchange_new(*sasl, SLICE("OAUTHBEARER"), false), message);
+}
+
+/* --- Cookies --- */
+
+/* Browsers send a cookie to all ports of a host. So each node has a name of its own for it. */
+static void cookie_name(const struct call *c, char name[48])
+{
+    snprintf(name, 48, "millrace-%d-%d", c->parts->self->id, c->parts->config->http.port);
+}
+
+/* It has no Path. So it counts below the API's folder, wherever a proxy puts that. */
+static void cookie_set(struct call *c, const char *value, int seconds)
+{
+    char name[48];
+    cookie_name(c, name);
+    struct slice cookie = arena_printf(&c->arena, "%s=%s; Max-Age=%d; HttpOnly; SameSite=Strict%s",
+                                       name, value, seconds, c->secure ? "; Secure" : "");
+    c->header = "Set-Cookie";
+    c->header_value = (const char *)cookie.data;
+}
+
+static const struct session *session_of(const struct call *c, struct logins *l) HOLDS(l->lock)
+{
+    struct slice rest = c->cookies, cookie, key;
+    struct uuid id;
+    char name[48];
+    cookie_name(c, name);
+    while (slice_next(&rest, ';', &cookie))
+        if (slice_next(&cookie, '=', &key) && slice_equals_text(key, name) &&
+            uuid_from_text(cookie, &id) == 0)
+            return sessions_find(&l->sessions, id, clock_monotonic_ms());
+    return NULL;
+}
+
+static void cookie_check(struct call *c)
+{
+    struct logins *l = c->console->logins;
+    mutex_lock(&l->lock);
+    const struct session *s = session_of(c, l);
+    c->by_cookie = s != NULL && s->stamp == stamp_of(c->img, slice_from_text(s->user));
+    if (c->by_cookie)
+        user_set(c, slice_from_text(s->user));
+    mutex_unlock(&l->lock);
+}
+
+/* --- Each call --- */
+
+bool login_check(struct call *c)
+{
+    const struct logins *l = c->console->logins;
+    const char *given = (const char *)c->authorization.data;
+    struct buffer name = {0};
+    cookie_check(c);
+    if (!c->by_cookie && given != NULL && l->sasls.count > 0) {
+        if (strncasecmp(given, "Basic ", 6) == 0)
+            basic_check(c, given + 6);
+        else if (strncasecmp(given, "Bearer ", 7) == 0)
+            bearer_check(c, given + 7);
+    }
+    if (slice_is_null(c->user) && shows_certificate(c)) {
+        if (principal_rules_apply(l->rules, c->subject, &name))
+            user_set(c, buffer_slice(&name));
+    } else if (l->sasls.count == 0) {
+        user_set(c, PRINCIPAL_ANONYMOUS);
+    }
+    buffer_deinit(&name);
+    if (slice_is_null(c->user) && !c->route->public)
+        call_check(c, ERR_SASL_AUTHENTICATION_FAILED, SLICE_NULL);
+    return call_ok(c);
+}
+
+bool login_lasts(struct call *c)
+{
+    struct logins *l = c->console->logins;
+    struct image *img = quorum_image(c->parts->quorum);
+    mutex_lock(&l->lock);
+    bool lasts = stamp_of(img, c->user) == c->stamp &&
+                 (!c->by_cookie || session_of(c, l) != NULL) &&
+                 (c->login_end_ms == 0 || clock_monotonic_ms() < c->login_end_ms);
+    mutex_unlock(&l->lock);
+    image_unref(img);
+    return lasts || call_fail(c, ERR_SASL_AUTHENTICATION_FAILED, "The login has ended.");
+}
+
+/* --- Routes --- */
+
+void route_session(struct call *c)
+{
+    struct buffer *b = &c->out;
+    json_open(b, '{');
+    json_key_text(b, "user", slice_equal(c->user, PRINCIPAL_ANONYMOUS) ? SLICE_NULL : c->user);
+    put_bool(b, "login", c->console->logins->sasls.count > 0);
+    put_bool(b, "read_only", c->console->read_only);
+    put_bool(b, "acls", c->parts->access != NULL);
+    json_key_number(b, "node", c->parts->self->id);
+    put_word(b, "version", OPENAPI_VERSION);
+    json_close(b, '}');
+}
+
+void route_login(struct call *c)
+{
+    struct logins *l = c->console->logins;
+    struct slice user = argument_needed(c, "user"), password = argument_needed(c, "password");
+    char id[UUID_TEXT_SIZE];
+    if (l->sasls.count == 0)
+        call_invalid(c, "This cluster has no logins.");
+    if (call_ok(c))
+        password_check(c, user, password);
+    if (!call_ok(c))
+        return;
+    struct session s = {
+        .user = slice_to_text(c->user), .stamp = c->stamp, .began_ms = clock_monotonic_ms()};
+    rng_system_bytes(&s.id, sizeof(s.id));
+    uuid_to_text(s.id, id);
+    mutex_lock(&l->lock);
+    sessions_add(&l->sessions, s);
+    mutex_unlock(&l->lock);
+    cookie_set(c, id, SESSION_MS / 1000);
+    route_session(c);
+}
+
+void route_logout(struct call *c)
+{
+    struct logins *l = c->console->logins;
+    mutex_lock(&l->lock);
+    const struct session *s = session_of(c, l);
+    if (s != NULL)
+        sessions_remove(&l->sessions, s);
+    mutex_unlock(&l->lock);
+    cookie_set(c, "", 0);
+}

@@ -1,0 +1,17 @@
+/*
+ * Who the caller is. The console asks what this node's listeners ask: a password or a token if one
+ * has SASL, a certificate if one requires that. Otherwise the caller is ANONYMOUS.
+ */
+#pragma once
+
+#include "broker/console/call.h"
+
+struct logins *logins_new(const struct console_parts *parts);
+void logins_free(struct logins *l);
+
+/* Returns why this caller gets no console at all, or NULL. `local`: it is on this machine. */
+const char *login_refusal(const struct call *c, bool local);
+/* Sets c->user. Fails the call if its route needs a login and there is none. */
+bool login_check(struct call *c) MUST_CHECK;
+/* For streams: fails the call if the login has ended meanwhile. */
+bool login_lasts(struct call *c) MUST_CHECK;

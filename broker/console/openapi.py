@@ -1,0 +1,294 @@
+#!/usr/bin/env python3
+"""All routes of /api/v1, with their parameters and answers.
+
+    openapi.py VERSION FILE
+
+Writes the table of routes and the OpenAPI description as C. The server refuses parameters that are
+not named here, and the tests check every answer against the description.
+"""
+import json
+import pathlib
+import re
+import sys
+from typing import Any
+
+Schema = dict[str, Any]
+Fields = dict[str, Schema]
+
+SCHEMAS: Fields = {}
+PATHS: dict[str, Fields] = {}
+ROWS: list[str] = []
+
+
+def said(schema: Schema, description: str) -> Schema:
+    return {**schema, "description": description}
+
+
+def maybe(schema: Schema) -> Schema:
+    return {**schema, "type": [schema["type"], "null"]}
+
+
+def many(schema: Schema) -> Schema:
+    return {"type": "array", "items": schema}
+
+
+def word(words: str) -> Schema:
+    return {"type": "string", "enum": words.split()}
+
+
+def form(required: str, /, **fields: Schema) -> Schema:
+    return {"type": "object", "properties": fields, "required": required.split()}
+
+
+def thing(**fields: Schema) -> Schema:
+    return form(" ".join(fields), **fields)
+
+
+def named(name: str, schema: Schema) -> Schema:
+    SCHEMAS[name] = schema
+    return {"$ref": f"#/components/schemas/{name}"}
+
+
+def page(item: Schema, **more: Schema) -> Schema:
+    return thing(items=many(item), total=INT, next=NEXT, **more)
+
+
+def sort(keys: str) -> Schema:
+    return word(" ".join(f"{key} -{key}" for key in keys.split()))
+
+
+def route(request: str, function: str, summary: str, answer: Schema | None = None, *,
+          query: Fields | None = None, body: Schema | None = None, lines: Schema | None = None,
+          public: bool = False, reads: bool = False) -> None:
+    """`lines`: one line of an answer in NDJSON. `reads`: no GET, and yet it changes nothing."""
+    method, pattern = request.split()
+    if re.search("{(topic|group|user|subject)}", pattern):
+        query = {**(query or {}), **NAME}
+    content = {"application/x-ndjson": {"schema": lines}} if lines else {}
+    if answer or not lines:
+        content["application/json"] = {"schema": answer or thing()}
+    parameters = [{"name": name, "in": "path", "required": True,
+                   "schema": INT if name in ("broker", "partition") else TEXT}
+                  for name in re.findall(r"\{(\w+)\}", pattern)]
+    parameters += [{"name": name, "in": "query", "schema": schema}
+                   for name, schema in (query or {}).items()]
+    operation = {"summary": summary, "parameters": parameters, "responses": {
+        "200": {"description": "Done.", "content": content},
+        "default": {"description": "Refused or failed.",
+                    "content": {"application/json": {"schema": ERROR}}}}}
+    if body:
+        operation["requestBody"] = {"content": {"application/json": {"schema": body}}}
+    if public:
+        operation["security"] = []
+    PATHS.setdefault(f"/{pattern}", {})[method.lower()] = operation
+    row = [method, pattern, ", ".join(query or {}), ", ".join(body["properties"] if body else {}),
+           public, method != "GET" and not reads]
+    ROWS.append(f"    {{{json.dumps(row)[1:-1]}, route_{function}}},")
+
+
+# ---- values
+
+TEXT, INT, REAL, BOOL = ({"type": kind} for kind in ("string", "integer", "number", "boolean"))
+COUNT = said(maybe(INT), "Null: not known now.")
+RATE = said(maybe(REAL), "For each second. Null: not known now.")
+RATES = {"bytes_in": RATE, "bytes_out": RATE, "records_in": RATE}
+OFFSET = {"type": "string", "pattern": "^[0-9]+$"}
+TIME = {"type": "string", "format": "date-time"}
+WHEN = said(TEXT, "RFC 3339, a time before now such as -15m, or milliseconds since 1970.")
+WHERE = "oldest, newest, offset:N or time:T"
+BYTES = named("Bytes", {"anyOf": [maybe(TEXT), thing(base64=TEXT)]})
+HEADERS = said(many(many(BYTES)), "Pairs of a name and a value.")
+NEXT = said(maybe(TEXT), "Send it as `after` for the next page. Null: this is the last one.")
+LIMIT = {**INT, "minimum": 1, "maximum": 1000}
+PAGING = {"filter": said(TEXT, "A part of the name."), "after": TEXT,
+          "limit": {**LIMIT, "default": 100}}
+DRY = {"dry_run": said(BOOL, "Checks the request, and changes nothing.")}
+NAME = {"name": said(TEXT, 'Replaces a "-" in the path, which cannot be "", "." or "..".')}
+ERROR = named("Error", thing(error=said(TEXT, "Kafka's name of the error."), message=TEXT))
+
+# ---- session
+
+SESSION = named("Session", thing(user=maybe(TEXT), login=said(BOOL, "A login is needed."),
+                                 read_only=BOOL, acls=BOOL, node=INT, version=TEXT))
+route("GET session", "session", "Who is logged in", SESSION, public=True)
+route("POST session", "login", "Log in, and get a cookie", SESSION, public=True, reads=True,
+      body=thing(user=TEXT, password=TEXT))
+route("DELETE session", "logout", "Log out", public=True, reads=True)
+route("GET openapi.json", "openapi", "This description", {"type": "object"}, public=True)
+
+# ---- cluster
+
+BROKER_STATE = word("up down stopping draining")
+VERDICT = {"state": word("good warning bad"), "sentence": TEXT}
+BROKER = named("Broker", thing(
+    id=INT, address=TEXT, rack=maybe(TEXT), state=BROKER_STATE, controller=BOOL, voter=BOOL,
+    leaders=INT, replicas=INT, size_bytes=COUNT, disk_total_bytes=COUNT, disk_free_bytes=COUNT,
+    connections=COUNT, **RATES))
+SERIES = many(maybe(REAL))
+route("GET cluster", "cluster", "Health and totals", thing(
+    id=TEXT, controller=COUNT, topics=INT, groups=COUNT, brokers=many(BROKER),
+    partitions=thing(total=INT, offline=INT, behind=INT, moving=INT), health=thing(**VERDICT),
+    problems=many(thing(kind=word("broker partitions quorum"), subject=TEXT, **VERDICT))))
+route("GET brokers", "brokers", "List brokers", page(BROKER), query=PAGING)
+route("POST brokers/{broker}/drain", "drain",
+      "Move all replicas off a broker. Repeat it until the broker is unregistered",
+      thing(partitions_left=INT, unregistered=BOOL))
+route("DELETE brokers/{broker}/drain", "drain", "Cancel a drain")
+route("GET brokers/{broker}/restart-check", "restart_check", "Whether a node may stop now",
+      thing(safe=BOOL, text=TEXT))
+route("GET history", "history", "The last hour of the cluster, a broker, a topic or a group",
+      thing(step_seconds=INT, times=many(TIME), bytes_in=SERIES, bytes_out=SERIES,
+            records_in=SERIES, size_bytes=SERIES, lag=SERIES),
+      query={"topic": TEXT, "group": TEXT, "broker": INT})
+route("GET clients", "clients", "List connected clients", page(thing(
+    broker=INT, address=TEXT, listener=TEXT, user=TEXT, client_id=TEXT, software=maybe(TEXT),
+    version=maybe(TEXT), connections=INT, idle_seconds=INT)), query=PAGING)
+
+# ---- topics and partitions
+
+STATE = word("good moving behind offline")
+SETTINGS = {"type": "object", "description": "In a change, null removes the topic's own value.",
+            "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
+TOPIC = named("Topic", thing(
+    name=TEXT, internal=BOOL, partitions=INT, replication_factor=INT, state=STATE, compacted=BOOL,
+    size_bytes=said(COUNT, "Of one replica of each partition."),
+    records=said(COUNT, "Offsets from start to end. Compaction and transactions leave gaps."),
+    **RATES))
+PARTITION = named("Partition", thing(
+    topic=TEXT, partition=INT, leader=maybe(INT), leader_epoch=INT, state=STATE,
+    replicas=many(INT), isr=many(INT), adding=many(INT), removing=many(INT), start=maybe(OFFSET),
+    end=maybe(OFFSET), size_bytes=COUNT, progress=said(COUNT, "Of a move, in percent.")))
+route("GET topics", "topics", "List topics", page(TOPIC),
+      query={**PAGING, "sort": sort("name partitions size_bytes records bytes_in")})
+route("POST topics", "topic_create", "Create a topic",
+      thing(name=TEXT, partitions=COUNT, replication_factor=COUNT), query=DRY,
+      body=form("name", name=TEXT, partitions=INT, replication_factor=INT, settings=SETTINGS))
+route("GET topics/{topic}", "topic", "One topic", TOPIC)
+route("PATCH topics/{topic}", "topic_change", "Add partitions, or change settings", query=DRY,
+      body=form("", partitions=INT, settings=SETTINGS))
+route("DELETE topics/{topic}", "topic_delete", "Delete a topic")
+route("GET topics/{topic}/settings", "topic_settings", "A topic's settings", thing(items=many(thing(
+    name=TEXT, value=maybe(TEXT), source=word("topic broker cluster file default"),
+    default=maybe(TEXT), sensitive=BOOL, documentation=maybe(TEXT)))))
+route("GET partitions", "partitions", "List partitions, and the brokers that they are on",
+      page(PARTITION, version=said(OFFSET, "Grows when the metadata changes."),
+           brokers=many(thing(id=INT, state=BROKER_STATE, leaders=COUNT, replicas=COUNT))),
+      query={**PAGING, "state": STATE, "topic": TEXT, "partition": INT, "broker": INT})
+route("POST elections", "elect", "Let the preferred replicas lead", thing(elected=INT),
+      body=form("", topic=TEXT, partition=INT))
+route("PUT topics/{topic}/partitions/{partition}/replicas", "move", "Move a partition",
+      body=thing(replicas=many(INT)))
+route("DELETE topics/{topic}/partitions/{partition}/replicas", "move", "Cancel a move")
+
+# ---- messages
+
+MESSAGE = named("Message", thing(
+    topic=TEXT, partition=INT, offset=OFFSET, time=maybe(TIME), timestamp=INT, key=BYTES,
+    value=BYTES, headers=HEADERS, key_size=INT, value_size=INT,
+    cut=said(BOOL, "Key, value or headers were cut at 64 KiB.")))
+FILTERS = {"partition": INT, "key": said(TEXT, "The whole key."),
+           "text": said(TEXT, "A part of the key, the value or a header, in any letter case."),
+           "header.*": said(TEXT, "Put the header's name for the star. Empty: any value."),
+           "json": said(TEXT, "A condition on the value, such as .order.id == 42"),
+           "uncommitted": said(BOOL, "Also records of open and aborted transactions.")}
+RANGE = {"from": said(TEXT, f"{WHERE}. Only newest goes backwards."), "until": WHEN}
+WHOLE = {"whole": said(BOOL, "Nothing is cut.")}
+route("GET topics/{topic}/messages", "messages", "Search messages, the newest first",
+      thing(items=many(MESSAGE), next=NEXT,
+            unavailable=said(many(INT), "Partitions that could not be read."),
+            read=thing(records=INT, bytes=INT, ms=INT, stopped=word("limit time bytes end"))),
+      query={**RANGE, **FILTERS, **WHOLE, "limit": {**LIMIT, "default": 50}, "after": TEXT})
+route("GET topics/{topic}/messages/tail", "tail",
+      "All messages that arrive after the first blank line", lines={"anyOf": [MESSAGE, ERROR]},
+      query={**FILTERS, **WHOLE})
+route("GET topics/{topic}/messages/download", "download",
+      "All messages that match, the oldest first", lines=MESSAGE,
+      query={**RANGE, **FILTERS, "limit": INT})
+route("POST topics/{topic}/messages", "send", "Send a message, with acks=all",
+      thing(partition=INT, offset=OFFSET),
+      body=form("", key=BYTES, value=BYTES, headers=HEADERS, partition=INT, timestamp=INT))
+route("DELETE topics/{topic}/messages", "messages_delete",
+      "Delete old messages. A topic that is only compacted gets a tombstone for each old key",
+      thing(records=INT, tombstones=BOOL),
+      query={"before": said(TEXT, "Required: end, offset:N or time:T."), "partition": INT, **DRY})
+
+# ---- groups
+
+LAG = {"lag": COUNT,
+       "lag_seconds": said(maybe(REAL), "The age of the oldest record that is not committed.")}
+GROUP = {"name": TEXT, "state": maybe(TEXT), "type": said(maybe(TEXT), "classic or consumer."),
+         "coordinator": COUNT, "members": COUNT, "topics": many(TEXT), **LAG}
+route("GET groups", "groups", "List groups", page(named("Group", thing(**GROUP))),
+      query={**PAGING, "sort": sort("name lag"), "topic": said(TEXT, "They have offsets in it.")})
+route("GET groups/{group}", "group", "One group with its members and offsets", thing(
+    **GROUP, assignor=maybe(TEXT),
+    member_list=many(thing(id=TEXT, instance_id=maybe(TEXT), client_id=TEXT, host=TEXT,
+                           software=maybe(TEXT), partitions=INT)),
+    offsets=many(thing(topic=TEXT, partition=INT, committed=maybe(OFFSET), end=maybe(OFFSET),
+                       member=maybe(TEXT), **LAG))))
+route("DELETE groups/{group}", "group_delete", "Delete a group")
+route("POST groups/{group}/offsets", "reset", "Reset offsets, or show what that would do", thing(
+    dry_run=BOOL, active=said(BOOL, "The group has members, so it cannot be reset now."),
+    items=many(thing(topic=TEXT, partition=INT, old=maybe(OFFSET), new=OFFSET,
+                     difference=maybe(INT)))),
+      body=form("to", to=said(TEXT, f"shift:N, {WHERE}."), topic=TEXT, partition=INT,
+                dry_run={**BOOL, "default": True}))
+
+# ---- events and reasons
+
+EVENT = named("Event", thing(time=TIME, node=INT, kind=TEXT, count=INT, text=TEXT, **dict.fromkeys(
+    "resource subject old new details reason principal address partitions".split(), maybe(TEXT))))
+REASONS = thing(items=many(thing(problem=BOOL, sentence=TEXT, events=many(EVENT))))
+route("GET events", "events", "What happened, the newest first. As NDJSON it stays open",
+      thing(items=many(EVENT), next=NEXT, unavailable=many(INT)), lines={"anyOf": [EVENT, ERROR]},
+      query={"kind": said(TEXT, "Several have commas between them."), "resource": TEXT,
+             "subject": TEXT, "since": WHEN, "after": TEXT, "limit": PAGING["limit"]})
+route("GET why/{resource}/{subject}", "why", "Why a topic, group, broker or drain is as it is",
+      REASONS)
+route("GET why/{resource}/{subject}/{partition}", "why", "The same for a topic's partition",
+      REASONS)
+
+# ---- users, ACLs, SQL
+
+MECHANISM = word("SCRAM-SHA-256 SCRAM-SHA-512")
+TARGET = {"principal": said(TEXT, "Such as User:alice."), "host": {**TEXT, "default": "*"},
+          "resource_type": word("TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER"),
+          "name": TEXT}
+ACL = {**TARGET, "operation": said(TEXT, "Such as READ, WRITE or ALL."),
+       "pattern": {**word("LITERAL PREFIXED"), "default": "LITERAL"},
+       "permission": {**word("ALLOW DENY"), "default": "ALLOW"}}
+route("GET users", "users", "List users", page(thing(name=TEXT, mechanisms=many(MECHANISM))),
+      query=PAGING)
+route("PUT users/{user}", "user_set", "Create a user, or replace the password",
+      body=form("password", password=TEXT, mechanism=said(MECHANISM, "Without it: both.")))
+route("DELETE users/{user}", "user_delete", "Delete a user")
+route("GET acls", "acls", "List ACLs", page(named("Acl", thing(**ACL))), query=PAGING)
+route("POST acls", "acl_create", "Add an ACL",
+      body=form("principal resource_type operation", **ACL))
+route("DELETE acls", "acl_delete", "Delete one ACL", thing(deleted=INT), query=ACL)
+route("GET acls/check", "acl_check", "What a principal may do with a resource",
+      thing(allowed=many(TEXT)), query=TARGET)
+route("POST sql", "sql", "Run a SELECT on the metadata", reads=True, body=thing(query=TEXT),
+      answer=thing(columns=many(TEXT), rows=many(many({"type": ["string", "integer", "null"]})),
+                   cut=said(BOOL, "There are more rows."), ms=INT))
+
+
+def main() -> None:
+    version, out = sys.argv[1], pathlib.Path(sys.argv[2])
+    logins = {name: {"type": "http", "scheme": name} for name in ("basic", "bearer")}
+    text = json.dumps({
+        "openapi": "3.1.0", "info": {"title": "Millrace", "version": version},
+        "servers": [{"url": "."}], "security": [{}, *({name: []} for name in logins)],
+        "paths": PATHS, "components": {"schemas": SCHEMAS, "securitySchemes": logins}})
+    out.parent.mkdir(parents=True, exist_ok=True)
+    out.write_text("\n".join([
+        "/* Generated by broker/console/openapi.py. */",
+        '#include "broker/console/routes/routes.h"',
+        "const struct route ROUTES[] = {", *ROWS, "};",
+        "const size_t ROUTES_COUNT = ARRAY_COUNT(ROUTES);",
+        f"const char OPENAPI_VERSION[] = {json.dumps(version)};",
+        f"const char OPENAPI[] = {json.dumps(text)};", ""]))
+
+
+if __name__ == "__main__":
+    main()

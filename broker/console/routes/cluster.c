@@ -1,0 +1,141 @@
+/* The overview, and the brokers. */
+#include "broker/console/routes/health.h"
+#include "broker/console/routes/routes.h"
+#include "broker/console/routes/sizes.h"
+#include "broker/self.h"
+#include "coord/controller/restart.h"
+
+struct brokers {
+    struct quorum_status status;
+    struct broker_health *health;
+    const struct ask *figures;
+};
+
+static struct brokers brokers_read(struct call *c)
+{
+    struct brokers all = {.health = health_brokers(c->img, &c->arena),
+                          .figures =
+                              ask_brokers(c, &(struct inspect_broker_request){.totals = true})};
+    quorum_status(c->parts->quorum, &all.status);
+    for (int i = 0; i < c->img->brokers_count; i++) {
+        const struct inspect_broker_response *told = all.figures[i].out;
+        all.health[i].disk_total_bytes = told != NULL ? told->disk_total_bytes : -1;
+        all.health[i].disk_free_bytes = told != NULL ? told->disk_free_bytes : -1;
+    }
+    return all;
+}
+
+static struct slice address_of(struct call *c, const struct image_broker *broker)
+{
+    if (broker->endpoints_count == 0)
+        return SLICE("");
+    const struct image_endpoint *e = broker->endpoints;
+    bool v6 = e->host.size > 0 && memchr(e->host.data, ':', e->host.size) != NULL;
+    return arena_printf(&c->arena, v6 ? "[" SLICE_FMT "]:%d" : SLICE_FMT ":%d", SLICE_ARG(e->host),
+                        e->port);
+}
+
+static void broker_put(struct call *c, const struct brokers *all, int i)
+{
+    static const struct inspect_broker_response UNKNOWN = {
+        .size_bytes = -1, .connections = -1, .rates = {-1, -1, -1}};
+    const struct inspect_broker_response *told =
+        all->figures[i].out != NULL ? all->figures[i].out : &UNKNOWN;
+    const struct broker_health *h = &all->health[i];
+    struct buffer *b = &c->out;
+    json_open(b, '{');
+    json_key_number(b, "id", h->id);
+    json_key_text(b, "address", address_of(c, c->img->brokers[i]));
+    json_key_text(b, "rack", c->img->brokers[i]->rack);
+    put_word(b, "state", h->state);
+    put_bool(b, "controller", all->status.leader_id == h->id);
+    put_bool(b, "voter", quorum_status_votes(&all->status, h->id));
+    json_key_number(b, "leaders", h->leaders);
+    json_key_number(b, "replicas", h->replicas);
+    put_count(b, "size_bytes", told->size_bytes);
+    put_count(b, "disk_total_bytes", h->disk_total_bytes);
+    put_count(b, "disk_free_bytes", h->disk_free_bytes);
+    put_count(b, "connections", told->connections);
+    rates_put(b, told->rates);
+    json_close(b, '}');
+}
+
+void route_cluster(struct call *c)
+{
+    struct buffer *b = &c->out;
+    struct slice *groups;
+    int count;
+    if (!call_needs_cluster(c, ACL_DESCRIBE))
+        return;
+    struct brokers all = brokers_read(c);
+    json_open(b, '{');
+    json_key_text(b, "id", c->img->cluster_id);
+    put_count(b, "controller", all.status.leader_id);
+    json_key_number(b, "topics", c->img->topics_count);
+    put_count(b, "groups",
+              quorum_list_groups(c->parts->quorum, &c->arena, &groups, &count) == 0 ? count : -1);
+    bool cut_off = !c->parts->self->fenced && !self_has_lease(c->parts->self);
+    health_put(b, c->img, all.health, all.status.leader_id >= 0 && !cut_off, &c->arena);
+    put_open(b, "brokers", '[');
+    for (int i = 0; i < c->img->brokers_count; i++)
+        broker_put(c, &all, i);
+    json_close(b, ']');
+    json_close(b, '}');
+}
+
+void route_brokers(struct call *c)
+{
+    struct page page = page_start(c, NULL);
+    if (!call_needs_cluster(c, ACL_DESCRIBE))
+        return;
+    struct brokers all = brokers_read(c);
+    FOR_EACH (broker, c->img->brokers, c->img->brokers_count) {
+        struct slice address = address_of(c, *broker);
+        page_add(&page,
+                 arena_printf(&c->arena, "%10d " SLICE_FMT, (*broker)->node_id, SLICE_ARG(address)),
+                 0, broker);
+    }
+    page_open(&page);
+    FOR_EACH (row, page.rows, page.count)
+        broker_put(c, &all, (int)((struct image_broker *const *)row->item - c->img->brokers));
+    page_close(&page);
+}
+
+void route_drain(struct call *c)
+{
+    struct drain_broker_request in = {.broker_id = argument_number(c, "broker", 0, INT32_MAX),
+                                      .cancel = strcmp(c->route->method, "DELETE") == 0};
+    const struct drain_broker_response *out = ask_here(c, API_DRAIN_BROKER, &in);
+    if (out == NULL || !call_check(c, out->error_code, out->error_message) || in.cancel)
+        return;
+    /* The answer tells how it was before the request. */
+    struct image *img = quorum_image(c->parts->quorum);
+    json_open(&c->out, '{');
+    json_key_number(&c->out, "partitions_left", out->partitions_left);
+    put_bool(&c->out, "unregistered",
+             out->partitions_left == 0 && image_find_broker(img, in.broker_id) == NULL);
+    json_close(&c->out, '}');
+    image_unref(img);
+}
+
+void route_restart_check(struct call *c)
+{
+    struct quorum_member *members = CALL_ARRAY(c, struct quorum_member, QUORUM_MEMBERS_MAX);
+    int count = quorum_members(c->parts->quorum, members, QUORUM_MEMBERS_MAX);
+    int32_t id = argument_number(c, "broker", 0, INT32_MAX);
+    struct quorum_status status;
+    struct buffer text = {0};
+    if (!call_needs_cluster(c, ACL_DESCRIBE))
+        return;
+    quorum_status(c->parts->quorum, &status);
+    json_open(&c->out, '{');
+    put_bool(&c->out, "safe", restart_check(c->img, &status, members, count, id, &text));
+    json_key_text(&c->out, "text", buffer_slice(&text));
+    json_close(&c->out, '}');
+    buffer_deinit(&text);
+}
+
+void route_openapi(struct call *c)
+{
+    buffer_append_slice(&c->out, slice_from_text(OPENAPI));
+}

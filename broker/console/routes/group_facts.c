@@ -1,0 +1,273 @@
+/* Each step sends one request to each broker, however many groups there are. */
+#include "broker/console/routes/group_facts.h"
+
+#include "proto/base/clock.h"
+
+struct group_facts facts_of(const struct call *c, struct slice name)
+{
+    return (struct group_facts){.name = name,
+                                .coordinator = c->img->slots[image_slot_of(name)].node_id,
+                                .err = ERR_COORDINATOR_NOT_AVAILABLE,
+                                .members_count = -1,
+                                .lag = -1,
+                                .lag_ms = -1};
+}
+
+void facts_deinit(struct group_facts *groups, size_t count)
+{
+    FOR_EACH (g, groups, count)
+        vec_deinit(&g->offsets);
+}
+
+static void offset_add(struct call *c, struct group_facts *g, struct slice topic,
+                       struct offset_facts o)
+{
+    o.topic = image_find_topic(c->img, topic);
+    o.lag = o.lag_ms = -1;
+    if (o.topic != NULL && image_find_partition(o.topic, o.index) != NULL &&
+        call_may(c, ACL_TOPIC, topic, ACL_DESCRIBE))
+        vec_push(&g->offsets, o);
+}
+
+/* --- Members --- */
+
+static void assigned(struct call *c, struct group_facts *g, struct member_facts *m,
+                     struct slice topic, int32_t index)
+{
+    m->partitions++;
+    offset_add(c, g, topic, (struct offset_facts){.index = index, .committed = -1, .member = m});
+}
+
+/* A client wrote these bytes. What cannot be read is left out. */
+static void assignment_read(struct call *c, struct group_facts *g, struct member_facts *m,
+                            struct slice bytes)
+{
+    struct wire_reader r;
+    wire_reader_init(&r, bytes, &c->arena);
+    wire_get_i16(&r); /* the version */
+    for (int32_t topics = wire_get_i32(&r); topics > 0 && r.err == 0; topics--) {
+        struct slice topic = wire_get_string(&r, false, false);
+        for (int32_t left = wire_get_i32(&r); left > 0 && r.err == 0 && wire_remaining(&r) >= 4;
+             left--)
+            assigned(c, g, m, topic, wire_get_i32(&r));
+    }
+}
+
+static void classic_take(struct call *c, struct group_facts *g,
+                         const struct describe_groups_group *told)
+{
+    if (g == NULL || (g->err = told->error_code) != ERR_NONE)
+        return;
+    g->state = told->group_state;
+    g->type = SLICE("classic");
+    g->assignor = told->protocol_data;
+    g->members = CALL_ARRAY(c, struct member_facts, told->members_count);
+    g->members_count = 0;
+    FOR_EACH (one, told->members, told->members_count) {
+        struct member_facts *m = &g->members[g->members_count++];
+        *m = (struct member_facts){one->member_id, one->group_instance_id, one->client_id,
+                                   one->client_host, 0};
+        if (slice_equals_text(told->protocol_type, "consumer"))
+            assignment_read(c, g, m, one->member_assignment);
+    }
+}
+
+static void consumer_take(struct call *c, struct group_facts *g,
+                          const struct consumer_group_describe_group *told)
+{
+    if (g == NULL || (g->err = told->error_code) != ERR_NONE)
+        return;
+    g->state = told->group_state;
+    g->type = SLICE("consumer");
+    g->assignor = told->assignor_name;
+    g->members = CALL_ARRAY(c, struct member_facts, told->members_count);
+    g->members_count = 0;
+    FOR_EACH (one, told->members, told->members_count) {
+        struct member_facts *m = &g->members[g->members_count++];
+        *m = (struct member_facts){one->member_id, one->instance_id, one->client_id,
+                                   one->client_host, 0};
+        FOR_EACH (t, one->assignment.topic_partitions, one->assignment.topic_partitions_count)
+            FOR_EACH (index, t->partitions, t->partitions_count)
+                assigned(c, g, m, t->topic_name, *index);
+    }
+}
+
+/* Returns the request for this coordinator's groups, or NULL. DescribeGroups does not find groups
+ * of the newer protocol, so those are asked for afterwards. */
+static const void *request_for(struct call *c, int32_t node, const struct map *groups, bool classic)
+{
+    struct slice *names = CALL_ARRAY(c, struct slice, groups->count);
+    int32_t count = 0;
+    MAP_FOR_EACH (entry, groups) {
+        struct group_facts *g = entry->value;
+        if (g->coordinator == node && (classic || g->err == ERR_GROUP_ID_NOT_FOUND)) {
+            g->err = ERR_COORDINATOR_NOT_AVAILABLE;
+            names[count++] = g->name;
+        }
+    }
+    union {
+        struct describe_groups_request classic;
+        struct consumer_group_describe_request consumer;
+    } *in = arena_need(&c->arena, sizeof(*in));
+    if (classic)
+        in->classic = (struct describe_groups_request){.groups = names, .groups_count = count};
+    else
+        in->consumer =
+            (struct consumer_group_describe_request){.group_ids = names, .group_ids_count = count};
+    return count > 0 ? in : NULL;
+}
+
+static void describe(struct call *c, const struct map *groups, bool classic)
+{
+    struct ask *asks = CALL_ARRAY(c, struct ask, c->img->brokers_count);
+    size_t count = 0;
+    FOR_EACH (broker, c->img->brokers, c->img->brokers_count) {
+        int32_t node = (*broker)->node_id;
+        asks[count] = (struct ask){.node = node, .in = request_for(c, node, groups, classic)};
+        count += asks[count].in != NULL;
+    }
+    ask_all(c, classic ? API_DESCRIBE_GROUPS : API_CONSUMER_GROUP_DESCRIBE, asks, count,
+            ASK_FIGURES_MS);
+    FOR_EACH (ask, asks, count) {
+        const struct describe_groups_response *older = classic ? ask->out : NULL;
+        const struct consumer_group_describe_response *newer = classic ? NULL : ask->out;
+        if (older != NULL)
+            FOR_EACH (told, older->groups, older->groups_count)
+                classic_take(c, map_find(groups, told->group_id), told);
+        if (newer != NULL)
+            FOR_EACH (told, newer->groups, newer->groups_count)
+                consumer_take(c, map_find(groups, told->group_id), told);
+    }
+}
+
+void facts_members(struct call *c, struct group_facts *groups, size_t count)
+{
+    struct map by_name = {0};
+    FOR_EACH (g, groups, count)
+        map_put(&by_name, g->name, g);
+    describe(c, &by_name, true);
+    describe(c, &by_name, false);
+    map_deinit(&by_name);
+}
+
+/* --- Offsets --- */
+
+static int by_partition(const void *a, const void *b)
+{
+    const struct offset_facts *x = a, *y = b;
+    int order = slice_compare(x->topic->name, y->topic->name);
+    return order != 0 ? order : x->index - y->index;
+}
+
+/* A partition may be there twice: with its member, and with its offset. */
+static void offsets_merge(struct group_facts *g)
+{
+    struct offset_facts *last = g->offsets.items;
+    if (g->offsets.count < 2)
+        return;
+    qsort(last, g->offsets.count, sizeof(*last), by_partition);
+    FOR_EACH (o, g->offsets.items + 1, g->offsets.count - 1) {
+        if (by_partition(last, o) != 0)
+            *++last = *o;
+        last->committed = MAX(last->committed, o->committed);
+        last->member = last->member != NULL ? last->member : o->member;
+    }
+    g->offsets.count = (size_t)(last - g->offsets.items) + 1;
+}
+
+void facts_offsets(struct call *c, struct group_facts *groups, size_t count)
+{
+    FOR_EACH (g, groups, count) {
+        struct arena kept = call_scratch(c);
+        struct committed_offset *stored;
+        int stored_count;
+        if (quorum_read_offsets(c->parts->quorum, g->name, &c->arena, &stored, &stored_count) < 0)
+            call_check(c, ERR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
+        FOR_EACH (o, stored, stored_count)
+            offset_add(
+                c, g, o->topic,
+                (struct offset_facts){.index = o->partition, .committed = MAX(o->offset, -1)});
+        offsets_merge(g);
+        call_scratch_end(c, kept);
+    }
+}
+
+/* --- Lag --- */
+
+/* A group's lag is unknown if that of one of its committed offsets is. */
+static void lag_sum(struct group_facts *g)
+{
+    bool known = true, ms_known = true;
+    int64_t lag = -1, lag_ms = -1;
+    FOR_EACH (o, g->offsets.items, g->offsets.count) {
+        if (o->committed < 0)
+            continue;
+        known = known && o->lag >= 0;
+        ms_known = ms_known && o->lag_ms >= 0;
+        lag = MAX(lag, 0) + o->lag;
+        lag_ms = MAX(lag_ms, o->lag_ms);
+    }
+    g->lag = known ? lag : -1;
+    g->lag_ms = ms_known ? lag_ms : -1;
+}
+
+void facts_lag(struct call *c, struct group_facts *groups, size_t count)
+{
+    struct map wanted = {0};
+    FOR_EACH (g, groups, count)
+        FOR_EACH (o, g->offsets.items, g->offsets.count)
+            o->sizes = sizes_want(c, &wanted, o->topic);
+    sizes_gather(c, &wanted);
+    FOR_EACH (g, groups, count) {
+        FOR_EACH (o, g->offsets.items, g->offsets.count) {
+            const struct partition_sizes *p = &o->sizes->partitions[o->index];
+            o->lag = p->end >= 0 && o->committed >= 0 ? MAX(p->end - o->committed, 0) : -1;
+            o->lag_ms = o->lag == 0 || (o->lag > 0 && p->start == p->end) ? 0 : -1;
+        }
+        lag_sum(g);
+    }
+}
+
+/* The lagging offsets in the partitions of one leader. */
+struct lagging {
+    struct inspect_broker_request in;
+    VEC(struct offset_facts *) offsets;
+};
+
+static void lagging_find(struct call *c, struct lagging *l, int32_t node,
+                         struct group_facts *groups, size_t count)
+{
+    FOR_EACH (g, groups, count)
+        FOR_EACH (o, g->offsets.items, g->offsets.count)
+            if (o->lag > 0 && o->lag_ms < 0 && o->topic->partitions[o->index].leader == node)
+                vec_push(&l->offsets, o);
+    l->in.records = CALL_ARRAY(c, struct inspect_broker_record, l->offsets.count);
+    FOR_EACH (o, l->offsets.items, l->offsets.count)
+        l->in.records[l->in.records_count++] =
+            (struct inspect_broker_record){(*o)->topic->id, (*o)->index, (*o)->committed};
+}
+
+/* The lag in time is the age of the first record that the group has not committed. */
+void facts_lag_ms(struct call *c, struct group_facts *groups, size_t count)
+{
+    struct ask *asks = CALL_ARRAY(c, struct ask, c->img->brokers_count);
+    struct lagging *all = CALL_ARRAY(c, struct lagging, c->img->brokers_count);
+    size_t leaders = 0;
+    FOR_EACH (broker, c->img->brokers, c->img->brokers_count) {
+        lagging_find(c, &all[leaders], (*broker)->node_id, groups, count);
+        asks[leaders] = (struct ask){.node = (*broker)->node_id, .in = &all[leaders].in};
+        leaders += all[leaders].offsets.count > 0;
+    }
+    ask_all(c, API_INSPECT_BROKER, asks, leaders, ASK_FIGURES_MS);
+    int64_t now_ms = clock_wall_ms();
+    for (size_t i = 0; i < leaders; i++) {
+        const struct inspect_broker_response *out = asks[i].out;
+        for (int32_t k = 0; out != NULL && k < MIN(out->timestamps_count, all[i].in.records_count);
+             k++)
+            if (out->timestamps[k] >= 0)
+                all[i].offsets.items[k]->lag_ms = MAX(now_ms - out->timestamps[k], 0);
+        vec_deinit(&all[i].offsets);
+    }
+    FOR_EACH (g, groups, count)
+        lag_sum(g);
+}

@@ -1,0 +1,216 @@
+/* Finds problems, the worst first. The first ones make the sentence about the cluster. */
+#include "broker/console/routes/health.h"
+
+#include <ctype.h>
+
+#include "broker/console/put.h"
+#include "coord/metadata/cordon.h"
+#include "coord/metadata/offline.h"
+#include "coord/metadata/topic_config.h"
+#include "proto/base/ids.h"
+#include "proto/base/vec.h"
+
+#define CLAUSES_MAX       2
+#define DISK_FULL_PERCENT 90
+
+bool health_is_moving(const struct image_partition *p)
+{
+    return p->adding_count > 0 || p->removing_count > 0;
+}
+
+enum health health_of(const struct image_partition *p)
+{
+    if (p->leader < 0)
+        return HEALTH_OFFLINE;
+    FOR_EACH (id, p->replicas, p->replicas_count)
+        if (!ids_contain(p->isr, p->isr_count, *id) &&
+            !ids_contain(p->adding, p->adding_count, *id))
+            return HEALTH_BEHIND;
+    return health_is_moving(p) ? HEALTH_MOVING : HEALTH_GOOD;
+}
+
+const char *health_name(enum health h)
+{
+    static const char *const NAMES[HEALTHS] = {"good", "moving", "behind", "offline"};
+    return NAMES[h];
+}
+
+static int by_id(const void *key, const void *item)
+{
+    int32_t id = *(const int32_t *)key, other = ((const struct broker_health *)item)->id;
+    return (id > other) - (id < other);
+}
+
+static void replicas_count(const struct image_partition *p, struct broker_health *all, size_t count)
+{
+    FOR_EACH (id, p->replicas, p->replicas_count) {
+        struct broker_health *b = bsearch(id, all, count, sizeof(*all), by_id);
+        if (b == NULL)
+            continue;
+        b->replicas++;
+        b->leaders += p->leader == *id;
+    }
+}
+
+struct broker_health *health_brokers(const struct image *img, struct arena *arena)
+{
+    size_t count = (size_t)img->brokers_count;
+    struct broker_health *all = arena_need(arena, sizeof(*all) * count);
+    for (size_t i = 0; i < count; i++) {
+        const struct image_broker *b = img->brokers[i];
+        all[i].id = b->node_id;
+        all[i].state = b->fenced                          ? "down"
+                       : b->shutting_down                 ? "stopping"
+                       : drain_is_wanted(img, b->node_id) ? "draining"
+                                                          : "up";
+    }
+    FOR_EACH (topic, img->topics, img->topics_count)
+        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
+            replicas_count(p, all, count);
+    return all;
+}
+
+/* --- Problems --- */
+
+struct census {
+    int64_t total, of[HEALTHS];
+    int64_t unwritable;    /* below min.insync.replicas */
+    struct buffer example; /* why the first offline partition is */
+};
+
+static void topic_count(struct census *n, const struct image *img, const struct image_topic *topic)
+{
+    int64_t min_isr = 0;
+    FOR_EACH (p, topic->partitions, topic->partitions_count) {
+        enum health h = health_of(p);
+        n->total++;
+        n->of[h]++;
+        n->of[HEALTH_MOVING] += h != HEALTH_MOVING && health_is_moving(p);
+        if (h == HEALTH_BEHIND && min_isr == 0)
+            min_isr = topic_config_number(img, topic, "min.insync.replicas", NULL);
+        n->unwritable += h == HEALTH_BEHIND && p->isr_count < min_isr;
+        if (h == HEALTH_OFFLINE && n->example.size == 0) {
+            buffer_printf(&n->example, SLICE_FMT "-%d: ", SLICE_ARG(topic->name),
+                          (int)(p - topic->partitions));
+            offline_explain(img, p, &n->example);
+        }
+    }
+}
+
+struct verdict {
+    struct buffer *out;
+    struct arena *arena;
+    const char *state; /* of the first problem */
+    struct buffer sentence;
+    int clauses;
+};
+
+struct problem {
+    const char *state, *kind;
+    struct slice subject, clause, advice;
+};
+
+static void problem_put(struct verdict *v, struct problem p)
+{
+    char first = (char)toupper(p.clause.data[0]);
+    const char *rest = (const char *)p.clause.data + 1;
+    json_open(v->out, '{');
+    put_word(v->out, "state", p.state);
+    put_word(v->out, "kind", p.kind);
+    json_key_text(v->out, "subject", p.subject);
+    json_key_text(v->out, "sentence",
+                  arena_printf(v->arena, "%c%s. " SLICE_FMT ".", first, rest, SLICE_ARG(p.advice)));
+    json_close(v->out, '}');
+    if (v->clauses == 0) {
+        v->state = p.state;
+        buffer_printf(&v->sentence, "%c%s", first, rest);
+    } else if (v->clauses < CLAUSES_MAX) {
+        buffer_printf(&v->sentence, ", and " SLICE_FMT, SLICE_ARG(p.clause));
+    }
+    v->clauses++;
+}
+
+/* The problem's clause is what follows "3 partitions are". */
+static void partitions_put(struct verdict *v, int64_t count, struct problem p)
+{
+    p.clause = arena_printf(v->arena, "%lld %s " SLICE_FMT, (long long)count,
+                            count == 1 ? "partition is" : "partitions are", SLICE_ARG(p.clause));
+    if (count > 0)
+        problem_put(v, p);
+}
+
+static void broker_put(struct verdict *v, const struct broker_health *b)
+{
+    struct problem p = {
+        .state = "warning", .kind = "broker", .subject = arena_printf(v->arena, "%d", b->id)};
+    int64_t used =
+        b->disk_total_bytes > 0 ? 100 - b->disk_free_bytes * 100 / b->disk_total_bytes : 0;
+    if (strcmp(b->state, "up") != 0) {
+        p.clause = arena_printf(v->arena, "broker %d is %s", b->id, b->state);
+        p.advice =
+            strcmp(b->state, "down") == 0 ? SLICE("Start it, or drain it if it will not come back")
+            : strcmp(b->state, "stopping") == 0 ? SLICE("Other brokers take over its partitions")
+            : b->replicas > 0
+                ? arena_printf(v->arena, "Replicas left: %lld", (long long)b->replicas)
+                : SLICE("It has no replicas left: finish the drain to unregister it");
+        problem_put(v, p);
+    }
+    if (used > DISK_FULL_PERCENT) {
+        p.clause = arena_printf(v->arena, "the disk of broker %d is %d%% full", b->id, (int)used);
+        p.advice = SLICE("Shorten the retention of large topics, or add a disk or a broker");
+        problem_put(v, p);
+    }
+}
+
+void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
+                bool has_controller, struct arena *arena)
+{
+    struct census n = {0};
+    struct verdict v = {.out = b, .arena = arena, .state = "good"};
+    FOR_EACH (topic, img->topics, img->topics_count)
+        topic_count(&n, img, *topic);
+    put_open(b, "partitions", '{');
+    json_key_number(b, "total", n.total);
+    for (enum health h = HEALTH_MOVING; h < HEALTHS; h++)
+        json_key_number(b, health_name(h), n.of[h]);
+    json_close(b, '}');
+    put_open(b, "problems", '[');
+    if (!has_controller)
+        problem_put(&v, (struct problem){
+                            "bad", "quorum", SLICE(""), SLICE("this node reaches no controller"),
+                            SLICE("A majority of the voters has to be up and connected. "
+                                  "Until then you see the last known state")});
+    partitions_put(&v, n.of[HEALTH_OFFLINE],
+                   (struct problem){"bad", "partitions", SLICE("offline"), SLICE("offline"),
+                                    buffer_slice(&n.example)});
+    partitions_put(&v, n.unwritable,
+                   (struct problem){"bad", "partitions", SLICE("behind"),
+                                    SLICE("below min.insync.replicas"),
+                                    SLICE("Writes with acks=all fail until a replica is back")});
+    FOR_EACH (broker, brokers, img->brokers_count)
+        broker_put(&v, broker);
+    partitions_put(&v, n.of[HEALTH_BEHIND] - n.unwritable,
+                   (struct problem){"warning", "partitions", SLICE("behind"),
+                                    SLICE("missing a replica"), SLICE("Reads and writes go on")});
+    if (v.clauses == 0) {
+        if (img->brokers_count == 1)
+            buffer_printf(&v.sentence, "The broker is up");
+        else
+            buffer_printf(&v.sentence, "All %d brokers are up", img->brokers_count);
+        if (n.of[HEALTH_MOVING] == 0)
+            buffer_printf(&v.sentence, ", and %s",
+                          n.total > 0 ? "every partition is in sync" : "there are no topics yet");
+        v.clauses = 1;
+    }
+    partitions_put(&v, n.of[HEALTH_MOVING],
+                   (struct problem){"good", "partitions", SLICE("moving"), SLICE("moving"),
+                                    SLICE("Reads and writes go on")});
+    json_close(b, ']');
+    buffer_printf(&v.sentence, ".");
+    put_open(b, "health", '{');
+    put_word(b, "state", v.state);
+    json_key_text(b, "sentence", buffer_slice(&v.sentence));
+    json_close(b, '}');
+    buffer_deinit(&v.sentence);
+    buffer_deinit(&n.example);
+}

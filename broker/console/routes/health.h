@@ -1,0 +1,24 @@
+/* The states of partitions and brokers, and what a person should know about them. Pure. */
+#pragma once
+
+#include "coord/metadata/image.h"
+#include "proto/json.h"
+
+enum health { HEALTH_GOOD, HEALTH_MOVING, HEALTH_BEHIND, HEALTH_OFFLINE, HEALTHS }; /* ever worse */
+
+bool health_is_moving(const struct image_partition *p);
+enum health health_of(const struct image_partition *p);
+const char *health_name(enum health h);
+
+struct broker_health {
+    int32_t id;
+    const char *state;
+    int64_t leaders, replicas;
+    int64_t disk_total_bytes, disk_free_bytes; /* the caller sets them; 0 or less: not known */
+};
+
+/* Returns one for each broker of the image, in its order. */
+struct broker_health *health_brokers(const struct image *img, struct arena *arena);
+/* Writes the keys "partitions", "problems" and "health" of the overview. */
+void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
+                bool has_controller, struct arena *arena);

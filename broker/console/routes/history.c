@@ -1,0 +1,60 @@
+/* The last hour, as the sum of the brokers' shares. */
+#include "broker/inspect/history.h"
+#include "broker/console/routes/routes.h"
+#include "broker/console/routes/sizes.h"
+#include "proto/base/clock.h"
+
+#define VALUES (MEASURES * SERIES_STEPS)
+
+/* The answer begins with the first step of which anything is known. */
+static void history_put(struct buffer *b, const double *sums)
+{
+    static const char *const NAMES[MEASURES] = {"bytes_in", "bytes_out", "records_in", "size_bytes",
+                                                "lag"};
+    int64_t step_ms = SERIES_STEP_S * 1000, last_ms = clock_wall_ms() / step_ms * step_ms;
+    int first = SERIES_STEPS;
+    for (int i = 0; i < VALUES; i++)
+        if (sums[i] >= 0)
+            first = MIN(first, i % SERIES_STEPS);
+    json_open(b, '{');
+    json_key_number(b, "step_seconds", SERIES_STEP_S);
+    put_open(b, "times", '[');
+    for (int i = first; i < SERIES_STEPS; i++)
+        put_time(b, NULL, last_ms - (SERIES_STEPS - 1 - i) * step_ms);
+    json_close(b, ']');
+    for (int m = 0; m < MEASURES; m++) {
+        put_open(b, NAMES[m], '[');
+        FOR_EACH (sum, sums + m * SERIES_STEPS + first, SERIES_STEPS - first)
+            put_real(b, NULL, *sum);
+        json_close(b, ']');
+    }
+    json_close(b, '}');
+}
+
+void route_history(struct call *c)
+{
+    const struct image_topic *topic = argument_topic(c);
+    struct slice group = argument_scalar(c, json_get(c->query, "group"));
+    struct inspect_broker_request in = {.history_of = HISTORY_BROKER};
+    int32_t broker = argument_broker(c);
+    if (topic != NULL && !slice_is_null(group))
+        call_invalid(c, "Ask for a topic or for a group, not for both.");
+    else if (topic != NULL)
+        in = (struct inspect_broker_request){.history_of = HISTORY_TOPIC,
+                                             .history_name = topic->name};
+    else if (slice_is_null(group))
+        call_needs_cluster(c, ACL_DESCRIBE);
+    else if (call_needs(c, ACL_GROUP, group, ACL_DESCRIBE))
+        in = (struct inspect_broker_request){.history_of = HISTORY_GROUP, .history_name = group};
+    const struct ask *asks = ask_brokers(c, &in);
+    double *sums = CALL_ARRAY(c, double, VALUES);
+    FOR_EACH (sum, sums, VALUES)
+        *sum = SERIES_UNKNOWN;
+    FOR_EACH (ask, asks, c->img->brokers_count) {
+        const struct inspect_broker_response *out = ask->out;
+        if (out != NULL && out->history_count >= VALUES && (broker < 0 || broker == ask->node))
+            for (int i = 0; i < VALUES; i++)
+                share_add(&sums[i], out->history[i]);
+    }
+    history_put(&c->out, sums);
+}

@@ -1,0 +1,129 @@
+/* Reads messages: one page, those that arrive, or all as a file. */
+#include "broker/console/routes/hunt.h"
+#include "broker/console/routes/routes.h"
+#include "proto/base/clock.h"
+#include "proto/records.h"
+
+#define LIMIT_USUAL 50
+#define LIMIT_MAX   1000
+#define CUT_BYTES   65536
+#define SEARCH_MS   5000
+#define PIECE_MS    1000 /* a stream sends what it has found after this time */
+
+static void message_put(struct buffer *b, struct slice topic, const struct search_records_hit *hit)
+{
+    struct slice rest = hit->headers, name, value;
+    json_open(b, '{');
+    json_key_text(b, "topic", topic);
+    json_key_number(b, "partition", hit->partition);
+    put_offset(b, "offset", hit->offset);
+    put_time(b, "time", hit->timestamp);
+    json_key_number(b, "timestamp", hit->timestamp);
+    json_key(b, "key");
+    json_bytes(b, hit->key);
+    json_key(b, "value");
+    json_bytes(b, hit->value);
+    put_open(b, "headers", '[');
+    while (record_header_next(&rest, &name, &value) == 1) {
+        json_open(b, '[');
+        json_text(b, name);
+        json_bytes(b, value);
+        json_close(b, ']');
+    }
+    json_close(b, ']');
+    json_key_number(b, "key_size", hit->key_size);
+    json_key_number(b, "value_size", hit->value_size);
+    put_bool(b, "cut", hit->cut);
+    json_close(b, '}');
+}
+
+static struct position from_read(struct call *c, enum position_kind otherwise)
+{
+    struct position from = argument_position(c, "from", false);
+    return from.kind != POSITION_NONE ? from : (struct position){otherwise, 0};
+}
+
+static int32_t cut_read(struct call *c)
+{
+    return argument_flag(c, "whole", false) ? 0 : CUT_BYTES;
+}
+
+void route_messages(struct call *c)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    int32_t limit = argument_number(c, "limit", 1, LIMIT_MAX);
+    const struct json *after = argument(c, "after");
+    struct buffer *b = &c->out;
+    struct hunt h;
+    if (!hunt_start(&h, c, from_read(c, POSITION_BEFORE_END)))
+        return;
+    h.in.cut_bytes = cut_read(c);
+    if (after != NULL)
+        hunt_cursor_read(&h, after->text);
+    const char *stopped = hunt_run(&h, limit > 0 ? limit : LIMIT_USUAL, SEARCH_MS);
+    json_open(b, '{');
+    hunt_cursor_put(&h, b);
+    put_open(b, "read", '{');
+    json_key_number(b, "records", h.read_records);
+    json_key_number(b, "bytes", h.read_bytes);
+    json_key_number(b, "ms", clock_monotonic_ms() - began_ms);
+    put_word(b, "stopped", stopped);
+    json_close(b, '}');
+    put_open(b, "unavailable", '[');
+    FOR_EACH (part, h.parts.items, h.parts.count)
+        if (part->at.state == PART_FAILED)
+            json_number(b, part->at.index);
+    json_close(b, ']');
+    put_open(b, "items", '[');
+    FOR_EACH (one, h.selection.hits.items, h.selection.hits.count)
+        message_put(b, h.topic->name, &(*one)->hit);
+    json_close(b, ']');
+    json_close(b, '}');
+    hunt_stop(&h);
+}
+
+static bool lines_send(const struct hunt *h)
+{
+    FOR_EACH (one, h->selection.hits.items, h->selection.hits.count) {
+        message_put(&h->call->out, h->topic->name, &(*one)->hit);
+        buffer_append(&h->call->out, "\n", 1);
+    }
+    return call_flush(h->call);
+}
+
+/* It keeps a position in each partition. So a burst or a slow client delays records, and drops
+ * none. */
+void route_tail(struct call *c)
+{
+    int64_t began_ms = clock_wall_ms();
+    struct hunt h;
+    if (!hunt_start(&h, c, (struct position){POSITION_BEFORE_END, 0}))
+        return;
+    h.in.backwards = false;
+    h.in.cut_bytes = cut_read(c);
+    do {
+        hunt_run(&h, SELECTION_HITS_MAX, PIECE_MS);
+        h.in.from_time = began_ms; /* for a partition that had no leader to tell its end */
+    } while (lines_send(&h) && hunt_again(&h, true));
+    hunt_stop(&h);
+}
+
+void route_download(struct call *c)
+{
+    int64_t left = argument_whole(c, argument(c, "limit"), 1, INT64_MAX);
+    struct hunt h;
+    if (!hunt_start(&h, c, from_read(c, POSITION_BEGINNING)))
+        return;
+    left = left > 0 ? left : INT64_MAX;
+    /* A topic's name has only letters, digits and . _ - */
+    struct slice file = arena_printf(&c->arena, "attachment; filename=\"" SLICE_FMT ".ndjson\"",
+                                     SLICE_ARG(h.topic->name));
+    c->download = true;
+    c->header = "Content-Disposition";
+    c->header_value = (const char *)file.data;
+    do {
+        hunt_run(&h, (int32_t)MIN(left, SELECTION_HITS_MAX), PIECE_MS);
+        left -= (int64_t)h.selection.hits.count;
+    } while (lines_send(&h) && left > 0 && hunt_again(&h, false));
+    hunt_stop(&h);
+}

@@ -1,0 +1,89 @@
+/* Asks the leaders for offsets. */
+#include "broker/console/routes/spots.h"
+
+struct spot *spots_for(struct call *c, const struct image_topic *topic, int32_t only, size_t *count)
+{
+    *count = only < 0 ? (size_t)topic->partitions_count : 1;
+    struct spot *spots = CALL_ARRAY(c, struct spot, *count);
+    for (size_t i = 0; i < *count; i++)
+        spots[i] =
+            (struct spot){.topic = topic, .index = MAX(only, 0) + (int32_t)i, .committed = -1};
+    return spots;
+}
+
+int32_t spot_leader(const struct spot *p)
+{
+    return p->topic->partitions[p->index].leader;
+}
+
+/* Sets `offset` in the spots that this broker leads. */
+static void leader_ask(struct call *c, int32_t node, struct spot *spots, size_t count,
+                       int64_t timestamp)
+{
+    struct list_offsets_request in = {.replica_id = -1,
+                                      .topics = CALL_ARRAY(c, struct list_offsets_topic, count)};
+    FOR_EACH (p, spots, count) {
+        if (spot_leader(p) != node)
+            continue;
+        struct list_offsets_partition *asked = list_offsets_partition_array(&c->arena, 1);
+        asked->partition_index = p->index;
+        asked->timestamp = timestamp;
+        in.topics[in.topics_count++] = (struct list_offsets_topic){
+            .name = p->topic->name, .partitions = asked, .partitions_count = 1};
+    }
+    const struct list_offsets_response *out =
+        in.topics_count > 0 ? ask_node(c, node, API_LIST_OFFSETS, &in) : NULL;
+    if (out == NULL || !ask_has(c, out->topics_count, in.topics_count))
+        return;
+    const struct list_offsets_topic_result *told = out->topics;
+    FOR_EACH (p, spots, count)
+        if (spot_leader(p) == node && ask_has(c, told->partitions_count, 1) &&
+            call_check(c, told->partitions->error_code, SLICE_NULL))
+            p->offset = (told++)->partitions->offset;
+}
+
+static void leaders_ask(struct call *c, struct spot *spots, size_t count, int64_t timestamp)
+{
+    FOR_EACH (broker, c->img->brokers, c->img->brokers_count) {
+        struct arena kept = call_scratch(c);
+        leader_ask(c, (*broker)->node_id, spots, count, timestamp);
+        call_scratch_end(c, kept);
+    }
+}
+
+static int64_t offset_of(const struct spot *p, struct position position)
+{
+    switch (position.kind) {
+    case POSITION_BEGINNING:
+        return p->start;
+    case POSITION_OFFSET:
+        return position.value;
+    case POSITION_STORED:
+        return p->committed + MIN(position.value, p->end - p->committed);
+    default:
+        return p->offset >= 0 ? p->offset : p->end; /* no record may be that new */
+    }
+}
+
+bool spots_locate(struct call *c, struct spot *spots, size_t count, struct position position)
+{
+    FOR_EACH (p, spots, count)
+        if (image_find_broker(c->img, spot_leader(p)) == NULL)
+            return call_fail(c, ERR_LEADER_NOT_AVAILABLE, SLICE_FMT "-%d has no leader.",
+                             SLICE_ARG(p->topic->name), p->index);
+    leaders_ask(c, spots, count, OFFSET_EARLIEST);
+    FOR_EACH (p, spots, count)
+        p->start = p->offset;
+    leaders_ask(c, spots, count, OFFSET_LATEST);
+    FOR_EACH (p, spots, count)
+        p->end = p->offset;
+    if (position.kind == POSITION_TIME)
+        leaders_ask(c, spots, count, position.value);
+    if (!call_ok(c))
+        return false;
+    FOR_EACH (p, spots, count) {
+        int64_t offset = offset_of(p, position);
+        p->offset = MIN(MAX(offset, p->start), p->end);
+    }
+    return true;
+}

@@ -1,0 +1,25 @@
+/* Finds where a position is in partitions, by ListOffsets. It is exact, or the call fails. */
+#pragma once
+
+#include "broker/console/ask.h"
+#include "proto/position.h"
+
+#define OFFSET_LATEST   (-1)
+#define OFFSET_EARLIEST (-2)
+
+struct spot {
+    const struct image_topic *topic;
+    int32_t index;
+    int64_t committed; /* for POSITION_STORED */
+    /* set by spots_locate() */
+    int64_t start, end;
+    int64_t offset; /* between the two */
+};
+
+/* Makes a spot for partition `only`, or with -1 for all. They are in the call's arena. */
+struct spot *spots_for(struct call *c, const struct image_topic *topic, int32_t only,
+                       size_t *count);
+int32_t spot_leader(const struct spot *p);
+/* Returns call_ok(). */
+bool spots_locate(struct call *c, struct spot *spots, size_t count,
+                  struct position position) MUST_CHECK;

@@ -1,0 +1,232 @@
+/* Topics and their settings. */
+#include "broker/config/topic_settings.h"
+#include "broker/console/routes/health.h"
+#include "broker/console/routes/routes.h"
+#include "broker/console/routes/sizes.h"
+#include "broker/requests/config_change.h"
+
+#define SETTINGS_MAX 256
+#define SORTS                                                                                      \
+    "name, -name, partitions, -partitions, size_bytes, -size_bytes, records, -records, "           \
+    "bytes_in, -bytes_in"
+
+enum sort { BY_NAME, BY_PARTITIONS, BY_SIZE, BY_RECORDS, BY_BYTES_IN };
+
+/* A sum is unknown if one of its partitions is. */
+static int64_t figure_of(const struct topic_sizes *t, enum sort which)
+{
+    int64_t sum = 0;
+    if (which == BY_BYTES_IN)
+        return (int64_t)t->rates.bytes_in;
+    FOR_EACH (p, t->partitions, t->topic->partitions_count) {
+        if (p->size_bytes < 0)
+            return -1;
+        sum += which == BY_SIZE ? p->size_bytes : p->end - p->start;
+    }
+    return sum;
+}
+
+static void topic_put(struct call *c, const struct topic_sizes *t)
+{
+    const struct image_topic *topic = t->topic;
+    struct config_node node = topic_config_node(c->parts->config);
+    struct buffer *b = &c->out;
+    enum health worst = HEALTH_GOOD;
+    int replicas = 0;
+    FOR_EACH (p, topic->partitions, topic->partitions_count) {
+        worst = MAX(worst, health_of(p));
+        replicas = MAX(replicas, p->replicas_count - p->adding_count);
+    }
+    json_open(b, '{');
+    json_key_text(b, "name", topic->name);
+    put_bool(b, "internal", topic->name.size > 2 && memcmp(topic->name.data, "__", 2) == 0);
+    json_key_number(b, "partitions", topic->partitions_count);
+    json_key_number(b, "replication_factor", replicas);
+    put_word(b, "state", health_name(worst));
+    put_bool(b, "compacted",
+             topic_config_list_has(c->img, topic, "cleanup.policy", "compact", &node));
+    put_count(b, "size_bytes", figure_of(t, BY_SIZE));
+    put_count(b, "records", figure_of(t, BY_RECORDS));
+    rates_put(b, t->rates);
+    json_close(b, '}');
+}
+
+/* The rows' items are topics before, and their sizes afterwards. */
+static void rows_measure(struct call *c, struct page_row *rows, size_t count)
+{
+    struct map wanted = {0};
+    FOR_EACH (row, rows, count)
+        row->item = sizes_want(c, &wanted, row->item);
+    sizes_gather(c, &wanted);
+}
+
+void route_topics(struct call *c)
+{
+    struct page page = page_start(c, SORTS);
+    bool by_figure = page.sort >= BY_SIZE;
+    FOR_EACH (topic, c->img->topics, c->img->topics_count)
+        if (call_may(c, ACL_TOPIC, (*topic)->name, ACL_DESCRIBE))
+            page_add(&page, (*topic)->name, 0, *topic);
+    if (by_figure)
+        rows_measure(c, page.all.items, page.all.count);
+    FOR_EACH (row, page.all.items, page.all.count) {
+        if (by_figure)
+            row->order = figure_of(row->item, (enum sort)page.sort);
+        else if (page.sort == BY_PARTITIONS)
+            row->order = ((const struct image_topic *)row->item)->partitions_count;
+    }
+    page_open(&page);
+    if (!by_figure)
+        rows_measure(c, page.rows, page.count);
+    FOR_EACH (row, page.rows, page.count)
+        topic_put(c, row->item);
+    page_close(&page);
+}
+
+void route_topic(struct call *c)
+{
+    struct page_row row = {.item = argument_topic(c)};
+    if (row.item == NULL)
+        return;
+    rows_measure(c, &row, 1);
+    topic_put(c, row.item);
+}
+
+/* --- Settings --- */
+
+/* Its default is what the topic would have without a value of its own. */
+static void setting_put(struct call *c, const struct describe_configs_config *s)
+{
+    static const char *const SOURCES[] = {"default", "topic", "broker", "cluster", "file"};
+    const struct topic_config *known = topic_config_find(s->name);
+    struct config_node node = topic_config_node(c->parts->config);
+    struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX] = {0};
+    struct buffer *b = &c->out;
+    if (known != NULL && !s->is_sensitive)
+        topic_config_layers(c->img, NULL, known, &node, layers);
+    json_open(b, '{');
+    json_key_text(b, "name", s->name);
+    json_key_text(b, "value", s->value);
+    put_word(b, "source",
+             SOURCES[(size_t)s->config_source < ARRAY_COUNT(SOURCES) ? s->config_source : 0]);
+    json_key_text(b, "default", layers[0].value);
+    put_bool(b, "sensitive", s->is_sensitive);
+    json_key_text(b, "documentation", s->documentation);
+    json_close(b, '}');
+}
+
+void route_topic_settings(struct call *c)
+{
+    struct describe_configs_resource topic = {.resource_type = CONFIG_RESOURCE_TOPIC,
+                                              .resource_name = argument_text(c, "topic"),
+                                              .configuration_keys_count = -1};
+    struct describe_configs_request in = {
+        .resources = &topic, .resources_count = 1, .include_documentation = true};
+    const struct describe_configs_response *out = ask_here(c, API_DESCRIBE_CONFIGS, &in);
+    if (out == NULL || !ask_has(c, out->results_count, 1) ||
+        !call_check(c, out->results->error_code, out->results->error_message))
+        return;
+    json_open(&c->out, '{');
+    put_open(&c->out, "items", '[');
+    FOR_EACH (s, out->results->configs, out->results->configs_count)
+        setting_put(c, s);
+    json_close(&c->out, ']');
+    json_close(&c->out, '}');
+}
+
+/* Returns the first of the body's settings, or NULL. There are at most SETTINGS_MAX. */
+static const struct json *settings_given(struct call *c)
+{
+    const struct json *map = argument(c, "settings");
+    int count = 0;
+    if (map == NULL)
+        return NULL;
+    for (const struct json *s = map->first; s != NULL; s = s->next)
+        count++;
+    if (map->kind == JSON_MAP && count <= SETTINGS_MAX)
+        return map->first;
+    call_invalid(c, "\"settings\" has to be an object with at most %d keys.", SETTINGS_MAX);
+    return NULL;
+}
+
+/* --- Changes --- */
+
+void route_topic_create(struct call *c)
+{
+    struct create_topics_topic topic = {
+        .name = argument_needed(c, "name"),
+        .num_partitions = argument_number(c, "partitions", -1, INT32_MAX),
+        .replication_factor = (int16_t)argument_number(c, "replication_factor", -1, INT16_MAX),
+        .configs = create_topics_config_array(&c->arena, SETTINGS_MAX)};
+    for (const struct json *s = settings_given(c); s != NULL; s = s->next)
+        topic.configs[topic.configs_count++] =
+            (struct create_topics_config){s->key, argument_scalar(c, s)};
+    struct create_topics_request in = {.topics = &topic,
+                                       .topics_count = 1,
+                                       .timeout_ms = ASK_CHANGE_MS,
+                                       .validate_only = argument_flag(c, "dry_run", false)};
+    const struct create_topics_response *out = ask_here(c, API_CREATE_TOPICS, &in);
+    if (out == NULL || !ask_has(c, out->topics_count, 1) ||
+        !call_check(c, out->topics->error_code, out->topics->error_message))
+        return;
+    json_open(&c->out, '{');
+    json_key_text(&c->out, "name", topic.name);
+    put_count(&c->out, "partitions", out->topics->num_partitions);
+    put_count(&c->out, "replication_factor", out->topics->replication_factor);
+    json_close(&c->out, '}');
+}
+
+static void settings_change(struct call *c, bool dry_run)
+{
+    struct incremental_alter_configs_resource topic = {
+        .resource_type = CONFIG_RESOURCE_TOPIC,
+        .resource_name = argument_text(c, "topic"),
+        .configs = incremental_alter_configs_config_array(&c->arena, SETTINGS_MAX)};
+    for (const struct json *s = settings_given(c); s != NULL; s = s->next)
+        topic.configs[topic.configs_count++] = (struct incremental_alter_configs_config){
+            .name = s->key,
+            .config_operation = s->kind == JSON_NULL ? CONFIG_DELETE : CONFIG_SET,
+            .value = argument_scalar(c, s)};
+    struct incremental_alter_configs_request in = {
+        .resources = &topic, .resources_count = 1, .validate_only = dry_run};
+    const struct incremental_alter_configs_response *out =
+        ask_here(c, API_INCREMENTAL_ALTER_CONFIGS, &in);
+    if (out != NULL && ask_has(c, out->responses_count, 1))
+        call_check(c, out->responses->error_code, out->responses->error_message);
+}
+
+static void partitions_add(struct call *c, bool dry_run)
+{
+    struct create_partitions_topic topic = {.name = argument_text(c, "topic"),
+                                            .count = argument_number(c, "partitions", 1, INT32_MAX),
+                                            .assignments_count = -1};
+    struct create_partitions_request in = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = ASK_CHANGE_MS, .validate_only = dry_run};
+    const struct create_partitions_response *out = ask_here(c, API_CREATE_PARTITIONS, &in);
+    if (out != NULL && ask_has(c, out->results_count, 1))
+        call_check(c, out->results->error_code, out->results->error_message);
+}
+
+void route_topic_change(struct call *c)
+{
+    bool dry_run = argument_flag(c, "dry_run", false);
+    bool grows = argument(c, "partitions") != NULL, sets = argument(c, "settings") != NULL;
+    if (!grows && !sets)
+        call_invalid(c, "The body needs \"partitions\" or \"settings\".");
+    if (grows && sets && !dry_run)
+        settings_change(c, true); /* so that a wrong setting leaves the partitions as they are */
+    if (grows)
+        partitions_add(c, dry_run);
+    if (sets)
+        settings_change(c, dry_run);
+}
+
+void route_topic_delete(struct call *c)
+{
+    struct delete_topics_topic topic = {.name = argument_text(c, "topic")};
+    struct delete_topics_request in = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = ASK_CHANGE_MS};
+    const struct delete_topics_response *out = ask_here(c, API_DELETE_TOPICS, &in);
+    if (out != NULL && ask_has(c, out->responses_count, 1))
+        call_check(c, out->responses->error_code, out->responses->error_message);
+}

@@ -1,0 +1,27 @@
+/* Who is logged in to this node's console. Pure. */
+#pragma once
+
+#include "proto/base/slice.h"
+#include "proto/base/vec.h"
+
+#define SESSION_MS        (12 * 3600 * 1000)
+#define SESSIONS_MAX      4096
+#define SESSIONS_USER_MAX 64 /* so that one user cannot push out the others */
+
+struct session {
+    struct uuid id; /* random; it is the cookie */
+    char *user;     /* owned */
+    uint64_t stamp; /* of the user's credentials at the login */
+    int64_t began_ms;
+};
+
+struct sessions {
+    VEC(struct session) all; /* the oldest first */
+};
+
+void sessions_deinit(struct sessions *s);
+/* Takes over the session. The oldest one makes room if there are too many. */
+void sessions_add(struct sessions *s, struct session session);
+/* Returns NULL if there is no such session, or if it is too old. */
+const struct session *sessions_find(const struct sessions *s, struct uuid id, int64_t now_ms);
+void sessions_remove(struct sessions *s, const struct session *session);
