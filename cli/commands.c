@@ -84,6 +84,17 @@ static const struct option CONSUME[] = {
     {'q', "quiet", NULL, "for kcat's sake"},
     {0}};
 
+/* Only `acl remove` has the first one, and `acl test` lacks the second one, too. */
+static const struct option ACL[] = {
+    {'y', "yes", NULL, "do not ask"},
+    {0, "prefix", NULL, "the names stand for all that begin like them"},
+    {'t', "topic", "TOPIC", "on this topic, or '*' for all; may come several times"},
+    {'g', "group", "GROUP", "on this group"},
+    {0, "transactional-id", "ID", "on this transactional id"},
+    {0, "cluster", NULL, "on the cluster"},
+    {0, "host", "ADDRESS", "for clients at this address"},
+    {0}};
+
 static const struct option EVENTS[] = {
     {'f', "follow", NULL, "go on, and print new events as they happen"},
     {'t', "topic", "TOPIC", "only those of this topic"},
@@ -127,6 +138,22 @@ const struct command COMMANDS[] = {
      run_config_set, false},
     {"config", "unset", "KIND NAME KEY ...", 3, MANY, DRY_RUN, "Goes back to defaults.",
      run_config_unset, false},
+    {"user", "list", "", 0, 0, NULL, "The users that have a password.", run_user_list, false},
+    {"user", "create", "NAME", 1, 1, NULL, "Asks for a password, or reads it from standard input.",
+     run_user_create, false},
+    {"user", "password", "USER", 1, 1, NULL, "Gives a user a new password.", run_user_password,
+     false},
+    {"user", "delete", "USER", 1, 1, YES, "Deletes a user's password.", run_user_delete, false},
+    {"acl", "list", "[USER]", 0, 1, ACL + 1, "The ACLs, or those of a user, a topic and so on.",
+     run_acl, false},
+    {"acl", "allow", "USER OPERATION,...", 2, 2, ACL + 1,
+     "As in: acl allow alice read,write --topic orders", run_acl, false},
+    {"acl", "deny", "USER OPERATION,...", 2, 2, ACL + 1, "Forbids it, whatever other ACLs allow.",
+     run_acl, false},
+    {"acl", "remove", "USER [OPERATION,...]", 1, 2, ACL, "Removes ACLs; shows them first.", run_acl,
+     false},
+    {"acl", "test", "USER OPERATION,...", 2, 2, ACL + 2,
+     "Do the ACLs allow it, and which of them decide?", run_acl, false},
     {"events", NULL, "", 0, 0, EVENTS, "Failovers, rebalances, and who changed what.", run_events,
      false},
     {"why", "topic", "TOPIC", 1, 1, WHY_TOPIC, "Why is it offline, behind, or so large?", run_why,

@@ -30,6 +30,14 @@ int run_produce(struct cluster *c, const struct args *a);
 void interrupts_catch(void);
 /* 0, or the exit status for the signal that came. */
 int interrupts_seen(void);
+/* acl.c, user.c */
+#define ACL_OPERATIONS                                                                             \
+    "read,write,describe,create,delete,alter,describe-configs,alter-configs,cluster-action,all"
+int run_acl(struct cluster *c, const struct args *a);
+int run_user_list(struct cluster *c, const struct args *a);
+int run_user_create(struct cluster *c, const struct args *a);
+int run_user_password(struct cluster *c, const struct args *a);
+int run_user_delete(struct cluster *c, const struct args *a);
 /* events.c, why.c */
 int run_events(struct cluster *c, const struct args *a);
 int run_why(struct cluster *c, const struct args *a);

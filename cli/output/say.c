@@ -89,7 +89,7 @@ static struct slice way_out(int16_t error_code)
     case ERR_TOPIC_AUTHORIZATION_FAILED:
     case ERR_GROUP_AUTHORIZATION_FAILED:
     case ERR_CLUSTER_AUTHORIZATION_FAILED:
-        return SLICE("this user needs an ACL for it. kafka-acls adds one");
+        return SLICE("this user needs an ACL for it. millrace acl allow adds one");
     default:
         return SLICE_NULL;
     }

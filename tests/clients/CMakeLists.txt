@@ -23,7 +23,8 @@ if(NIGHTLY)
 endif()
 # The command line has to get the same from a real Apache Kafka.
 if(NIGHTLY)
-  add_test(NAME clients_cli_with_kafka COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_cli.py)
+  add_test(NAME clients_cli_with_kafka
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_cli.py test_cli_access.py)
   set_tests_properties(clients_cli_with_kafka PROPERTIES
     LABELS nightly
     PROCESSORS 2

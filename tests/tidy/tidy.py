@@ -34,9 +34,10 @@ MAY_INCLUDE = {
     "tests": {"tests", "cli", "broker", "coord", "replication", "proto"},
 }
 # Single headers that a folder may include as well: the command line joins the server and the
-# client, and the client reads the same kinds of files.
+# client, and the client reads the same kinds of files, passwords and ACLs.
 ALSO = {"broker/main.c": {"cli/cli.h", "cli/kafka_names.h"},
-        "cli": {"broker/config/properties.h", "broker/net/tls_pack.h"}}
+        "cli": {"broker/config/properties.h", "broker/net/tls_pack.h", "broker/new_password.h",
+                "broker/access/acl/authorizer.h", "coord/metadata/acl.h"}}
 # Rooms of a folder that may not include each of its others.
 ROOM_MAY_INCLUDE = {
     "coord/metadata": set(),

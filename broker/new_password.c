@@ -1,0 +1,87 @@
+/* Reads a password, and salts it. */
+#include "broker/new_password.h"
+
+#include <errno.h>
+#include <openssl/crypto.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "coord/metadata/image_access.h"
+#include "proto/base/rng.h"
+
+#define PASSWORD_MAX 1024
+
+/* Reads a line without its end. */
+static bool read_line(char line[PASSWORD_MAX])
+{
+    if (fgets(line, PASSWORD_MAX, stdin) == NULL)
+        return false;
+    bool whole = strchr(line, '\n') != NULL || feof(stdin);
+    line[strcspn(line, "\r\n")] = '\0';
+    return whole;
+}
+
+/* The terminal does not show what is typed. Signals wait, so that it never stays like that. */
+static bool read_hidden(const char *prompt, char line[PASSWORD_MAX])
+{
+    struct termios before, hidden;
+    sigset_t signals, others;
+    if (tcgetattr(STDIN_FILENO, &before) != 0)
+        return read_line(line);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGTSTP);
+    sigprocmask(SIG_BLOCK, &signals, &others);
+    hidden = before;
+    hidden.c_lflag &= ~(tcflag_t)ECHO;
+    fputs(prompt, stderr);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+    bool whole = read_line(line);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
+    fputc('\n', stderr);
+    sigprocmask(SIG_SETMASK, &others, NULL);
+    return whole;
+}
+
+static int read_password(const char *user, char password[PASSWORD_MAX])
+{
+    char prompt[300], again[PASSWORD_MAX];
+    snprintf(prompt, sizeof(prompt), "New password of %.200s: ", user);
+    bool whole = read_hidden(prompt, password);
+    if (!whole || *password == '\0') {
+        fprintf(stderr, "millrace: a password has 1 to %d bytes\n", PASSWORD_MAX - 2);
+        return -EINVAL;
+    }
+    if (!isatty(STDIN_FILENO))
+        return 0;
+    bool same = read_hidden("The same again: ", again) && strcmp(password, again) == 0;
+    OPENSSL_cleanse(again, sizeof(again));
+    if (!same)
+        fprintf(stderr, "millrace: the two passwords differ\n");
+    return same ? 0 : -EINVAL;
+}
+
+int new_password_read(const char *user, struct new_password *out)
+{
+    char password[PASSWORD_MAX];
+    uint8_t random[SCRAM_SALT_RANDOM];
+    int rc = read_password(user, password);
+    for (int i = 0; rc == 0 && i < 2; i++) {
+        int mechanism = i == 0 ? SCRAM_SHA_256 : SCRAM_SHA_512;
+        rng_system_bytes(random, sizeof(random));
+        out->items[i] = (struct alter_user_scram_credentials_upsertion){
+            .name = slice_from_text(user),
+            .mechanism = (int8_t)mechanism,
+            .iterations = SCRAM_ITERATIONS,
+            .salt = slice_of(out->salt[i], scram_salt_make(random, out->salt[i])),
+            .salted_password = slice_of(out->salted[i], scram_hash_size(mechanism))};
+        scram_salt(mechanism, slice_from_text(password), out->items[i].salt, SCRAM_ITERATIONS,
+                   out->salted[i]);
+    }
+    OPENSSL_cleanse(password, sizeof(password));
+    return rc;
+}

@@ -1,0 +1,133 @@
+/* millrace user: the users that log in by SCRAM. */
+#include "broker/new_password.h"
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/json.h"
+
+/* `name` NULL: all users. */
+static int describe(struct cluster *c, const char *name,
+                    struct describe_user_scram_credentials_response *out)
+{
+    struct describe_user_scram_credentials_user user = {slice_from_text(name)};
+    struct describe_user_scram_credentials_request in = {&user, name != NULL ? 1 : -1};
+    int status = cluster_ask(c, NULL, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &in, out);
+    if (status == STATUS_DONE && out->error_code != ERR_NONE)
+        return say_refused(out->error_code, out->error_message, "users");
+    if (status == STATUS_DONE && name != NULL && out->results_count != 1)
+        return say(STATUS_REFUSED, "the broker's answer is empty");
+    return status;
+}
+
+static const char *mechanism_name(int8_t mechanism)
+{
+    return mechanism == 1 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+}
+
+static void user_json(struct buffer *b, const struct describe_user_scram_credentials_result *user)
+{
+    json_open(b, '{');
+    json_key_text(b, "name", user->user);
+    json_key(b, "mechanisms");
+    json_open(b, '[');
+    FOR_EACH (it, user->credential_infos, user->credential_infos_count)
+        json_text(b, slice_from_text(mechanism_name(it->mechanism)));
+    json_close(b, ']');
+    json_close(b, '}');
+    json_print(b);
+}
+
+int run_user_list(struct cluster *c, const struct args *a)
+{
+    struct describe_user_scram_credentials_response out;
+    struct table t = {.heads = "USER|MECHANISMS"};
+    struct buffer b = {0};
+    (void)a;
+    int status = describe(c, NULL, &out);
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (user, out.results, out.results_count) {
+        if (c->json) {
+            user_json(&b, user);
+            continue;
+        }
+        FOR_EACH (it, user->credential_infos, user->credential_infos_count)
+            buffer_printf(&b, "%s ", mechanism_name(it->mechanism));
+        table_add_text(&t, user->user);
+        table_add_text(&t, buffer_slice(&b));
+        buffer_clear(&b);
+    }
+    buffer_deinit(&b);
+    if (t.cells.count > 0)
+        table_print(&t);
+    else if (!c->json)
+        puts("There are no users. millrace user create NAME makes one.");
+    return STATUS_DONE;
+}
+
+/* Apache Kafka refuses a request that names a user twice. So each mechanism has its own. */
+static int alter(struct cluster *c, struct alter_user_scram_credentials_request in)
+{
+    struct alter_user_scram_credentials_response out;
+    int status = cluster_ask(c, NULL, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &in, &out);
+    if (status == STATUS_DONE && out.results_count == 1 && out.results->error_code != ERR_NONE)
+        return say_refused(out.results->error_code, out.results->error_message, "user " SLICE_FMT,
+                           SLICE_ARG(out.results->user));
+    return status;
+}
+
+/* Fails unless the user exists, or with `exists` false, unless it does not. */
+static int expect(struct cluster *c, const char *name, bool exists,
+                  struct describe_user_scram_credentials_response *out)
+{
+    int status = describe(c, name, out);
+    if (status != STATUS_DONE || exists == (out->results->credential_infos_count > 0))
+        return status;
+    return exists ? say(STATUS_REFUSED, "there is no user \"%s\". millrace user lists them", name)
+                  : say(STATUS_REFUSED, "the user \"%s\" exists. millrace user password changes it",
+                        name);
+}
+
+static int password_set(struct cluster *c, const char *name, bool exists)
+{
+    struct describe_user_scram_credentials_response found;
+    struct new_password password;
+    int status = expect(c, name, exists, &found);
+    if (status == STATUS_DONE && new_password_read(name, &password) < 0)
+        status = STATUS_USAGE;
+    for (size_t i = 0; i < ARRAY_COUNT(password.items) && status == STATUS_DONE; i++)
+        status = alter(c, (struct alter_user_scram_credentials_request){
+                              .upsertions = &password.items[i], .upsertions_count = 1});
+    OPENSSL_cleanse(&password, sizeof(password));
+    if (status == STATUS_DONE && !c->json)
+        puts(exists ? "changed" : "created. millrace acl allow gives the user rights");
+    return status;
+}
+
+int run_user_create(struct cluster *c, const struct args *a)
+{
+    return password_set(c, a->words.items[0], false);
+}
+
+int run_user_password(struct cluster *c, const struct args *a)
+{
+    return password_set(c, a->words.items[0], true);
+}
+
+int run_user_delete(struct cluster *c, const struct args *a)
+{
+    struct describe_user_scram_credentials_response found;
+    const char *name = a->words.items[0];
+    int status = expect(c, name, true, &found);
+    if (status == STATUS_DONE && arg(a, "yes") == NULL &&
+        !say_confirmed("Delete the user %s?", name))
+        return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
+    for (int i = 0; status == STATUS_DONE && i < found.results->credential_infos_count; i++) {
+        struct alter_user_scram_credentials_deletion one = {
+            slice_from_text(name), found.results->credential_infos[i].mechanism};
+        status = alter(c, (struct alter_user_scram_credentials_request){.deletions = &one,
+                                                                        .deletions_count = 1});
+    }
+    if (status == STATUS_DONE && !c->json)
+        puts("deleted. Its ACLs stay until millrace acl remove");
+    return status;
+}
