@@ -37,6 +37,10 @@ static const struct option TOPIC_CREATE[] = {
 static const struct option DRY_RUN[] = {
     {0, "dry-run", NULL, "only ask whether it would be possible"}, {0}};
 static const struct option YES[] = {{'y', "yes", NULL, "do not ask"}, {0}};
+static const struct option TOPIC_EMPTY[] = {
+    {0, "dry-run", NULL, "only count the records, by their offsets"},
+    {'y', "yes", NULL, "do not ask"},
+    {0}};
 static const struct option CONFIG_GET[] = {{'a', "all", NULL, "also what has its default"}, {0}};
 
 static const struct option GROUP_RESET[] = {
@@ -119,6 +123,8 @@ const struct command COMMANDS[] = {
      "Changes settings; \"KEY=\" goes back to the default.", run_topic_set, false},
     {"topic", "grow", "TOPIC COUNT", 2, 2, DRY_RUN, "Gives a topic more partitions.",
      run_topic_grow, false},
+    {"topic", "empty", "TOPIC", 1, 1, TOPIC_EMPTY, "Deletes its records, and keeps the topic.",
+     run_topic_empty, false},
     {"topic", "delete", "TOPIC ...", 1, MANY, YES, "Deletes topics with all their records.",
      run_topic_delete, false},
     {"produce", NULL, "TOPIC [FILE ...]", 1, MANY, PRODUCE,
@@ -133,7 +139,7 @@ const struct command COMMANDS[] = {
     {"group", "delete", "GROUP ...", 1, MANY, YES, "Deletes groups with their offsets.",
      run_group_delete, false},
     {"config", "get", "KIND NAME [KEY ...]", 2, MANY, CONFIG_GET,
-     "Settings of a topic, broker or group, and their origin.", run_config_get, false},
+     "Settings of a topic, broker, group or logger.", run_config_get, false},
     {"config", "set", "KIND NAME KEY=VALUE ...", 3, MANY, DRY_RUN, "Changes settings.",
      run_config_set, false},
     {"config", "unset", "KIND NAME KEY ...", 3, MANY, DRY_RUN, "Goes back to defaults.",
@@ -154,6 +160,8 @@ const struct command COMMANDS[] = {
      false},
     {"acl", "test", "USER OPERATION,...", 2, 2, ACL + 2,
      "Do the ACLs allow it, and which of them decide?", run_acl, false},
+    {"cluster", "status", "", 0, 0, NULL, "Brokers and partitions, as a client sees them.",
+     run_cluster_status, false},
     {"events", NULL, "", 0, 0, EVENTS, "Failovers, rebalances, and who changed what.", run_events,
      false},
     {"why", "topic", "TOPIC", 1, 1, WHY_TOPIC, "Why is it offline, behind, or so large?", run_why,

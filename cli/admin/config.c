@@ -36,7 +36,8 @@ static int resource_read(struct cluster *c, const struct args *a, struct resourc
         if (strcmp(KINDS[i].name, kind) == 0)
             out->type = KINDS[i].type;
     if (out->type == 0)
-        return say(STATUS_USAGE, "\"%s\" has no settings: use topic, broker or group", kind);
+        return say(STATUS_USAGE, "\"%s\" has no settings: use topic, broker, group or logger",
+                   kind);
     if (out->type != 4 && out->type != 8)
         return STATUS_DONE;
     if (strcmp(name, "default") == 0) {

@@ -65,6 +65,44 @@ def test_a_topic_from_its_creation_to_its_end(cli, target):
     assert "UNKNOWN_TOPIC" in cli("topic", "describe", name, status=REFUSED)
 
 
+def test_a_topic_is_emptied_when_it_is_said(cli, target):
+    topic = target.new_topic("emptied", 3)
+    cli("produce", topic, "-K:", stdin=b"".join(b"%d:x\n" % i for i in range(30)))
+    assert "--yes" in cli("topic", "empty", topic, status=USAGE)
+    assert cli("topic", "empty", topic, "--dry-run") == b"would delete 30 records\n"
+    assert objects(cli("topic", "empty", topic, "-y", "--json"))[0]["records"] == 30
+    cli("produce", topic, stdin=b"new\n")
+    assert cli("consume", topic, "-e") == b"new\n"
+    compacted = target.new_topic("compacted", cleanup_policy="compact")
+    assert "is compacted" in cli("topic", "empty", compacted, "-y", status=REFUSED)
+
+
+def test_the_status_has_every_broker(bootstrap, topic):
+    told, = objects(subprocess.run([BINARY, "cluster", "status", "--json", "-b", bootstrap],
+                                   capture_output=True, check=False, timeout=60).stdout)
+    assert {b["address"] for b in told["brokers"]} == set(bootstrap.split(","))
+    assert sum(b["leaders"] for b in told["brokers"]) == told["partitions"]["total"] > 0
+
+
+def test_only_millrace_has_events(cli, kind, topic):
+    if kind == "kafka":
+        assert "it is not Millrace" in cli("events", status=REFUSED)
+    else:
+        assert b"it was created" in cli("events", "--topic", topic)
+
+
+def test_a_log_level_is_set_and_goes_back(cli, kind):
+    logger = "kafka.server.ReplicaManager" if kind == "kafka" else "replication.log"
+
+    def level():
+        return [it["value"] for it in objects(cli("config", "get", "logger", 2, logger, "--json"))]
+    before = level()
+    cli("config", "set", "logger", 2, f"{logger}=ERROR")
+    assert level() == ["ERROR"] != before
+    cli("config", "unset", "logger", 2, logger)
+    assert level() == before
+
+
 def test_settings_are_set_and_go_back(cli, target, topic):
     def own():
         found = objects(cli("config", "get", "topic", topic, "--json"))

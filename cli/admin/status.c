@@ -1,0 +1,108 @@
+/* millrace cluster status, as a client sees it. With a node's file it is broker/commands.c. */
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/json.h"
+
+struct status_broker {
+    int32_t id;
+    struct slice address; /* null: it has replicas, but the cluster does not list it as up */
+    int64_t replicas, leaders;
+};
+
+struct overview {
+    VEC(struct status_broker) brokers; /* sorted by id */
+    int64_t partitions, offline, behind;
+};
+
+static struct status_broker *broker_get(struct overview *o, int32_t id)
+{
+    size_t at = 0;
+    while (at < o->brokers.count && o->brokers.items[at].id < id)
+        at++;
+    if (at == o->brokers.count || o->brokers.items[at].id != id)
+        vec_insert(&o->brokers, at, (struct status_broker){.id = id});
+    return &o->brokers.items[at];
+}
+
+static void partitions_count(struct overview *o, const struct metadata_topic_result *topic)
+{
+    FOR_EACH (p, topic->partitions, topic->partitions_count) {
+        o->partitions++;
+        o->offline += p->leader_id < 0;
+        o->behind += p->leader_id >= 0 && p->isr_nodes_count < p->replica_nodes_count;
+        FOR_EACH (id, p->replica_nodes, p->replica_nodes_count) {
+            struct status_broker *b = broker_get(o, *id);
+            b->replicas++;
+            b->leaders += *id == p->leader_id;
+        }
+    }
+}
+
+static void overview_json(const struct overview *o, const struct metadata_response *m)
+{
+    struct buffer b = {0};
+    json_open(&b, '{');
+    json_key_text(&b, "id", m->cluster_id);
+    json_key_number(&b, "topics", m->topics_count);
+    json_key(&b, "partitions");
+    json_open(&b, '{');
+    json_key_number(&b, "total", o->partitions);
+    json_key_number(&b, "offline", o->offline);
+    json_key_number(&b, "behind", o->behind);
+    json_close(&b, '}');
+    json_key(&b, "brokers");
+    json_open(&b, '[');
+    FOR_EACH (it, o->brokers.items, o->brokers.count) {
+        json_open(&b, '{');
+        json_key_number(&b, "id", it->id);
+        json_key_text(&b, "state", slice_is_null(it->address) ? SLICE("down") : SLICE("up"));
+        json_key_text(&b, "address", it->address);
+        json_key_number(&b, "replicas", it->replicas);
+        json_key_number(&b, "leaders", it->leaders);
+        json_close(&b, '}');
+    }
+    json_close(&b, ']');
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static void overview_print(const struct overview *o, const struct metadata_response *m)
+{
+    struct table t = {.heads = ">BROKER|STATE|ADDRESS|>REPLICAS|>LEADERS"};
+    FOR_EACH (it, o->brokers.items, o->brokers.count) {
+        table_add_number(&t, it->id);
+        table_add(&t, slice_is_null(it->address) ? "down" : "up");
+        table_add_text(&t, it->address);
+        table_add_number(&t, it->replicas);
+        table_add_number(&t, it->leaders);
+    }
+    table_print(&t);
+    printf("\n%d topics with %lld partitions: %lld offline, %lld behind\n", m->topics_count,
+           (long long)o->partitions, (long long)o->offline, (long long)o->behind);
+}
+
+int run_cluster_status(struct cluster *c, const struct args *a)
+{
+    struct describe_cluster_request in;
+    struct describe_cluster_response up;
+    struct metadata_response m;
+    struct overview o = {0};
+    (void)a;
+    describe_cluster_request_init(&in);
+    int status = cluster_metadata(c, NULL, -1, &m);
+    if (status == STATUS_DONE)
+        status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &in, &up);
+    if (status != STATUS_DONE)
+        return status;
+    if (up.error_code != ERR_NONE)
+        return say_refused(up.error_code, up.error_message, "the cluster");
+    FOR_EACH (b, up.brokers, up.brokers_count)
+        broker_get(&o, b->broker_id)->address =
+            arena_printf(&c->arena, SLICE_FMT ":%d", SLICE_ARG(b->host), b->port);
+    FOR_EACH (topic, m.topics, m.topics_count)
+        partitions_count(&o, topic);
+    (c->json ? overview_json : overview_print)(&o, &m);
+    vec_deinit(&o.brokers);
+    return o.offline + o.behind > 0 ? STATUS_REFUSED : STATUS_DONE;
+}

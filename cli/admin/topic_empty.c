@@ -1,0 +1,91 @@
+/* millrace topic empty: deletes the records, and keeps the topic. */
+#include "cli/client/offsets.h"
+#include "cli/commands.h"
+#include "proto/json.h"
+
+#define TIMEOUT_MS 20000
+
+/* Resolves a position in every partition, and adds up the offsets. */
+static int offsets_sum(struct cluster *c, struct place *places, size_t count, struct position at,
+                       int64_t *sum)
+{
+    int status = offsets_resolve(c, places, count, at, 0);
+    for (size_t i = 0; i < count && status == STATUS_DONE; i++) {
+        if (places[i].error_code != ERR_NONE)
+            return say_refused(places[i].error_code, SLICE_NULL, "partition %d",
+                               places[i].partition);
+        *sum += places[i].offset;
+    }
+    return status;
+}
+
+static int delete_on(struct cluster *c, int32_t leader, const struct place *places, size_t count)
+{
+    struct delete_records_topic topic = {
+        .name = places->topic,
+        .partitions = delete_records_partition_array(&c->arena, (int32_t)count)};
+    struct delete_records_request in = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = TIMEOUT_MS};
+    struct delete_records_response out;
+    struct channel *channel;
+    FOR_EACH (p, places, count)
+        if (p->leader == leader)
+            topic.partitions[topic.partitions_count++] =
+                (struct delete_records_partition){p->partition, p->offset};
+    if (topic.partitions_count == 0)
+        return STATUS_DONE;
+    int status = cluster_connect(c, leader, &channel);
+    if (status == STATUS_DONE)
+        status = cluster_ask(c, channel, API_DELETE_RECORDS, INT16_MAX, &in, &out);
+    if (status != STATUS_DONE || out.topics_count != 1)
+        return status;
+    FOR_EACH (p, out.topics->partitions, out.topics->partitions_count) {
+        struct slice hint =
+            SLICE("the topic is compacted. Set cleanup.policy=compact,delete first");
+        if (p->error_code != ERR_NONE)
+            return say_refused(p->error_code,
+                               p->error_code == ERR_POLICY_VIOLATION ? hint : SLICE_NULL,
+                               "partition %d", p->partition_index);
+    }
+    return STATUS_DONE;
+}
+
+static void told(const struct cluster *c, struct slice topic, int64_t records, bool dry)
+{
+    struct buffer b = {0};
+    if (!c->json) {
+        printf("%s %lld records\n", dry ? "would delete" : "deleted", (long long)records);
+        return;
+    }
+    json_open(&b, '{');
+    json_key_text(&b, "topic", topic);
+    json_key_number(&b, "records", records);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+/* Records that arrive after the question stay. */
+int run_topic_empty(struct cluster *c, const struct args *a)
+{
+    struct slice name = slice_from_text(a->words.items[0]);
+    struct metadata_response m;
+    struct place *places;
+    int64_t firsts = 0, ends = 0;
+    bool dry = arg(a, "dry-run") != NULL;
+    int status = cluster_topics(c, &name, 1, &m);
+    if (status != STATUS_DONE)
+        return status;
+    size_t count = places_of(c, &m, &places);
+    status = offsets_sum(c, places, count, (struct position){POSITION_BEGINNING, 0}, &firsts);
+    if (status == STATUS_DONE)
+        status = offsets_sum(c, places, count, (struct position){POSITION_BEFORE_END, 0}, &ends);
+    if (status == STATUS_DONE && !dry && arg(a, "yes") == NULL &&
+        !say_confirmed("Delete %lld records of %s?", (long long)(ends - firsts), a->words.items[0]))
+        return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
+    for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE && !dry; i++)
+        status = delete_on(c, c->nodes.items[i].id, places, count);
+    if (status == STATUS_DONE)
+        told(c, name, ends - firsts, dry);
+    return status;
+}
