@@ -13,6 +13,7 @@
 
 #define CLOCKS_MS        10000 /* the clocks may be apart by so much */
 #define CERTIFICATE_DAYS 21
+#define NAMES_MAX        5
 #define DISK_PERCENT     10
 
 void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
@@ -43,6 +44,23 @@ void doctor_tell(struct doctor *d, enum finding finding, const char *check, cons
         fflush(stdout); /* the next check may take long */
     }
     buffer_deinit(&b);
+}
+
+void doctor_names_add(struct doctor_names *n, struct slice name)
+{
+    if (n->count++ < NAMES_MAX)
+        buffer_printf(&n->text, "%s" SLICE_FMT, n->count > 1 ? ", " : "", SLICE_ARG(name));
+}
+
+void doctor_names_tell(struct doctor *d, enum finding finding, const char *check,
+                       struct doctor_names *n, const char *what)
+{
+    if (n->count > NAMES_MAX)
+        buffer_printf(&n->text, " and %d more", n->count - NAMES_MAX);
+    if (n->count > 0)
+        doctor_tell(d, finding, check, n->hint, "%s: " SLICE_FMT, what,
+                    SLICE_ARG(buffer_slice(&n->text)));
+    buffer_deinit(&n->text);
 }
 
 /* --- addresses --- */

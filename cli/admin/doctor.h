@@ -17,3 +17,15 @@ void doctor_tell(struct doctor *d, enum finding finding, const char *check, cons
 /* Topics that cannot be written, or would not survive a broker; groups that rebalance for ever. */
 int doctor_topics(struct doctor *d, const struct metadata_response *m);
 int doctor_groups(struct doctor *d);
+
+/* Topics or groups that have one finding in common. */
+struct doctor_names {
+    struct buffer text;
+    int count;
+    const char *hint; /* NULL: none */
+};
+
+void doctor_names_add(struct doctor_names *n, struct slice name);
+/* Prints "WHAT: a, b, c and 2 more" if there are any, and frees them. */
+void doctor_names_tell(struct doctor *d, enum finding finding, const char *check,
+                       struct doctor_names *n, const char *what);

@@ -11,6 +11,7 @@ import time
 import pytest
 from confluent_kafka import Producer
 
+from raw import groups
 from scenario import CODECS
 from target import until
 
@@ -295,7 +296,7 @@ def test_the_exit_status_says_what_is_wrong(cli, bootstrap):
 # ---- help for people ---------------------------------------------------------------------------
 
 
-def test_doctor_finds_a_topic_that_takes_nothing(bootstrap, target):
+def test_doctor_finds_a_topic_with_too_few_replicas(cli, bootstrap, target):
     healthy = target.new_topic("healthy")
     strict = target.new_topic("strict", min_insync_replicas="4")
 
@@ -309,6 +310,28 @@ def test_doctor_finds_a_topic_that_takes_nothing(bootstrap, target):
     assert (good.count("bootstrap"), good.count("advertised"), good.count("clock")) == (3, 3, 1)
     assert [f["check"] for f in found if strict in f["text"]] == ["replicas"]
     assert not [f for f in found if f["finding"] == "bad" and healthy in f["text"]]
+    cli("produce", strict, stdin=b"taken all the same\n")
+
+
+def bad_findings(bootstrap, check, *front):
+    done = subprocess.run([*front, BINARY, "doctor", "--json", "-b", bootstrap], check=False,
+                          capture_output=True, timeout=60)
+    return [f["text"] for f in objects(done.stdout) if (f["finding"], f["check"]) == ("bad", check)]
+
+
+def test_doctor_finds_clocks_that_are_apart(bootstrap):
+    found = bad_findings(bootstrap, "clock", "faketime", "-f", "+1h")
+    assert len(found) == 3 and all("s earlier than here" in text for text in found)
+
+
+def test_doctor_finds_a_group_that_never_ends_its_rebalance(bootstrap, target, group):
+    with target.coordinator(group) as conn:
+        member = until(lambda: groups.join_group(conn, group, "").member)
+        assert groups.join_group(conn, group, member, session_ms=90000,
+                                 rebalance_ms=90000).error == 0  # and it sends no assignment
+        found = bad_findings(bootstrap, "group")
+        groups.leave_group(conn, group, member)
+    assert len(found) == 1 and group in found[0]
 
 
 @pytest.mark.parametrize("line, wanted", [

@@ -115,7 +115,7 @@ def test_a_classic_group_tells_who_left_and_why(shared):
         return call(shared, node, "JoinGroup", 3, group_id="classic", protocol_type="x",
                     session_timeout_ms=session_ms, rebalance_timeout_ms=rebalance_ms,
                     protocols=[{"name": "x"}])["member_id"]
-    for _ in range(5):
+    for _ in range(8):
         member = join()
         call(shared, node, "LeaveGroup", 5, group_id="classic", members=[
             {"member_id": member, "reason": "poll timeout\x1b[2J"}])
@@ -123,8 +123,9 @@ def test_a_classic_group_tells_who_left_and_why(shared):
     join(session_ms=100)
     says(shared, "group classic", "removed, because it sent no heartbeat for 100 ms")
     join(rebalance_ms=100)
-    assert says(shared, "group classic", "! It rebalanced 14 times", "5 members left",
+    assert says(shared, "group classic", "! It rebalanced 20 times", "8 members left",
                 'at 127.0.0.1 left, because "poll timeout?[2J"', "assignment within 100 ms") == 1
+    assert "again and again in the last 10 minutes: classic" in run(shared, "doctor").stdout
 
 
 def test_a_consumer_group_tells_of_its_rebalances_and_its_lag(shared):

@@ -2,12 +2,14 @@
 the room it all comes back by itself. That node is the active controller, too: its metadata lives on
 the same disk."""
 import os
+import subprocess
 import time
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource,
                                    ResourceType)
 
+from commands import BINARY
 from load import Load, check_history, read_all
 from millrace_cluster import until
 from raw import api, records
@@ -34,6 +36,14 @@ def create_on(cluster, node, name):
     return name
 
 
+def check_what_is_told(cluster, node):
+    def told(*words):
+        return subprocess.run([BINARY, *words, "-b", cluster.address(node)], text=True,
+                              capture_output=True, timeout=60, check=False).stdout
+    until(lambda: "because the disk is full" in told("why", "broker", str(node)), what="the event")
+    assert f"BAD   broker {node} has " in told("doctor")
+
+
 def check_what_goes_on(cluster, node, admin, trimmed, spare):
     with cluster.connect(node) as conn:
         got = api.fetch(conn, [(trimmed, 0, 0)])
@@ -58,6 +68,7 @@ def test_a_full_disk_refuses_and_recovers_by_itself(powered):
         disks[victim].fill()
         until(lambda: write(cluster, victim, trimmed, 40000) == STORAGE_ERROR,
               what="a refused record")
+        check_what_is_told(cluster, victim)
         check_what_goes_on(cluster, victim, admin, trimmed, spare)
         cluster.kill(victim)
         cluster.start(victim)
