@@ -7,6 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/commands.h"
+#include "proto/events_row.h"
 
 #define TIME_US 500000 /* nobody waits longer for a list */
 
@@ -24,7 +25,9 @@ static const char ZSH[] = "#compdef millrace\n"
                           "    found=(${(f)\"$(millrace __complete \"$LBUFFER\" 2>/dev/null)\"})\n"
                           "    (( $#found )) && compadd -a found || _files\n"
                           "}\n"
-                          "compdef _millrace millrace\n";
+                          "# As a file in $fpath, all of this runs as the function.\n"
+                          "if [[ $funcstack[1] == _millrace ]]; then _millrace \"$@\"\n"
+                          "else compdef _millrace millrace; fi\n";
 static const char FISH[] =
     "# millrace completion fish > ~/.config/fish/completions/millrace.fish\n"
     "function __millrace\n"
@@ -105,6 +108,23 @@ static void offer_groups(struct cluster *c, const char *begun)
                 offer(begun, group->group_id);
 }
 
+static void offer_brokers(struct cluster *c, const char *begun)
+{
+    struct metadata_response m;
+    if (cluster_metadata(c, NULL, 0, &m) == STATUS_DONE)
+        FOR_EACH (node, c->nodes.items, c->nodes.count)
+            offer(begun, arena_printf(&c->arena, "%d", node->id));
+}
+
+static void offer_users(struct cluster *c, const char *begun)
+{
+    struct describe_user_scram_credentials_request in = {.users_count = -1};
+    struct describe_user_scram_credentials_response out;
+    if (cluster_ask(c, NULL, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &in, &out) == STATUS_DONE)
+        FOR_EACH (it, out.results, out.results_count)
+            offer(begun, it->user);
+}
+
 /* What stands in a command's usage at this place: "TOPIC ..." is a topic everywhere. */
 static struct slice kind_of(const struct command *command, size_t at)
 {
@@ -112,26 +132,37 @@ static struct slice kind_of(const struct command *command, size_t at)
     for (size_t i = 0; i <= at && slice_next(&rest, ' ', &word); i++)
         if (!slice_equals_text(word, "..."))
             kind = word;
-    return kind;
+    bool optional = kind.size > 2 && kind.data[0] == '[';
+    return optional ? slice_of(kind.data + 1, kind.size - 2) : kind;
 }
 
 static void offer_values(struct cluster *c, struct slice kind, const char *begun)
 {
     static const struct {
         const char *kind, *values;
-    } LISTS[] = {{"KIND", "topic,broker,group"},
+    } LISTS[] = {{"KIND", "topic,broker,group,logger"},
+                 {"EVENT,...", EVENTS_KINDS},
+                 {"OPERATION,...", ACL_OPERATIONS},
                  {"SHELL", "bash,zsh,fish"},
                  {"WHERE", "beginning,end"},
                  {"CODEC", "gzip,snappy,lz4,zstd"}};
+    static const struct {
+        const char *kind;
+        void (*offer)(struct cluster *c, const char *begun);
+    } ASKED[] = {{"TOPIC", offer_topics},
+                 {"TOPIC[:0,1]", offer_topics},
+                 {"GROUP", offer_groups},
+                 {"BROKER", offer_brokers},
+                 {"USER", offer_users}};
     struct slice value;
     for (size_t i = 0; i < ARRAY_COUNT(LISTS); i++) {
         struct slice rest = slice_from_text(LISTS[i].values);
         while (slice_equals_text(kind, LISTS[i].kind) && slice_next(&rest, ',', &value))
             offer(begun, value);
     }
-    bool topics = slice_equals_text(kind, "TOPIC") || slice_equals_text(kind, "TOPIC[:0,1]");
-    if ((topics || slice_equals_text(kind, "GROUP")) && cluster_start(c) == STATUS_DONE)
-        (topics ? offer_topics : offer_groups)(c, begun);
+    FOR_EACH (it, ASKED, ARRAY_COUNT(ASKED))
+        if (slice_equals_text(kind, it->kind) && cluster_start(c) == STATUS_DONE)
+            it->offer(c, begun);
 }
 
 /* The option before the begun word, if it wants a value. */
@@ -149,7 +180,10 @@ static const struct option *option_before(const struct args *a, const char *word
 
 static void offer_commands(const char *noun, const char *begun)
 {
-    static const char *const SERVER[] = {"server", "dev", "secrets", "cluster", "version"};
+    static const char *const SERVER[] = {"server", "dev",     "secrets",
+                                         "backup", "restore", "version"};
+    static const char *const ON_A_NODE[] = {"restart-check", "sql",    "snapshot", "restore",
+                                            "drain",         "voters", "user"};
     const char *last = "";
     for (const struct command *it = COMMANDS; it->noun != NULL; it++) {
         const char *word = noun == NULL ? it->noun : it->verb;
@@ -161,6 +195,8 @@ static void offer_commands(const char *noun, const char *begun)
     }
     for (size_t i = 0; i < ARRAY_COUNT(SERVER) && noun == NULL; i++)
         offer(begun, slice_from_text(SERVER[i]));
+    for (size_t i = 0; i < ARRAY_COUNT(ON_A_NODE) && strcmp(last, "cluster") == 0; i++)
+        offer(begun, slice_from_text(ON_A_NODE[i]));
 }
 
 static void leave(int signal)

@@ -336,6 +336,8 @@ def test_doctor_finds_a_group_that_never_ends_its_rebalance(bootstrap, target, g
 
 @pytest.mark.parametrize("line, wanted", [
     ("millrace top", ["topic"]), ("millrace topic de", ["describe", "delete"]),
+    ("millrace acl allow bob w", ["write"]), ("millrace events -k le", ["leader"]),
+    ("millrace cluster s", ["status", "sql", "snapshot"]), ("millrace why d", ["drain"]),
     ("millrace produce t --compression z", ["zstd"]), ("millrace consume --env", ["--envelope"])])
 def test_tab_knows_the_commands(line, wanted):
     done = subprocess.run([BINARY, "__complete", line], capture_output=True, check=True, timeout=30)
