@@ -290,6 +290,7 @@ int main(int argc, char **argv)
         printf("millrace %s\n", MILLRACE_VERSION);
         return EXIT_SUCCESS;
     }
+    log_detect_journal();
     if (cli_knows(argc, argv))
         return cli_run(argc, argv);
     if (argc == 1 || is_help(argv[argc - 1]) || strcmp(verb, "help") == 0) {

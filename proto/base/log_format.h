@@ -13,6 +13,10 @@ enum log_format { LOG_FORMAT_TEXT, LOG_FORMAT_LOGFMT, LOG_FORMAT_JSON };
 /* All lines from now on have this form. Any thread. */
 void log_set_format(enum log_format format);
 
+/* If standard error is the stream that systemd names in JOURNAL_STREAM, lines begin with their
+ * priority from now on, such as <4>. The journal takes it off. */
+void log_detect_journal(void);
+
 struct log_head {
     const char *time, *level, *event;
     const char *component;

@@ -4,7 +4,10 @@
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +18,7 @@
 
 static _Atomic int format_now = LOG_FORMAT_TEXT;
 static _Atomic(const struct log_listener *) listener_now;
+static _Atomic bool to_journal;
 
 void log_set_listener(const struct log_listener *listener)
 {
@@ -24,6 +28,17 @@ void log_set_listener(const struct log_listener *listener)
 void log_set_format(enum log_format format)
 {
     atomic_store_explicit(&format_now, (int)format, memory_order_relaxed);
+}
+
+void log_detect_journal(void)
+{
+    const char *stream = getenv("JOURNAL_STREAM");
+    struct stat file;
+    char own[48];
+    if (stream == NULL || fstat(STDERR_FILENO, &file) != 0)
+        return;
+    snprintf(own, sizeof(own), "%ju:%ju", (uintmax_t)file.st_dev, (uintmax_t)file.st_ino);
+    atomic_store(&to_journal, strcmp(stream, own) == 0);
 }
 
 static void stamp(char *line, size_t size)
@@ -87,7 +102,9 @@ void log_write(enum log_level level, const struct log_file *file, const char *ev
         size = log_format_line(format, &head, line, sizeof(line), fmt, args);
     }
     va_end(args);
+    char priority[] = {'<', "7643"[level], '>'}; /* the numbers of syslog */
+    struct iovec parts[] = {{priority, to_journal ? sizeof(priority) : 0}, {line, size}};
     /* If standard error is closed, nothing can be done about it. */
-    ssize_t written = write(STDERR_FILENO, line, size);
+    ssize_t written = writev(STDERR_FILENO, parts, 2);
     (void)written;
 }

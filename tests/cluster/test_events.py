@@ -67,6 +67,16 @@ def test_the_log_lines_that_become_events_exist():
         assert line and all(f"{key}=" in line[0] for key in re.findall(r"\{(\w+)\}", texts)), words
 
 
+@pytest.mark.parametrize("is_journal", [True, False])
+def test_only_the_journal_gets_priorities(tmp_path, is_journal):
+    (tmp_path / "wrong.properties").write_text("node.id=one\n")
+    with open(tmp_path / "log", "w", encoding="utf-8") as log:
+        file = (tmp_path / "log" if is_journal else tmp_path).stat()
+        subprocess.run([BINARY, "server", tmp_path / "wrong.properties"], stderr=log, check=False,
+                       env={"JOURNAL_STREAM": f"{file.st_dev}:{file.st_ino}"}, timeout=60)
+    assert re.search(rf"^{'<3>' * is_journal}\d\S+ ERROR", (tmp_path / "log").read_text(), re.M)
+
+
 def test_any_broker_tells_who_changed_a_setting_and_what_it_was(shared):
     run(shared, "topic", "create", "set", "-c", "retention.ms=1000", node=1)
     run(shared, "topic", "set", "set", "retention.ms=2000", node=2)
