@@ -1,0 +1,204 @@
+/* Events from images, their queue, and the bounds of their table. */
+#include "tests/unit/coord/metadata/metadata_kit.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/events/events.h"
+#include "broker/events/from_images.h"
+#include "proto/base/logging.h"
+
+#define ROWS_MAX  1000
+#define BYTES_MAX (1 << 20)
+
+static struct kit k;
+static struct arena arena;
+static struct events_rows rows;
+static struct events_table *table;
+static char dir[256], path[300];
+
+static int set_up(void **state)
+{
+    (void)state;
+    snprintf(dir, sizeof(dir), "%s/events-XXXXXX", getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp");
+    assert_non_null(mkdtemp(dir));
+    snprintf(path, sizeof(path), "%s/" EVENTS_FILE, dir);
+    table = events_table_new(dir, ROWS_MAX, BYTES_MAX);
+    arena_init(&arena, 0);
+    kit_init(&k);
+    kit_brokers(&k, 3);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    events_table_free(table);
+    kit_deinit(&k);
+    vec_deinit(&rows.list);
+    arena_deinit(&arena);
+    unlink(path);
+    return rmdir(dir);
+}
+
+static void reopen(void)
+{
+    events_table_free(table);
+    table = events_table_new(dir, ROWS_MAX, BYTES_MAX);
+}
+
+/* Fills `rows`, the newest first. */
+static size_t find(const char *kinds, const char *subject, int32_t partition)
+{
+    struct node_facts_request q = {.kinds = slice_from_text(kinds),
+                                   .subject = slice_from_text(subject),
+                                   .partition = partition,
+                                   .limit = INT32_MAX,
+                                   .from_id = INT64_MAX};
+    vec_clear(&rows.list);
+    (void)events_table_find(table, &q, NULL, 0, &arena, &rows);
+    return rows.list.count;
+}
+
+/* Returns how many were lost. */
+static int64_t add(const char *kind, int count, int size)
+{
+    struct events_row row = {.kind = slice_from_text(kind),
+                             .details = arena_printf(&arena, "%*s", size, "")};
+    for (int i = 0; i < count; i++)
+        events_table_add(table, &row, EVENTS_ORIGINAL);
+    return events_table_commit(table);
+}
+
+/* Records what changed since this image, and releases it. */
+static void record_since(struct image *before)
+{
+    vec_clear(&rows.list);
+    events_of_images(before, kit_image(&k), &arena, &rows);
+    FOR_EACH (row, rows.list.items, rows.list.count)
+        events_table_add(table, row, EVENTS_ORIGINAL);
+    assert_int_equal(events_table_commit(table), 0);
+    image_unref(before);
+}
+
+static void newest_says(const char *kind, const char *wanted)
+{
+    assert_true(find(kind, "", -1) > 0);
+    char *text = slice_to_text(events_row_sentence(&arena, rows.list.items));
+    assert_string_equal(text, wanted);
+    free(text);
+}
+
+static void a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them(void **state)
+{
+    (void)state;
+    char name[16];
+    for (int i = 0; i < 500; i++) {
+        snprintf(name, sizeof(name), "t%d", i);
+        assert_int_equal(kit_topic(&k, name, 20, 3), ERR_NONE);
+    }
+    struct image *before = metadata_image(k.m);
+    KIT_FENCE(&k, 1);
+    record_since(image_ref(before));
+    assert_in_range(find("", "", -1), 3, 4);
+    newest_says("isr",
+                "10000 partitions of several topics: broker 1 left the ISR, because broker 1 "
+                "went down.");
+    assert_int_equal(find("isr", "t4", -1), 1);
+    assert_true(slice_equals_text(rows.list.items->partitions, "t4:0-19"));
+    for (int32_t i = 0; i < 20; i++)
+        assert_int_equal(find("leader", "t4", i),
+                         image_find_topic(before, SLICE("t4"))->partitions[i].leader == 1);
+    assert_int_equal(find("", "t", -1), 0);
+    image_unref(before);
+}
+
+static void a_slow_follower_and_an_unclean_election_are_named(void **state)
+{
+    (void)state;
+    struct command_partition p = {SLICE("t"), 0};
+    struct elect_leaders unclean = {.unclean = true, .partitions = &p, .partitions_count = 1};
+    kit_topic_on(&k, "t", "1", IDS(1, 2), 2);
+    struct image *before = metadata_image(k.m);
+    kit_isr(&k, "t", IDS(1), 1);
+    record_since(before);
+    newest_says("isr", "Topic t, partition 0: broker 2 left the ISR, because broker 2 did not keep "
+                       "up with the leader.");
+    KIT_FENCE(&k, 1);
+    before = metadata_image(k.m);
+    KIT_RUN(&k, elect_leaders, &unclean);
+    record_since(before);
+    newest_says("leader", "Topic t, partition 0: the leadership went to broker 2 (unclean: records "
+                          "may be lost).");
+}
+
+static void a_kind_that_floods_the_table_pushes_out_only_itself(void **state)
+{
+    (void)state;
+    struct stat file;
+    add("config", 10, 10);
+    for (int i = 0; i < 30; i++)
+        add("group", 100, 10);
+    assert_in_range(find("", "", -1), ROWS_MAX / 2, ROWS_MAX);
+    assert_int_equal(rows.list.items->id, 3010);
+    for (int i = 0; i < 100; i++)
+        add("leader", 1, 50000);
+    reopen();
+    assert_int_equal(stat(path, &file), 0);
+    assert_in_range(file.st_size, BYTES_MAX / 2, BYTES_MAX + 60000);
+    assert_int_equal(file.st_mode & 0777, 0600);
+    assert_int_equal(find("config", "", -1), 10);
+}
+
+static void a_damaged_file_is_begun_anew(void **state)
+{
+    (void)state;
+    for (off_t size = 10; size < 20000; size += 3000) {
+        add("group", 500, 50);
+        reopen();
+        assert_int_equal(truncate(path, size), 0);
+        assert_int_equal(add("config", 1, 1), 0);
+        assert_int_equal(find("", "", -1), 1);
+    }
+}
+
+static void rows_that_cannot_be_written_are_counted_and_later_ones_are_kept(void **state)
+{
+    (void)state;
+    assert_int_equal(rmdir(dir), 0);
+    assert_int_equal(add("config", 3, 1), 3);
+    assert_int_equal(mkdir(dir, 0700), 0);
+    assert_int_equal(add("config", 2, 1), 0);
+    assert_int_equal(find("", "", -1), 2);
+}
+
+static void a_full_queue_skips_frequent_events_first_and_says_so(void **state)
+{
+    (void)state;
+    struct events *e = events_new(1);
+    for (int i = 0; i < 20000; i++)
+        events_add(e, &(struct events_row){.kind = SLICE("denied")});
+    events_add(e, &(struct events_row){.kind = SLICE("config"), .resource = SLICE("a\n\xff")});
+    assert_int_equal(events_start(e, events_table_new(dir, ROWS_MAX, BYTES_MAX)), 0);
+    events_stop(e);
+    events_free(e);
+    assert_int_equal(find("skipped", "1", -1), 1);
+    newest_says("config", "A??.");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them),
+        TEST(a_slow_follower_and_an_unclean_election_are_named),
+        TEST(a_kind_that_floods_the_table_pushes_out_only_itself),
+        TEST(a_damaged_file_is_begun_anew),
+        TEST(rows_that_cannot_be_written_are_counted_and_later_ones_are_kept),
+        TEST(a_full_queue_skips_frequent_events_first_and_says_so),
+    };
+    log_set_level(LOG_LEVEL_OFF);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
