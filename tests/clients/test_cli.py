@@ -92,8 +92,9 @@ def test_only_millrace_has_events(cli, kind, topic):
         assert b"it was created" in cli("events", "--topic", topic)
 
 
-def test_a_log_level_is_set_and_goes_back(cli, kind):
-    logger = "kafka.server.ReplicaManager" if kind == "kafka" else "replication.log"
+def test_a_log_level_is_set_and_goes_back(cli):
+    logger = next(it["key"] for it in objects(cli("config", "get", "logger", 2, "--json"))
+                  if "." in it["key"])
 
     def level():
         return [it["value"] for it in objects(cli("config", "get", "logger", 2, logger, "--json"))]

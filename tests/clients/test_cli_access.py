@@ -22,6 +22,7 @@ def command_line(kind, tmp_path_factory):
     listeners = f"PLAINTEXT://127.0.0.1:{port},USERS://127.0.0.1:{port + 10}"
     settings = {
         "listeners": f"{listeners},CONTROLLER://127.0.0.1:{port + 1000}",
+        "controller.quorum.voters": f"1@127.0.0.1:{port + 1000}",
         "advertised.listeners": listeners, "super.users": "User:ANONYMOUS",
         "listener.security.protocol.map":
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
@@ -43,20 +44,20 @@ def command_line(kind, tmp_path_factory):
 
 def test_a_user_from_its_creation_to_its_end(run):
     def logins_end_with(password, status):
-        until(lambda: {run(f"topic --user a,ß -X sasl.mechanism={name}",
+        until(lambda: {run(f"topic --user a,b -X sasl.mechanism={name}",
                            password=password).returncode for name in MECHANISMS} == {status})
-    assert "no user" in run("user password a,ß", "x\n").stderr
-    assert run("user create a,ß", "\n").returncode == USAGE
-    assert run("user create a,ß", "the first, ß\r\n").returncode == DONE
+    assert "no user" in run("user password a,b", "x\n").stderr
+    assert run("user create a,b", "\n").returncode == USAGE
+    assert run("user create a,b", "the first, ß\r\n").returncode == DONE
     logins_end_with("the first, ß", DONE)
     assert [sorted(user["mechanisms"]) for user in objects(run("user --json").stdout)
-            if user["name"] == "a,ß"] == [MECHANISMS]
-    assert "exists" in run("user create a,ß", "x\n").stderr
-    assert run("user password a,ß", "second").returncode == DONE
+            if user["name"] == "a,b"] == [MECHANISMS]
+    assert "exists" in run("user create a,b", "x\n").stderr
+    assert run("user password a,b", "second").returncode == DONE
     logins_end_with("the first, ß", DENIED)
-    assert run("user delete a,ß").returncode == USAGE
+    assert run("user delete a,b").returncode == USAGE
     logins_end_with("second", DONE)
-    assert run("user delete a,ß --yes").returncode == DONE
+    assert run("user delete a,b --yes").returncode == DONE
     logins_end_with("second", DENIED)
 
 

@@ -1,6 +1,7 @@
 """millrace events and millrace why, on a cluster to which things happen."""
 import json
 import re
+import signal
 import subprocess
 
 import pytest
@@ -10,6 +11,7 @@ from acl_requests import codes
 from commands import BINARY, command
 from messages import ask
 from millrace_cluster import ROOT, until
+from ports import port_block
 
 
 @pytest.fixture(scope="module")
@@ -237,3 +239,36 @@ def test_a_drain_tells_what_stops_it(shared):
     assert command(shared, "drain", 4).returncode == 0
     assert says(shared, "drain 4", "is drained and unregistered") == 0
     assert "change made operation=DrainBroker" in shared.log(1)
+
+
+def test_nodes_with_certificates_and_acls_share_their_events(make_cluster):
+    cluster = make_cluster(0)
+    cluster.run("--secure", "up", 3)
+    admin = ["-F", next(cluster.dir.rglob("admin.properties"))]
+    assert run(cluster, "topic", "create", "closed", *admin, node=2).returncode == 0
+    assert [e["principal"] for e in events(cluster, "-k", "topic", *admin, node=1)] == [
+        "User:CN=admin"]
+
+
+def test_a_controller_that_is_no_broker_tells_why_it_fenced_one(tmp_path):
+    port, nodes = port_block(), []
+
+    def told():
+        return subprocess.run([BINARY, "why", "broker", "3", "-b", f"127.0.0.1:{port + 2}"],
+                              capture_output=True, text=True, timeout=60, check=False).stdout
+    try:
+        for node in 1, 2, 3:
+            clients = f"PLAINTEXT://127.0.0.1:{port + node}," * (node > 1)
+            (tmp_path / f"{node}.properties").write_text(
+                f"node.id={node}\nprocess.roles={'broker' if clients else 'controller'}\n"
+                f"listeners={clients}CONTROLLER://127.0.0.1:{port + 1000 + node}\n"
+                f"controller.quorum.voters=1@127.0.0.1:{port + 1001}\n"
+                f"log.dirs={tmp_path}/{node}\n")
+            nodes.append(subprocess.Popen([BINARY, "server", tmp_path / f"{node}.properties"]))
+        until(lambda: "Broker 3 is up" in told())
+        nodes[2].send_signal(signal.SIGSTOP)
+        until(lambda: "fences it, because it sent no heartbeat for" in told())
+    finally:
+        for process in nodes:
+            process.kill()
+            process.wait()

@@ -96,7 +96,7 @@ def test_log_levels(tools):
     alter(tools, *on, "--add-config", "root=ERROR")
     assert "root=ERROR" in describe(tools, *on)
     alter(tools, *on, "--add-config", "root=INFO")
-    logger = "fetchers" if "fetchers=" in before else "kafka.server.ReplicaManager"
+    logger = next(word.split("=")[0] for word in before.split() if "." in word and "=" in word)
     alter(tools, *on, "--add-config", f"{logger}=DEBUG")
     assert f" {logger}=DEBUG" in describe(tools, *on)
     alter(tools, *on, "--delete-config", logger)

@@ -93,6 +93,14 @@ def set_password(cluster):
     return answer["results"][0]["error_code"]
 
 
+def check_events(cluster, new, old):
+    """A node of the earlier version is named, and gets no request that it does not know."""
+    with cluster.connect(new) as conn:
+        told = ask(conn, "ListEvents", 0)
+    assert told["events"] and old in told["unavailable"]
+    assert "key 20009" not in cluster.log(old)
+
+
 def go_over(cluster, topic, load, admin, env):
     """One node after the other; while both versions are there, administration goes on."""
     for node in cluster.ids():
@@ -103,6 +111,7 @@ def go_over(cluster, topic, load, admin, env):
         if node != cluster.ids()[-1]:
             admin.act()
             assert_same_metadata(cluster)
+            check_events(cluster, *((node + 1, node) if env == BEFORE else (node, node + 1)))
 
 
 @pytest.fixture

@@ -58,10 +58,10 @@ class KafkaCluster:
         if self.state_file.exists():
             self.state = json.loads(self.state_file.read_text())
 
-    def up(self, count=3):
+    def up(self, count=3, port=None):
         """Format the folder if it is new, start every node that does not run, wait for all."""
         if not self.state:
-            self._format(count)
+            self._format(count, port)
         for node in self.nodes():
             if not self.is_running(node):
                 self.start(node, wait=False)
@@ -142,8 +142,8 @@ class KafkaCluster:
     def _node_folder(self, node):
         return self.folder / f"node-{node}"
 
-    def _format(self, count):
-        first = port_block()  # none that a client's connection may be given meanwhile
+    def _format(self, count, port):
+        first = port or port_block()  # none that a client's connection may be given meanwhile
         ports = list(range(first, first + 2 * count))
         self.state = {"count": count, "client_ports": ports[:count], "quorum_ports": ports[count:],
                       "class_path": class_path(), "plain_jvm": self.settings.pop("plain.jvm", None)}
