@@ -1,125 +1,106 @@
 #!/usr/bin/env python3
-"""The Debian package: installed, used, upgraded and purged in a copy of this machine's root.
-
-The copy is an overlay in a mount namespace of its own, which goes with the test. Needs root.
-"""
+"""The Debian package, the tarball and `cmake --install`, each used in a clean root."""
 import os
-import random
-import socket
-import subprocess
+import pathlib
+import re
+import shutil
 import sys
 import tempfile
 import unittest
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BUILD = os.environ["MILLRACE_BUILD_DIR"]
+import roots
+from roots import FIRST_RECORD, NODE, ROUND_TRIP, TOP, Root, output
+
 SKIPPED = 77
+QUICKLY = {**os.environ, "CMAKE_C_COMPILER_LAUNCHER": str(TOP / "tests/package/reuse"),
+           "DPKG_DEB_COMPRESSOR_TYPE": "none"}
 
-# Runs a script in the copy: $1 is an empty folder, $2 the script's file.
-IN_A_COPY = r"""
-set -eu
-mount -t tmpfs tmpfs "$1"
-mkdir "$1/upper" "$1/work" "$1/root"
-mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
-mount --rbind /proc "$1/root/proc"
-mount --rbind /dev "$1/root/dev"
-cp "$2" "$1/root/script"
-cp "$3" "$1/root/millrace.deb"
-exec chroot "$1/root" /bin/sh -eu /script
-"""
-
-SERVICE = r"""
-start() {
-    setpriv --reuid=millrace --regid=millrace --init-groups \
-        /usr/bin/millrace server /etc/millrace/server.properties 2>/tmp/log &
-    node=$!
-    trap 'kill $node 2>/dev/null || true' EXIT
-    timeout 60 sh -c 'until grep -q " node: started" /tmp/log; do sleep 0.05; done'
-}
-stop() {
-    kill $node
-    wait $node || { cat /tmp/log; exit 1; }
-    trap - EXIT
+# The example of the package, as the manual has it edited, with one node in place of three.
+SET_UP = r"""
+dpkg -i /shared/millrace_*.deb >&2
+millrace secrets ~/secrets 1@localhost >&2
+cp ~/secrets/node-1/* /etc/millrace/secrets/
+install -D ~/secrets/admin.properties ~/.config/millrace/admin.properties
+export MILLRACE_PROFILE=admin
+sed -i 's/kafka1.example/localhost/; s/,2@.*//; s/\(factor\|replicas\)=./\1=1/' \
+    /etc/millrace/server.properties
+command_of() {
+    echo setpriv --reuid=millrace --regid=millrace --init-groups
+    sed -n '/^ExecStart=/{/\\$/N; s/ExecStart=//; s/\\//; p}' "/usr/lib/systemd/system/$1"
 }
 """
 
 
-def free_port():
-    """Below the ports that the system hands out itself, so that no other test is given it."""
-    while True:
-        port = random.randint(20000, 32000)
-        with socket.socket() as s:
-            if s.connect_ex(("127.0.0.1", port)) != 0:
-                return port
-
-
-class Package(unittest.TestCase):
+class Packages(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        folder = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(folder.cleanup)
-        cls.dir = folder.name
-        subprocess.run([os.path.join(ROOT, "deploy", "package"), cls.dir], check=True,
-                       env={**os.environ, "BUILD": BUILD}, stdout=subprocess.DEVNULL)
-        (name,) = os.listdir(cls.dir)
-        cls.package = os.path.join(cls.dir, name)
+        """The Debian package is built from a copy without .git, which has a space in its path."""
+        cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.shared = cls.work / "shared"
+        cls.source = roots.copy_source(cls.work / "plain copy")
+        output(cls.source / "deploy/package", cls.shared, env=QUICKLY)
+        (deb,) = cls.shared.glob("*.deb")
+        cls.with_libraries = roots.assemble(cls.work / "libraries",
+                                            output("dpkg-deb", "-f", deb, "Depends").strip())
 
-    def in_a_copy(self, script):
-        place = tempfile.mkdtemp(dir=self.dir)
-        with open(place + ".sh", "w", encoding="utf-8") as f:
-            f.write(script)
-        done = subprocess.run(["unshare", "--mount", "--kill-child", "--fork", "--pid", "bash",
-                               "-c", IN_A_COPY, "in_a_copy", place, f.name, self.package],
-                              capture_output=True, text=True, timeout=120)
-        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
-        return done.stdout
+    def install(self, prefix):
+        staged = pathlib.Path(tempfile.mkdtemp(dir=self.work))
+        output("cmake", "--install", self.source / "build-package", "--prefix", prefix,
+               env={**os.environ, "DESTDIR": str(staged)})
+        return staged
 
-    def test_a_fresh_package_keeps_records_and_settings_over_an_upgrade_and_a_purge(self):
-        client, quorum = free_port(), free_port()
-        out = self.in_a_copy(SERVICE + f"""
-            dpkg -i /millrace.deb
-            getent passwd millrace
-            cat >/etc/millrace/server.properties <<EOT
-node.id=1
-listeners=PLAINTEXT://127.0.0.1:{client},CONTROLLER://127.0.0.1:{quorum}
-controller.quorum.voters=1@127.0.0.1:{quorum}
-log.dirs=/var/lib/millrace
-EOT
-            install -d -o millrace -g millrace -m 750 /var/lib/millrace
-            start
-            echo hello | kcat -b 127.0.0.1:{client} -X message.timeout.ms=60000 -t greetings -P
-            dpkg -i /millrace.deb
+    def test_package_keeps_records_and_settings_over_an_upgrade_and_records_over_a_purge(self):
+        out = Root(self.work, self.with_libraries).run(NODE + SET_UP + f"""
+            start $(command_of millrace.service)
+            {ROUND_TRIP}
+            dpkg -i /shared/millrace_*.deb >&2
             kill -0 $node && echo "an upgrade stops nothing"
             stop
-            start
-            kcat -b 127.0.0.1:{client} -t greetings -C -o beginning -c 1
+            start $(command_of millrace.service)
+            millrace consume greetings --exit
+            install -d -o millrace /var/lib/millrace-snapshot
+            $(command_of millrace-snapshot.service)
             stop
-            dpkg --purge millrace
+            dpkg --purge millrace >&2
             ls /var/lib/millrace
         """)
-        self.assertIn("an upgrade stops nothing\nhello\n", out)
+        self.assertIn("hello\nan upgrade stops nothing\nhello\n", out)
+        self.assertIn("written to /var/lib/millrace-snapshot/metadata.sqlite", out)
         self.assertIn("greetings-0", out)
 
-    def test_the_unit_and_the_manual_page_are_right(self):
-        out = self.in_a_copy("""
-            dpkg -i /millrace.deb >/dev/null
-            cut -d' ' -f1 /usr/lib/systemd/system/millrace.service | grep ^ExecStart=
-            command -v millrace
-            grep -c 'millrace server' /usr/share/man/man1/millrace.1
-        """)
-        self.assertEqual(out.split()[:2], ["ExecStart=/usr/bin/millrace", "/usr/bin/millrace"])
+    def test_tarball_from_a_git_url_needs_glibc_alone(self):
+        roots.publish(self.source, self.work / "millrace.git")
+        output("git", "clone", "--depth=1", f"file://{self.work}/millrace.git", self.work / "clone")
+        output(self.work / "clone/deploy/package", "--portable", self.shared, env=QUICKLY)
+        root = Root(self.work, roots.assemble(self.work / "bare"))
+        root.run("mkdir -p /usr/local; tar -C /usr/local --strip-components=1 -xf /shared/*.tar.gz")
+        self.assertEqual(root.run(FIRST_RECORD), "hello\n")
+        needed = re.findall(r"(\w+)\.so\S* =>", root.run("ldd /usr/local/bin/millrace"))
+        self.assertEqual(set(needed) - {"libm"}, {"libc"})
 
+    def test_cmake_installs_the_program_with_its_manual_and_completions(self):
+        staged = self.install("/usr/local")
+        self.assertEqual(Root(self.work, staged, self.with_libraries).run(FIRST_RECORD), "hello\n")
+        share = staged / "usr/local/share"
+        self.assertIn("millrace server", (share / "man/man1/millrace.1").read_text())
+        for name in ("bash-completion/completions/millrace", "zsh/site-functions/_millrace",
+                     "fish/vendor_completions.d/millrace.fish"):
+            self.assertIn("__complete", (share / name).read_text())
+        for page in (TOP / "deploy").glob("*.md"):
+            self.assertTrue((share / "doc/millrace/deploy" / page.name).exists(), page)
 
-def can_copy():
-    """An overlay needs root, and not every container allows one."""
-    with tempfile.TemporaryDirectory() as place:
-        mount = IN_A_COPY.split("mount --rbind")[0]
-        return subprocess.run(["unshare", "--mount", "sh", "-ec", mount, "can_copy", place],
-                              capture_output=True).returncode == 0
+    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
+    def test_systemd_accepts_the_units_and_finds_the_service_confined(self):
+        prefix = self.work / "prefix"
+        output("cmake", "--install", self.source / "build-package", "--prefix", prefix)
+        units = prefix / "lib/systemd/system"
+        output("systemd-analyze", "verify", "--recursive-errors=no", *units.iterdir())
+        said = output("systemd-analyze", "security", "--offline=true", units / "millrace.service")
+        self.assertLess(float(re.search(r"exposure level.*: ([\d.]+)", said)[1]), 2)
 
 
 if __name__ == "__main__":
-    if not can_copy():
+    if not roots.are_possible():
         print("skipped: this machine lets nobody mount an overlay")
         sys.exit(SKIPPED)
     unittest.main()

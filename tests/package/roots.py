@@ -1,0 +1,163 @@
+"""Clean Debian systems for tests. They are changed only in layers on top. Needs root."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+PATH = "/usr/local/bin:/usr/bin:/usr/sbin"
+
+# $1 is the layer's folder, $2 the layers below it, $3 the folder that is /shared, $4 the script.
+ENTER = r"""
+mount -t overlay overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$1/root"
+mkdir -p "$1/root/proc" "$1/root/dev" "$1/root/shared"
+mount -t proc proc "$1/root/proc"
+mount --rbind /dev "$1/root/dev"
+mount --bind "$3" "$1/root/shared"
+exec chroot "$1/root" /bin/bash -euo pipefail -c "$4"
+"""
+
+# For scripts in a root. `start` returns when the node serves.
+NODE = r"""
+start() {
+    exec {said}< <(exec "$@" --announce serving)
+    node=$!
+    read -r -t 60 -u "$said"
+}
+stop() {
+    kill "$node"
+    wait "$node"
+}
+"""
+# Prints "hello" if a record goes in and out.
+ROUND_TRIP = """
+millrace topic create greetings >&2
+echo hello | millrace produce greetings --compression snappy >&2
+millrace consume greetings --exit
+"""
+FIRST_RECORD = NODE + "cd /tmp\nstart millrace dev" + ROUND_TRIP + "stop\n"
+
+
+def output(*command: object, **options: object) -> str:
+    done = subprocess.run([str(word) for word in command], capture_output=True, text=True,
+                          check=False, **options)
+    assert done.returncode == 0, f"{command}\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
+    return done.stdout
+
+
+def installed_with(depends: str) -> list[str]:
+    """This machine's essential packages, those in a Depends line, and all that they depend on."""
+    needs, providers, wanted = {}, {}, depends.split(",")
+    form = "${db:Status-Status};${Package};${Essential};${Provides};${Pre-Depends},${Depends}\n"
+    for line in output("dpkg-query", "-W", "-f", form).splitlines():
+        status, name, essential, provides, needed = line.split(";")
+        if status == "installed":
+            needs[name] = needed.split(",")
+            providers |= {other: name for other in re.findall(r"(?:^|, )([^ ,]+)", provides)}
+            wanted += [name] if essential == "yes" else []
+    providers |= {name: name for name in needs}
+    found = set()
+    while wanted:
+        choices = re.findall(r"(?:^|\|) *([^ :|]+)", wanted.pop())
+        name = next((providers[choice] for choice in choices if choice in providers), None)
+        if name is not None and name not in found:
+            found.add(name)
+            wanted += needs[name]
+    return sorted(found)
+
+
+def assemble(folder: pathlib.Path, depends: str = "") -> pathlib.Path:
+    """Makes a minimal Debian from this machine's files. It takes a second, and no network."""
+    packages = installed_with(depends)
+    for name in "bin", "sbin", "lib", "lib64":
+        (folder / "usr" / name).mkdir(parents=True)
+        (folder / name).symlink_to(f"usr/{name}")
+    for path in output("dpkg-query", "-L", *packages).splitlines():
+        target = folder / path[1:]
+        if not re.match(r"/(?!usr/share/|.*/(perl|gconv))", path) or os.path.lexists(target):
+            continue
+        if os.path.isdir(path):
+            target.mkdir(parents=True)
+        elif os.path.lexists(path):
+            shutil.copy(path, target, follow_symlinks=False)
+    for name in "passwd", "group":
+        shutil.copy(f"/usr/share/base-passwd/{name}.master", folder / "etc" / name)
+    (folder / "etc/hosts").write_text("127.0.0.1 localhost\n")
+    (folder / "var/lib/dpkg/status").write_text(output("dpkg-query", "-s", *packages))
+    for name in packages:
+        (folder / f"var/lib/dpkg/info/{name}.list").touch()
+    (folder / "tmp").chmod(0o1777)
+    return folder
+
+
+def mirror() -> str:
+    """The Debian mirror that this machine uses."""
+    uris = output("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")
+    return next(uri for uri in uris.split() if uri.rstrip("/").endswith("/debian"))
+
+
+def bootstrap(suite: str, cache: pathlib.Path) -> pathlib.Path:
+    """Makes a minimal Debian with apt, from the mirror. It is kept in `cache` for the next run."""
+    folder, new = cache / suite, cache / f"{suite}.new"
+    if not folder.is_dir():
+        output(TOP / "deploy/install", "debootstrap")
+        shutil.rmtree(new, ignore_errors=True)
+        new.mkdir(parents=True)
+        output("unshare", "--mount", "debootstrap", "--variant=minbase", suite, new, mirror())
+        (new / "etc/dpkg/dpkg.cfg.d/quick").write_text("force-unsafe-io\n")
+        new.rename(folder)
+    for name in "etc/hosts", "etc/resolv.conf":
+        shutil.copyfile(f"/{name}", folder / name)
+    return folder
+
+
+def copy_source(target: pathlib.Path) -> pathlib.Path:
+    """The tree as an archive of a release has it: no .git, nothing that was built."""
+    def left_out(folder: str, names: list[str]) -> list[str]:
+        at_top = [name for name in names if folder == str(TOP) and (
+            name.startswith("build") or name in (".git", ".cluster", "packages", "millrace-data"))]
+        return [*at_top, "__pycache__", "node_modules", "target", "corpus"]
+    return shutil.copytree(TOP, target, symlinks=True, ignore=left_out)
+
+
+def publish(source: pathlib.Path, repository: pathlib.Path) -> None:
+    """Makes a git repository with one commit."""
+    git = ["git", f"--git-dir={repository}", "--work-tree=.", "-c", "core.compression=0",
+           "-c", "user.name=test", "-c", "user.email=test@localhost"]
+    output("git", "init", "--bare", repository)
+    output(*git, "add", ".", cwd=source)
+    output(*git, "commit", "-qm", "all", cwd=source)
+
+
+class Root:
+    """A layer on top of others. All roots of one `work` folder see its part `shared` as /shared."""
+
+    def __init__(self, work: pathlib.Path, *below: pathlib.Path):
+        self.work, self.below = work, below
+        self.dir = pathlib.Path(tempfile.mkdtemp(dir=work))
+        for name in "upper", "work", "root", "../shared":
+            (self.dir / name).mkdir(exist_ok=True)
+
+    def copy(self) -> "Root":
+        return Root(self.work, self.dir / "upper", *self.below)
+
+    def run(self, script: str, online: bool = False) -> str:
+        """Returns the script's output. Its processes end with it. Unless it is `online`, it has a
+        loopback of its own and no other network."""
+        jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL", str(os.cpu_count()))
+        return output(
+            "setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--pid", "--fork", "--kill-child",
+            *([] if online else ["--net"]), "sh", "-ec",
+            ENTER if online else "ip link set lo up" + ENTER, "enter", self.dir,
+            ":".join(map(str, self.below)), self.work / "shared", script, stdin=subprocess.DEVNULL,
+            env={"PATH": PATH, "HOME": "/root", "CMAKE_BUILD_PARALLEL_LEVEL": jobs})
+
+
+def are_possible() -> bool:
+    """An overlay needs root, and not every container allows one."""
+    with tempfile.TemporaryDirectory() as work:
+        mount = "mkdir l u w r && mount -t overlay overlay -o lowerdir=l,upperdir=u,workdir=w r"
+        return subprocess.run(["unshare", "--mount", "--net", "sh", "-c", mount], cwd=work,
+                              capture_output=True, check=False).returncode == 0

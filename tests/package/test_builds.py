@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+"""Whole builds on clean Debians, which get their packages from the mirror. Minutes each.
+
+    tests/package/test_builds.py [-k Debian13.test_clang_Release]
+"""
+import functools
+import itertools
+import os
+import pathlib
+import sys
+import tempfile
+import unittest
+
+import roots
+from roots import FIRST_RECORD, ROUND_TRIP, TOP, Root
+
+SKIPPED = 77
+CACHE = pathlib.Path(os.environ.get("MILLRACE_BUILD_DIR", TOP / "build")) / "roots"
+COPY = "cp -a /shared/source /src; cd /src\n"
+
+
+class Builds:
+    @classmethod
+    def setUpClass(cls):
+        cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        roots.publish(roots.copy_source(cls.work / "shared/source"), cls.work / "shared/source.git")
+
+    @classmethod
+    def clean(cls, suite=None):
+        return Root(cls.work, roots.bootstrap(suite or cls.suite, CACHE))
+
+    @classmethod
+    @functools.cache
+    def with_tools(cls, packages):
+        root = cls.clean()
+        root.run(f"/shared/source/deploy/install {packages}", online=True)
+        return root
+
+    def build(self, compiler, kind):
+        root = self.with_tools(compiler).copy()
+        said = root.run(COPY + f"""
+            CC={compiler} cmake -S . -B build -DCMAKE_BUILD_TYPE={kind}
+            cmake --build build 2>&1
+            cmake --install build""")
+        print(*(line for line in said.splitlines() if "warning:" in line), sep="\n")
+        self.assertEqual(root.run(FIRST_RECORD), "hello\n")
+
+    def test_quickstart_from_a_git_url(self):
+        """Its packages are installed before, because nodes run without the machine's network."""
+        said = self.with_tools("git kcat").copy().run("""
+            git clone -q file:///shared/source.git /src; cd /src
+            deploy/quickstart >&2
+            PATH=$PWD/build:$PATH""" + ROUND_TRIP)
+        self.assertEqual(said, "hello\n")
+
+    def test_package_installs_here_and_on_another_machine(self):
+        here, other = self.clean(), self.clean()
+        here.run(COPY + "deploy/package --install /shared", online=True)
+        other.run("apt-get update -qq; apt-get install -y /shared/millrace_*.deb", online=True)
+        self.assertEqual([here.run(FIRST_RECORD), other.run(FIRST_RECORD)], ["hello\n"] * 2)
+
+    def test_tarball_runs_on_the_newest_debian(self):
+        self.with_tools("g++").copy().run(COPY + "deploy/package --portable /shared")
+        unpack = "tar -C /usr/local --strip-components=1 -xf /shared/*.tar.gz"
+        self.assertEqual(self.clean("trixie").run(unpack + FIRST_RECORD), "hello\n")
+
+
+for pair in itertools.product(("gcc", "clang"),
+                              ("Debug", "Release", "RelWithDebInfo", "MinSizeRel")):
+    setattr(Builds, "test_" + "_".join(pair), functools.partialmethod(Builds.build, *pair))
+
+
+class Debian12(Builds, unittest.TestCase):
+    suite = "bookworm"
+
+
+class Debian13(Builds, unittest.TestCase):
+    suite = "trixie"
+
+
+if __name__ == "__main__":
+    if not roots.are_possible():
+        print("skipped: this machine lets nobody mount an overlay")
+        sys.exit(SKIPPED)
+    unittest.main(verbosity=2)
