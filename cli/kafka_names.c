@@ -237,10 +237,11 @@ static int word_read(struct found *f, const struct tool *tool, char **words, int
     const char *word = words[*i], *value = NULL;
     size_t size = strcspn(word, "=");
     const struct flag *flag = NULL;
-    if (strncmp(word, "--", 2) == 0)
-        flag = flag_find(tool->flags, word + 2, size - 2);
-    if (flag == NULL && strncmp(word, "--", 2) == 0)
-        flag = flag_find(EVERYWHERE, word + 2, size - 2);
+    size_t dashes = MIN(strspn(word, "-"), (size_t)2); /* Kafka's tools also take one */
+    if (dashes > 0)
+        flag = flag_find(tool->flags, word + dashes, size - dashes);
+    if (flag == NULL && dashes > 0)
+        flag = flag_find(EVERYWHERE, word + dashes, size - dashes);
     if (flag == NULL)
         return say(STATUS_USAGE,
                    "kafka-%s: %.*s is not known here. Apache Kafka's own tool knows it, and works "

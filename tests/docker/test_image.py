@@ -23,7 +23,7 @@ USER = "10092:10092"
 ANYBODY = "123456:0"
 ENTRYPOINT = ["docker-entrypoint"]
 # A test that is killed leaves nothing behind: each process ends with its parent.
-NAMESPACES = ["setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--net", "--uts", "--pid",
+NAMESPACES = ["setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--uts", "--pid",
               "--fork", "--kill-child"]
 WAIT_S = 30
 
@@ -56,7 +56,9 @@ zookeeper-server-start zookeeper.properties &
 
 
 class Container:
-    def __init__(self, command, environment=None, user=USER, read_only=False):
+    def __init__(self, command, environment=None, user=USER, read_only=False, network=None):
+        """`network` names a network namespace. Without it, there is only a loopback."""
+        net = ["nsenter", f"--net=/run/netns/{network}"] if network else ["unshare", "--net"]
         self.folder = tempfile.mkdtemp(prefix="millrace-image-")
         self.out = open(os.path.join(self.folder, "stdout"), "w+b")
         self.err = open(os.path.join(self.folder, "stderr"), "w+b")
@@ -65,7 +67,7 @@ class Container:
         self.environment = {"PATH": "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin",
                             **(environment or {})}
         self.process = subprocess.Popen(
-            [*NAMESPACES, os.path.join(HERE, "container"), root, BINARY, user, *command],
+            [*net, *NAMESPACES, os.path.join(HERE, "container"), root, BINARY, user, *command],
             env={**self.environment, **({"READ_ONLY": "1"} if read_only else {})},
             stdin=subprocess.DEVNULL, stdout=self.out, stderr=self.err)
 
@@ -251,6 +253,45 @@ class Image(unittest.TestCase):
             self.assertNotEqual(container.run("touch", "/opt/kafka/x").returncode, 0)
             health = container.run("docker-healthcheck")
             self.assertEqual(health.returncode, 0, health.stderr)
+
+    def test_user_that_a_script_adds_to_the_format_step_logs_in(self):
+        script = """echo 'kafka-storage format --ignore-formatted -c /etc/kafka/kafka.properties \
+            --add-scram "SCRAM-SHA-512=[name=app,password=pw]"' >>/etc/confluent/docker/configure
+            /etc/confluent/docker/run"""
+        with Container(["sh", "-c", script], {
+                "KAFKA_LISTENERS": "SASL_PLAINTEXT://localhost:9092",
+                "KAFKA_SASL_ENABLED_MECHANISMS": "SCRAM-SHA-512"}) as container:
+            container.await_line(RUNNING)
+            self.assertIn("1 brokers", container.kcat(
+                "-b", "localhost", "-L", "-Xsecurity.protocol=SASL_PLAINTEXT",
+                "-Xsasl.mechanism=SCRAM-SHA-512", "-Xsasl.username=app", "-Xsasl.password=pw"))
+            health = container.run("docker-healthcheck")
+            self.assertEqual(health.returncode, 0, health.stderr)
+
+    def test_scripts_find_the_tools_of_bitnami_and_confluent(self):
+        script = """cd /opt/bitnami/kafka; echo log.dirs=/bitnami/kafka/data >config/mine
+            /entrypoint.sh bin/kafka-server-start.sh config/mine --override create.topics=a:1:1"""
+        with Container(["sh", "-ec", script]) as container:
+            container.await_line(RUNNING)
+            done = container.run("sh", "-ec", """cub kafka-ready -b localhost:9092 1 20
+                kafka-topics.sh -list --bootstrap-server localhost:9092
+                cub kafka-ready -b localhost:9092 2 0""")
+            self.assertEqual((done.stdout, done.returncode), ("a\n", 1), done.stderr)
+
+    def test_backup_and_restore_find_the_settings_of_the_node(self):
+        script = """docker-entrypoint &
+            echo $! >/tmp/pid; wait
+            find /var/lib/millrace /run/millrace -mindepth 1 -delete
+            docker-entrypoint restore - /tmp/backup
+            exec docker-entrypoint"""
+        with Container(["sh", "-ec", script],
+                       {"KAFKA_LISTENERS": "PLAINTEXT://:9092"}) as container:
+            self.serves(container)
+            done = container.run("sh", "-ec",
+                                 "docker-entrypoint backup - /tmp/backup; kill $(cat /tmp/pid)")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            container.await_line("is restored.*\n.*" + RUNNING, only_out=True)
+            self.assertEqual(container.kcat("-b", "localhost", "-t", "t", "-C", "-e", "-q"), "x\n")
 
     def test_listeners_are_those_that_are_advertised(self):
         told = "INSIDE://localhost:29092,OUTSIDE://localhost:9092"
