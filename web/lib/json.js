@@ -1,0 +1,57 @@
+// JSON as a tree that folds. It shows the tokens as they were written, because JSON.parse rounds
+// large numbers, reorders names and drops repeated ones.
+import { useMemo, useState } from "../vendor/preact.js";
+import { counted, html, muted } from "./view.js";
+
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:]|[^\s,:{}[\]]+/g;
+const OPEN_DEPTH = 3;
+const OPEN_CHILDREN_MAX = 50;
+
+/** @typedef {{name?: string, token: string, children?: Item[]}} Item */
+
+/** @param {string} text valid JSON */
+function parse(text) {
+  const tokens = text.match(TOKEN) ?? [];
+  /**
+   * The children of each bracket that is open, the innermost last.
+   * @type {Item[][]}
+   */
+  const open = [[]];
+  tokens.forEach((token, i) => {
+    if (token === "}" || token === "]") {
+      open.pop();
+    } else if (token !== ":" && tokens[i + 1] !== ":") {
+      const name = tokens[i - 1] === ":" ? tokens[i - 2] : undefined;
+      const children = token === "{" || token === "[" ? [] : undefined;
+      open[open.length - 1].push({ name, token, children });
+      if (children) open.push(children);
+    }
+  });
+  return open[0][0];
+}
+
+/** @param {{item: Item, depth: number}} props @returns {View} */
+function Branch({ item: { name, token, children }, depth }) {
+  const [open, setOpen] = useState(
+    depth < OPEN_DEPTH && (children ?? []).length <= OPEN_CHILDREN_MAX,
+  );
+  const label = name && `${name}: `;
+  if (!children) {
+    const kind = token.startsWith('"') ? "string" : "literal";
+    return html`<div>${label}<span class=${kind}>${token}</span></div>`;
+  }
+  const size = children.length;
+  const summary = token === "{" ? `{${counted(size, "field")}}` : `[${counted(size, "item")}]`;
+  /** @param {Event & {currentTarget: HTMLDetailsElement}} event */
+  const toggled = (event) => setOpen(event.currentTarget.open);
+  return html`<details open=${open} onToggle=${toggled}>
+    <summary>${label}${muted(summary)}</summary>
+    ${open && children.map((child) => html`<${Branch} item=${child} depth=${depth + 1} />`)}
+  </details>`;
+}
+
+/** @param {{text: string}} props */
+export function JsonTree({ text }) {
+  const root = useMemo(() => parse(text), [text]);
+  return html`<div class="code json"><${Branch} item=${root} depth=${0} /></div>`;
+}

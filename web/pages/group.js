@@ -1,0 +1,177 @@
+// One consumer group: its lag, its members, why it is in its state, and the reset of its offsets.
+import { Charts } from "../lib/chart.js";
+import { href, pathOf, send, useApi } from "../lib/data.js";
+import { Action, Field, numberOf, PositionFields, positionOf, Select } from "../lib/forms.js";
+import { pager, tabs } from "../lib/list.js";
+import { partitionLink } from "../lib/replicas.js";
+import {
+  badge,
+  count,
+  counted,
+  duration,
+  facts,
+  Heading,
+  html,
+  link,
+  loaded,
+  nothing,
+  table,
+} from "../lib/view.js";
+import { EventsOf, Why } from "../lib/why.js";
+import { groupTitle, LAG_COLUMNS } from "./groups.js";
+
+const ROWS_A_PAGE = 100;
+
+/** @type {[string, string][]} */
+const TABS = [
+  ["", "Lag"],
+  ["members", "Members"],
+  ["why", "Why"],
+];
+
+const TARGETS = [
+  ["earliest", "The oldest record"],
+  ["latest", "The end"],
+  ["time", "A time"],
+  ["offset", "An offset"],
+  ["shift", "Some records away"],
+];
+
+/** @type {Column<Member>[]} */
+const MEMBER_COLUMNS = [
+  { title: "Client ID", kind: "long", cell: (m) => m.client_id },
+  { title: "Host", cell: (m) => m.host },
+  { title: "Library", kind: "long", cell: (m) => m.software },
+  { title: "Partitions", kind: "number", cell: (m) => count(m.partitions) },
+  { title: "Instance ID", kind: "long", cell: (m) => m.instance_id },
+  { title: "Member ID", kind: "long", cell: (m) => m.id },
+];
+
+/** @param {OffsetChange} change */
+function effect({ difference }) {
+  if (!difference) return difference === 0 ? "none" : null;
+  return difference > 0 ? `skips ${count(difference)}` : `reads ${count(-difference)} again`;
+}
+
+/** @type {Column<OffsetChange>[]} */
+const CHANGE_COLUMNS = [
+  { title: "Partition", kind: "long", cell: (c) => `${c.topic}-${c.partition}` },
+  { title: "Now", kind: "number", cell: (c) => c.old },
+  { title: "New", kind: "number", cell: (c) => c.new },
+  { title: "Effect", kind: "number", cell: effect },
+];
+
+/** @param {GroupDetails} group */
+function reset({ name, topics, member_list: members }) {
+  /** @param {Query} values @param {boolean} dryRun @returns {Promise<List<OffsetChange>>} */
+  const ask = (values, dryRun) =>
+    send("POST", pathOf("groups", name, "/offsets"), {
+      to: positionOf(values),
+      topic: values.topic || undefined,
+      partition: numberOf(values.partition),
+      dry_run: dryRun,
+    });
+  /** @param {Query} values */
+  const preview = async (values) =>
+    table("changes", CHANGE_COLUMNS, (await ask(values, true)).items);
+  /** @param {Query} values */
+  const run = async (values) =>
+    `Reset ${counted((await ask(values, false)).items.length, "offset")}.`;
+  const active = html`<p class="note warning">
+    The group has ${counted(members.length, "member")}. Stop its consumers before you reset it.
+  </p>`;
+  return html`<${Action} label="Reset offsets" kind="primary" run=${run} preview=${preview}>
+    <div class="fields"><${PositionFields} label="Go to" options=${TARGETS} /></div>
+    <div class="fields wide-first">
+      <${Select} label="Topic" name="topic"
+        options=${topics.length === 1 ? topics : [["", "All topics"], ...topics]} />
+      <${Field} label="Partition" name="partition" type="number" min="0" placeholder="all" />
+    </div>
+    ${members.length > 0 && active}
+  <//>`;
+}
+
+/** @param {GroupDetails} group */
+function remove({ name }) {
+  async function run() {
+    await send("DELETE", pathOf("groups", name));
+    location.assign(href("groups"));
+    return `Group ${name} was deleted.`;
+  }
+  return html`<${Action} label="Delete" title="Delete ${name}" kind="danger" run=${run}>
+    <p>Its offsets are lost. Its consumers then start where their auto.offset.reset says.</p>
+  <//>`;
+}
+
+/**
+ * It leads to the next message that the group will read.
+ * @param {GroupOffset} offset
+ */
+const committedLink = ({ topic, partition, committed }) =>
+  committed && link("topic", { name: topic, partition, from: `offset:${committed}` }, committed);
+
+/**
+ * One page of the offsets, the largest lag first.
+ * @param {GroupDetails} group @param {number} first
+ */
+function offsetTable({ offsets, member_list }, first) {
+  if (offsets.length === 0) return nothing("The group has not committed any offset.");
+  const readers = new Map(member_list.map((m) => [m.id, `${m.client_id} (${m.host})`]));
+  /** @type {Column<GroupOffset>[]} */
+  const columns = [
+    { title: "Partition", kind: "long", cell: partitionLink },
+    ...LAG_COLUMNS,
+    { title: "Committed", kind: "number", cell: committedLink },
+    { title: "End", kind: "number", cell: (o) => o.end },
+    { title: "Read by", kind: "long", cell: (o) => readers.get(o.member ?? "") },
+  ];
+  const end = first + ROWS_A_PAGE;
+  const items = offsets.toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0)).slice(first, end);
+  const next = end < offsets.length ? String(end) : null;
+  return [
+    table("offsets", columns, items),
+    pager({ items, next, total: offsets.length }, "partition"),
+  ];
+}
+
+/** @param {GroupDetails} group @param {Query} query */
+function tabContent(group, { tab, after }) {
+  const { name, member_list: members } = group;
+  if (tab === "why") return html`<${Why} path=${pathOf("why/group", name)} />`;
+  if (tab === "members") {
+    return html`
+      ${members.length > 0 ? table("members", MEMBER_COLUMNS, members) : nothing("No members.")}
+      <${EventsOf} resource="group" subject=${name} />`;
+  }
+  return html`
+    <${Charts} of=${{ group: name }} kinds=${["lag"]} />
+    ${offsetTable(group, Number(after) || 0)}`;
+}
+
+/** @param {GroupDetails} group */
+const numbers = ({ lag, lag_seconds, members, type, assignor, coordinator: id }) =>
+  facts({
+    "Lag in records": count(lag),
+    "Lag in time": duration(lag_seconds),
+    Members: count(members),
+    Protocol: type,
+    Assignor: assignor || null,
+    Coordinator: id == null ? null : link("broker", { id }, `Broker ${id}`),
+  });
+
+/** @param {{query: Query}} props */
+export default function GroupPage({ query }) {
+  const { name = "" } = query;
+  /** @type {Answer<GroupDetails>} */
+  const answer = useApi(pathOf("groups", name), 3000);
+  const { data } = answer;
+  return html`
+    <${Heading} title=${groupTitle(name)} beside=${data && badge(data.state)}>
+      ${data && [reset(data), remove(data)]}
+    <//>
+    ${loaded(answer, (group) => [
+      numbers(group),
+      tabs("tab", TABS, { name }),
+      tabContent(group, query),
+    ])}`;
+}

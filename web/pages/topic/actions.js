@@ -1,0 +1,75 @@
+// The buttons of a topic: send, grow, empty, delete.
+import { href, pathOf, send, withParams } from "../../lib/data.js";
+import { Action, Field, PositionFields, positionOf } from "../../lib/forms.js";
+import { counted, html } from "../../lib/view.js";
+import { SendMessage } from "./send.js";
+
+const EMPTY_UP_TO = [
+  ["end", "All records"],
+  ["time", "Records before a time"],
+  ["offset", "Records before an offset"],
+];
+
+/** @param {Topic} topic */
+function grow({ name, partitions }) {
+  /** @param {Query} values */
+  async function run(values) {
+    await send("PATCH", pathOf("topics", name), { partitions: Number(values.partitions) });
+    return `${name} has ${values.partitions} partitions now.`;
+  }
+  return html`<${Action} label="Add partitions" run=${run}>
+    <${Field} label="Partitions in total" name="partitions" type="number" min=${partitions + 1}
+      value=${partitions + 1} required />
+    <p>This cannot be undone. New records of a key may go to another partition than before.</p>
+  <//>`;
+}
+
+/** @param {Topic} topic */
+function empty({ name }) {
+  /** @param {Query} values @param {boolean} dryRun */
+  function ask(values, dryRun) {
+    const params = { before: positionOf(values), partition: values.partition, dry_run: dryRun };
+    return send("DELETE", withParams(pathOf("topics", name, "/messages"), params));
+  }
+  /** @param {Query} values */
+  async function preview(values) {
+    const { records, tombstones } = await ask(values, true);
+    const effect = tombstones
+      ? `The topic is compacted, so this writes ${counted(records, "tombstone")}, one for each key.`
+      : `This deletes ${counted(records, "record")}.`;
+    return html`<p class="note warning">${effect} It cannot be undone.</p>`;
+  }
+  /** @param {Query} values */
+  async function run(values) {
+    const { records, tombstones } = await ask(values, false);
+    return tombstones
+      ? `Wrote ${counted(records, "tombstone")}.`
+      : `Deleted ${counted(records, "record")}.`;
+  }
+  return html`<${Action} label="Empty" title="Empty ${name}" kind="danger" run=${run}
+    preview=${preview}>
+    <div class="fields">
+      <${PositionFields} label="Delete" options=${EMPTY_UP_TO} />
+      <${Field} label="Partition" name="partition" type="number" min="0" placeholder="all" />
+    </div>
+  <//>`;
+}
+
+/** @param {Topic} topic */
+function remove({ name }) {
+  /** @param {Query} values */
+  async function run({ typed }) {
+    if (typed.trim() !== name) throw new Error(`That is not the name of this topic, ${name}.`);
+    await send("DELETE", pathOf("topics", name));
+    location.assign(href("topics"));
+    return `Topic ${name} was deleted.`;
+  }
+  return html`<${Action} label="Delete" title="Delete ${name}" kind="danger" run=${run}>
+    <p>This deletes the topic with all its records. It cannot be undone.</p>
+    <${Field} label="Type the topic's name to confirm" name="typed" required />
+  <//>`;
+}
+
+/** @param {Topic} topic */
+export const topicActions = (topic) =>
+  html`<${SendMessage} topic=${topic.name} />${grow(topic)}${empty(topic)}${remove(topic)}`;

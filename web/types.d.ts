@@ -1,0 +1,197 @@
+// Types for the JSDoc comments of all modules. The browser never loads this file.
+
+/** Anything that can stand in a page. */
+type View = import("preact").ComponentChildren;
+/** The parameters of a page's address, or the values of a form. */
+type Query = Record<string, string>;
+/** Parameters for an address. Empty ones are left out. */
+type Params = Record<string, string | number | boolean | null | undefined>;
+type Page = (props: { query: Query }) => View;
+
+/** The last answer and its time. After a failure the old answer stays beside the error. */
+type Answer<T> = { data?: T; time?: string; error?: Error };
+
+interface Column<Row> {
+  title: string;
+  cell: (row: Row) => View;
+  /** The class of its cells: a number, a long text, or buttons. */
+  kind?: "number" | "long" | "actions";
+  /** The API's `sort` at the first click on the title. */
+  sort?: string;
+}
+
+// What api/v1 answers. api/v1/openapi.json describes each field.
+
+/** A decimal number that may be too large for JavaScript's numbers. */
+type Offset = string;
+/** Null when the broker that knows it did not answer in time. */
+type Measure = number | null;
+type Bytes = null | string | { base64: string };
+type List<T> = { items: T[]; total?: number; next: string | null; unavailable?: number[] };
+
+interface Session {
+  user: string | null;
+  login: boolean;
+  read_only: boolean;
+  acls: boolean;
+  node: number;
+  version: string;
+}
+
+interface Traffic {
+  size_bytes: Measure;
+  bytes_in: Measure;
+  bytes_out: Measure;
+  records_in: Measure;
+}
+
+interface Broker extends Traffic {
+  id: number;
+  address: string;
+  rack: string | null;
+  state: "up" | "down" | "stopping" | "draining";
+  controller: boolean;
+  voter: boolean;
+  leaders: number;
+  replicas: number;
+  disk_total_bytes: Measure;
+  disk_free_bytes: Measure;
+  connections: Measure;
+}
+
+interface Cluster {
+  id: string;
+  health: { state: "good" | "warning" | "bad"; sentence: string };
+  problems: { state: string; sentence: string; kind: string; subject: string }[];
+  topics: number;
+  groups: Measure;
+  partitions: { total: number; offline: number; behind: number; moving: number };
+  brokers: Broker[];
+}
+
+type SeriesName = keyof Traffic | "lag";
+type LastHour = { step_seconds: number; times: string[] } & Record<SeriesName, Measure[]>;
+
+interface Partition {
+  topic: string;
+  partition: number;
+  leader: number | null;
+  leader_epoch: number;
+  state: "good" | "behind" | "moving" | "offline";
+  replicas: number[];
+  isr: number[];
+  adding: number[];
+  removing: number[];
+  start: Offset | null;
+  end: Offset | null;
+  size_bytes: Measure;
+  progress: Measure;
+}
+
+interface Partitions extends List<Partition> {
+  brokers: { id: number; state: Broker["state"]; leaders: Measure; replicas: Measure }[];
+}
+
+interface Topic extends Traffic {
+  name: string;
+  partitions: number;
+  replication_factor: number;
+  state: Partition["state"];
+  compacted: boolean;
+  records: Measure;
+}
+
+type Setting = {
+  name: string;
+  value: string | null;
+  source: string;
+  default: string | null;
+  documentation: string | null;
+};
+
+interface Message {
+  topic: string;
+  partition: number;
+  offset: Offset;
+  time: string | null;
+  key: Bytes;
+  value: Bytes;
+  headers: [Bytes, Bytes][];
+  key_size: number;
+  value_size: number;
+  cut: boolean;
+}
+
+interface Found extends List<Message> {
+  read: { records: number; bytes: number; ms: number; stopped: "limit" | "time" | "bytes" | "end" };
+}
+
+type Lag = { lag: Measure; lag_seconds: Measure };
+
+interface Group extends Lag {
+  name: string;
+  state: string | null;
+  type: string | null;
+  coordinator: number | null;
+  members: Measure;
+  topics: string[];
+}
+
+interface Member {
+  id: string;
+  instance_id: string | null;
+  client_id: string;
+  host: string;
+  software: string | null;
+  partitions: number;
+}
+
+interface GroupOffset extends Lag {
+  topic: string;
+  partition: number;
+  committed: Offset | null;
+  end: Offset | null;
+  member: string | null;
+}
+
+interface GroupDetails extends Group {
+  assignor: string | null;
+  member_list: Member[];
+  offsets: GroupOffset[];
+}
+
+interface OffsetChange {
+  topic: string;
+  partition: number;
+  old: Offset | null;
+  new: Offset;
+  difference: Measure;
+}
+
+type ClusterEvent = { time: string; kind: string; resource: string; subject: string; text: string };
+
+interface KafkaClient {
+  broker: number;
+  address: string;
+  listener: string;
+  user: string | null;
+  client_id: string | null;
+  software: string | null;
+  version: string | null;
+  connections: number;
+  idle_seconds: number;
+}
+
+type User = { name: string; mechanisms: string[] };
+
+type Acl = {
+  principal: string;
+  host: string;
+  resource_type: string;
+  name: string;
+  pattern: "LITERAL" | "PREFIXED";
+  operation: string;
+  permission: "ALLOW" | "DENY";
+};
+
+type SqlResult = { columns: string[]; rows: (Bytes | number)[][]; cut: boolean; ms: number };
