@@ -18,7 +18,7 @@ endforeach()
 add_custom_target(unit_tests DEPENDS ${UNIT_TARGETS})
 
 foreach(part schema sim fuzz log bench power tidy docker package tools clients frameworks cluster
-        txn upgrade chaos)
+        txn upgrade chaos console)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

@@ -1,0 +1,149 @@
+"""An operator's work from beginning to end. Kafka clients check what the console did."""
+from browser import console_url
+from kafka_side import commit, committed, read, write
+from millrace_cluster import until
+from playwright.sync_api import expect
+from raw import api
+
+
+def square(tab, partition, broker, role):
+    return tab.page.get_by_title(f"{partition} on broker {broker}: {role}", exact=True)
+
+
+def test_create_produce_search_tail_and_reset(tab, nodes):
+    tab.open("topics")
+    tab.act("Create topic", {"Name": " flow ", "Replication factor": "3"})
+    tab.shows("No messages.")
+    assert len(nodes.partition("flow").replicas) == 3
+
+    tab.begin("Send message", {"Key": "k", "Value": "needle", "Headers, one on each line": "a=1\n"})
+    assert tab.flaws() == []
+    tab.confirm("Send message")
+    assert read(nodes, "flow", 0) == (b"k", b"needle", [("a", b"1")])
+
+    write(nodes, "flow", [b"hay"] * 7)
+    tab.fill({"Text": "needle"})
+    tab.press("Search")
+    tab.shows("1 shown, 8 read")
+
+    tab.press("Live tail")
+    tab.shows("Waiting for new messages.")
+    write(nodes, "flow", [b"hay", b"second needle"])
+    expect(tab.messages).to_contain_text("second needle")
+
+    commit(nodes, "flow-readers", "flow", 8)
+    tab.open("group", name="flow-readers")
+    expect(tab.fact("Lag in records")).to_have_text("2")
+    tab.begin("Reset offsets")
+    tab.press("Preview")
+    tab.shows("reads 8 again")
+    assert tab.flaws() == []
+    tab.fill({"Go to": "An offset", "Offset": "3"})  # A change needs a new preview.
+    tab.press("Preview")
+    tab.shows("reads 5 again")
+    expect(tab.dialog.get_by_role("status")).to_be_focused()  # A second Enter confirms nothing.
+    assert committed(nodes, "flow-readers", "flow") == 8
+    tab.confirm("Reset offsets")
+    assert committed(nodes, "flow-readers", "flow") == 3
+    expect(tab.fact("Lag in records")).to_have_text("7")
+
+    tab.act("Delete")
+    assert committed(nodes, "flow-readers", "flow") < 0
+    tab.excuse("status of 404")  # The page may ask for the group once more.
+
+
+def test_a_topic_is_configured_grown_emptied_and_deleted(tab, nodes):
+    write(nodes, nodes.create_topic("brief"), [b"x"] * 4)
+    tab.open("topic", name="brief", tab="settings", filter="segment.ms")
+    tab.begin("Change", {"Value": "soon"})
+    tab.press("Change", tab.dialog)
+    expect(tab.dialog.get_by_role("alert")).to_contain_text("INVALID_CONFIG")
+    tab.excuse("status of 400")
+    tab.fill({"Value": "7200000"})
+    tab.confirm("Change")
+    tab.shows("7200000 2 h")
+    tab.act("Unset")
+    tab.shows("7 days")
+
+    tab.act("Add partitions")
+    nodes.await_leader("brief", 1)
+    tab.begin("Empty")
+    tab.press("Preview")
+    tab.shows("This deletes 4 records.")
+    tab.confirm("Empty")
+    with nodes.connect(nodes.leader("brief")) as conn:
+        assert api.list_offsets(conn, "brief", -2).offset == 4
+
+    tab.begin("Delete", {"Type the topic's name to confirm": "other"})
+    tab.press("Delete", tab.dialog)
+    tab.shows("That is not the name")
+    tab.fill({"Type the topic's name to confirm": "brief"})
+    tab.confirm("Delete")
+    assert not nodes.seen_by(1, "brief")
+    tab.excuse("status of 404")  # The page may ask for the topic once more.
+
+
+def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
+    cluster = make_cluster(3, auto_leader_rebalance_enable="false", auto_balance="false")
+    leader, follower = cluster.partition(cluster.create_topic("pair", replicas=2)).replicas
+    (third,) = {1, 2, 3} - {leader, follower}
+    cluster.create_topic("single", replicas=1)
+    tab.url = console_url(cluster, third)
+    tab.open("partition", topic="single", partition=0)
+    tab.act("Move", {"Brokers, the preferred leader first": str(third)})
+    until(lambda: cluster.partition("single").replicas == [third])
+    tab.open("map")
+    expect(square(tab, "pair-0", leader, "leader")).to_be_visible()
+
+    cluster.kill(leader)
+    expect(square(tab, "pair-0", follower, "leader")).to_be_visible()
+    expect(square(tab, "pair-0", leader, "out of sync")).to_be_visible()
+    square(tab, "single-0", third, "leader").click()
+    tab.act("Move", {"Brokers, the preferred leader first": str(leader)})  # This one has to wait.
+    tab.open("overview")
+    tab.shows(f"Open broker {leader}")
+    assert tab.flaws() == []
+    tab.open("map")
+    expect(square(tab, "single-0", leader, "arriving")).to_be_visible()
+    expect(square(tab, "single-0", third, "leader, leaving")).to_be_visible()
+    assert tab.flaws() == []
+
+    cluster.start(leader)
+    expect(square(tab, "single-0", leader, "leader")).to_be_visible()
+    expect(square(tab, "pair-0", leader, "follower")).to_be_visible()
+    tab.act("Elect preferred leaders")
+    expect(square(tab, "pair-0", leader, "leader")).to_be_visible()
+    tab.open("sql")
+    cluster.end()
+
+
+def test_the_map_follows_growth_and_a_drain(tab, make_cluster):
+    cluster = make_cluster(1)
+    cluster.create_topic("spread", 4, replicas=1)
+    tab.url = console_url(cluster)
+    tab.open("map")
+    cluster.run("add")
+    expect(tab.page.get_by_title("on broker 2: leader")).to_have_count(2)
+    tab.page.get_by_role("link", name="Broker 2", exact=True).click()
+    tab.shows("A restart pauses the partitions that only this broker has.")
+    tab.act("Drain")
+    tab.open("map")
+    expect(tab.page.get_by_title("on broker 2")).to_have_count(0)
+    tab.open("broker", id=2)
+    tab.act("Finish draining")
+    tab.shows("It is not in the cluster.")
+    tab.excuse("status of 404")  # The page may ask for the broker once more.
+    tab.open("sql")
+    cluster.end()
+
+
+def test_a_page_says_that_its_node_is_gone_and_recovers(tab, make_cluster):
+    cluster = make_cluster(1)
+    tab.url = console_url(cluster)
+    tab.open("overview")
+    cluster.kill(1)
+    tab.shows("This node does not answer.")
+    expect(tab.page.locator(".stale .health")).to_be_visible()
+    cluster.start(1)
+    expect(tab.page.locator(".stale")).to_have_count(0)
+    tab.excuse("Failed to load resource")
