@@ -113,7 +113,11 @@ static int real_write(void *arg, struct fs_file file, const struct iovec *parts,
 
 static int real_truncate(void *arg, struct fs_file file, int64_t size)
 {
+    struct stat st;
     (void)arg;
+    /* ext4 writes a file at its close if it was truncated to 0, even if it was new. */
+    if (size == 0 && fstat(file.fd, &st) == 0 && st.st_size == 0 && st.st_blocks == 0)
+        return 0;
     return ftruncate(file.fd, size) == 0 ? 0 : -errno;
 }
 
