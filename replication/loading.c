@@ -58,20 +58,25 @@ struct loading_dir {
 
 /* --- One partition --- */
 
-/* Finds out which log is in the folder. The checkpoints may be about an earlier log of this
- * replica, and are then forgotten. 0, or -errno if the folder cannot be read now. */
-static int compare_made(struct replica_entry *e, const char *path)
+/* The checkpoints may be about an earlier log of this replica, and are then forgotten. */
+static void take_made(struct replica_entry *e, bool known, int64_t made_ms)
 {
     struct checkpointed *said = &e->checkpointed;
+    if (known && said->first_offset != INT64_MAX && said->made_ms != made_ms)
+        *said = (struct checkpointed){.first_offset = INT64_MAX};
+    said->made_ms = made_ms;
+    said->made_in = e->log_dir;
+}
+
+/* Finds out which log is in the folder. 0, or -errno if the folder cannot be read now. */
+static int compare_made(struct replica_entry *e, const char *path)
+{
     struct uuid id;
     int64_t made_ms;
     int err = partition_metadata_read(e->owner->fs, path, &id, &made_ms);
     if (err != 0 && err != -ENOENT && err != -EBADMSG)
         return err;
-    if (err == 0 && said->first_offset != INT64_MAX && said->made_ms != made_ms)
-        *said = (struct checkpointed){.first_offset = INT64_MAX};
-    said->made_ms = made_ms;
-    said->made_in = e->log_dir;
+    take_made(e, err == 0, made_ms);
     return 0;
 }
 
@@ -105,7 +110,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     log_config.cleaned_offset = said->cleaned_offset;
     log_config.canceled = atomic_load(&rs->loaded) ? NULL : &rs->load_canceled;
     replica_folder(e, path);
-    int rc = compare_made(e, path);
+    int rc = log_config.identified ? 0 : compare_made(e, path);
     if (rc != 0)
         return fs_is_short(rc) ? ERR_REPLICA_NOT_AVAILABLE : ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = check_start(rs->fs, path, said);
@@ -119,8 +124,10 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
         log_close(log);
         return err;
     }
+    struct partition_config kept = *config;
+    kept.log.identified = false; /* a move opens another folder with these settings */
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
-                                      e->base.index, config, log, said->high_watermark);
+                                      e->base.index, &kept, log, said->high_watermark);
     size_t snapshots = log->snapshots.count;
     e->as_closed = dir->clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
                    log->snapshots.items[snapshots - 1] == log_end_offset(log);
@@ -309,6 +316,9 @@ static enum error_code open_folder(struct loading *l, int log_dir, const char *n
     struct partition_config config = config_without_role();
     struct replica_entry *e = replica_entry_new(rs, log_dir, topic, id, index);
     e->checkpointed = checkpoints_of(&rs->dirs[log_dir], topic, index, id);
+    config.log.identified = rc == 0;
+    if (rc == 0)
+        take_made(e, true, made);
     enum error_code err = replica_open_log(e, &config);
     if (err == ERR_OPERATION_NOT_ATTEMPTED) {
         replica_unref(&e->base);

@@ -47,6 +47,8 @@ struct log_config {
     int64_t cleaned_offset;
     /* Only for log_open(), which stops early when it is set; may be NULL. */
     const atomic_bool *canceled;
+    /* Only for log_open(): the caller has just found the topic's id in partition.metadata. */
+    bool identified;
     bool delete_enabled;  /* cleanup.policy has delete */
     bool compact_enabled; /* cleanup.policy has compact */
     /* preallocate: a new segment reserves its disk blocks at once. */

@@ -68,6 +68,9 @@ struct log {
     int64_t epochs_put;    /* how often the epochs' file was written without a sync */
     int64_t epochs_synced; /* which of these writes is on disk */
     bool epochs_noted;     /* recovery: the batches have epochs that the file lacks */
+    bool has_indexes;      /* recovery: the folder had any file named *index */
+    bool has_checkpoints;  /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
+    bool has_epochs;       /* recovery: the same for LOG_EPOCHS_FILE */
     bool reindexed;        /* recovery: indexes were damaged or missing */
     int64_t txns_from;     /* recovery: transaction indexes from this offset on are rebuilt */
     /* How often it was truncated; a flush that began before the last truncation does not count. */

@@ -70,6 +70,11 @@ static int take_file(void *arg, const char *name)
     log_path(log, name, path);
     if (ends_with(name, ".deleted") || ends_with(name, ".tmp") || ends_with(name, ".cleaned"))
         return log->fs->remove(log->fs->arg, path);
+    /* A start with many logs would spend much of its time on looking for missing files. */
+    log->has_indexes |= ends_with(name, "index");
+    log->has_checkpoints |=
+        strcmp(name, LOG_START_FILE) == 0 || strcmp(name, LOG_TRUNCATION_FILE) == 0;
+    log->has_epochs |= strcmp(name, LOG_EPOCHS_FILE) == 0;
     if (log_parse_name(name, ".snapshot", &offset))
         vec_push(&log->snapshots, offset);
     if (!log_parse_name(name, ".log", &offset))
@@ -152,8 +157,9 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t crc_fro
     int64_t position = 0, file_size = seg->size;
     uint8_t *chunk = mem_alloc(SEGMENT_CRC_CHUNK);
     log->txns_from = MIN(log->txns_from, seg->base_offset);
-    int err = index_forget(&seg->offsets);
-    if (err == 0)
+    bool forget = log->has_indexes || file_size > 0;
+    int err = forget ? index_forget(&seg->offsets) : 0;
+    if (err == 0 && forget)
         err = index_forget(&seg->times);
     seg->end_offset = seg->base_offset;
     seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
@@ -494,7 +500,7 @@ static int recover_producers(struct log *log, int64_t now_ms)
 
 static int load_epochs(struct log *log, bool *lost)
 {
-    int err = epochs_load(&log->epochs);
+    int err = log->has_epochs ? epochs_load(&log->epochs) : -ENOENT;
     *lost = err == -ENOENT || err == -EBADMSG;
     return *lost ? 0 : err;
 }
@@ -555,8 +561,9 @@ static bool lost_its_end(const struct log *log, int64_t recovery_point, int64_t 
 static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost,
                                    int64_t recovery_point, int64_t now_ms)
 {
-    int64_t first, start;
-    int err = log_read_number(log->fs, log->dir, LOG_START_FILE, 0, &start);
+    int64_t first, start = 0;
+    int err =
+        log->has_checkpoints ? log_read_number(log->fs, log->dir, LOG_START_FILE, 0, &start) : 0;
     if (err == 0 &&
         lost_its_end(log, recovery_point, log->segments.count > 0 ? log_end_offset(log) : start))
         return ERR_CORRUPT_MESSAGE;
@@ -582,9 +589,9 @@ static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost
 static enum error_code open_folder(struct log *log, bool clean, int64_t recovery_point,
                                    int64_t now_ms)
 {
-    int64_t truncated_to;
+    int64_t truncated_to = INT64_MAX;
     bool epochs_lost = false;
-    enum error_code code = take_folder(log, now_ms);
+    enum error_code code = log->config.identified ? ERR_NONE : take_folder(log, now_ms);
     if (code != ERR_NONE)
         return code;
     int err = compact_finish_swap(log->fs, log->dir);
@@ -595,7 +602,7 @@ static enum error_code open_folder(struct log *log, bool clean, int64_t recovery
     }
     if (err == 0)
         err = log->fs->list(log->fs->arg, log->dir, take_file, log);
-    if (err == 0)
+    if (err == 0 && log->has_checkpoints)
         err = log_read_number(log->fs, log->dir, LOG_TRUNCATION_FILE, INT64_MAX, &truncated_to);
     if (err == 0)
         err = load_epochs(log, &epochs_lost);
@@ -627,6 +634,7 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
     epochs_init(&log->epochs, fs, path);
     enum error_code err = open_folder(log, clean, recovery_point, now_ms);
     log->config.canceled = NULL;
+    log->config.identified = false;
     if (err == ERR_KAFKA_STORAGE_ERROR && !log->failed && fs_is_short(log->refused))
         err = ERR_REPLICA_NOT_AVAILABLE;
     if (err == ERR_NONE)
