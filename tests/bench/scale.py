@@ -173,7 +173,7 @@ def main() -> None:
         measure, sizes = PARTS[part]
         with (tempfile.TemporaryDirectory(prefix="bench-scale-", dir=args.dir) as folder,
               Cluster(pathlib.Path(folder) / "cluster",
-                      group_initial_rebalance_delay_ms=1000) as cluster):
+                      group_initial_rebalance_delay_ms=0) as cluster):
             measure(cluster, [size for size in sizes if size <= args.most])
     if args.plot:
         args.plot.write_text(scale_plot.svg(results), encoding="utf-8")

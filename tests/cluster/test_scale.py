@@ -1,5 +1,8 @@
 """Work does not grow with what merely exists. These tests count; tests/bench/scale measures."""
 import contextlib
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -19,7 +22,7 @@ READS = "kafka_server_brokertopicmetrics_totalfetchrequests_total"
 def settings():
     """A follower whose wake-up is lost waits longer than any test."""
     return {"replica_fetch_wait_max_ms": 200_000, "replica_lag_time_max_ms": 300_000,
-            "group_initial_rebalance_delay_ms": 500}
+            "group_initial_rebalance_delay_ms": 0}
 
 
 @pytest.fixture(scope="module")
@@ -125,3 +128,15 @@ def test_the_next_coordinator_has_a_large_group_as_it_was(shared, idle):
             assert consumer_groups.heartbeat(conn, "moving", member.name, -1).error == 0
     _, parts = tables_of(shared, second)[1]["group_parts"]
     assert "moving" not in {group for group, *_ in parts}
+
+
+def test_a_stop_does_not_wait_for_the_replicas_of_a_large_new_topic(make_cluster):
+    cluster = make_cluster(1)
+    with cluster.connect(1) as conn, ThreadPoolExecutor() as pool:
+        pool.submit(api.create_topics, conn, [api.topic_spec("wide", 10_000)])
+        until((cluster.data(1) / "wide-0").exists, what="the first replica")
+        cluster.wanted_down.add(1)
+        os.kill(cluster.pid(1), signal.SIGTERM)
+        until(lambda: cluster.pid(1) is None, what="the node's end")
+    assert not (cluster.data(1) / "wide-9999").exists()
+    assert (cluster.data(1) / ".kafka_cleanshutdown").exists()

@@ -33,7 +33,11 @@ class ClassicGroup:
         self.name = name
         self.conns = [stack.enter_context(cluster.connect(node, timeout_s=120))
                       for _ in range(size)]
-        self.ids = [groups.join_group(conn, name, session_ms=LONG_MS).member for conn in self.conns]
+        # The first generation would not wait for all. Later ones wait for each id that is out.
+        first = until(lambda: groups.join_group(self.conns[0], name, session_ms=LONG_MS).member)
+        groups.join_group(self.conns[0], name, first, session_ms=LONG_MS, rebalance_ms=LONG_MS)
+        self.ids = [first, *(groups.join_group(conn, name, session_ms=LONG_MS).member
+                             for conn in self.conns[1:])]
         self.rounds = 0
         self.rebalance()
 

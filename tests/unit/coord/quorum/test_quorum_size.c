@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "coord/metadata/level.h"
+#include "coord/quorum/quorum_internal.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
 #define BYTES_MAX (1 << 20)
@@ -14,7 +15,7 @@
 static char note[4000];
 
 /* Alone in its quorum. */
-static struct quorum *start(const char *dir)
+static struct quorum *start(const char *dir, int threshold, int trailing)
 {
     struct quorum_voter alone = {1, "127.0.0.1:1"};
     struct quorum_options o = {.node_id = 1,
@@ -25,8 +26,8 @@ static struct quorum *start(const char *dir)
                                .voters = &alone,
                                .voters_count = 1,
                                .voter = true,
-                               .snapshot_threshold = 20,
-                               .snapshot_trailing = 5,
+                               .snapshot_threshold = threshold,
+                               .snapshot_trailing = trailing,
                                .metadata_bytes_max = BYTES_MAX};
     struct quorum *q;
     struct quorum_status s = {0};
@@ -139,7 +140,7 @@ static void full_metadata_grows_no_more_and_all_else_goes_on(void **unused)
     int64_t bytes, most;
     assert_non_null(mkdtemp(dir));
     memset(note, 'x', sizeof(note));
-    struct quorum *q = start(dir);
+    struct quorum *q = start(dir, 20, 5);
     fill(q);
     int groups = commit_all(q, 0);
     assert_true(groups >= 4);
@@ -150,7 +151,7 @@ static void full_metadata_grows_no_more_and_all_else_goes_on(void **unused)
     quorum_stop(q);
     quorum_free(q);
 
-    q = start(dir);
+    q = start(dir, 20, 5);
     assert_int_equal(commit(q, 0, 3), ERR_NONE);
     for (int i = 0; i < groups; i++)
         forget(q, i);
@@ -164,10 +165,33 @@ static void full_metadata_grows_no_more_and_all_else_goes_on(void **unused)
     assert_int_equal(system(command), 0);
 }
 
+static void fewer_entries_stay_behind_a_snapshot_if_they_are_large(void **unused)
+{
+    (void)unused;
+    char dir[] = "quorum-size-XXXXXX", command[64];
+    assert_non_null(mkdtemp(dir));
+    struct quorum *q = start(dir, 150, 1000);
+    fill(q);
+    for (int i = 0; i < 160; i++)
+        assert_int_equal(commit(q, 0, i), ERR_NONE); /* 200 KB each */
+    quorum_stop(q);
+    assert_in_range(q->raft.legacy.snapshot_trailing, 50, 100);
+    quorum_free(q);
+    q = start(dir, 20, 1000); /* the next snapshot wants more entries than are left */
+    for (int i = 0; i < 30; i++)
+        assert_int_equal(commit(q, 0, i), ERR_NONE);
+    quorum_stop(q);
+    assert_int_equal(q->raft.legacy.snapshot_trailing, 1000);
+    quorum_free(q);
+    snprintf(command, sizeof(command), "rm -r %s", dir);
+    assert_int_equal(system(command), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(full_metadata_grows_no_more_and_all_else_goes_on),
+        cmocka_unit_test(fewer_entries_stay_behind_a_snapshot_if_they_are_large),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
