@@ -69,6 +69,8 @@ AUDIT(delete_groups)
 /* A tool names a static member by its instance id alone. */
 AUDIT(leave_group)
 {
+    if (out->error_code == ERR_NONE && out->members_count == 0)
+        return;
     for (int i = 0; i < in->members_count; i++) {
         if (in->members[i].member_id.size > 0)
             continue;

@@ -238,7 +238,8 @@ def test_a_drain_tells_what_stops_it(shared):
     shared.start(3)
     assert command(shared, "drain", 4).returncode == 0
     assert says(shared, "drain 4", "is drained and unregistered") == 0
-    assert "change made operation=DrainBroker" in shared.log(1)
+    changes = re.findall(r'change made operation=DrainBroker .* change="(.*)"', shared.log(1))
+    assert (changes[0], changes[-1]) == ("drain=true", "registered=false")
 
 
 def test_nodes_with_certificates_and_acls_share_their_events(make_cluster):
