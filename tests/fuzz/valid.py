@@ -23,6 +23,10 @@ CONSUMER = {"ConsumerGroupHeartbeat": 40, "JoinGroup": 2, "SyncGroup": 2}
 TOPICS = [f"topic-{n}" for n in range(6)]
 GROUPS = [f"group-{n}" for n in range(6)]
 TXN_IDS = [f"txn-{n}" for n in range(8)]
+QUESTIONS = {"resource": ("", "topic", "group", "broker", "drain"),
+             "subject": ("", "1", "1", "9" * 30, "'\0", *TOPICS[:3], *GROUPS[:3]),
+             "kinds": ("", "", "group, topic,", "none"),
+             "cursor": ("", "", "n0", "o5_1.20", "n0_1.", "o" + "9" * 30)}
 # What a usual client does before: (the request, what it learns by it).
 BEFORE = {**dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"),
                           ("InitProducerId", "producer_id")),
@@ -96,6 +100,7 @@ class Visitor:
         self.apis = {name: (max(served[api.key][0], api.versions[0]), served[api.key][1])
                      for name, api in APIS.items()
                      if api.key in served and name not in EXCLUDED}
+        self.apis.update(ListEvents=(0, 0), Explain=(0, 0))  # ApiVersions does not list them
         self.begin()
 
     def begin(self):
@@ -155,6 +160,8 @@ class Visitor:
     def element(self, field, place, out, above):
         if field.struct is not None:
             return self.struct(field.struct, out)
+        if self.asked in ("ListEvents", "Explain") and field.name in QUESTIONS:
+            return self.rng.choice(QUESTIONS[field.name])
         if field.type == "string":
             value = self.string(SAME_AS.get(field.name, field.name), place, out, above)
         elif field.type == "uuid":
