@@ -46,7 +46,8 @@ static int duration_read(const char **at, int64_t *ms)
             unit++;
         if (unit == ARRAY_COUNT(UNITS))
             return -EINVAL;
-        sum += number * UNITS[unit].ms;
+        if (__builtin_add_overflow(sum, number * UNITS[unit].ms, &sum))
+            return -EINVAL;
         *at = end + strlen(UNITS[unit].name);
     } while (isdigit((unsigned char)**at));
     *ms = sum;
@@ -114,7 +115,7 @@ static int time_read(const char **at, int64_t now_ms, int64_t *ms)
     if (**at == '-') {
         ++*at;
         int rc = duration_read(at, ms);
-        *ms = now_ms - *ms;
+        *ms = rc == 0 ? now_ms - *ms : 0;
         return rc;
     }
     size_t size = strspn(*at, "0123456789");
@@ -147,7 +148,7 @@ static int times_read(const char *at, int64_t now_ms, struct range *r)
     }
     const char *again = at;
     if (duration_read(&at, &to) == 0 && *at == '\0')
-        to += from;
+        to = from > INT64_MAX - to ? INT64_MAX : from + to;
     else if (time_read(&again, now_ms, &to) < 0 || *again != '\0')
         return -EINVAL;
     r->to = (struct position){POSITION_TIME, to};
@@ -176,7 +177,8 @@ int range_read(const char *text, int64_t now_ms, struct range *r)
     char *end;
     errno = 0;
     long long value = strtoll(number, &end, 10);
-    if (end == number || *end != '\0' || errno != 0 || isspace((unsigned char)*number))
+    if (end == number || *end != '\0' || errno != 0 || value == INT64_MIN ||
+        isspace((unsigned char)*number))
         return -EINVAL;
     if (stops)
         r->to = (struct position){POSITION_TIME, value};
