@@ -26,7 +26,8 @@ struct question {
 
 struct leader {
     int32_t id;
-    struct client *client; /* NULL: its address is not known */
+    struct client *client;  /* NULL: its address is not known */
+    struct client *as_node; /* for RecordTimes, which the inter-broker listener may refuse */
     VEC(struct survey_partition *) partitions;
     VEC(struct survey_offset *) lagging;
 };
@@ -348,8 +349,11 @@ static void times_begin(void *arg)
             vec_push(&leader_find(s, o->partition->leader)->lagging, o);
     FOR_EACH (leader, s->leaders.items, s->leaders.count) {
         struct leader *l = *leader;
+        if (!peers_connect_as_node(s->from.peers, s->thread, image_find_broker(s->img, l->id),
+                                   "millrace-metrics", &l->as_node))
+            continue;
         for (size_t i = 0; i < l->lagging.count; i += QUESTION_MAX)
-            times_ask(s, l->client, l->lagging.items + i,
+            times_ask(s, l->as_node, l->lagging.items + i,
                       (int)MIN(l->lagging.count - i, (size_t)QUESTION_MAX));
     }
     s->next = own_times_begin;
@@ -363,6 +367,7 @@ static void survey_destroy(struct survey *s)
     FOR_EACH (leader, s->leaders.items, s->leaders.count) {
         struct leader *l = *leader;
         client_free(l->client);
+        client_free(l->as_node);
         vec_deinit(&l->partitions);
         vec_deinit(&l->lagging);
         free(l);
