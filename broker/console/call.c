@@ -9,14 +9,17 @@
 #include "broker/console/login.h"
 #include "coord/metadata/image_access.h"
 #include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "proto/base/map.h"
 #include "proto/codec.h"
 #include "proto/utf8.h"
 
-#define STREAMS_MAX    32
-#define SILENCE_MS     2000 /* a blank line then keeps proxies open, and finds lost clients */
-#define PAUSE_MS_MAX   100
-#define GZIP_BYTES_MIN 1024
-#define GZIP_LEVEL     1
+#define STREAMS_MAX      32
+#define SILENCE_MS       2000 /* a blank line then keeps proxies open, and finds lost clients */
+#define PAUSE_MS_MAX     100
+#define REFUSAL_EVERY_MS 600000
+#define GZIP_BYTES_MIN   1024
+#define GZIP_LEVEL       1
 
 /* --- Errors --- */
 
@@ -106,17 +109,34 @@ bool call_may(struct call *c, enum acl_resource resource, struct slice name,
            (access_decide(&rules, permits_client(c->permits), resource, name) & ACCESS(operation));
 }
 
+/* It is the line that handlers log, so it gets into the audit. A page asks again and again. */
+static void refusal_log(struct call *c, enum acl_resource resource, struct slice name,
+                        enum acl_operation operation)
+{
+    uint32_t hash = hash_bytes(buffer_slice(&c->message)) ^ hash_bytes(c->address);
+    uint32_t mark = hash + (uint32_t)(clock_monotonic_ms() / REFUSAL_EVERY_MS);
+    if (atomic_exchange(&c->console->refusals[hash % ARRAY_COUNT(c->console->refusals)], mark) !=
+        mark)
+        LOG_INFO("access denied",
+                 "principal=" SLICE_FMT " address=" SLICE_FMT " api=%s operation=%s resource=%s "
+                 "name=" SLICE_FMT,
+                 SLICE_ARG(permits_client(c->permits)->principal), SLICE_ARG(c->address), "Console",
+                 acl_operation_name(operation), acl_resource_name(resource), SLICE_ARG(name));
+}
+
 bool call_needs(struct call *c, enum acl_resource resource, struct slice name,
                 enum acl_operation operation)
 {
     enum error_code err = resource == ACL_TOPIC   ? ERR_TOPIC_AUTHORIZATION_FAILED
                           : resource == ACL_GROUP ? ERR_GROUP_AUTHORIZATION_FAILED
                                                   : ERR_CLUSTER_AUTHORIZATION_FAILED;
-    if (call_ok(c) && !call_may(c, resource, name, operation))
-        call_fail(c, err, "User:" SLICE_FMT " needs an ACL that allows %s on %s " SLICE_FMT ".",
-                  SLICE_ARG(c->user), acl_operation_name(operation), acl_resource_name(resource),
-                  SLICE_ARG(name));
-    return call_ok(c);
+    if (!call_ok(c) || call_may(c, resource, name, operation))
+        return call_ok(c);
+    call_fail(c, err, "User:" SLICE_FMT " needs an ACL that allows %s on %s " SLICE_FMT ".",
+              SLICE_ARG(c->user), acl_operation_name(operation), acl_resource_name(resource),
+              SLICE_ARG(name));
+    refusal_log(c, resource, name, operation);
+    return false;
 }
 
 bool call_needs_cluster(struct call *c, enum acl_operation operation)

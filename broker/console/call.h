@@ -31,6 +31,7 @@ struct console {
     _Atomic int calls, streams; /* streams are calls, too */
     _Atomic bool querying;      /* SQL runs */
     _Atomic bool stopping;
+    _Atomic uint32_t refusals[256]; /* hashes of those that were logged lately */
 };
 
 struct call {

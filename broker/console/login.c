@@ -128,8 +128,10 @@ static void failure_note(struct call *c, struct slice user)
     int64_t failures = login_failures_note(l->failures, c->address, user, now_ms);
     if (failures > 0)
         LOG_WARN("a client could not log in",
-                 "peer=" SLICE_FMT " listener=HTTP user=\"" SLICE_FMT "\" failures=%lld",
-                 SLICE_ARG(c->peer), SLICE_ARG(user), (long long)failures);
+                 "peer=" SLICE_FMT " listener=HTTP user=\"" SLICE_FMT
+                 "\" reason=\"%s\" failures=%lld",
+                 SLICE_ARG(c->peer), SLICE_ARG(user),
+                 "the password is wrong, or there is no such user", (long long)failures);
     call_fail(c, ERR_SASL_AUTHENTICATION_FAILED, "The user name or the password is wrong.");
 }
 
