@@ -416,20 +416,20 @@ def test_a_node_without_a_quorum_lives_but_is_not_ready(shared, api):
 
 
 def test_a_node_stops_under_a_tail_and_comes_back_read_only_or_without_a_console(shared, topic):
-    api = Api(shared, 2)
+    api = Api(shared, 1)
     with api.lines(f"topics/{topic}/messages/tail"):
-        shared.stop(2)
-    assert "stopped" in shared.log(2).splitlines()[-1]
-    shared.start(2, env={"KAFKA_HTTP_CONSOLE": "read", "KAFKA_HTTP_CONSOLE_OPEN": "true"})
-    assert Api(shared, 2, X_Forwarded_For="192.0.2.1").get("session")["read_only"]
+        shared.stop(1)
+    assert "stopped node_id=1" in shared.log(1)
+    shared.start(1, env={"KAFKA_HTTP_CONSOLE": "read", "KAFKA_HTTP_CONSOLE_OPEN": "true"})
+    assert Api(shared, 1, X_Forwarded_For="192.0.2.1").get("session")["read_only"]
     for method, pattern, _ in api.routes():
         path, body, query = example(method, pattern)
         assert (api.refusal(method, path, body, **query) == (403, "POLICY_VIOLATION")) == \
             (method != "GET" and pattern not in ("session", "sql"))
-    shared.stop(2)
-    shared.start(2, env={"KAFKA_HTTP_CONSOLE": "off"})
+    shared.stop(1)
+    shared.start(1, env={"KAFKA_HTTP_CONSOLE": "off"})
     assert [probe(api, path) for path in ("/", "/api/v1/topics", "/metrics")] == [404, 404, 200]
-    until(lambda: Api(shared).all("brokers")[1]["disk_total_bytes"])
+    until(lambda: Api(shared, 3).all("brokers")[0]["disk_total_bytes"])
 
 
 def test_a_broker_is_drained(make_cluster):

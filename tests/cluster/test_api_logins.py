@@ -1,0 +1,218 @@
+"""The console's API on a cluster with passwords, certificates and ACLs."""
+import ssl
+import uuid
+
+import pytest
+from cluster_fixtures import clusters
+from console_api import Api, example
+from messages import ask
+from metrics import scrape, value
+from millrace_cluster import until
+from raw.wire import Connection
+from tokens import Issuer
+
+ADMIN = f"admin:{uuid.uuid4().hex}"
+PASSWORD = "ä pass:word"
+NO_LOGIN = (401, "SASL_AUTHENTICATION_FAILED")
+NO_TOPIC = (403, "TOPIC_AUTHORIZATION_FAILED")
+TOO_MUCH = (429, "THROTTLING_QUOTA_EXCEEDED")
+
+
+@pytest.fixture(name="issuer", scope="module")
+def _issuer(tmp_path_factory):
+    return Issuer(tmp_path_factory.mktemp("issuer"))
+
+
+@pytest.fixture(name="closed", scope="module")
+def _closed(tmp_path_factory, request, issuer):
+    made = clusters(tmp_path_factory.mktemp("closed"), lambda: request.session.testsfailed)
+    cluster = next(made)(0, **issuer.settings(), **{
+        "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
+        "super.users": "User:admin;User:CN=admin",
+        "create.users": f"SCRAM-SHA-512=[name=admin,password={ADMIN.partition(':')[2]}]"})
+    try:
+        cluster.run("--secure", "up", 3)
+        admin = Api(cluster, login=ADMIN)
+        admin.do("POST", "topics", {"name": "example", "partitions": 3})
+        admin.do("POST", "groups/example/offsets",
+                 {"to": "oldest", "topic": "example", "dry_run": False})
+        yield cluster
+    finally:
+        next(made, None)
+
+
+@pytest.fixture(name="admin")
+def _admin(closed):
+    return Api(closed, login=ADMIN)
+
+
+@pytest.fixture(name="user")
+def _user(admin):
+    name = uuid.uuid4().hex
+    admin.do("PUT", f"users/{name}", {"password": PASSWORD})
+    return name
+
+
+@pytest.fixture(name="api")
+def _api(closed, user):
+    return Api(closed, login=f"{user}:{PASSWORD}")
+
+
+def allow(admin, user, operation, name="example", kind="TOPIC", **more):
+    acl = {"principal": f"User:{user}", "resource_type": kind, "name": name,
+           "operation": operation, **more}
+    admin.do("POST", "acls", acl)
+    return acl
+
+
+def tls(cluster, name=None):
+    context = ssl.create_default_context(cafile=cluster.dir / "certificates" / "authority.pem")
+    context.check_hostname = False
+    if name:
+        context.load_cert_chain(cluster.dir / "certificates" / f"{name}.pem")
+    return context
+
+
+def cookie_of(api, user):
+    with api.open("POST", "/api/v1/session", {"user": user, "password": PASSWORD}) as answer:
+        assert answer.status == 200
+        return answer.headers["Set-Cookie"]
+
+
+def test_no_route_serves_without_a_login_or_without_acls(closed, api):
+    stranger = Api(closed)
+    for method, pattern, operation in api.routes():
+        path, body, query = example(method, pattern)
+        if pattern in ("session", "openapi.json"):
+            assert operation["security"] == []
+            continue
+        assert stranger.refusal(method, path, body, **query) == NO_LOGIN, pattern
+        status, answer = api.ask(method, path, body, **query)
+        if method == "GET" and pattern in ("topics", "groups", "partitions"):
+            assert answer["total"] == 0
+        else:
+            assert status == 403 and answer["error"].endswith("AUTHORIZATION_FAILED"), pattern
+
+
+def test_who_may_only_describe_changes_nothing_and_reads_no_records(admin, user, api):
+    for kind, name in ("TOPIC", "*"), ("GROUP", "*"), ("CLUSTER", "kafka-cluster"):
+        allow(admin, user, "DESCRIBE", name, kind)
+    for method, pattern, _ in api.routes():
+        path, body, query = example(method, pattern)
+        allowed = method == "GET" and "messages" not in pattern and "settings" not in pattern
+        if pattern != "session":
+            assert api.ask(method, path, body, **query)[0] == (200 if allowed else 403), pattern
+
+
+def test_other_brokers_see_the_callers_name_and_address(admin, user, api):
+    path = "topics/example/messages"
+    allow(admin, user, "DESCRIBE")
+    allow(admin, user, "WRITE", host="192.0.2.1")
+    assert {api.refusal("POST", path, {"partition": p}) for p in range(3)} == {NO_TOPIC}
+    allow(admin, user, "WRITE", host="127.0.0.1")
+    assert [api.do("POST", path, {"partition": p})["partition"] for p in range(3)] == [0, 1, 2]
+    assert admin.get("acls/check", principal=f"User:{user}", resource_type="topic",
+                     name="example", host="127.0.0.1")["allowed"] == ["WRITE", "DESCRIBE"]
+
+
+def test_a_group_does_not_show_topics_that_are_hidden(admin, user, api):
+    allow(admin, user, "DESCRIBE", kind="GROUP")
+    assert api.get("groups/example")["offsets"] == api.all("groups")[0]["topics"] == []
+
+
+def test_a_change_is_audited_under_the_callers_name(admin, user, api):
+    allow(admin, user, "CREATE", user)
+    api.do("POST", "topics", {"name": user})
+    until(lambda: (f"User:{user}", "127.0.0.1") in
+          [(e["principal"], e["address"]) for e in admin.all("events", kind="topic", subject=user)])
+
+
+def test_a_refusal_by_the_console_itself_is_audited(admin, user, api):
+    assert api.refusal("GET", f"topics/{user}") == NO_TOPIC
+    until(lambda: f"User:{user}" in [e["principal"] for e in admin.all("events", kind="denied")])
+
+
+def test_quotas_hold_for_sending_and_for_searching(closed, admin, user, api):
+    path = "topics/example/messages"
+    with Connection(closed.address(1), tls=tls(closed, "admin")) as conn:
+        ask(conn, "AlterClientQuotas", 1, entries=[{
+            "entity": [{"entity_type": "user", "entity_name": user}],
+            "ops": [{"key": f"{side}_byte_rate", "value": 100.0}
+                    for side in ("producer", "consumer")]}])
+    allow(admin, user, "ALL")
+    api.do("POST", path, {"value": "x" * 60000})
+    assert api.get(path)["items"]
+    assert api.refusal("POST", path, {}) == api.refusal("GET", path) == TOO_MUCH
+    assert admin.get(path)["items"]
+
+
+def test_a_tail_ends_with_its_acl(admin, user, api):
+    acl = allow(admin, user, "READ")
+    assert len(admin.all("acls", filter=user)) == 1
+    with api.lines("topics/example/messages/tail") as tail:
+        assert admin.do("DELETE", "acls", **acl) == {"deleted": 1}
+        assert [line["error"] for line in tail] == [NO_TOPIC[1]]
+
+
+@pytest.mark.parametrize("end", ["logout", "new password", "deleted user"])
+def test_a_session_and_its_tail_end(closed, admin, user, end):
+    allow(admin, user, "READ")
+    cookie = cookie_of(Api(closed), user)
+    assert cookie.endswith("; HttpOnly; SameSite=Strict")
+    browser = Api(closed, Cookie="other=1; " + cookie.partition(";")[0])
+    assert browser.get("session")["user"] == user
+    with browser.lines("topics/example/messages/tail") as tail:
+        {"logout": lambda: browser.do("DELETE", "session"),
+         "new password": lambda: admin.do("PUT", f"users/{user}", {"password": "other"}),
+         "deleted user": lambda: admin.do("DELETE", f"users/{user}")}[end]()
+        assert [line["error"] for line in tail] == [NO_LOGIN[1]]
+    assert browser.refusal("GET", "topics") == NO_LOGIN
+
+
+def test_wrong_passwords_are_slowed_down_and_tell_nothing(closed, admin, user, api):
+    unknown = Api(closed, login='no"body\nINFO forged:x').ask("GET", "topics")
+    for i in range(5):
+        assert Api(closed, login=f"{user}:{i}").ask("GET", "topics") == unknown
+    assert api.refusal("GET", "topics") == TOO_MUCH
+    assert admin.get("session")["user"] == "admin"
+    assert f'user="{user}"' in closed.log(1) and "\nINFO forged" not in closed.log(1)
+
+
+def test_a_web_token_logs_in(closed, issuer):
+    def with_token(seconds):
+        return Api(closed, Authorization=f"Bearer {issuer.token('robot', seconds)}")
+    assert with_token(600).get("session")["user"] == "robot"
+    assert with_token(-600).refusal("GET", "topics") == NO_LOGIN
+
+
+def test_metrics_have_the_lag_in_seconds_of_other_leaders(closed, admin):
+    for partition in range(3):
+        admin.do("POST", "topics/example/messages", {"partition": partition})
+    found = scrape(closed, 1)
+    assert None not in [value(found, "kafka_consumergroup_lag_seconds", consumergroup="example",
+                              topic="example", partition=partition) for partition in "012"]
+
+
+def test_https_takes_passwords_and_marks_the_cookie(closed, user):
+    closed.stop(1)
+    closed.start(1, env={"KAFKA_HTTP_LISTENER": f"https://127.0.0.1:{Api(closed, 1).port}",
+                         "KAFKA_LISTENER_NAME_HTTPS_SSL_CLIENT_AUTH": "none"})
+    with pytest.raises(OSError):
+        Api(closed, 1).get("session")
+    api, path = Api(closed, 1, ADMIN, tls(closed)), "topics/example/messages"
+    assert cookie_of(Api(closed, 1, tls=tls(closed)), user).endswith("; Secure")
+    with api.lines(f"{path}/tail", whole=True) as tail:
+        until(lambda: api.ask("POST", path, {"value": "x" * 900000})[0] == 200)
+        assert len(next(tail)["value"]) == 900000
+        closed.stop(1)
+    closed.start(1)
+
+
+def test_a_cluster_that_wants_certificates_wants_them_for_the_console(make_cluster):
+    cluster = make_cluster(0, **{"listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL",
+                                 "listener.name.https.ssl.client.auth": "requested"})
+    cluster.settings["http.listener"] = f"https://127.0.0.1:{cluster.port + 500}"
+    cluster.run("--secure", "up", 1)
+    assert Api(cluster, tls=tls(cluster, "admin")).get("session")["user"] == "CN=admin"
+    assert Api(cluster, tls=tls(cluster, "client")).refusal("GET", "topics/x") == NO_TOPIC
+    assert Api(cluster, tls=tls(cluster)).refusal("GET", "topics") == (403, "POLICY_VIOLATION")

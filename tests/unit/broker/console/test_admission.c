@@ -1,0 +1,96 @@
+/* Hosts, origins, wrong passwords and sessions. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "broker/console/attempts.h"
+#include "broker/console/guard.h"
+#include "broker/console/sessions.h"
+
+static void only_addresses_and_known_names_are_ours(void **state)
+{
+    (void)state;
+    static const char NAMES[] = ",kafka1,, proxy.test:8443 ,*.inner.test";
+    static const char *const OURS[] = {"127.0.0.1:9644", "192.0.2.1",  "[::1]:1",       "LocalHost",
+                                       "kafka1.:80",     "proxy.test", "a.b.inner.test"};
+    static const char *const FOREIGN[] = {
+        "",        ".",     ":80",        "127.0.0.1.other.test", "localhost.other.test",
+        "xkafka1", "kafka", "inner.test", "winner.test"};
+    FOR_EACH (host, OURS, ARRAY_COUNT(OURS))
+        assert_true(guard_host_is_ours(*host, NAMES));
+    FOR_EACH (host, FOREIGN, ARRAY_COUNT(FOREIGN))
+        assert_false(guard_host_is_ours(*host, NAMES));
+}
+
+static void another_port_is_another_origin(void **state)
+{
+    (void)state;
+    assert_false(guard_is_cross_site(NULL, NULL, "localhost:1"));
+    assert_false(guard_is_cross_site(NULL, "http://localhost:1", "localhost:1"));
+    assert_false(guard_is_cross_site("same-origin", "https://localhost", "behind-a-proxy"));
+    assert_true(guard_is_cross_site(NULL, "http://localhost:12", "localhost:1"));
+    assert_true(guard_is_cross_site("cross-site", NULL, "localhost:1"));
+    assert_true(guard_is_json("Application/JSON; charset=utf-8"));
+    assert_false(guard_is_json("text/plain; application/json"));
+}
+
+static void only_loopback_is_this_machine(void **state)
+{
+    (void)state;
+    assert_true(guard_is_loopback("127.0.0.2") && guard_is_loopback("::1"));
+    assert_false(guard_is_loopback("192.0.2.127") || guard_is_loopback("::12"));
+}
+
+static void a_guesser_waits_and_the_user_elsewhere_does_not(void **state)
+{
+    (void)state;
+    static struct attempts a;
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(attempts_wait_ms(&a, SLICE("there"), SLICE("u"), 1000), 0);
+        attempts_failed(&a, SLICE("there"), SLICE("u"), 1000);
+    }
+    assert_int_equal(attempts_wait_ms(&a, SLICE("there"), SLICE("u"), 1000), 30000);
+    assert_int_equal(attempts_wait_ms(&a, SLICE("there"), SLICE("u"), 31000), 0);
+    assert_int_equal(attempts_wait_ms(&a, SLICE("here"), SLICE("u"), 1000), 0);
+}
+
+static void changing_names_or_addresses_does_not_help_a_guesser(void **state)
+{
+    (void)state;
+    static struct attempts a;
+    for (int i = 0; i < 100; i++) {
+        attempts_failed(&a, SLICE("there"), slice_of(&i, sizeof(i)), 1000);
+        attempts_failed(&a, slice_of(&i, sizeof(i)), SLICE("u"), 1000);
+    }
+    assert_true(attempts_wait_ms(&a, SLICE("there"), SLICE("new"), 1000) > 0);
+    assert_true(attempts_wait_ms(&a, SLICE("new"), SLICE("u"), 1000) > 0);
+}
+
+static void a_session_lasts_twelve_hours_however_often_another_user_logs_in(void **state)
+{
+    (void)state;
+    struct sessions s = {0};
+    struct uuid id = {{1}};
+    sessions_add(&s, (struct session){.id = id, .user = mem_strdup("one")});
+    for (int i = 0; i <= SESSIONS_MAX; i++)
+        sessions_add(&s, (struct session){.user = mem_strdup("other")});
+    assert_non_null(sessions_find(&s, id, SESSION_MS - 1));
+    assert_null(sessions_find(&s, id, SESSION_MS));
+    sessions_deinit(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_addresses_and_known_names_are_ours),
+        cmocka_unit_test(another_port_is_another_origin),
+        cmocka_unit_test(only_loopback_is_this_machine),
+        cmocka_unit_test(a_guesser_waits_and_the_user_elsewhere_does_not),
+        cmocka_unit_test(changing_names_or_addresses_does_not_help_a_guesser),
+        cmocka_unit_test(a_session_lasts_twelve_hours_however_often_another_user_logs_in),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,48 @@
+/* The last hour of one measure. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "broker/inspect/series.h"
+
+static void the_last_hour_is_kept_also_when_steps_are_left_out(void **state)
+{
+    (void)state;
+    struct series s = {0};
+    int rings = 1;
+    for (int32_t now = 3; now < 3 * SERIES_STEPS; now += 3) {
+        series_set(&s, now, (float)now, &rings);
+        for (int32_t step = now - SERIES_STEPS + 1; step <= now; step++)
+            assert_int_equal((int)series_at(&s, step), step < 3 ? SERIES_UNKNOWN : step / 3 * 3);
+    }
+    series_deinit(&s, &rings);
+}
+
+static void only_a_changing_value_takes_a_ring(void **state)
+{
+    (void)state;
+    struct series first = {0}, second = {0};
+    int rings = 1;
+    series_set(&second, 1, 7, &rings);
+    series_set(&second, 2, 7, &rings);
+    series_set(&first, 1, 7, &rings);
+    series_set(&first, 3, 8, &rings);
+    series_set(&second, 3, 8, &rings);
+    assert_int_equal((int)series_at(&first, 2), 7);
+    assert_int_equal((int)series_at(&second, 2), SERIES_UNKNOWN);
+    assert_int_equal((int)series_at(&second, 3), 8);
+    series_set(&first, 3 + SERIES_STEPS, 8, &rings);
+    assert_int_equal(rings, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_hour_is_kept_also_when_steps_are_left_out),
+        cmocka_unit_test(only_a_changing_value_takes_a_ring),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
