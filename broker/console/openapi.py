@@ -99,7 +99,7 @@ WHERE = "oldest, newest, offset:N or time:T"
 BYTES = named("Bytes", {"anyOf": [maybe(TEXT), thing(base64=TEXT)]})
 HEADERS = said(many(many(BYTES)), "Pairs of a name and a value.")
 NEXT = said(maybe(TEXT), "Send it as `after` for the next page. Null: this is the last one.")
-LIMIT = {**INT, "minimum": 1, "maximum": 1000}
+LIMIT: Schema = {**INT, "minimum": 1, "maximum": 1000}
 PAGING = {"filter": said(TEXT, "A part of the name."), "after": TEXT,
           "limit": {**LIMIT, "default": 100}}
 DRY = {"dry_run": said(BOOL, "Checks the request, and changes nothing.")}
