@@ -217,7 +217,8 @@ static bool any_renewed(struct tls *t)
     bool any = false;
     for (size_t i = 0; i < ARRAY_COUNT(FILES); i++) {
         struct stat now;
-        const char *path = text_of(t, FILES[i]);
+        const char *path =
+            FILES[i] == CONFIG_SSL_KEYSTORE ? shown_of(t, FILES[i]) : text_of(t, FILES[i]);
         if (path == NULL || stat(path, &now) != 0)
             continue;
         any = any || now.st_mtim.tv_sec != t->renewed[i].tv_sec ||
@@ -258,6 +259,7 @@ int64_t tls_expires_s(struct tls *t)
 {
     struct tm end = {0};
     mutex_lock(&t->lock);
+    look_when_due(t); /* a listener may get no new connection for a long time */
     const X509 *own = SSL_CTX_get0_certificate(t->context);
     bool known = own != NULL && ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1;
     mutex_unlock(&t->lock);
