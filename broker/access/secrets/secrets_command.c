@@ -171,7 +171,7 @@ static bool is_plain(const char *password)
     for (const char *c = password; *c != '\0'; c++)
         if (*c < ' ' || *c > '~' || *c == '"' || *c == '\\')
             return false;
-    return *password != '\0';
+    return *password > ' ' && password[strlen(password) - 1] != ' ';
 }
 
 static int password_open(struct secrets *s)
@@ -185,7 +185,7 @@ static int password_open(struct secrets *s)
         return refuse("cannot read %s: %s", path, strerror(-rc));
     s->password[strcspn(s->password, "\r\n")] = '\0';
     if (!is_plain(s->password))
-        return refuse("%s has to be one line of ASCII, without \" and \\", path);
+        return refuse("%s needs a password in ASCII, without \", \\ and blanks at its ends", path);
     return 0;
 }
 
