@@ -12,6 +12,8 @@
 #
 #   docker compose exec broker-1 cat /etc/millrace/secrets/admin.properties
 #
+# The console takes the same password: http://127.0.0.1:9644 (another port: MILLRACE_CONSOLE).
+#
 # With MILLRACE_SECURITY=off, everybody may do everything without TLS. A cluster that last ran
 # without logins stays so until MILLRACE_SECURITY=on. See deploy/security.md.
 
@@ -58,7 +60,7 @@ services:
       KAFKA_NODE_ID: 1
       KAFKA_ADVERTISED_LISTENERS:
         INSIDE://broker-1:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9092
-    ports: ["${MILLRACE_BIND:-127.0.0.1}:9092:9092"]
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9092:9092", "127.0.0.1:${MILLRACE_CONSOLE:-9644}:9644"]
     volumes: [data-1:/var/lib/millrace, "secrets-1:/etc/millrace/secrets:ro"]
 
   broker-2:
@@ -125,7 +127,8 @@ services:
           echo "Everybody may do everything. MILLRACE_SECURITY=on changes that: deploy/security.md"
           rm -f data-?/.secured
           map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
-          settings="listener.security.protocol.map=$$map" ;;
+          settings="listener.security.protocol.map=$$map
+            $${SECURITY:+http.console.open=true}" ;;
         on)
           millrace secrets secrets $$(for n in 1 2 3 4; do echo "$$n@broker-$$n,$$HOST"; done)
           for data in data-?; do chown millrace: "$$data"; touch "$$data/.secured"; done
