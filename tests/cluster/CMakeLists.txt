@@ -27,7 +27,7 @@ if(NIGHTLY)
   set(LONG "MILLRACE=$<TARGET_FILE:millrace>")
   list(APPEND LONG "MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
   list(APPEND LONG MILLRACE_ROUNDS=50 MILLRACE_KILL_ROUNDS=50 MILLRACE_GROW_MB=400)
-  foreach(name coordinators grow kill rolling)
+  foreach(name closed coordinators grow kill rolling strangers)
     add_test(NAME cluster_${name}_long
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_${name}.py)
     set_tests_properties(cluster_${name}_long PROPERTIES

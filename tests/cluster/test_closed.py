@@ -1,4 +1,5 @@
 """A cluster of the files in deploy/config, and what deploy/security.md says to do with it."""
+import os
 import shutil
 import subprocess
 import time
@@ -117,6 +118,7 @@ def test_an_administrator_who_is_locked_out_gets_a_new_password_on_a_node(closed
     assert closed.active(2)
 
 
+@pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="nightly: many restarts")
 def test_the_authority_is_replaced_in_three_rounds(closed):
     def restart_with(name, text_for):
         for node in closed.ids():

@@ -123,18 +123,18 @@ def test_unknown_words_after_the_file_are_refused(setup):
 
 def test_config_prints_what_can_be_read_again(tmp_path):
     path = tmp_path / "one.properties"
-    path.write_text("broker.rack=a\\\\b\nlog.dirs=/a,\\\n  /b\nssl.key.password=secret\n")
+    path.write_text("broker.rack=a\\\\b\nlog.dirs=/a,\\\n  /b\nssl.key.password=swordfish\n")
 
     def settings():
         done = run("config", str(path))
-        assert done.returncode == 0 and "secret" not in done.stdout + done.stderr
+        assert done.returncode == 0 and "swordfish" not in done.stdout + done.stderr
         return [line for line in done.stdout.splitlines() if "ssl.key.password" not in line]
 
     first = settings()
     assert "broker.rack=a\\\\b" in first and "log.dirs=/a,/b" in first
     path.write_text("\n".join(first))
     assert settings() == first
-    assert "secret" not in run("server", str(path), "ssl.key.password=secret").stderr
+    assert "swordfish" not in run("server", str(path), "ssl.key.password=swordfish").stderr
 
 
 def test_file_that_is_not_there_is_named(tmp_path):

@@ -1,5 +1,6 @@
 """What connections can do to a node, and to its clients, before they have logged in."""
 import contextlib
+import os
 import pathlib
 import random
 import resource
@@ -124,7 +125,7 @@ def frames_without_a_password(rng):
 def test_no_random_frames_let_a_stranger_in_or_leave_anything_behind(node):
     with node.as_user("admin") as admin:
         cluster_id = api.metadata(admin, []).cluster_id.encode()
-    for seed in range(2000):
+    for seed in range(500 * int(os.environ.get("MILLRACE_ROUNDS", "1"))):
         with node.connect() as conn, pytest.raises(Closed):
             for frame in frames_without_a_password(random.Random(seed)):
                 conn.send_frame(frame)

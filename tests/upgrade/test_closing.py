@@ -4,6 +4,7 @@ import os
 import re
 import time
 
+import pytest
 from guarded import acl, create_acls
 from load import Load, check_history, read_all
 from machines import machines
@@ -66,6 +67,7 @@ def test_an_open_cluster_is_upgraded_and_closed_without_a_failed_record(tmp_path
         check(cluster, anonymous, alice)
 
 
+@pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="nightly: many restarts")
 def test_a_cluster_that_asks_for_certificates_is_upgraded_and_gets_logins_and_acls(tmp_path):
     """Certificates were all the security that the earlier version had."""
     with machines(tmp_path, "SSL") as cluster:
