@@ -159,6 +159,14 @@ static bool is_forbidden(struct request *req)
     return true;
 }
 
+static void client_id_note(struct conn *c, struct slice id)
+{
+    size_t room = sizeof(c->client_id);
+    snprintf(c->client_id, room, SLICE_FMT, SLICE_ARG(id));
+    if (id.size >= room)
+        memcpy(c->client_id + room - sizeof("..."), "...", sizeof("..."));
+}
+
 void dispatch(struct request *req)
 {
     struct wire_reader reader;
@@ -173,8 +181,7 @@ void dispatch(struct request *req)
     }
     int16_t version = req->header.api_version;
     if (req->conn->client_id[0] == '\0' && req->header.client_id.size > 0)
-        snprintf(req->conn->client_id, sizeof(req->conn->client_id), SLICE_FMT,
-                 SLICE_ARG(req->header.client_id));
+        client_id_note(req->conn, req->header.client_id);
     req->handler = handler_find(req->header.api_key);
     req->api = api_find(req->header.api_key);
     if (!admit(req))
