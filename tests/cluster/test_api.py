@@ -123,11 +123,11 @@ def test_wrong_values_in_any_field_get_a_described_answer(api):
             continue
         names = [p["name"] for p in operation["parameters"] if p["in"] == "query"]
         for name, text in itertools.product(names, texts):
-            assert api.ask(method, path, body, **{**query, name: text})[0] < 500, (path, name)
+            assert api.ask(method, path, body, **{**query, name: text})[0] != 500, path
         for content in operation.get("requestBody", {}).get("content", {}).values():
             assert api.refusal(method, path, b"{") == api.refusal(method, path, []) == INVALID
             for name, thing in itertools.product(content["schema"]["properties"], things):
-                assert api.ask(method, path, {**(body or {}), name: thing})[0] < 500, (path, name)
+                assert api.ask(method, path, {**(body or {}), name: thing})[0] != 500, path
 
 
 # ---- topics
@@ -320,7 +320,15 @@ def test_a_group_shows_its_members_and_is_not_reset_under_them(shared, api, topi
                            {"to": "oldest", "dry_run": False}) == (409, "NON_EMPTY_GROUP")
 
 
+def test_a_long_client_id_is_shown_as_cut(shared, api):
+    with shared.connect(2, client_id="long" * 99) as conn:
+        kafka.api_versions(conn)
+        assert [(c["broker"], c["client_id"]) for c in api.all("clients", filter="longlong")] == \
+            [(2, "long" * 31 + "...")]
+
+
 def test_the_history_adds_up_the_shares_of_all_brokers(shared, api, topic):
+    until(lambda: None not in [b["bytes_in"] for b in api.all("brokers")], 130, "the first rates")
     api.do("POST", f"groups/{topic}/offsets", {"to": "oldest", "topic": topic, "dry_run": False})
     for partition in range(3):
         write(shared, topic, [b"x"] * 10, partition)

@@ -1,4 +1,5 @@
 """The console's API on a cluster with passwords, certificates and ACLs."""
+import itertools
 import ssl
 import uuid
 
@@ -13,6 +14,7 @@ from tokens import Issuer
 
 ADMIN = f"admin:{uuid.uuid4().hex}"
 PASSWORD = "ä pass:word"
+NUMBERS = itertools.count(100)
 NO_LOGIN = (401, "SASL_AUTHENTICATION_FAILED")
 NO_TOPIC = (403, "TOPIC_AUTHORIZATION_FAILED")
 TOO_MUCH = (429, "THROTTLING_QUOTA_EXCEEDED")
@@ -48,7 +50,7 @@ def _admin(closed):
 
 @pytest.fixture(name="user")
 def _user(admin):
-    name = uuid.uuid4().hex
+    name = f"user-{next(NUMBERS)}"
     admin.do("PUT", f"users/{name}", {"password": PASSWORD})
     return name
 

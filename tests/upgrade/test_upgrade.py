@@ -8,6 +8,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource,
                                    NewPartitions, NewTopic)
 
+from console_api import Api
 from load import Load, check_history, read_all
 from messages import ask
 from millrace_cluster import SLOWER, ScriptFailed, until
@@ -101,6 +102,13 @@ def check_events(cluster, new, old):
     assert "key 20009" not in cluster.log(old)
 
 
+def check_console(cluster, new, old):
+    """The same for the console, which does without that node's figures."""
+    sizes = {broker["id"]: broker["size_bytes"] for broker in Api(cluster, new).all("brokers")}
+    assert sizes[new] > 0 and sizes[old] is None
+    assert "key 20020" not in cluster.log(old)
+
+
 def go_over(cluster, topic, load, admin, env):
     """One node after the other; while both versions are there, administration goes on."""
     for node in cluster.ids():
@@ -111,7 +119,9 @@ def go_over(cluster, topic, load, admin, env):
         if node != cluster.ids()[-1]:
             admin.act()
             assert_same_metadata(cluster)
-            check_events(cluster, *((node + 1, node) if env == BEFORE else (node, node + 1)))
+            new, old = (node + 1, node) if env == BEFORE else (node, node + 1)
+            check_events(cluster, new, old)
+            check_console(cluster, new, old)
 
 
 @pytest.fixture
