@@ -108,6 +108,7 @@ services:
       SECURITY: ${MILLRACE_SECURITY:-}
       HOST: ${MILLRACE_HOST:-127.0.0.1}
     working_dir: /volumes
+    tmpfs: /var/lib/millrace # else each run leaves an empty volume behind
     volumes:
       - secrets:/volumes/secrets
       - secrets-1:/volumes/secrets/node-1
