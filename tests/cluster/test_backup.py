@@ -1,13 +1,17 @@
 """Backups of running nodes, and clusters that are restored from them."""
+import pathlib
+import re
 import shutil
+import subprocess
 from types import SimpleNamespace
 
 import pytest
 
-from backups import lose_everything, millrace, restore
+from backups import BINARY, lose_everything, millrace, restore
 from commands import await_voters
 from load import Load, check_history, read_all, read_messages
-from millrace_cluster import ScriptFailed, until
+from millrace_cluster import ROOT, SLOWER, ScriptFailed, until
+from ports import port_block
 from raw import api, groups
 from raw.records import batch
 
@@ -77,13 +81,34 @@ def test_nothing_is_overwritten(saved):
     assert "has data" in millrace("restore", cluster, 2, folder, "--first", folder, status=1)
 
 
+def test_one_topic_comes_back_by_the_steps_of_the_manual(saved, tmp_path):
+    cluster, port = saved.cluster, port_block()
+    text = (ROOT / "deploy" / "backup.md").read_text().partition("## Getting one topic back")[2]
+    for old, new in (("1:19092", f"1:{port}"), ("1:19093", f"1:{port + 1}"), ("/srv/", ""),
+                     ("/backup/monday", f"'{saved.backups[1]}'"),
+                     ("produce orders", f"produce again -b {cluster.bootstrap()}")):
+        text = text.replace(old, new)
+    properties, start, copy = re.findall(r"(?:^    .*\n)+", text, re.M)
+    (tmp_path / "spare.properties").write_text(properties)
+    cluster.create_topic("again", 3)
+    script = f"""PATH={pathlib.Path(BINARY).resolve().parent}:$PATH
+        trap 'kill $!; wait' EXIT
+        {{ {start} }} 2>log
+        timeout {30 * SLOWER} sh -c 'until grep -q "node: started" log; do sleep 0.05; done'
+        {copy}"""
+    subprocess.run(["bash", "-eo", "pipefail", "-c", script], cwd=tmp_path, check=True)
+    check_history([ack._replace(offset=None) for ack in saved.acks],
+                  read_all(cluster.bootstrap(), "again", 3))
+
+
 def test_damaged_replica_is_named_and_the_others_are_copied(saved, tmp_path):
     data = saved.cluster.data(3)
     until(lambda: "trimmed 0 4" in (data / "recovery-point-offset-checkpoint").read_text())
     flip(max(data.glob("trimmed-0/*.log")))
     said = millrace("backup", saved.cluster, 3, tmp_path, status=1)
     assert "trimmed-0 is not in the backup: its log is damaged" in said
-    assert "6 of the cluster's 9 partitions" in said
+    assert not (tmp_path / "trimmed-0").exists()
+    assert (tmp_path / "orders-0").exists() and (tmp_path / "metadata.sqlite").exists()
 
 
 def test_cluster_comes_back_with_records_offsets_and_voters(saved):
