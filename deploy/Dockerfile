@@ -32,6 +32,7 @@ COPY deploy/image /tmp/image
 RUN /tmp/image/install && rm -r /tmp/image
 COPY --from=build /millrace /usr/local/bin/millrace
 COPY deploy/docker-entrypoint deploy/docker-healthcheck /usr/local/bin/
+COPY web/vendor/LICENSE /usr/share/doc/millrace/licenses/console
 USER millrace
 WORKDIR /opt/kafka
 VOLUME /var/lib/millrace

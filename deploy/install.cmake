@@ -39,5 +39,5 @@ install(FILES README.md docker-compose.yml DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY deploy DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING
   REGEX "\\.(md|png|properties|json|ya?ml)$" REGEX "/deploy/(debian|image|__pycache__)$" EXCLUDE)
 install(DIRECTORY deploy/config DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
-install(FILES web/vendor/LICENSE OPTIONAL RENAME console
+install(FILES web/vendor/LICENSE RENAME console
   DESTINATION ${CMAKE_INSTALL_DOCDIR}/licenses)
