@@ -33,7 +33,6 @@ stop() {
 """
 # Prints "hello" if a record goes in and out.
 ROUND_TRIP = """
-millrace topic create greetings >&2
 echo hello | millrace produce greetings --compression snappy >&2
 millrace consume greetings --exit
 """
