@@ -115,7 +115,7 @@ add_library(mr_web STATIC ${WEB_TABLE})
 
 add_library(mr_proto STATIC ${PROTO_SOURCES} ${GENERATED})
 target_link_libraries(mr_proto PUBLIC
-  Threads::Threads PkgConfig::CODECS ${SNAPPY_LIBRARY} ${CXX_LIBRARY} PkgConfig::OPENSSL m)
+  Threads::Threads PkgConfig::OPENSSL PkgConfig::CODECS ${SNAPPY_LIBRARY} ${CXX_LIBRARY} m)
 
 function(millrace_library name sources)
   if(sources)

@@ -20,6 +20,9 @@ COPY = "cp -a /shared/source /src; cd /src\n"
 
 
 class Builds:
+    def shortDescription(self):
+        return None  # the names say it
+
     @classmethod
     def setUpClass(cls):
         cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
