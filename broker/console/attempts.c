@@ -1,36 +1,28 @@
-/* Each failure counts for a while. */
+/* Each attempt counts for a while. */
 #include "broker/console/attempts.h"
 
+#include "broker/access/users/scram_keys.h"
+#include "coord/metadata/image_access.h"
 #include "proto/base/check.h"
-#include "proto/base/map.h"
 
-static const struct {
-    int at_once;      /* failures without a wait */
-    int64_t every_ms; /* after them */
-} LIMITS[ATTEMPTS_KINDS] = {{5, 30000}, {30, 2000}, {100, 1000}};
-
-static size_t slot_of(int kind, struct slice address, struct slice user)
+static int64_t *slot_of(struct attempts *a, struct slice address)
 {
-    uint32_t from = hash_bytes(address), who = hash_bytes(user);
-    uint32_t hashes[ATTEMPTS_KINDS] = {from ^ who, from, who};
-    return hashes[kind] % ATTEMPTS_SLOTS;
+    uint8_t hash[SCRAM_HASH_MAX];
+    scram_hmac(SCRAM_SHA_256, slice_of(a->key, sizeof(a->key)), address, hash);
+    return &a->forgotten_ms[(hash[0] << 8 | hash[1]) % ATTEMPTS_SLOTS];
 }
 
-int64_t attempts_wait_ms(const struct attempts *a, struct slice address, struct slice user,
-                         int64_t now_ms)
+int64_t attempts_begin(struct attempts *a, struct slice address, int64_t now_ms)
 {
-    int64_t wait_ms = 0;
-    for (int i = 0; i < ATTEMPTS_KINDS; i++) {
-        int64_t left_ms = a->forgotten_ms[i][slot_of(i, address, user)] - now_ms;
-        wait_ms = MAX(wait_ms, left_ms - (LIMITS[i].at_once - 1) * LIMITS[i].every_ms);
-    }
-    return wait_ms;
+    int64_t *slot = slot_of(a, address);
+    int64_t wait_ms = *slot - now_ms - (ATTEMPTS_AT_ONCE - 1) * ATTEMPTS_EVERY_MS;
+    if (wait_ms > ATTEMPTS_WAIT_MS_MAX)
+        return -1;
+    *slot = MAX(*slot, now_ms) + ATTEMPTS_EVERY_MS;
+    return MAX(wait_ms, 0);
 }
 
-void attempts_failed(struct attempts *a, struct slice address, struct slice user, int64_t now_ms)
+void attempts_forgive(struct attempts *a, struct slice address)
 {
-    for (int i = 0; i < ATTEMPTS_KINDS; i++) {
-        int64_t *slot = &a->forgotten_ms[i][slot_of(i, address, user)];
-        *slot = MAX(*slot, now_ms) + LIMITS[i].every_ms;
-    }
+    *slot_of(a, address) -= ATTEMPTS_EVERY_MS;
 }

@@ -1,22 +1,26 @@
 /*
  * Slows down the guessing of passwords. Pure.
  *
- * Failures count for the user at that address, for the address, and for the user. The last two
- * allow more, so that one person's mistakes do not keep others out.
+ * After many wrong passwords, the attempts of an address take turns. Names do not count, so nobody
+ * can lock a user out. An attempt counts from its start, so parallel ones are no faster.
  */
 #pragma once
 
 #include "proto/base/slice.h"
 
-#define ATTEMPTS_KINDS 3
-#define ATTEMPTS_SLOTS 4096
+#define ATTEMPTS_AT_ONCE     32
+#define ATTEMPTS_EVERY_MS    1000 /* after them */
+#define ATTEMPTS_WAIT_MS_MAX 4000
+#define ATTEMPTS_SLOTS       4096
 
-/* All zero at first. Names share slots, so the memory does not grow with them. */
+/* Addresses share slots, so the memory does not grow with them. */
 struct attempts {
-    int64_t forgotten_ms[ATTEMPTS_KINDS][ATTEMPTS_SLOTS]; /* when no failure counts any more */
+    uint8_t key[32]; /* random, so that nobody can choose whose slot to share */
+    int64_t forgotten_ms[ATTEMPTS_SLOTS]; /* when no attempt counts any more */
 };
 
-/* Returns how long the next attempt has to wait; 0: it may be made. */
-int64_t attempts_wait_ms(const struct attempts *a, struct slice address, struct slice user,
-                         int64_t now_ms);
-void attempts_failed(struct attempts *a, struct slice address, struct slice user, int64_t now_ms);
+/* Counts an attempt, and returns how long it has to wait for its turn. Returns -1, and does not
+ * count it, if that would be too long. */
+int64_t attempts_begin(struct attempts *a, struct slice address, int64_t now_ms);
+/* Takes an attempt back: its password was right, or was not checked. */
+void attempts_forgive(struct attempts *a, struct slice address);

@@ -8,10 +8,10 @@
 #include "broker/access/principal_rules.h"
 #include "broker/access/sasl/sasl.h"
 #include "broker/console/attempts.h"
+#include "broker/console/doors.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/sessions.h"
 #include "broker/requests/login_failures.h"
-#include "broker/requests/server.h"
 #include "broker/self.h"
 #include "coord/metadata/image_access.h"
 #include "proto/base/clock.h"
@@ -21,12 +21,12 @@
 #include "proto/base64.h"
 #include "proto/utf8.h"
 
+#define WAITERS_MAX 8 /* the other threads stay free for those who are logged in */
+
 struct logins {
-    /* constant */
-    VEC(struct sasl *) sasls;            /* of the listeners */
-    const struct principal_rules *rules; /* NULL: no listener takes certificates */
-    bool certificates_required;
+    struct doors doors; /* constant */
     struct login_failures *failures;
+    _Atomic int waiters; /* for their turn, or for the keys of tokens */
     struct mutex lock;
     struct sessions sessions; /* guarded by lock */
     struct attempts attempts; /* guarded by lock */
@@ -35,18 +35,8 @@ struct logins {
 struct logins *logins_new(const struct console_parts *parts)
 {
     struct logins *l = mem_zalloc(sizeof(*l));
-    const struct listener *listener;
-    for (int i = 0; (listener = server_listener(parts->server, i)) != NULL; i++) {
-        const char *auth =
-            config_listener_text(parts->config, listener_name(listener), CONFIG_SSL_CLIENT_AUTH);
-        if (listener_sasl(listener) != NULL) {
-            vec_push(&l->sasls, listener_sasl(listener));
-        } else if (listener_tls(listener) != NULL && auth != NULL &&
-                   strcasecmp(auth, "none") != 0) {
-            l->rules = l->rules != NULL ? l->rules : listener_rules(listener);
-            l->certificates_required |= strcasecmp(auth, "required") == 0;
-        }
-    }
+    doors_init(&l->doors, parts);
+    rng_system_bytes(l->attempts.key, sizeof(l->attempts.key));
     l->failures = login_failures_new();
     mutex_init(&l->lock);
     return l;
@@ -54,7 +44,7 @@ struct logins *logins_new(const struct console_parts *parts)
 
 void logins_free(struct logins *l)
 {
-    vec_deinit(&l->sasls);
+    doors_deinit(&l->doors);
     login_failures_free(l->failures);
     sessions_deinit(&l->sessions);
     mutex_deinit(&l->lock);
@@ -63,21 +53,24 @@ void logins_free(struct logins *l)
 
 static bool shows_certificate(const struct call *c)
 {
-    return c->console->logins->rules != NULL && !slice_is_null(c->subject);
+    return c->console->logins->doors.rules != NULL && !slice_is_null(c->subject);
 }
 
 const char *login_refusal(const struct call *c, bool local)
 {
-    const struct logins *l = c->console->logins;
-    if (l->sasls.count > 0 || shows_certificate(c) ||
-        config_number(c->parts->config, CONFIG_HTTP_CONSOLE_OPEN))
+    const struct doors *d = &c->console->logins->doors;
+    FOR_EACH (door, d->with_sasl.items, d->with_sasl.count)
+        if (door_is_open(door, c))
+            return NULL;
+    if (shows_certificate(c))
         return NULL;
-    if (l->certificates_required)
-        return "This cluster requires client certificates. The console needs one, too, and "
-               "https in http.listener.";
-    return local ? NULL
-                 : "This cluster has no logins, so the console answers only on its own machine. "
-                   "Set up SASL, or let everybody in with http.console.open=true.";
+    if (d->requires_certificates)
+        return "This cluster requires client certificates. The console needs one, too. That takes "
+               "https in http.listener, with ssl.client.auth and the listener's truststore.";
+    if (local || config_number(c->parts->config, CONFIG_HTTP_CONSOLE_OPEN))
+        return NULL;
+    return "This cluster has no logins, so the console answers only on its own machine. "
+           "Set up SASL, or let everybody in with http.console.open=true.";
 }
 
 /* A new password has a new key. So the stamp changes, and older logins end. */
@@ -101,65 +94,101 @@ static void user_set(struct call *c, struct slice user)
 
 /* --- Passwords and tokens --- */
 
-/* Frees the exchange, which may be NULL. */
-static void exchange_run(struct call *c, struct sasl_exchange *x, struct slice message)
+/* Returns false at once if too many wait already. */
+static bool pause_among_few(struct call *c, int64_t ms)
+{
+    struct logins *l = c->console->logins;
+    bool waited = l->waiters++ < WAITERS_MAX && call_pause(c, ms);
+    l->waiters--;
+    return waited;
+}
+
+/* Frees the exchange, which may be NULL. Returns false if this node cannot tell now. */
+static bool exchange_run(struct call *c, struct sasl_exchange *x, struct slice message)
 {
     enum sasl_progress progress = x != NULL ? sasl_exchange_take(x, c->img, message) : SASL_FAILED;
-    while (progress == SASL_WORK || (progress == SASL_WAIT && call_pause(c, SASL_WAIT_MS)))
+    while (progress == SASL_WORK || (progress == SASL_WAIT && pause_among_few(c, SASL_WAIT_MS)))
         progress = sasl_exchange_work(x);
     if (progress == SASL_DONE) {
         int64_t lasts_ms = sasl_exchange_end_ms(x);
         user_set(c, sasl_exchange_user(x));
         c->login_end_ms = lasts_ms > 0 ? clock_monotonic_ms() + MIN(lasts_ms, SESSION_MS) : 0;
-    } else if (progress == SASL_LATER) {
-        call_fail(c, ERR_BROKER_NOT_AVAILABLE, "This node cannot check the login now.");
     }
     sasl_exchange_free(x);
+    return progress != SASL_LATER && progress != SASL_WAIT;
 }
 
-static void failure_note(struct call *c, struct slice user)
+/* Sets c->user if a listener accepts the message. */
+static void doors_try(struct call *c, bool token, struct slice message)
 {
-    struct logins *l = c->console->logins;
-    int64_t now_ms = clock_monotonic_ms();
-    mutex_lock(&l->lock);
-    attempts_failed(&l->attempts, c->address, user, now_ms);
-    mutex_unlock(&l->lock);
+    const struct doors *d = &c->console->logins->doors;
+    bool certain = true;
+    FOR_EACH (door, d->with_sasl.items, d->with_sasl.count) {
+        if (!door_is_open(door, c))
+            continue;
+        struct sasl_exchange *x = token ? sasl_exchange_new(door->sasl, SLICE("OAUTHBEARER"), false)
+                                        : sasl_exchange_new_password(door->sasl);
+        certain &= exchange_run(c, x, message);
+        if (!slice_is_null(c->user))
+            return;
+    }
+    if (!certain)
+        call_fail(c, ERR_BROKER_NOT_AVAILABLE, "This node cannot check the login now.");
+}
+
+static void failure_log(struct call *c, struct slice user, const char *reason)
+{
     user.size = MIN(user.size, 256);
-    int64_t failures = login_failures_note(l->failures, c->address, user, now_ms);
+    int64_t failures =
+        login_failures_note(c->console->logins->failures, c->address, user, clock_monotonic_ms());
     if (failures > 0)
         LOG_WARN("a client could not log in",
                  "peer=" SLICE_FMT " listener=HTTP user=\"" SLICE_FMT
                  "\" reason=\"%s\" failures=%lld",
-                 SLICE_ARG(c->peer), SLICE_ARG(user),
-                 "the password is wrong, or there is no such user", (long long)failures);
-    call_fail(c, ERR_SASL_AUTHENTICATION_FAILED, "The user name or the password is wrong.");
+                 SLICE_ARG(c->peer), SLICE_ARG(user), reason, (long long)failures);
+}
+
+static void turn_return(struct call *c)
+{
+    struct logins *l = c->console->logins;
+    mutex_lock(&l->lock);
+    attempts_forgive(&l->attempts, c->address);
+    mutex_unlock(&l->lock);
+}
+
+static bool turn_await(struct call *c)
+{
+    struct logins *l = c->console->logins;
+    mutex_lock(&l->lock);
+    int64_t wait_ms = attempts_begin(&l->attempts, c->address, clock_monotonic_ms());
+    mutex_unlock(&l->lock);
+    if (wait_ms == 0 || (wait_ms > 0 && pause_among_few(c, wait_ms)))
+        return true;
+    if (wait_ms > 0)
+        turn_return(c);
+    c->header = "Retry-After";
+    c->header_value = "1";
+    return call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED,
+                     "Too many wrong passwords come from your address. Try again.");
 }
 
 static void password_check(struct call *c, struct slice user, struct slice password)
 {
-    struct logins *l = c->console->logins;
-    mutex_lock(&l->lock);
-    int64_t wait_ms = attempts_wait_ms(&l->attempts, c->address, user, clock_monotonic_ms());
-    mutex_unlock(&l->lock);
     c->user = SLICE_NULL;
-    if (wait_ms > 0) {
-        c->header = "Retry-After";
-        c->header_value =
-            (const char *)arena_printf(&c->arena, "%d", (int)(wait_ms / 1000) + 1).data;
-        call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED,
-                  "There were too many wrong passwords. Try again in %s s.", c->header_value);
+    if (!turn_await(c))
         return;
-    }
     /* The message of PLAIN has a zero before the user and before the password. */
     size_t size = user.size + password.size + 2;
     uint8_t *message = arena_need(&c->arena, size);
     memcpy(message + 1, user.data, user.size);
     memcpy(message + 2 + user.size, password.data, password.size);
-    FOR_EACH (sasl, l->sasls.items, l->sasls.count)
-        if (slice_is_null(c->user))
-            exchange_run(c, sasl_exchange_new_password(*sasl), slice_of(message, size));
-    if (slice_is_null(c->user))
-        failure_note(c, user);
+    doors_try(c, false, slice_of(message, size));
+    if (!slice_is_null(c->user)) {
+        turn_return(c);
+        return;
+    }
+    failure_log(c, user, "the password is wrong, or there is no such user");
+    call_fail(c, ERR_SASL_AUTHENTICATION_FAILED, "The user name or the password is wrong.");
 }
 
 static void basic_check(struct call *c, const char *coded)
@@ -175,13 +204,13 @@ static void basic_check(struct call *c, const char *coded)
     buffer_deinit(&both);
 }
 
+/* A signature cannot be guessed, so tokens take no turns. */
 static void bearer_check(struct call *c, const char *token)
 {
-    const struct logins *l = c->console->logins;
-    struct slice message = arena_printf(&c->arena, "n,,\1auth=Bearer %s\1\1", token);
-    FOR_EACH (sasl, l->sasls.items, l->sasls.count)
-        if (slice_is_null(c->user))
-            exchange_run(c, sasl_exchange_new(*sasl, SLICE("OAUTHBEARER"), false), message);
+    doors_try(c, true, arena_printf(&c->arena, "n,,\1auth=Bearer %s\1\1", token));
+    if (slice_is_null(c->user))
+        failure_log(c, SLICE(""),
+                    call_ok(c) ? "the token is not valid" : "the token's key is not there yet");
 }
 
 /* --- Cookies --- */
@@ -221,7 +250,8 @@ static void cookie_check(struct call *c)
     struct logins *l = c->console->logins;
     mutex_lock(&l->lock);
     const struct session *s = session_of(c, l);
-    c->by_cookie = s != NULL && s->stamp == stamp_of(c->img, slice_from_text(s->user));
+    c->by_cookie = s != NULL && s->stamp == stamp_of(c->img, slice_from_text(s->user)) &&
+                   (!s->with_certificate || !slice_is_null(c->subject));
     if (c->by_cookie)
         user_set(c, slice_from_text(s->user));
     mutex_unlock(&l->lock);
@@ -235,16 +265,16 @@ bool login_check(struct call *c)
     const char *given = (const char *)c->authorization.data;
     struct buffer name = {0};
     cookie_check(c);
-    if (!c->by_cookie && given != NULL && l->sasls.count > 0) {
+    if (!c->by_cookie && given != NULL && l->doors.has_sasl) {
         if (strncasecmp(given, "Basic ", 6) == 0)
             basic_check(c, given + 6);
         else if (strncasecmp(given, "Bearer ", 7) == 0)
             bearer_check(c, given + 7);
     }
     if (slice_is_null(c->user) && shows_certificate(c)) {
-        if (principal_rules_apply(l->rules, c->subject, &name))
+        if (principal_rules_apply(l->doors.rules, c->subject, &name))
             user_set(c, buffer_slice(&name));
-    } else if (l->sasls.count == 0) {
+    } else if (!l->doors.has_sasl) {
         user_set(c, PRINCIPAL_ANONYMOUS);
     }
     buffer_deinit(&name);
@@ -273,7 +303,7 @@ void route_session(struct call *c)
     struct buffer *b = &c->out;
     json_open(b, '{');
     json_key_text(b, "user", slice_equal(c->user, PRINCIPAL_ANONYMOUS) ? SLICE_NULL : c->user);
-    put_bool(b, "login", c->console->logins->sasls.count > 0);
+    put_bool(b, "login", c->console->logins->doors.has_sasl);
     put_bool(b, "read_only", c->console->read_only);
     put_bool(b, "acls", c->parts->access != NULL);
     json_key_number(b, "node", c->parts->self->id);
@@ -286,14 +316,16 @@ void route_login(struct call *c)
     struct logins *l = c->console->logins;
     struct slice user = argument_needed(c, "user"), password = argument_needed(c, "password");
     char id[UUID_TEXT_SIZE];
-    if (l->sasls.count == 0)
+    if (!l->doors.has_sasl)
         call_invalid(c, "This cluster has no logins.");
     if (call_ok(c))
         password_check(c, user, password);
     if (!call_ok(c))
         return;
-    struct session s = {
-        .user = slice_to_text(c->user), .stamp = c->stamp, .began_ms = clock_monotonic_ms()};
+    struct session s = {.user = slice_to_text(c->user),
+                        .stamp = c->stamp,
+                        .began_ms = clock_monotonic_ms(),
+                        .with_certificate = !slice_is_null(c->subject)};
     rng_system_bytes(&s.id, sizeof(s.id));
     uuid_to_text(s.id, id);
     mutex_lock(&l->lock);

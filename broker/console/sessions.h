@@ -13,6 +13,7 @@ struct session {
     char *user;     /* owned */
     uint64_t stamp; /* of the user's credentials at the login */
     int64_t began_ms;
+    bool with_certificate; /* one was shown at the login, so the cookie alone is not enough */
 };
 
 struct sessions {

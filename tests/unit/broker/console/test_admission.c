@@ -48,25 +48,25 @@ static void a_guesser_waits_and_the_user_elsewhere_does_not(void **state)
 {
     (void)state;
     static struct attempts a;
-    for (int i = 0; i < 5; i++) {
-        assert_int_equal(attempts_wait_ms(&a, SLICE("there"), SLICE("u"), 1000), 0);
-        attempts_failed(&a, SLICE("there"), SLICE("u"), 1000);
-    }
-    assert_int_equal(attempts_wait_ms(&a, SLICE("there"), SLICE("u"), 1000), 30000);
-    assert_int_equal(attempts_wait_ms(&a, SLICE("there"), SLICE("u"), 31000), 0);
-    assert_int_equal(attempts_wait_ms(&a, SLICE("here"), SLICE("u"), 1000), 0);
+    for (int i = 0; i < ATTEMPTS_AT_ONCE; i++)
+        assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), 0);
+    for (int i = 1; i <= 4; i++)
+        assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), i * 1000);
+    assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), -1);
+    assert_int_equal(attempts_begin(&a, SLICE("here"), 1000), 0);
+    assert_int_equal(attempts_begin(&a, SLICE("there"), 6000), 0);
 }
 
-static void changing_names_or_addresses_does_not_help_a_guesser(void **state)
+static void right_passwords_cost_nothing_and_earn_nothing(void **state)
 {
     (void)state;
     static struct attempts a;
-    for (int i = 0; i < 100; i++) {
-        attempts_failed(&a, SLICE("there"), slice_of(&i, sizeof(i)), 1000);
-        attempts_failed(&a, slice_of(&i, sizeof(i)), SLICE("u"), 1000);
+    for (int i = 0; i < 2 * ATTEMPTS_AT_ONCE; i++) {
+        assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), 0);
+        if (i % 2 == 0)
+            attempts_forgive(&a, SLICE("there"));
     }
-    assert_true(attempts_wait_ms(&a, SLICE("there"), SLICE("new"), 1000) > 0);
-    assert_true(attempts_wait_ms(&a, SLICE("new"), SLICE("u"), 1000) > 0);
+    assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), 1000);
 }
 
 static void a_session_lasts_twelve_hours_however_often_another_user_logs_in(void **state)
@@ -89,7 +89,7 @@ int main(void)
         cmocka_unit_test(another_port_is_another_origin),
         cmocka_unit_test(only_loopback_is_this_machine),
         cmocka_unit_test(a_guesser_waits_and_the_user_elsewhere_does_not),
-        cmocka_unit_test(changing_names_or_addresses_does_not_help_a_guesser),
+        cmocka_unit_test(right_passwords_cost_nothing_and_earn_nothing),
         cmocka_unit_test(a_session_lasts_twelve_hours_however_often_another_user_logs_in),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

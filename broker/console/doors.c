@@ -1,0 +1,78 @@
+/* Reads what the listeners ask of their clients. */
+#include "broker/console/doors.h"
+
+#include <strings.h>
+
+#include "broker/config/config_access.h"
+#include "broker/requests/server.h"
+#include "proto/base/logging.h"
+
+static bool is_word(const char *text, const char *word)
+{
+    return text != NULL && strcasecmp(text, word) == 0;
+}
+
+/* Returns the setting that names a listener's authorities. If it is empty, the system's count. */
+static struct slice trust_of(const struct config *config, const char *name, enum config_key *key)
+{
+    const char *text = config_listener_text(config, name, CONFIG_SSL_TRUSTED);
+    *key = text != NULL && *text != '\0' ? CONFIG_SSL_TRUSTED : CONFIG_SSL_TRUSTSTORE;
+    text = config_listener_text(config, name, *key);
+    return slice_from_text(text != NULL ? text : "");
+}
+
+/* The HTTP port checks the certificates. Its authorities have to be those of the listener, or have
+ * to be chosen for this port. */
+static bool certificates_count(const struct config *config, const char *name)
+{
+    enum config_key key;
+    struct slice theirs = trust_of(config, name, &key);
+    struct slice ours = trust_of(config, config->http.name, &key);
+    if (!is_word(config->http.name, "https"))
+        return false;
+    if (slice_equal(ours, theirs) ||
+        (ours.size > 0 && config_override_text(config, config->http.name, "", key) != NULL))
+        return true;
+    LOG_WARN("the console takes no certificates for a listener that trusts other authorities",
+             "listener=%s way_out=\"set listener.name.https.ssl.truststore.location\"", name);
+    return false;
+}
+
+static void door_add(struct doors *d, const struct config *config, const struct listener *listener)
+{
+    const char *name = listener_name(listener), *auth = NULL;
+    struct sasl *sasl = listener_sasl(listener);
+    /* As in Kafka, a listener with SASL asks for certificates only by a key of its own. */
+    if (listener_tls(listener) != NULL)
+        auth = sasl != NULL ? config_override_text(config, name, "", CONFIG_SSL_CLIENT_AUTH)
+                            : config_listener_text(config, name, CONFIG_SSL_CLIENT_AUTH);
+    struct door door = {sasl, is_word(auth, "required")};
+    d->has_sasl |= sasl != NULL;
+    d->requires_certificates |= door.needs_certificate;
+    if (sasl != NULL) {
+        if (!door.needs_certificate || certificates_count(config, name))
+            vec_push(&d->with_sasl, door);
+    } else if (d->rules == NULL && (door.needs_certificate || is_word(auth, "requested")) &&
+               certificates_count(config, name)) {
+        d->rules = listener_rules(listener);
+    }
+}
+
+void doors_init(struct doors *d, const struct console_parts *parts)
+{
+    const struct config *config = parts->config;
+    const struct listener *listener;
+    *d = (struct doors){0};
+    for (int i = 0; (listener = server_listener(parts->server, i)) != NULL; i++)
+        door_add(d, config, listener);
+    if (d->with_sasl.count > 0 && is_word(config->http.name, "http") &&
+        !config_is_loopback(config->http.host) && !config_number(config, CONFIG_SASL_PLAIN_OPEN))
+        LOG_WARN("the console takes passwords without TLS, so others on the network can read them",
+                 "port=%d way_out=\"https in http.listener, or http.console=off\"",
+                 config->http.port);
+}
+
+void doors_deinit(struct doors *d)
+{
+    vec_deinit(&d->with_sasl);
+}

@@ -1,0 +1,25 @@
+/* The ways into the console. Each listener for clients gives one, and none is easier than its
+ * listener. */
+#pragma once
+
+#include "broker/console/call.h"
+
+struct door {
+    struct sasl *sasl;
+    bool needs_certificate; /* beside the password or the token */
+};
+
+struct doors {
+    VEC(struct door) with_sasl;
+    const struct principal_rules *rules;  /* NULL: a certificate alone is no login */
+    bool has_sasl, requires_certificates; /* true if any listener does */
+};
+
+/* Logs a warning for settings that are unsafe, or that close a door. */
+void doors_init(struct doors *d, const struct console_parts *parts);
+void doors_deinit(struct doors *d);
+
+static inline bool door_is_open(const struct door *door, const struct call *c)
+{
+    return !door->needs_certificate || !slice_is_null(c->subject);
+}
