@@ -4,27 +4,12 @@
 #include "broker/config/config_foreign.h"
 #include "broker/requests/config_change.h"
 #include "coord/metadata/image_resources.h"
-#include "coord/metadata/voters.h"
 
 struct target {
     int8_t type;
     struct slice name;
     int16_t err;
 };
-
-/* Brokers store settings of other software, too. What is not known here may be a secret. */
-static bool is_secret(const struct target *t, struct slice key)
-{
-    int64_t unit;
-    if (t->type != CONFIG_RESOURCE_BROKER || slice_equal(key, VOTERS_COUNT) ||
-        topic_config_find_server(key, &unit) != NULL)
-        return false;
-    for (enum config_key known = 0; known < CONFIG_COUNT; known++)
-        if (slice_equals_text(key, config_name(known)))
-            return config_is_secret(known);
-    const struct topic_config *foreign = config_foreign_find(key);
-    return foreign == NULL || foreign->type == CONFIG_PASSWORD;
-}
 
 /* The request's image is the one before the change. */
 static struct slice value_before(const struct image *img, const struct target *t, struct slice key)
@@ -40,7 +25,8 @@ static struct slice value_before(const struct image *img, const struct target *t
 
 static void setting_add(struct audit *a, const struct target *t, struct command_config_op op)
 {
-    bool hidden = t->err != ERR_NONE || is_secret(t, op.name);
+    bool hidden =
+        t->err != ERR_NONE || (t->type == CONFIG_RESOURCE_BROKER && config_may_be_secret(op.name));
     struct slice before = hidden ? SLICE_NULL : value_before(a->req->image, t, op.name);
     const char *sign = op.operation == CONFIG_APPEND     ? "+"
                        : op.operation == CONFIG_SUBTRACT ? "-"

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "broker/config/config.h"
+#include "coord/metadata/voters.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 
@@ -179,4 +181,16 @@ bool config_foreign_is_static(struct slice name)
         if (begins_with(name, *prefix))
             return true;
     return has_word(STATIC, name);
+}
+
+bool config_may_be_secret(struct slice name)
+{
+    int64_t unit;
+    if (slice_equal(name, VOTERS_COUNT) || topic_config_find_server(name, &unit) != NULL)
+        return false;
+    for (enum config_key known = 0; known < CONFIG_COUNT; known++)
+        if (slice_equals_text(name, config_name(known)))
+            return config_is_secret(known);
+    const struct topic_config *foreign = config_foreign_find(name);
+    return foreign == NULL || foreign->type == CONFIG_PASSWORD;
 }

@@ -21,3 +21,5 @@ bool config_foreign_has(struct slice name);
 /* Returns NULL, or, if the setting asks for protection that this broker does not have, what to
  * write instead. The node must not start with it. */
 const char *config_foreign_guard(const char *name);
+/* Brokers store settings of other software, too. What is not known here may be a secret. */
+bool config_may_be_secret(struct slice name);

@@ -27,12 +27,19 @@ static const char SETUP[] =
     "CREATE TEMP TABLE users AS SELECT name, mechanism, iterations FROM main.users"
     " WHERE length(name) > 0;"
     "CREATE TEMP TABLE delegation_tokens AS SELECT token_id, owner, requester, renewers,"
-    " issue_ms, expiry_ms, max_ms FROM main.delegation_tokens;";
+    " issue_ms, expiry_ms, max_ms FROM main.delegation_tokens;"
+    /* The settings of all brokers belong to no topic. Those of one broker have kind 4. */
+    "CREATE TEMP TABLE configs AS SELECT topic_id, name,"
+    " iif(topic_id NOT IN (SELECT topic_id FROM topics) AND is_secret(name), NULL, value)"
+    " AS value FROM main.configs;"
+    "CREATE TEMP TABLE resource_configs AS SELECT kind, resource, name,"
+    " iif(kind = 4 AND is_secret(name), NULL, value) AS value FROM main.resource_configs;";
 static const char IS_SECRET[] = "SELECT 1 FROM main.sqlite_schema WHERE rootpage=?"
                                 " AND tbl_name IN (SELECT name FROM temp.sqlite_schema)";
 
 struct query {
     sqlite3 *db;
+    bool (*is_secret)(struct slice name);
     int64_t began_ms, memory_bytes; /* at the start */
     const char *why;                /* NULL: SQLite's own message */
 };
@@ -61,10 +68,21 @@ static int on_action(void *arg, int action, const char *first, const char *secon
     return SQLITE_DENY;
 }
 
+static void on_is_secret(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    (void)count;
+    const struct query *q = sqlite3_user_data(context);
+    const unsigned char *name = sqlite3_value_text(values[0]);
+    size_t size = (size_t)sqlite3_value_bytes(values[0]);
+    sqlite3_result_int(context, name == NULL || q->is_secret(slice_of(name, size)));
+}
+
 static bool query_open(struct query *q, const char *path)
 {
     if (sqlite3_open_v2(path, &q->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
         sqlite3_busy_timeout(q->db, TIME_MS_MAX) != SQLITE_OK ||
+        sqlite3_create_function(q->db, "is_secret", 1, SQLITE_UTF8, q, on_is_secret, NULL, NULL) !=
+            SQLITE_OK ||
         sqlite3_exec(q->db, SETUP, NULL, NULL, NULL) != SQLITE_OK)
         return false;
     sqlite3_drop_modules(q->db, NULL); /* some virtual tables read raw pages */
@@ -172,9 +190,12 @@ static bool rows_put(const struct query *q, sqlite3_stmt *row, struct buffer *b)
     return rc == SQLITE_ROW || rc == SQLITE_DONE;
 }
 
-enum error_code query_run(const char *path, const char *sql, struct buffer *out, struct buffer *why)
+enum error_code query_run(const char *path, const char *sql, bool (*is_secret)(struct slice name),
+                          struct buffer *out, struct buffer *why)
 {
-    struct query q = {.began_ms = clock_monotonic_ms(), .memory_bytes = sqlite3_memory_used()};
+    struct query q = {.is_secret = is_secret,
+                      .began_ms = clock_monotonic_ms(),
+                      .memory_bytes = sqlite3_memory_used()};
     sqlite3_stmt *statement = NULL;
     enum error_code err = query_open(&q, path) ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     if (err == ERR_NONE && !(query_prepare(&q, sql, &statement) && rows_put(&q, statement, out)))

@@ -5,6 +5,7 @@
 #include "proto/errors.h"
 
 /* Appends {"columns":[…],"rows":[[…]],"cut":…,"ms":…} to `out`. After an error `why` has the
- * reason. It may take seconds. Any thread. */
-enum error_code query_run(const char *path, const char *sql, struct buffer *out,
-                          struct buffer *why) MUST_CHECK;
+ * reason. `is_secret` says which of the brokers' settings read as NULL. It may take seconds. Any
+ * thread. */
+enum error_code query_run(const char *path, const char *sql, bool (*is_secret)(struct slice name),
+                          struct buffer *out, struct buffer *why) MUST_CHECK;

@@ -1,4 +1,5 @@
 /* SQL on this node's metadata. */
+#include "broker/config/config_foreign.h"
 #include "broker/console/routes/routes.h"
 #include "coord/database/query.h"
 
@@ -15,8 +16,8 @@ void route_sql(struct call *c)
         call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED, "Another query runs on this node. Try again.");
         return;
     }
-    enum error_code err =
-        query_run((const char *)path.data, (const char *)query.data, &c->out, &why);
+    enum error_code err = query_run((const char *)path.data, (const char *)query.data,
+                                    config_may_be_secret, &c->out, &why);
     c->console->querying = false;
     call_check(c, (int16_t)err, buffer_slice(&why));
     buffer_deinit(&why);
