@@ -97,7 +97,7 @@ interface Topic extends Traffic {
   partitions: number;
   replication_factor: number;
   state: Partition["state"];
-  compacted: boolean;
+  compacted: boolean | null;
   records: Measure;
 }
 

@@ -144,6 +144,11 @@ bool call_needs_cluster(struct call *c, enum acl_operation operation)
     return call_needs(c, ACL_CLUSTER, ACL_CLUSTER_NAME, operation);
 }
 
+bool call_sees_cluster(struct call *c)
+{
+    return call_may(c, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE);
+}
+
 /* --- Long calls --- */
 
 struct arena call_scratch(struct call *c)

@@ -86,6 +86,8 @@ bool call_may(struct call *c, enum acl_resource resource, struct slice name,
 bool call_needs(struct call *c, enum acl_resource resource, struct slice name,
                 enum acl_operation operation);
 bool call_needs_cluster(struct call *c, enum acl_operation operation);
+/* Returns true if the caller may DESCRIBE the cluster. */
+bool call_sees_cluster(struct call *c);
 
 #define CALL_ARRAY(c, type, count) ((type *)arena_need(&(c)->arena, sizeof(type) * (size_t)(count)))
 /* For loops: what is allocated between the two is freed by the second. */

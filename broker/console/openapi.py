@@ -150,7 +150,8 @@ STATE = word("good moving behind offline")
 SETTINGS = {"type": "object", "description": "In a change, null removes the topic's own value.",
             "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
 TOPIC = named("Topic", thing(
-    name=TEXT, internal=BOOL, partitions=INT, replication_factor=INT, state=STATE, compacted=BOOL,
+    name=TEXT, internal=BOOL, partitions=INT, replication_factor=INT, state=STATE,
+    compacted=maybe(BOOL),
     size_bytes=said(COUNT, "Of one replica of each partition."),
     records=said(COUNT, "Offsets from start to end. Compaction and transactions leave gaps."),
     **RATES))

@@ -6,7 +6,7 @@ import { badge, bytes, count, Heading, html, link, rate, tagged } from "../lib/v
 
 /** @param {Topic} topic */
 const title = ({ name, compacted }) =>
-  tagged(link("topic", { name }, name), compacted && "compacted");
+  tagged(link("topic", { name }, name), !!compacted && "compacted");
 
 /** @type {Column<Topic>[]} */
 const COLUMNS = [

@@ -107,7 +107,7 @@ static void members_put(struct call *c, const struct group_facts *g)
     struct ask clients = {.node = g->coordinator,
                           .in = &(struct inspect_broker_request){.clients = true}};
     struct buffer *b = &c->out;
-    if (g->members_count > 0)
+    if (g->members_count > 0 && call_sees_cluster(c))
         ask_all(c, API_INSPECT_BROKER, &clients, 1, ASK_FIGURES_MS);
     put_open(b, "member_list", '[');
     FOR_EACH (m, g->members, g->members_count) {

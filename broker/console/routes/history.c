@@ -31,6 +31,25 @@ static void history_put(struct buffer *b, const double *sums)
     json_close(b, '}');
 }
 
+/* A group's lag is the sum over all its topics. */
+static bool sees_all_topics(struct call *c, struct slice group)
+{
+    struct committed_offset *offsets;
+    int count;
+    if (quorum_read_offsets(c->parts->quorum, group, &c->arena, &offsets, &count) < 0)
+        return false;
+    FOR_EACH (o, offsets, count)
+        if (!call_may(c, ACL_TOPIC, o->topic, ACL_DESCRIBE))
+            return false;
+    return true;
+}
+
+static void measure_hide(double *sums, int measure)
+{
+    FOR_EACH (sum, sums + measure * SERIES_STEPS, SERIES_STEPS)
+        *sum = SERIES_UNKNOWN;
+}
+
 void route_history(struct call *c)
 {
     const struct image_topic *topic = argument_topic(c);
@@ -56,5 +75,9 @@ void route_history(struct call *c)
             for (int i = 0; i < VALUES; i++)
                 share_add(&sums[i], out->history[i]);
     }
+    if (!call_sees_cluster(c))
+        measure_hide(sums, MEASURE_SIZE);
+    if (in.history_of == HISTORY_GROUP && !sees_all_topics(c, group))
+        measure_hide(sums, MEASURE_LAG);
     history_put(&c->out, sums);
 }

@@ -4,7 +4,8 @@
 #include "broker/console/routes/sizes.h"
 #include "proto/base/ids.h"
 
-static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t index)
+static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t index,
+                          bool with_moves)
 {
     const struct image_partition *p = &t->topic->partitions[index];
     const struct partition_sizes *s = &t->partitions[index];
@@ -17,8 +18,8 @@ static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t
     put_word(b, "state", health_name(health_of(p)));
     put_ids(b, "replicas", p->replicas, p->replicas_count);
     put_ids(b, "isr", p->isr, p->isr_count);
-    put_ids(b, "adding", p->adding, p->adding_count);
-    put_ids(b, "removing", p->removing, p->removing_count);
+    put_ids(b, "adding", p->adding, with_moves ? p->adding_count : 0);
+    put_ids(b, "removing", p->removing, with_moves ? p->removing_count : 0);
     put_offset(b, "start", s->start);
     put_offset(b, "end", s->end);
     put_count(b, "size_bytes", s->size_bytes);
@@ -30,7 +31,7 @@ static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t
 static void columns_put(struct call *c)
 {
     const struct broker_health *all = health_brokers(c->img, &c->arena);
-    bool totals = call_may(c, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE);
+    bool totals = call_sees_cluster(c);
     struct buffer *b = &c->out;
     put_offset(b, "version", c->img->index);
     put_open(b, "brokers", '[');
@@ -75,8 +76,9 @@ void route_partitions(struct call *c)
     FOR_EACH (row, page.rows, page.count)
         row->item = sizes_want(c, &wanted, row->item);
     sizes_gather(c, &wanted);
+    bool with_moves = call_sees_cluster(c); /* as for ListPartitionReassignments */
     FOR_EACH (row, page.rows, page.count)
-        partition_put(&c->out, row->item, row->index);
+        partition_put(&c->out, row->item, row->index, with_moves);
     page_close(&page);
 }
 

@@ -32,7 +32,8 @@ void rates_put(struct buffer *b, struct inspect_broker_rates rates)
     put_real(b, "records_in", rates.records_in);
 }
 
-static void topic_take(struct topic_sizes *t, int32_t node, const struct inspect_broker_topic *told)
+static void topic_take(struct topic_sizes *t, int32_t node, const struct inspect_broker_topic *told,
+                       bool with_bytes)
 {
     share_add(&t->rates.bytes_in, told->rates.bytes_in);
     share_add(&t->rates.bytes_out, told->rates.bytes_out);
@@ -43,8 +44,8 @@ static void topic_take(struct topic_sizes *t, int32_t node, const struct inspect
             continue;
         struct partition_sizes *s = &t->partitions[r->partition];
         if (p->leader == node)
-            *s = (struct partition_sizes){r->start_offset, r->end_offset, r->size_bytes,
-                                          s->arrived_bytes};
+            *s = (struct partition_sizes){r->start_offset, r->end_offset,
+                                          with_bytes ? r->size_bytes : -1, s->arrived_bytes};
         if (ids_contain(p->adding, p->adding_count, node) &&
             (s->arrived_bytes < 0 || r->size_bytes < s->arrived_bytes))
             s->arrived_bytes = r->size_bytes;
@@ -58,13 +59,14 @@ void sizes_gather(struct call *c, struct map *wanted)
         return;
     MAP_FOR_EACH (entry, wanted)
         in.topic_ids[in.topic_ids_count++] = ((const struct topic_sizes *)entry->value)->topic->id;
+    bool with_bytes = call_sees_cluster(c); /* as for DescribeLogDirs */
     const struct ask *asks = ask_brokers(c, &in);
     FOR_EACH (ask, asks, c->img->brokers_count) {
         const struct inspect_broker_response *out = ask->out;
         for (int32_t i = 0; out != NULL && i < out->topics_count; i++) {
             struct topic_sizes *t = map_find(wanted, MAP_KEY(out->topics[i].topic_id));
             if (t != NULL)
-                topic_take(t, ask->node, &out->topics[i]);
+                topic_take(t, ask->node, &out->topics[i], with_bytes);
         }
     }
     map_deinit(wanted);

@@ -19,7 +19,7 @@ static int64_t figure_of(const struct topic_sizes *t, enum sort which)
     if (which == BY_BYTES_IN)
         return (int64_t)t->rates.bytes_in;
     FOR_EACH (p, t->partitions, t->topic->partitions_count) {
-        if (p->size_bytes < 0)
+        if ((which == BY_SIZE ? p->size_bytes : p->end) < 0)
             return -1;
         sum += which == BY_SIZE ? p->size_bytes : p->end - p->start;
     }
@@ -43,8 +43,11 @@ static void topic_put(struct call *c, const struct topic_sizes *t)
     json_key_number(b, "partitions", topic->partitions_count);
     json_key_number(b, "replication_factor", replicas);
     put_word(b, "state", health_name(worst));
-    put_bool(b, "compacted",
-             topic_config_list_has(c->img, topic, "cleanup.policy", "compact", &node));
+    if (!call_may(c, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
+        put_word(b, "compacted", NULL);
+    else
+        put_bool(b, "compacted",
+                 topic_config_list_has(c->img, topic, "cleanup.policy", "compact", &node));
     put_count(b, "size_bytes", figure_of(t, BY_SIZE));
     put_count(b, "records", figure_of(t, BY_RECORDS));
     rates_put(b, t->rates);
