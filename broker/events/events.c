@@ -110,6 +110,11 @@ static struct slice text_copy(struct slice text, uint8_t *to)
     return slice_of(to, size);
 }
 
+struct slice events_text(struct slice text, struct arena *arena)
+{
+    return text.size > 0 ? text_copy(text, arena_need(arena, text.size)) : text;
+}
+
 static bool is_frequent(struct slice kind)
 {
     return slice_equals_text(kind, "group") || slice_equals_text(kind, "offsets") ||

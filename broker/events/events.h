@@ -22,6 +22,8 @@ int32_t events_node(const struct events *e);
 
 /* Copies the row, and sets its time and node. Long texts are cut. */
 void events_add(struct events *e, const struct events_row *row);
+/* Returns the text as the table has it. */
+struct slice events_text(struct slice text, struct arena *arena);
 
 /* Records what changed since the last image. `controller` is the node that decided it. It is -1
  * while this node reads old entries of the metadata log, which are no news. */

@@ -2,6 +2,7 @@
 #include "broker/why/facts.h"
 
 #include "broker/coordinators/groups.h"
+#include "broker/events/events.h"
 #include "replication/reads.h"
 
 #define TIMES_MAX 200 /* timestamps in one answer; each may need a read from the disk */
@@ -119,6 +120,7 @@ void facts_read(const struct facts_parts *parts, struct events_table *table,
     if (table == NULL)
         return;
     in.limit = MIN(in.limit, FACTS_LIMIT_MAX);
+    in.subject = events_text(in.subject, arena);
     out->newest_id = events_table_find(table, &in, q->answered, q->answered_count, arena, &rows);
     out->events = node_facts_events_row_array(arena, (int32_t)rows.list.count);
     FOR_EACH (row, rows.list.items, rows.list.count)
