@@ -17,6 +17,7 @@
 #include "broker/storage_command.h"
 #include "cli/cli.h"
 #include "cli/kafka_names.h"
+#include "coord/quorum/addresses.h"
 #include "proto/base/clock.h"
 #include "proto/base/log_format.h"
 #include "proto/base/log_levels.h"
@@ -35,7 +36,7 @@ static const char HELP[] =
     "\n"
     "  millrace dev [--set KEY=VALUE ...]\n"
     "      Starts one node that needs no configuration: clients on 127.0.0.1:9092,\n"
-    "      data in ./millrace-data.\n"
+    "      the console on http://127.0.0.1:9644, data in ./millrace-data.\n"
     "\n"
     "  millrace server FILE.properties [--set KEY=VALUE ...] [--announce TEXT]\n"
     "      A node of a cluster. When it serves, it prints TEXT to standard output.\n"
@@ -233,6 +234,25 @@ static int dev_defaults(struct config *c)
     return 0;
 }
 
+/* A node with its own listeners may be one of several, so it takes no port unasked. */
+static int dev_console(struct config *c)
+{
+    int fd;
+    if (!slice_is_null(config_set_text(c, config_name(CONFIG_LISTENERS))) ||
+        !slice_is_null(config_set_text(c, config_name(CONFIG_HTTP_LISTENER))))
+        return 0;
+    int rc = addresses_listen("127.0.0.1", "9644", 1, &fd);
+    if (rc < 0) {
+        log_format_set(c);
+        LOG_WARN("starting without the console",
+                 "port=9644 error=\"%s\" way_out=\"--set http.listener=http://127.0.0.1:PORT\"",
+                 strerror(-rc));
+        return 0;
+    }
+    close(fd);
+    return config_set(c, "http.listener=http://127.0.0.1:9644");
+}
+
 static void setting_print(const char *before, const char *name, bool hidden, const char *value)
 {
     struct buffer text = {0};
@@ -321,6 +341,8 @@ int main(int argc, char **argv)
     int rc = dev ? dev_defaults(&n->config) : 0;
     if (rc == 0)
         rc = config_gather(&n->config, with_file, argc - 2, argv + 2);
+    if (rc == 0 && dev)
+        rc = dev_console(&n->config);
     if (rc == 0 && show)
         rc = config_apply(&n->config);
     if (rc < 0)

@@ -8,10 +8,12 @@
 #include "broker/metrics/probes.h"
 #include "broker/metrics/scrape.h"
 #include "broker/node.h"
+#include "proto/base/logging.h"
 
 #define BODY_BYTES_MAX (2 << 20) /* a message of the usual largest size fits, also in base64 */
 
 struct web_port {
+    const struct listener_address *address;
     struct http *http;
     struct scrapes *scrapes;
     struct probes *probes;
@@ -54,6 +56,7 @@ int web_port_start(struct node *n, struct web_port **out)
     if (n->config.http.name[0] == '\0')
         return 0;
     struct web_port *w = *out = mem_zalloc(sizeof(*w));
+    w->address = &n->config.http;
     int rc = http_new(&n->config, &w->http);
     if (rc < 0)
         return rc;
@@ -79,8 +82,14 @@ int web_port_start(struct node *n, struct web_port **out)
 
 void web_port_started(struct web_port *w)
 {
-    if (w != NULL)
-        probes_started(w->probes);
+    if (w == NULL)
+        return;
+    probes_started(w->probes);
+    const struct listener_address *a = w->address;
+    bool v6 = strchr(a->host, ':') != NULL;
+    if (w->console != NULL)
+        LOG_INFO("serving the console", "url=%s://%s%s%s:%d/", a->name, v6 ? "[" : "",
+                 a->host[0] != '\0' ? a->host : "localhost", v6 ? "]" : "", a->port);
 }
 
 void web_port_stop(struct web_port *w)

@@ -1,19 +1,22 @@
-"""Names with several addresses, and listeners without a host.
+"""Names with several addresses, listeners without a host, and the default ports.
 
 Each case is a function of its own name here, which runs in a network, with an /etc/hosts, of its
 own: python test_addresses.py CASE, below tests/lib/own_network.
 """
+import contextlib
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
 import traceback
+import urllib.request
 
 import pytest
 
 from commands import BINARY, await_voters
-from millrace_cluster import Cluster, until
+from millrace_cluster import SCRIPT, Cluster, until
 from raw import api
 from raw.records import batch
 
@@ -50,6 +53,14 @@ def test_node_that_listens_everywhere_leads_the_quorum():
 
 def test_connections_of_a_peer_that_vanished_are_closed():
     inside("peers_that_vanish")
+
+
+def test_dev_has_a_console_unless_it_has_listeners_or_the_port_is_taken():
+    inside("dev_and_its_console")
+
+
+def test_cluster_script_names_the_console_on_standard_error():
+    inside("script_and_its_console")
 
 
 # ---- inside
@@ -171,6 +182,45 @@ def peers_that_vanish(folder):
             until(lambda: cluster.active(2) == {1, 2, 3}, what="node 1 back")
         until(lambda: connections(cluster, 1, "sport", "=", ":10092") <= to_first(),
               what="the end of the old ones")
+
+
+def page(url):
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as answer:
+        return answer.read().decode()
+
+
+@contextlib.contextmanager
+def dev(folder, *words, **environment):
+    """Yields the log of a node that serves."""
+    with open(folder / "log", "w", encoding="utf-8") as log, subprocess.Popen(
+            [BINARY, "dev", "--announce", "up", *words], cwd=folder, stdout=subprocess.PIPE,
+            stderr=log, env={**os.environ, **environment}) as node:
+        try:
+            assert node.stdout.readline() == b"up\n", (folder / "log").read_text()
+            yield (folder / "log").read_text()
+        finally:
+            node.terminate()
+    assert node.returncode == 0
+
+
+def dev_and_its_console(folder):
+    for port, words in (9644, ()), (9645, ("--set", "http.listener=http://127.0.0.1:9645")):
+        with dev(folder, *words) as log:
+            url = f"http://127.0.0.1:{port}/"
+            assert url in log and "<title>" in page(url)
+    with socket.create_server(("127.0.0.1", 9644)), dev(folder) as log:
+        assert "without the console" in log and "ERROR" not in log
+    with dev(folder, KAFKA_LISTENERS="PLAINTEXT://:9093,CONTROLLER://127.0.0.1:10092") as log:
+        assert "console" not in log
+        socket.create_server(("127.0.0.1", 9644)).close()
+
+
+def script_and_its_console(folder):
+    with Cluster(folder):
+        done = subprocess.run([SCRIPT, "--dir", folder, "up", "1"], capture_output=True, text=True,
+                              check=True)
+        assert done.stdout == "1 node(s) ready: 127.0.0.1:9092\n"
+        assert "<title>" in page(done.stderr.removeprefix("the console: ").strip())
 
 
 def main(case):
