@@ -1,7 +1,10 @@
 """The console's API on a cluster with passwords, certificates and ACLs."""
+import http.server
 import itertools
 import ssl
+import threading
 import uuid
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import pytest
 from cluster_fixtures import clusters
@@ -10,13 +13,15 @@ from messages import ask
 from metrics import scrape, value
 from millrace_cluster import until
 from raw.wire import Connection
-from tokens import Issuer
+from tokens import Issuer, openssl
 
 ADMIN = f"admin:{uuid.uuid4().hex}"
 PASSWORD = "ä pass:word"
+FIRST_USER = f"SCRAM-SHA-512=[name=admin,password={ADMIN.partition(':')[2]}]"
 NUMBERS = itertools.count(100)
 NO_LOGIN = (401, "SASL_AUTHENTICATION_FAILED")
 NO_TOPIC = (403, "TOPIC_AUTHORIZATION_FAILED")
+NO_ENTRY = (403, "POLICY_VIOLATION")
 TOO_MUCH = (429, "THROTTLING_QUOTA_EXCEEDED")
 
 
@@ -31,7 +36,7 @@ def _closed(tmp_path_factory, request, issuer):
     cluster = next(made)(0, **issuer.settings(), **{
         "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
         "super.users": "User:admin;User:CN=admin",
-        "create.users": f"SCRAM-SHA-512=[name=admin,password={ADMIN.partition(':')[2]}]"})
+        "create.users": FIRST_USER})
     try:
         cluster.run("--secure", "up", 3)
         admin = Api(cluster, login=ADMIN)
@@ -171,20 +176,69 @@ def test_a_session_and_its_tail_end(closed, admin, user, end):
     assert browser.refusal("GET", "topics") == NO_LOGIN
 
 
-def test_wrong_passwords_are_slowed_down_and_tell_nothing(closed, admin, user, api):
+def test_wrong_passwords_lock_nobody_out_and_tell_nothing(closed, user, api):
     unknown = Api(closed, login='no"body\nINFO forged:x').ask("GET", "topics")
     for i in range(5):
         assert Api(closed, login=f"{user}:{i}").ask("GET", "topics") == unknown
-    assert api.refusal("GET", "topics") == TOO_MUCH
-    assert admin.get("session")["user"] == "admin"
+    assert api.get("session")["user"] == user
     assert f'user="{user}"' in closed.log(1) and "\nINFO forged" not in closed.log(1)
 
 
-def test_a_web_token_logs_in(closed, issuer):
+def test_many_wrong_passwords_take_turns_and_a_right_one_gets_its_turn(closed):
+    def wrong(_):
+        return Api(closed, 2, "admin:wrong").refusal("GET", "topics")
+    with ThreadPoolExecutor(6) as pool:
+        until(lambda: TOO_MUCH in list(pool.map(wrong, range(60))))
+    assert Api(closed, 2, ADMIN).get("session")["user"] == "admin"
+
+
+def test_a_web_token_logs_in_and_a_wrong_one_is_logged(closed, issuer):
     def with_token(seconds):
         return Api(closed, Authorization=f"Bearer {issuer.token('robot', seconds)}")
     assert with_token(600).get("session")["user"] == "robot"
     assert with_token(-600).refusal("GET", "topics") == NO_LOGIN
+    assert 'listener=HTTP user="" reason="the token is not valid"' in closed.log(1)
+
+
+def test_sizes_and_settings_need_the_acls_that_kafka_asks_for(admin, user, api):
+    def shown():
+        topic = api.get("topics/example")
+        assert topic["records"] is not None
+        return [figure is not None for figure in (
+            topic["compacted"], topic["size_bytes"], api.all("partitions")[0]["size_bytes"],
+            (api.get("history", topic="example")["size_bytes"] or [None])[-1])]
+    until(lambda: admin.get("history", topic="example")["times"], 70)
+    allow(admin, user, "DESCRIBE")
+    assert not any(shown())
+    allow(admin, user, "DESCRIBE_CONFIGS")
+    allow(admin, user, "DESCRIBE", "kafka-cluster", "CLUSTER")
+    assert all(shown())
+
+
+def test_a_groups_chart_does_not_tell_of_hidden_topics(admin, user, api):
+    until(lambda: admin.get("history", group="example")["lag"], 70)
+    allow(admin, user, "DESCRIBE", kind="GROUP")
+    assert api.get("history", group="example")["lag"] == []
+    allow(admin, user, "DESCRIBE")
+    assert api.get("history", group="example")["lag"]
+
+
+@pytest.mark.parametrize("broker, table", [("", "configs"), ("1", "resource_configs")])
+def test_sql_hides_settings_that_may_be_secret(closed, admin, broker, table):
+    settings = {"plugin.password": "hush", "log.retention.ms": "123456789"}
+    with Connection(closed.address(1), tls=tls(closed, "admin")) as conn:
+        ask(conn, "IncrementalAlterConfigs", 1, resources=[{
+            "resource_type": 4, "resource_name": broker,
+            "configs": [{"name": name, "value": text} for name, text in settings.items()]}])
+    rows = dict(admin.do("POST", "sql", {"query": f"SELECT name, value FROM {table}"})["rows"])
+    assert [rows[name] for name in settings] == [None, "123456789"]
+    assert admin.ask("POST", "sql", {"query": f"SELECT value FROM main.{table}"})[0] == 400
+
+
+def test_events_are_found_by_a_name_with_a_control_character(admin):
+    admin.do("PUT", "users/odd%09name", {"password": PASSWORD})
+    until(lambda: admin.all("events", subject="odd?name"))
+    assert admin.all("events", subject="odd\tname")
 
 
 def test_metrics_have_the_lag_in_seconds_of_other_leaders(closed, admin):
@@ -217,4 +271,95 @@ def test_a_cluster_that_wants_certificates_wants_them_for_the_console(make_clust
     cluster.run("--secure", "up", 1)
     assert Api(cluster, tls=tls(cluster, "admin")).get("session")["user"] == "CN=admin"
     assert Api(cluster, tls=tls(cluster, "client")).refusal("GET", "topics/x") == NO_TOPIC
-    assert Api(cluster, tls=tls(cluster)).refusal("GET", "topics") == (403, "POLICY_VIOLATION")
+    assert Api(cluster, tls=tls(cluster)).refusal("GET", "topics") == NO_ENTRY
+
+
+def self_signed(folder):
+    path = folder / "self-signed.pem"
+    path.write_bytes(openssl("req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "-",
+                             "-subj", "/CN=admin", "-addext", "subjectAltName=DNS:localhost"))
+    return path
+
+
+def one_node(make_cluster, address, settings):
+    cluster = make_cluster(0, **settings)
+    cluster.settings["http.listener"] = f"{address}:{cluster.port + 500}"
+    return cluster
+
+
+def test_an_open_console_still_wants_required_certificates(make_cluster):
+    cluster = one_node(make_cluster, "http://127.0.0.1", {
+        "listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL", "http.console.open": "true"})
+    cluster.run("--secure", "up", 1)
+    with Api(cluster).open("GET", "/api/v1/topics") as answer:
+        assert answer.status == 403 and b"requires client certificates" in answer.read()
+
+
+def test_an_authority_that_no_listener_trusts_names_no_user(make_cluster, tmp_path):
+    other = self_signed(tmp_path)
+    cluster = one_node(make_cluster, "https://127.0.0.1", {"ssl.truststore.location": ""})
+    ours = cluster.dir / "certificates" / "authority.pem"
+    for name in "ssl", "sasl_ssl", "controller":
+        cluster.settings[f"listener.name.{name}.ssl.truststore.location"] = ours
+    cluster.run("--secure", "up", 1, env={"SSL_CERT_FILE": str(other)})  # the system's authorities
+    stranger = tls(cluster)
+    stranger.load_cert_chain(other)
+    assert Api(cluster, tls=stranger).refusal("GET", "users") == NO_LOGIN
+    assert "set listener.name.https.ssl.truststore.location" in cluster.log(1)
+    cluster.stop(1)
+    cluster.start(1, env={"KAFKA_LISTENER_NAME_HTTPS_SSL_TRUSTSTORE_LOCATION": str(ours)})
+    assert Api(cluster, tls=tls(cluster, "admin")).get("session")["user"] == "CN=admin"
+
+
+def test_a_password_is_not_enough_where_its_listener_wants_a_certificate_too(make_cluster):
+    cluster = one_node(make_cluster, "https://127.0.0.1", {
+        "create.users": FIRST_USER, "listener.name.https.ssl.client.auth": "requested"})
+    cluster.settings["listener.name.sasl_ssl.ssl.client.auth"] = "required"
+    cluster.run("--secure", "up", 1)
+    both = Api(cluster, 1, ADMIN, tls(cluster, "client"))
+    assert both.get("session")["user"] == "admin"
+    assert Api(cluster, 1, ADMIN, tls(cluster)).refusal("GET", "topics") == NO_ENTRY
+
+
+def test_passwords_without_tls_beyond_loopback_are_warned_of(closed, make_cluster):
+    cluster = one_node(make_cluster, "http://", {})
+    cluster.run("--secure", "up", 1)
+    assert [c.log(1).count("passwords without TLS") for c in (cluster, closed)] == [1, 0]
+
+
+def test_few_tokens_wait_for_a_key_server_that_hangs(make_cluster, tmp_path):
+    issuer, asked, answers = Issuer(tmp_path / "issuer"), threading.Event(), threading.Event()
+
+    class Keys(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            asked.set()
+            answers.wait()
+            self.send_response(200)
+            self.send_header("Content-Length", issuer.keys.stat().st_size)
+            self.end_headers()
+            self.wfile.write(issuer.keys.read_bytes())
+
+    context, certificate = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self_signed(tmp_path)
+    context.load_cert_chain(certificate)
+    answers.set()
+    with http.server.HTTPServer(("127.0.0.1", 0), Keys) as server, ThreadPoolExecutor(20) as pool:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        pool.submit(server.serve_forever)
+        try:
+            cluster = make_cluster(0, **issuer.settings() | {
+                "sasl.enabled.mechanisms": "OAUTHBEARER",
+                "sasl.oauthbearer.jwks.endpoint.url": f"https://localhost:{server.server_port}/"})
+            cluster.run("--secure", "up", 1, env={"SSL_CERT_FILE": str(certificate)})
+            known = Api(cluster, Authorization=f"Bearer {issuer.token('robot')}")
+            until(lambda: known.ask("GET", "topics")[0] == 200)
+            answers.clear()
+            asked.clear()
+            issuer.renew("second")
+            new = Api(cluster, Authorization=f"Bearer {issuer.token('robot')}")
+            until(lambda: pool.submit(new.ask, "GET", "topics") and asked.wait(0.5))
+            calls = [pool.submit(new.ask, "GET", "topics") for _ in range(12)]
+            assert next(as_completed(calls)).result()[0] == 503
+            assert known.get("session")["user"] == "robot"
+        finally:
+            answers.set()
+            server.shutdown()
