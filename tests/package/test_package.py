@@ -77,6 +77,8 @@ class Packages(unittest.TestCase):
         self.assertEqual(root.run(FIRST_RECORD), "hello\n")
         needed = re.findall(r"(\w+)\.so\S* =>", root.run("ldd /usr/local/bin/millrace"))
         self.assertEqual(set(needed) - {"libm"}, {"libc"})
+        licenses = root.run("ls /usr/local/share/doc/millrace/licenses").split()
+        self.assertLessEqual({"console", "libraft-dev", "libssl-dev", "libuv1-dev"}, set(licenses))
 
     def test_cmake_installs_the_program_with_its_manual_and_completions(self):
         staged = self.install("/usr/local")
