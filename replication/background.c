@@ -47,7 +47,8 @@ static void tick_one(struct replica *r, int64_t age_ms, bool checkpointed)
         replica_effects(e, &fx);
         if (!e->flushing && flush_is_due(e))
             flush_queue(e);
-        if (checkpointed)
+        int err = e->owner->dirs[e->log_dir].checkpoints_error;
+        if (checkpointed && (err == 0 || fs_is_full(err))) /* a full disk needs the room first */
             log_remove_deleted(partition_log(r->partition), age_ms);
     }
     e->busy = false;

@@ -335,6 +335,8 @@ static bool file_write(struct replicas *rs, struct log_dir *dir, enum checkpoint
     if (rc < 0)
         LOG_WARN("could not write a checkpoint, recovery will take longer", "file=%s error=\"%s\"",
                  path, strerror(-rc));
+    if (rc < 0 && !fs_is_full(dir->checkpoints_error))
+        dir->checkpoints_error = rc;
     if (rc < 0)
         dirs_suspect(rs, (int)(dir - rs->dirs), rc);
     if (rc < 0) /* either text may be on disk now, so the next one is written in any case */
@@ -381,6 +383,7 @@ bool checkpoints_write(struct replicas *rs)
         current = current && c.truncated.count == 0; /* a note may need another try */
         FOR_EACH (e, rs->dirs[i].left_alone.items, (ptrdiff_t)rs->dirs[i].left_alone.count)
             collect(*e, &c);
+        rs->dirs[i].checkpoints_error = 0;
         bool all = file_write(rs, &rs->dirs[i], CHECKPOINT_RECOVERY_POINTS, &c.recovery_points);
         notes_end(&c, all);
         all = file_write(rs, &rs->dirs[i], CHECKPOINT_HIGH_WATERMARKS, &c.high_watermarks) && all;

@@ -104,6 +104,7 @@ struct log_dir {
     /* The content of each checkpoint file, so that an unchanged file is not written again. Used
      * only by the thread that writes them. */
     struct buffer written[CHECKPOINT_FILES_COUNT];
+    int checkpoints_error; /* -errno of the last try to write them; the same thread */
 };
 
 /* The table's key. It is compared as bytes, so it must not have padding. */

@@ -265,6 +265,41 @@ static void a_stop_without_time_keeps_the_records_and_is_not_clean(void **state)
     replicas_close(rs);
 }
 
+/* Waits for some tries to write the checkpoints. Returns the expired segments that have files. */
+static size_t expired_after_failures(struct replica *r, int error)
+{
+    gate_fail(error);
+    gate_await(&gate.syncs, gate_count(&gate.syncs) + 3);
+    mutex_lock(&r->lock);
+    size_t count = partition_log(r->partition)->deleted.count;
+    mutex_unlock(&r->lock);
+    return count;
+}
+
+static void failed_checkpoints_keep_an_expired_segment_unless_the_disk_is_full(void **state)
+{
+    (void)state;
+    gate.of = "checkpoint-ids.tmp";
+    gate_fail(-EMFILE);
+    struct partition_config config = config_alone();
+    config.log.file_delete_delay_ms = 0;
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead_alone(rs, 0, &config);
+    struct parked w;
+    if (park(&w, r, WAIT_HIGH_WATERMARK, produce(rs, r)))
+        assert_int_equal(unpark(&w), ERR_NONE);
+    mutex_lock(&r->lock);
+    assert_int_equal(log_apply_retention(partition_log(r->partition), clock_wall_ms(), 1), 1);
+    replica_changed(ENTRY(r));
+    mutex_unlock(&r->lock);
+    size_t with_room = expired_after_failures(r, -EMFILE);
+    size_t without = expired_after_failures(r, -ENOSPC);
+    replica_unref(r);
+    replicas_close(rs);
+    assert_int_equal(with_room, 1);
+    assert_int_equal(without, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +313,7 @@ int main(void)
         REPLICAS_TEST(an_expired_segment_keeps_its_file_until_the_checkpoints_know),
         REPLICAS_TEST(a_stop_syncs_only_the_logs_that_have_changed),
         REPLICAS_TEST(a_stop_without_time_keeps_the_records_and_is_not_clean),
+        REPLICAS_TEST(failed_checkpoints_keep_an_expired_segment_unless_the_disk_is_full),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
