@@ -67,6 +67,10 @@ int64_t log_cleaned_offset(const struct log *log)
 enum error_code log_restore(struct log *log, int64_t start_offset, int64_t cleaned_offset)
 {
     log->cleaned_offset = MIN(cleaned_offset, log_end_offset(log));
+    /* The checkpoint is written later than the log's own file, and may be from before a cut. */
+    if (log->has_start)
+        return ERR_NONE;
+    log->start_lowered = start_offset > log_end_offset(log);
     return log_raise_start(log, MIN(start_offset, log_end_offset(log)));
 }
 

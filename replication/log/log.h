@@ -106,7 +106,7 @@ bool log_met_full_disk(const struct log *log);
 bool log_is_uncleanable(const struct log *log);
 
 /* Call this after log_open(), with what the checkpoints of the log folder say: the log start, which
- * never lowers the log's own, and the offset up to which the log was compacted. */
+ * counts if the log has stored none, and the offset up to which the log was compacted. */
 enum error_code log_restore(struct log *log, int64_t start_offset,
                             int64_t cleaned_offset) MUST_CHECK;
 

@@ -119,6 +119,18 @@ static int put_epochs(struct log *log)
     return err;
 }
 
+/* A stored start above the log's end is harmless until the log grows. So it is replaced only now,
+ * and a full disk refuses this append instead of the node's start. */
+static int store_lowered_start(struct log *log)
+{
+    if (!log->start_lowered)
+        return 0;
+    log_begin_life(log); /* a running flush may be storing the start, too */
+    int err = log_store_start(log, log->start_offset, log->lives);
+    log->start_lowered = err != 0;
+    return err;
+}
+
 /* Writes whole batches at the end of the active segment. After an error the file is truncated to
  * its old size. */
 static enum error_code write_batches(struct log *log, const uint8_t *bytes, size_t size,
@@ -126,6 +138,8 @@ static enum error_code write_batches(struct log *log, const uint8_t *bytes, size
 {
     int cut_error = 0;
     int err = put_epochs(log);
+    if (err == 0)
+        err = store_lowered_start(log);
     if (err == 0)
         err = segment_write(log_active(log), bytes, size, &cut_error);
     if (err == 0) {

@@ -51,9 +51,11 @@ struct log {
     int64_t start_offset;
     bool start_behind;    /* the file does not have start_offset yet, */
     int64_t start_stored; /* but this offset */
-    /* Held while that file is renamed into place; taken after the partition's lock. */
+    bool start_lowered;   /* a file has a higher start, which would hide the next records */
+    bool has_start;       /* recovery: the folder had LOG_START_FILE */
+    /* Held while LOG_START_FILE is renamed into place; taken after the partition's lock. */
     struct mutex start_lock;
-    int64_t lives; /* how often the log began anew; written under both locks */
+    int64_t lives; /* rises when older starts must not be stored; written under both locks */
     int64_t flushed_end_offset;
     struct log_fill fill;
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */

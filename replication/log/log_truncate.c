@@ -71,6 +71,16 @@ static enum error_code fail(struct log *log, const char *what, int err)
     return ERR_KAFKA_STORAGE_ERROR;
 }
 
+static void lower_start(struct log *log)
+{
+    if (log->start_offset <= log_end_offset(log))
+        return;
+    log_begin_life(log);
+    log->start_offset = log_end_offset(log);
+    log->start_stored = MIN(log->start_stored, log->start_offset);
+    log->start_lowered = true;
+}
+
 enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
 {
     if (log->failed)
@@ -96,7 +106,7 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
         if (err != 0)
             return fail(log, "truncate", err);
         log_note_flushed(log, log_end_offset(log));
-        log->start_offset = MIN(log->start_offset, log_end_offset(log));
+        lower_start(log);
         log->cleaned_offset = MIN(log->cleaned_offset, log_end_offset(log));
         err = log_rebuild_producers(log, INT64_MAX, now_ms);
         if (err != 0)
@@ -142,7 +152,7 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
     producers_deinit(&log->producers);
     log_begin_life(log);
     log->start_offset = log->flushed_end_offset = offset;
-    log->start_behind = false;
+    log->start_behind = log->start_lowered = false;
     log->cleaned_offset = 0;
     if (err == 0)
         err = log_store_start(log, offset, log->lives);

@@ -561,9 +561,11 @@ static bool lost_its_end(const struct log *log, int64_t recovery_point, int64_t 
 static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost,
                                    int64_t recovery_point, int64_t now_ms)
 {
-    int64_t first, start = 0;
+    int64_t first, start = -1;
     int err =
-        log->has_checkpoints ? log_read_number(log->fs, log->dir, LOG_START_FILE, 0, &start) : 0;
+        log->has_checkpoints ? log_read_number(log->fs, log->dir, LOG_START_FILE, -1, &start) : 0;
+    log->has_start = start >= 0;
+    start = MAX(start, 0);
     if (err == 0 &&
         lost_its_end(log, recovery_point, log->segments.count > 0 ? log_end_offset(log) : start))
         return ERR_CORRUPT_MESSAGE;
@@ -573,6 +575,7 @@ static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost
         return log_disk_error(log, "open", err);
     first = log->segments.items[0]->base_offset;
     log->start_offset = MIN(MAX(first, start), log_end_offset(log));
+    log->start_lowered = start > log->start_offset;
     note_flushed(log, clean, recovery_point);
     err = clean ? 0 : take_over(log, recovery_point);
     if (err == 0)

@@ -61,12 +61,85 @@ static void a_log_that_dies_while_it_begins_anew_has_lost_nothing(void **state)
     log_close(log);
 }
 
+static struct log *five_records(const struct log_config *config)
+{
+    struct log *log = open_new(config);
+    for (int i = 0; i < 5; i++)
+        append(log, 1, 0);
+    assert_int_equal(flush(log), ERR_NONE);
+    return log;
+}
+
+/* `checkpointed` is the start that the log folder's checkpoint still has. */
+static void assert_new_records_stay(struct log *log, int64_t checkpointed)
+{
+    struct log_config config = log->config;
+    int64_t first = append(log, 10, 1);
+    assert_int_equal(flush(log), ERR_NONE);
+    log_close(log);
+    power_cut();
+    log = reopen(&config, false, 0);
+    assert_int_equal(log_restore(log, checkpointed, 0), ERR_NONE);
+    assert_int_equal(log_start_offset(log), first);
+    assert_int_equal(log_end_offset(log), first + 10);
+    log_close(log);
+}
+
+static void a_start_above_the_end_hides_no_new_record_even_after_a_full_disk(void **state)
+{
+    (void)state;
+    struct log_config config = log_config_default();
+    struct log *log = five_records(&config);
+    int64_t offset;
+    assert_int_equal(log_store_start(log, 8, log->lives), 0);
+    log_close(log);
+    faults.write_error = -ENOSPC;
+    log = reopen(&config, false, 0);
+    assert_int_equal(append_spec(log, (struct batch_spec){.records = 1}, 1, &offset),
+                     ERR_KAFKA_STORAGE_ERROR);
+    faults.write_error = 0;
+    assert_new_records_stay(log, 0);
+}
+
+static void a_checkpoint_above_the_end_hides_no_new_record(void **state)
+{
+    (void)state;
+    struct log_config config = log_config_default();
+    struct log *log = five_records(&config);
+    assert_int_equal(log_restore(log, 8, 0), ERR_NONE);
+    assert_new_records_stay(log, 8);
+}
+
+static void a_truncation_below_the_start_hides_no_new_record(void **state)
+{
+    (void)state;
+    struct log_config config = log_config_default();
+    struct log *log = five_records(&config);
+    assert_int_equal(log_raise_start(log, 4), ERR_NONE);
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    assert_new_records_stay(log, 0);
+}
+
+static void beginning_anew_below_the_checkpoint_hides_no_new_record(void **state)
+{
+    (void)state;
+    struct log_config config = log_config_default();
+    struct log *log = five_records(&config);
+    assert_int_equal(log_truncate_fully(log, 2), ERR_NONE);
+    assert_new_records_stay(log, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         LOG_TEST(a_truncation_after_another_one_outlives_the_checkpoint_between_them),
         LOG_TEST(a_log_that_begins_anew_twice_outlives_the_checkpoint_between),
         LOG_TEST(a_log_that_dies_while_it_begins_anew_has_lost_nothing),
+        LOG_TEST(a_start_above_the_end_hides_no_new_record_even_after_a_full_disk),
+        LOG_TEST(a_checkpoint_above_the_end_hides_no_new_record),
+        LOG_TEST(a_truncation_below_the_start_hides_no_new_record),
+        LOG_TEST(beginning_anew_below_the_checkpoint_hides_no_new_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
