@@ -26,7 +26,7 @@ static enum error_code group_explain(struct gathering *g, struct why *w, struct 
     if (quorum_read_offsets(g->parts->quorum, name, w->arena, &offsets, &count) < 0)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     FOR_EACH (o, offsets, count)
-        if (access_view_shows(g->view, ACL_TOPIC, o->topic, ACL_DESCRIBE))
+        if (sight_allows(g->sight, ACL_TOPIC, o->topic, ACL_DESCRIBE))
             offsets[shown++] = *o;
     return why_group(w, name, offsets, shown);
 }
@@ -53,11 +53,12 @@ static void fill(struct gathering *g)
     struct why w = {.arena = &req->arena,
                     .now_ms = clock_wall_ms(),
                     .img = req->image,
+                    .sight = g->sight,
                     .controller = status.leader_id,
                     .votes = quorum_status_votes(&status, id_of(g->question.subject)),
                     .events = g->events,
                     .events_count = g->events_count};
-    if (access_view_shows(g->view, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
+    if (sight_allows(g->sight, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
         w.settings = &settings;
     FOR_EACH (s, g->merge.sources, g->merge.count)
         why_learn(&w, &s->facts);

@@ -32,33 +32,12 @@ static void reply(struct request *req, void *arg)
     request_reply(req);
 }
 
-/* Returns what an ACL has to be about. `name` becomes the name that it uses. */
-static enum acl_resource resource_of(struct slice resource, struct slice *name)
-{
-    if (name->size > 0 && slice_equals_text(resource, "topic"))
-        return ACL_TOPIC;
-    if (name->size > 0 && slice_equals_text(resource, "group"))
-        return ACL_GROUP;
-    *name = ACL_CLUSTER_NAME;
-    return ACL_CLUSTER;
-}
-
 /* --- On the events thread --- */
 
-/* Only a client that may describe the cluster learns of other users, and of the topics of a group.
- * The values of settings need the right to describe these. */
-static void hide(const struct access_view *view, struct events_row *row)
+static bool view_allows(const void *view, enum acl_resource resource, struct slice name,
+                        enum acl_operation operation)
 {
-    struct slice name = row->subject;
-    enum acl_resource resource = resource_of(row->resource, &name);
-    bool all = access_view_shows(view, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE);
-    bool settings = slice_equals_text(row->kind, "config") ||
-                    slice_equals_text(row->kind, "topic") || slice_equals_text(row->kind, "quota");
-    if (!all)
-        row->principal = row->address = SLICE("");
-    if (settings ? !access_view_shows(view, resource, name, ACL_DESCRIBE_CONFIGS)
-                 : !all && slice_equals_text(row->kind, "offsets"))
-        row->old_value = row->new_value = SLICE("");
+    return access_view_shows(view, resource, name, operation);
 }
 
 static void finish(void *arg, struct events_table *table)
@@ -77,11 +56,12 @@ static void finish(void *arg, struct events_table *table)
     FOR_EACH (s, g->merge.sources, g->merge.count)
         if (s->facts.newest_id < 0)
             g->unavailable[g->unavailable_count++] = s->node;
-    g->events_count =
-        merge_events(&g->merge, in.explains ? INT32_MAX : in.limit, arena, &g->events);
-    FOR_EACH (row, g->events, g->events_count) {
-        hide(g->view, row);
+    int32_t count = merge_events(&g->merge, in.explains ? INT32_MAX : in.limit, arena, &g->events);
+    FOR_EACH (row, g->events, count) {
+        if (!sight_reduce(g->sight, arena, row))
+            continue;
         row->text = events_row_sentence(arena, row);
+        g->events[g->events_count++] = *row;
     }
     if (table != NULL) /* otherwise the node stops, and has closed the connection */
         g->fill(g);
@@ -190,13 +170,13 @@ enum error_code gather_begin(const struct gathering *wanted, struct slice cursor
 {
     struct request *req = wanted->req;
     struct slice name = wanted->question.subject;
-    enum acl_resource resource = resource_of(wanted->question.resource, &name);
+    enum acl_resource resource = sight_resource(wanted->question.resource, &name);
     enum error_code err = access_check(req, resource, name, ACL_DESCRIBE);
     if (err != ERR_NONE || req->image == NULL)
         return err != ERR_NONE ? err : ERR_BROKER_NOT_AVAILABLE;
     struct gathering *g = arena_need(&req->arena, sizeof(*g));
     *g = *wanted;
-    g->view = access_view(req);
+    g->sight = (struct sight){view_allows, access_view(req)};
     g->merge.began_ms = clock_wall_ms();
     sources_find(g);
     if (merge_cursor_read(&g->merge, cursor) < 0)

@@ -7,6 +7,7 @@
 #include "broker/requests/access.h"
 #include "broker/why/facts.h"
 #include "broker/why/merge.h"
+#include "broker/why/sight.h"
 
 /* In the request's arena. */
 struct gathering {
@@ -18,7 +19,7 @@ struct gathering {
 
     /* set for fill() */
     struct merge merge;
-    struct access_view *view;
+    struct sight sight;
     struct events_row *events; /* as the client may see them, with their sentences */
     int32_t events_count;
     int32_t *unavailable;

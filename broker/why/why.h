@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "broker/why/sight.h"
 #include "coord/database/database.h"
 #include "coord/metadata/topic_config.h"
 #include "proto/base/map.h"
@@ -17,6 +18,7 @@ struct why {
     struct arena *arena;
     int64_t now_ms; /* wall clock */
     const struct image *img;
+    struct sight sight;
     const struct config_node *settings; /* NULL: the client may not see the topic's settings */
     int32_t controller;                 /* -1: none */
     bool votes;                         /* the broker that is explained is a voter */

@@ -77,7 +77,7 @@ void why_move(struct why *w, const struct image_topic *topic, int32_t index)
     }
     FOR_EACH (id, awaited, count)
         replica_tell(w, topic, index, *id);
-    if (is_throttled(topic))
+    if (is_throttled(topic) && sight_allows(w->sight, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
         why_more(w, " The topic has a replication throttle.");
 }
 
@@ -88,11 +88,14 @@ bool why_transaction(struct why *w, const struct image_topic *topic, int32_t ind
     if (r == NULL || r->txn_offset < 0 || r->txn_ms < 0 || r->txn_ms > w->now_ms - TRANSACTION_MS)
         return false;
     why_say(w, WHY_PROBLEM,
-            "Consumers with read_committed cannot read " SLICE_FMT "-%d beyond offset %lld. "
-            "Producer %lld has an open transaction there, whose first record is %s old. "
-            "kafka-transactions can describe and abort it.",
-            SLICE_ARG(topic->name), index, (long long)r->txn_offset, (long long)r->txn_producer,
-            why_duration(w, w->now_ms - r->txn_ms));
+            "Consumers with read_committed cannot read " SLICE_FMT "-%d beyond offset %lld.",
+            SLICE_ARG(topic->name), index, (long long)r->txn_offset);
+    if (sight_allows(w->sight, ACL_TOPIC, topic->name, ACL_READ)) /* as for DescribeProducers */
+        why_more(w, " Producer %lld has an open transaction there, whose first record is %s old.",
+                 (long long)r->txn_producer, why_duration(w, w->now_ms - r->txn_ms));
+    else
+        why_more(w, " A producer has an open transaction there.");
+    why_more(w, " kafka-transactions can describe and abort it.");
     return true;
 }
 

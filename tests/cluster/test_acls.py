@@ -12,6 +12,7 @@ from guarded import (AUTHORIZER, DENY, OPERATIONS, RESOURCES, Guarded, acl, crea
                      guarded_node)
 from messages import APIS, ask, decode, encode
 from millrace_cluster import ROOT, SLOWER, until
+from raw.records import batch
 from raw.wire import Closed, Connection
 
 sys.path.insert(0, str(ROOT / "tests" / "tidy"))
@@ -26,6 +27,8 @@ TOPIC, MISSING = "mine", "mine-missing"
 ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_its_name_to_who_may",
              ("list_events", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("explain", "to see settings"): "test_hidden_settings_and_users_in_events",
+             ("list_events", "to see producers"): "test_hidden_producers_in_events",
+             ("explain", "to see producers"): "test_hidden_producers_in_events",
              ("describe_transactions", "to see it"): "test_hidden_topics_of_a_transaction",
              ("consumer_group_describe", "of its members"): "test_hidden_topics_of_a_group"}
 # (user, listener, mechanism). The ACLs are for these clients, and never for the other user.
@@ -231,6 +234,37 @@ def test_hidden_settings_and_users_in_events(world, api, kind, resource, subject
         assert "settings were changed" in told
         assert ("=54321" in told) == bool(more)
         assert ("User:admin" in told) == (resource == "broker")
+
+
+def test_hidden_topics_and_groups_in_events(world):
+    world.ask_as_admin("CreateTopics", topics=[
+        {"name": "top-secret", "num_partitions": 1, "replication_factor": 1}])
+    assert codes(ask(world.admin, "OffsetCommit", 6, group_id="spies", topics=[
+        {"name": "top-secret", "partitions": [{"committed_metadata": ""}]}])) == {0}
+    everything = named([("DESCRIBE", on) for on in ("CLUSTER", "TOPIC")], "*")
+    for on, name, other in ("TOPIC", "top-secret", "spies"), ("GROUP", "spies", "top-secret"):
+        world.allow(*everything, ("DESCRIBE", "GROUP", "*"), ("DESCRIBE", on, name, DENY))
+        told = str(world.ask("ListEvents", 0, kinds="topic,offsets"))
+        assert name not in told and other in told
+    world.ask_as_admin("DeleteGroups", groups_names=["spies"])
+    world.ask_as_admin("DeleteTopics", timeout_ms=10000, topics=[{"name": "top-secret"}])
+
+
+def test_hidden_producers_in_events(world):
+    made = world.ask_as_admin("InitProducerId", transactional_id=MINE, transaction_timeout_ms=60000)
+    producer = {key: made[key] for key in ("producer_id", "producer_epoch")}
+    old = batch([b"x"], timestamps=[1000], attributes=16, producer=(*producer.values(), 0))
+    assert codes(ask(world.admin, "Produce", 12, transactional_id=MINE, acks=-1, timeout_ms=10000,
+                     topic_data=[{"name": TOPIC, "partition_data": [{"records": old}]}])) == {0}
+    for operation in "DESCRIBE", "READ":
+        world.allow((operation, "TOPIC", TOPIC))
+        told = str(world.ask("Explain", 0, resource="topic", subject=TOPIC))
+        assert "open transaction" in told
+        assert (f"Producer {producer['producer_id']} " in told) == (operation == "READ")
+    world.allow(("CLUSTER_ACTION", "CLUSTER", "kafka-cluster"))  # the node is ANONYMOUS here
+    assert ask(world.admin, "EndTxn", 5, transactional_id=MINE, **producer)["error_code"] == 0
+    until(lambda: "Complete" in str(
+        world.ask_as_admin("DescribeTransactions", transactional_ids=[MINE])))
 
 
 def test_hidden_topics_of_a_transaction(world):

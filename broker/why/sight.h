@@ -1,0 +1,24 @@
+/* What a client may see of events. Pure. */
+#pragma once
+
+#include "coord/metadata/acl.h"
+#include "proto/events_row.h"
+
+/* The rights of one client. */
+struct sight {
+    bool (*allows)(const void *arg, enum acl_resource resource, struct slice name,
+                   enum acl_operation operation);
+    const void *arg;
+};
+
+static inline bool sight_allows(struct sight s, enum acl_resource resource, struct slice name,
+                                enum acl_operation operation)
+{
+    return s.allows(s.arg, resource, name, operation);
+}
+
+/* Returns what the ACL for a question has to be about. `name` becomes the name that it uses. */
+enum acl_resource sight_resource(struct slice resource, struct slice *name);
+
+/* Takes out of the row what the client may not see. Returns false if that is the whole row. */
+bool sight_reduce(struct sight s, struct arena *arena, struct events_row *row) MUST_CHECK;

@@ -1,0 +1,81 @@
+/* What a client with few rights learns from events and reasons. */
+#include "tests/unit/coord/metadata/metadata_kit.h"
+
+#include "broker/why/why.h"
+
+/* Allows DESCRIBE and the operation in `arg`, on all but the name "top-secret". */
+static bool allows(const void *arg, enum acl_resource resource, struct slice name,
+                   enum acl_operation operation)
+{
+    (void)resource;
+    return !slice_equals_text(name, "top-secret") &&
+           (operation == ACL_DESCRIBE || operation == *(const enum acl_operation *)arg);
+}
+
+static void assert_reduced(const char *partitions, const char *wanted)
+{
+    enum acl_operation more = ACL_DESCRIBE;
+    struct events_row row = {.resource = SLICE("topic"), .partitions = slice_from_text(partitions)};
+    struct arena arena;
+    arena_init(&arena, 0);
+    assert_int_equal(sight_reduce((struct sight){allows, &more}, &arena, &row), wanted != NULL);
+    assert_true(wanted == NULL || slice_equals_text(row.partitions, wanted));
+    arena_deinit(&arena);
+}
+
+static void a_row_about_several_topics_names_only_the_visible_ones(void **state)
+{
+    (void)state;
+    assert_reduced("a:0-2,5 top-secret:1 z:0", "a:0-2,5 z:0");
+    assert_reduced("a:0 top-secre...", "a:0...");
+    assert_reduced("top-secret:1", NULL);
+}
+
+static bool throttle_is_told(enum acl_operation more)
+{
+    struct image_config config = {SLICE("leader.replication.throttled.replicas"), SLICE("*")};
+    struct image_partition partition = {.leader = 1};
+    struct image_topic topic = {
+        .name = SLICE("t"), .partitions = &partition, .configs = &config, .configs_count = 1};
+    struct arena arena;
+    struct why w = {.arena = &arena, .sight = {allows, &more}};
+    arena_init(&arena, 0);
+    why_move(&w, &topic, 0);
+    struct slice said = w.reasons.items[0].sentence;
+    bool told = memmem(said.data, said.size, "throttle", strlen("throttle")) != NULL;
+    why_deinit(&w);
+    arena_deinit(&arena);
+    return told;
+}
+
+static void a_throttle_needs_the_right_to_see_settings(void **state)
+{
+    (void)state;
+    assert_false(throttle_is_told(ACL_READ));
+    assert_true(throttle_is_told(ACL_DESCRIBE_CONFIGS));
+}
+
+static void transactional_ids_and_producer_ids_need_their_own_rights(void **state)
+{
+    (void)state;
+    enum acl_operation more = ACL_DESCRIBE;
+    struct sight sight = {allows, &more};
+    struct events_row timeout = {.resource = SLICE("transaction"), .subject = SLICE("top-secret")};
+    struct events_row marker = {.kind = SLICE("transaction"),
+                                .resource = SLICE("topic"),
+                                .subject = SLICE("t"),
+                                .new_value = SLICE("producer=5")};
+    assert_false(sight_reduce(sight, NULL, &timeout));
+    assert_true(sight_reduce(sight, NULL, &marker));
+    assert_int_equal(marker.new_value.size, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_row_about_several_topics_names_only_the_visible_ones),
+        cmocka_unit_test(a_throttle_needs_the_right_to_see_settings),
+        cmocka_unit_test(transactional_ids_and_producer_ids_need_their_own_rights),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
