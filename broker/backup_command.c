@@ -12,13 +12,17 @@
 #include "proto/base/logging.h"
 
 static const struct option BACKUP[] = {{"link-dest", required_argument, NULL, 'l'}, {0}};
-static const struct option RESTORE[] = {
-    {"first", required_argument, NULL, 'f'}, {"uncut", no_argument, NULL, 'u'}, {0}};
+static const struct option RESTORE[] = {{"first", required_argument, NULL, 'f'},
+                                        {"uncut", no_argument, NULL, 'u'},
+                                        {"uncut-compacted", no_argument, NULL, 'c'},
+                                        {"with", required_argument, NULL, 'w'},
+                                        {0}};
 
 static int usage(void)
 {
     fputs("usage: millrace backup FILE.properties FOLDER [--link-dest EARLIER_BACKUP]\n"
-          "       millrace restore FILE.properties FOLDER [--first BACKUP] [--uncut]\n",
+          "       millrace restore FILE.properties FOLDER [--first BACKUP] [--with BACKUP]...\n"
+          "                        [--uncut | --uncut-compacted]\n",
           stderr);
     return EXIT_FAILURE;
 }
@@ -46,11 +50,17 @@ int backup_command(int argc, char **argv)
             restore.first = optarg;
         else if (option == 'u')
             restore.uncut = true;
+        else if (option == 'c')
+            restore.uncut_compacted = true;
+        else if (option == 'w')
+            vec_push(&restore.with, optarg);
         else
-            return usage();
+            break;
     }
-    if (argc - optind != 2)
+    if (option != -1 || argc - optind != 2) {
+        vec_deinit(&restore.with);
         return usage();
+    }
     const char *dir = restore.dir = argv[optind + 1];
     struct config c;
     config_init(&c);
@@ -64,5 +74,6 @@ int backup_command(int argc, char **argv)
     if (rc == 0)
         rc = restores ? restore_run(&c, &restore) : backup_run(&c, dir, earlier);
     config_deinit(&c);
+    vec_deinit(&restore.with);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -2,6 +2,8 @@
  * moment of the metadata, so the last such place is never before that moment. */
 #include "broker/backup/cut.h"
 
+#define CLOCKS_APART_MS 60000 /* the metadata may be from another machine than the log */
+
 /* Whether a batch of a transaction was written after the metadata was taken. */
 static bool is_later(const struct backup_file *metadata, const struct txn *t,
                      const struct batch_header *h)
@@ -48,6 +50,15 @@ void cut_see(struct cut *cut, const struct batch_header *h)
         cut->bytes = cut->seen_bytes;
         cut->end_offset = batch_next_offset(h);
     }
+}
+
+bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied)
+{
+    /* The checkpoint learns of a round only after its end. A round may use all closed segments. */
+    bool ran_meanwhile = copied->compacted_ms > 0 &&
+                         copied->compacted_ms + CLOCKS_APART_MS >= cut->metadata->taken_ms;
+    int64_t used_end = MAX(cut->log->cleaned_offset, ran_meanwhile ? copied->closed_end : 0);
+    return cut->bytes < cut->seen_bytes && cut->end_offset < used_end;
 }
 
 void cut_deinit(struct cut *cut)

@@ -10,6 +10,7 @@
 
 #include "coord/database/backup_file.h"
 #include "proto/records.h"
+#include "replication/copy/log_copy.h"
 
 /* The caller sets the first two fields and zeroes the others. */
 struct cut {
@@ -23,4 +24,7 @@ struct cut {
 
 /* Call this for each batch of the log, in order. */
 void cut_see(struct cut *cut, const struct batch_header *h);
+/* Whether compaction may have removed older values in favor of records that the cut removes. Those
+ * keys would have no value left. */
+bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied);
 void cut_deinit(struct cut *cut);

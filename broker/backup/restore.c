@@ -18,21 +18,32 @@ struct restoring {
     const struct restore_options *options;
     struct places places;
     struct backup_file own, first;
-    char first_path[FS_PATH_MAX];
+    char own_path[FS_PATH_MAX], first_path[FS_PATH_MAX];
+    char joined_path[FS_PATH_MAX]; /* a changed copy of the first one; empty: there is none */
 };
 
 /* --- Before anything is written --- */
 
+/* `backup` is a folder, or its metadata's file. */
+static int read_file(const char *backup, char path[FS_PATH_MAX], struct backup_file *out)
+{
+    struct stat status;
+    bool is_dir = stat(backup, &status) == 0 && S_ISDIR(status.st_mode);
+    snprintf(path, FS_PATH_MAX, "%s%s", backup, is_dir ? "/" BACKUP_METADATA : "");
+    return backup_file_read(path, out);
+}
+
 static int read_files(struct restoring *r)
 {
     const char *first = r->options->first != NULL ? r->options->first : r->options->dir;
-    char path[FS_PATH_MAX];
-    struct stat status;
-    bool is_dir = stat(first, &status) == 0 && S_ISDIR(status.st_mode);
-    snprintf(r->first_path, FS_PATH_MAX, "%s%s", first, is_dir ? "/" BACKUP_METADATA : "");
-    snprintf(path, sizeof(path), "%s/" BACKUP_METADATA, r->options->dir);
-    int err = backup_file_read(path, &r->own);
-    return err == 0 ? backup_file_read(r->first_path, &r->first) : err;
+    snprintf(r->own_path, FS_PATH_MAX, "%s/" BACKUP_METADATA, r->options->dir);
+    int err = backup_file_read(r->own_path, &r->own);
+    return err == 0 ? read_file(first, r->first_path, &r->first) : err;
+}
+
+static bool began_before(const struct backup_file *a, const struct backup_file *b)
+{
+    return a->applied_index < b->applied_index && a->taken_ms < b->taken_ms;
 }
 
 static int check_files(const struct restoring *r, const struct config *c)
@@ -54,7 +65,7 @@ static int check_files(const struct restoring *r, const struct config *c)
         fprintf(stderr, "millrace: %s and %s are of different clusters\n", dir, r->first_path);
     else if (own->node_id == first->node_id && own->taken_ms != first->taken_ms)
         fprintf(stderr, "millrace: %s is of another backup of this node\n", r->first_path);
-    else if (own->applied_index < first->applied_index && own->taken_ms < first->taken_ms)
+    else if (began_before(own, first))
         fprintf(stderr,
                 "millrace: %s began before the backup of node %d, and may lack records that were "
                 "committed then. Name it with --first, on each node\n",
@@ -76,6 +87,58 @@ static int take_folders(const struct places *p)
     int err = 0;
     for (size_t i = 0; err == 0 && i < p->log_dirs.count; i++)
         err = place_take(p->log_dirs.items[i]);
+    return err;
+}
+
+/* --- Which replicas may lead --- */
+
+static const char *metadata_path(const struct restoring *r)
+{
+    return r->joined_path[0] != '\0' ? r->joined_path : r->first_path;
+}
+
+static int join_one(const struct restoring *r, const char *backup)
+{
+    char path[FS_PATH_MAX];
+    struct backup_file other;
+    int err = read_file(backup, path, &other);
+    if (err == 0 &&
+        (strcmp(other.cluster_id, r->first.cluster_id) != 0 || began_before(&other, &r->first))) {
+        fprintf(stderr, "millrace: %s is of another cluster than %s, or began before it\n", path,
+                r->first_path);
+        err = -EINVAL;
+    }
+    backup_file_deinit(&other);
+    return err == 0 ? backup_file_join(r->joined_path, path) : err;
+}
+
+static int join_others(struct restoring *r)
+{
+    snprintf(r->joined_path, FS_PATH_MAX, "%s/" BACKUP_METADATA, r->places.log_dirs.items[0]);
+    int err = backup_file_copy(r->first_path, r->joined_path);
+    for (size_t i = 0; err == 0 && i < r->options->with.count; i++)
+        err = join_one(r, r->options->with.items[i]);
+    return err;
+}
+
+/* An empty replica that counts as in sync may lead. The others would then delete their records. */
+static int check_lacking(const struct restoring *r)
+{
+    struct backup_file lacking;
+    bool knows_all = r->options->with.count > 0 || r->first.brokers_count <= 1;
+    int err = backup_file_lacking(metadata_path(r), r->own_path, &lacking);
+    FOR_EACH (log, lacking.logs.items, lacking.logs.count)
+        fprintf(stderr, "millrace: %s-%d %s\n", log->topic, log->partition,
+                knows_all ? "is in sync in none of the backups, and comes back empty"
+                          : "is not in this backup");
+    if (err == 0 && lacking.logs.count > 0 && !knows_all) {
+        fprintf(stderr,
+                "millrace: an empty replica could lead, and erase the copies on other nodes. "
+                "Restore each node anew, also node %d, and name every backup with --with\n",
+                r->first.node_id);
+        err = -EINVAL;
+    }
+    backup_file_deinit(&lacking);
     return err;
 }
 
@@ -143,6 +206,21 @@ static void on_batch(void *arg, const struct batch_header *h)
     cut_see(arg, h);
 }
 
+static int keep_or_refuse(const struct restoring *r, const struct backup_log *log)
+{
+    if (r->options->uncut_compacted) {
+        printf("%s-%d stays whole, with transactions that are newer than the metadata.\n",
+               log->topic, log->partition);
+        return 0;
+    }
+    fprintf(
+        stderr,
+        "millrace: %s-%d was compacted during the backup. Without its newer transactions, keys "
+        "could lose their only value. Use another backup, or add --uncut-compacted on each node\n",
+        log->topic, log->partition);
+    return -EINVAL;
+}
+
 static int restore_log(const struct restoring *r, const struct backup_log *log)
 {
     char from[FS_PATH_MAX], to[FS_PATH_MAX];
@@ -169,6 +247,8 @@ static int restore_log(const struct restoring *r, const struct backup_log *log)
                                    : place_report(err, "read", from);
     if (cut.bytes == copied.bytes || r->options->uncut)
         return 0;
+    if (cut_loses_keys(&cut, &copied))
+        return keep_or_refuse(r, log);
     printf("%s-%d ends at offset %" PRId64 ", not %" PRId64
            ": a transaction there is newer than the metadata.\n",
            log->topic, log->partition, cut.end_offset, copied.end_offset);
@@ -185,7 +265,7 @@ static int fill(const struct restoring *r, const struct config *c)
         if (r->own.logs.items[i].copied)
             err = restore_log(r, &r->own.logs.items[i]);
     if (err == 0 && is_first)
-        err = r->options->take_over(c, r->first_path);
+        err = r->options->take_over(c, metadata_path(r));
     for (size_t i = 0; err == 0 && i < r->places.log_dirs.count; i++)
         err = disk_end(r, i);
     if (err != 0)
@@ -209,8 +289,14 @@ int restore_run(const struct config *c, const struct restore_options *options)
         err = check_files(&r, c);
     if (err == 0)
         err = take_folders(&r.places);
+    if (err == 0 && options->with.count > 0)
+        err = join_others(&r);
+    if (err == 0)
+        err = check_lacking(&r);
     if (err == 0)
         err = fill(&r, c);
+    if (r.joined_path[0] != '\0')
+        (void)unlink(r.joined_path);
     backup_file_deinit(&r.own);
     backup_file_deinit(&r.first);
     places_deinit(&r.places);

@@ -2,13 +2,16 @@
 #pragma once
 
 #include "broker/config/config.h"
+#include "proto/base/vec.h"
 
 struct restore_options {
     const char *dir; /* this node's backup */
     /* The backup that began first, or its metadata's file. All nodes name the same one. It may be
      * NULL in a cluster of one broker. */
     const char *first;
-    bool uncut; /* keep transactions that are newer than the metadata */
+    bool uncut;             /* keep transactions that are newer than the metadata */
+    bool uncut_compacted;   /* keep them only where a cut could lose keys */
+    VEC(const char *) with; /* the other nodes' backups, named like `first` */
     /* Makes this node the only voter, with the metadata in this file. */
     int (*take_over)(const struct config *c, const char *file);
 };

@@ -14,8 +14,17 @@ static const char TABLES[] =
     "CREATE TABLE backup_logs(topic_id BLOB, partition INTEGER, disk INTEGER, bytes INTEGER,"
     " cleaned_offset INTEGER, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;";
 
-#define NODE_IS_IN(list) " ','||" list "||',' LIKE '%,'||(SELECT node_id FROM backup)||',%' "
-#define NODE_IS_IN_SYNC  NODE_IS_IN("isr||','||elr")
+/* `of` is the file of the backup: "main", or "other" if it is attached. */
+#define NODE(of)             "(SELECT node_id FROM " of ".backup)"
+#define NODE_IS_IN(of, list) " ','||" list "||',' LIKE '%,'||" NODE(of) "||',%' "
+#define NODE_IS_IN_SYNC(of)  NODE_IS_IN(of, "isr||','||elr")
+#define IS_COPIED(of)                                                                              \
+    " (topic_id, partition) IN (SELECT topic_id, partition FROM " of ".backup_logs)"
+#define COPIES_LEAD(of)                                                                            \
+    "UPDATE main.partitions SET elr='', isr=" NODE(of) " WHERE" NODE_IS_IN_SYNC(                   \
+        of) "AND" IS_COPIED(of) ";"
+#define OWN_IN_SYNC NODE_IS_IN_SYNC("main")
+#define OTHER_LACKS NODE_IS_IN_SYNC("other") "AND NOT" IS_COPIED("other")
 
 static const char HEAD[] = "SELECT format, node_id, taken_ms,"
                            " (SELECT value FROM cluster WHERE key='applied_index'),"
@@ -24,14 +33,34 @@ static const char HEAD[] = "SELECT format, node_id, taken_ms,"
                            " (SELECT count(*) FROM brokers), (SELECT count(*) FROM partitions)"
                            " FROM backup";
 static const char LOGS[] =
-    "SELECT name, topic_id, partition," NODE_IS_IN_SYNC ", disk, bytes, cleaned_offset"
+    "SELECT name, topic_id, partition," OWN_IN_SYNC ", disk, bytes, cleaned_offset"
     " FROM partitions JOIN topics USING(topic_id) LEFT JOIN backup_logs USING(topic_id, partition)"
-    " WHERE" NODE_IS_IN("replicas") "ORDER BY name, partition";
-static const char COPIES_LEAD[] =
-    "UPDATE partitions SET isr=(SELECT node_id FROM backup), elr='' WHERE" NODE_IS_IN_SYNC
-    "AND (topic_id, partition) IN (SELECT topic_id, partition FROM backup_logs);";
+    " WHERE" NODE_IS_IN("main", "replicas") "ORDER BY name, partition";
+static const char LACKING[] =
+    "SELECT name, topic_id, partition, 1, NULL, 0, 0"
+    " FROM main.partitions JOIN main.topics USING(topic_id) WHERE" OTHER_LACKS
+    " ORDER BY name, partition";
+
+/* Runs a statement that has a file's name as its parameter. */
+static bool run_with(sqlite3 *db, const char *sql, const char *path)
+{
+    sqlite3_stmt *s = NULL;
+    bool ok = sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&
+              sqlite3_bind_text(s, 1, path, -1, SQLITE_STATIC) == SQLITE_OK &&
+              sqlite3_step(s) == SQLITE_DONE;
+    sqlite3_finalize(s);
+    return ok;
+}
 
 /* --- Writing --- */
+
+static int write_end(sqlite3 *db, bool ok, const char *path)
+{
+    if (!ok)
+        fprintf(stderr, "millrace: cannot write %s: %s\n", path, sqlite3_errmsg(db));
+    sqlite3_close(db);
+    return ok ? 0 : -EIO;
+}
 
 /* Runs the statements as one transaction, and frees them. */
 static int change(const char *path, struct buffer *sql)
@@ -41,11 +70,8 @@ static int change(const char *path, struct buffer *sql)
     bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
               sqlite3_exec(db, "BEGIN", NULL, NULL, NULL) == SQLITE_OK &&
               sqlite3_exec(db, (const char *)sql->data, NULL, NULL, NULL) == SQLITE_OK;
-    if (!ok)
-        fprintf(stderr, "millrace: cannot write %s: %s\n", path, sqlite3_errmsg(db));
-    sqlite3_close(db);
     buffer_deinit(sql);
-    return ok ? 0 : -EIO;
+    return write_end(db, ok, path);
 }
 
 int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms)
@@ -68,8 +94,25 @@ int backup_file_finish(const char *path, const struct backup_file *file)
         buffer_printf(&sql, "', %d, %d, %" PRId64 ", %" PRId64 ");", log->partition, log->disk,
                       log->bytes, log->cleaned_offset);
     }
-    buffer_printf(&sql, "%s", COPIES_LEAD);
+    buffer_printf(&sql, "%s", COPIES_LEAD("main"));
     return change(path, &sql);
+}
+
+int backup_file_copy(const char *from, const char *to)
+{
+    sqlite3 *db = NULL;
+    bool ok = sqlite3_open_v2(from, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+              run_with(db, "VACUUM INTO ?", to);
+    return write_end(db, ok, to);
+}
+
+int backup_file_join(const char *path, const char *other)
+{
+    sqlite3 *db = NULL;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+              run_with(db, "ATTACH ? AS other", other) &&
+              sqlite3_exec(db, COPIES_LEAD("other"), NULL, NULL, NULL) == SQLITE_OK;
+    return write_end(db, ok, path);
 }
 
 /* --- Reading. These functions return NULL, or what is wrong. --- */
@@ -150,6 +193,19 @@ int backup_file_read(const char *path, struct backup_file *out)
     if (wrong != NULL)
         fprintf(stderr, "millrace: cannot read %s as the metadata of a finished backup: %s\n", path,
                 wrong);
+    sqlite3_close(db);
+    return wrong == NULL ? 0 : -EBADMSG;
+}
+
+int backup_file_lacking(const char *path, const char *other, struct backup_file *out)
+{
+    sqlite3 *db = NULL;
+    *out = (struct backup_file){.node_id = -1};
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+              run_with(db, "ATTACH ? AS other", other);
+    const char *wrong = ok ? read_rows(db, LACKING, read_log, out) : sqlite3_errmsg(db);
+    if (wrong != NULL)
+        fprintf(stderr, "millrace: cannot compare %s with %s: %s\n", other, path, wrong);
     sqlite3_close(db);
     return wrong == NULL ? 0 : -EBADMSG;
 }

@@ -38,4 +38,10 @@ int backup_file_read(const char *path, struct backup_file *out) MUST_CHECK;
 /* Notes the logs that were copied. Where a copy is in sync, it becomes the only replica in sync. So
  * it leads after a restore from this file, whatever the other nodes bring along. */
 int backup_file_finish(const char *path, const struct backup_file *file) MUST_CHECK;
+int backup_file_copy(const char *from, const char *to) MUST_CHECK;
+/* Lets the copies of another node's backup lead as well, where `path` has that node in sync. */
+int backup_file_join(const char *path, const char *other) MUST_CHECK;
+/* Fills out->logs with the replicas that `path` has in sync on the node of `other`, and that are
+ * not in that node's backup. Call backup_file_deinit() afterwards. */
+int backup_file_lacking(const char *path, const char *other, struct backup_file *out) MUST_CHECK;
 void backup_file_deinit(struct backup_file *file);

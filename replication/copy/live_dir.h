@@ -11,7 +11,7 @@ struct live_dir *live_dir_new(const char *path);
 void live_dir_free(struct live_dir *d);
 
 /* log_copy(), which is repeated while the node is in the way. The copy is compared with the node's
- * checkpoints: -EBADMSG if it lacks records that were on disk. Compaction may have changed the
- * records below *cleaned_offset. */
+ * checkpoints: -EBADMSG if it lacks records that were on disk. *cleaned_offset is from these
+ * checkpoints, so compaction may have come further. */
 int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const struct log_copy *c,
                   struct log_copied *out, int64_t *cleaned_offset) MUST_CHECK;

@@ -110,6 +110,7 @@ static size_t take_batches(const struct log_copy *c, struct slice bytes, struct 
         if (c->each != NULL)
             c->each(c->arg, &h);
         out->end_offset = batch_next_offset(&h);
+        out->records += h.records_count;
         size += batch.size;
     }
     return size;
@@ -164,8 +165,12 @@ static int copy_segment(const struct log_copy *c, const struct held *seg, const 
     int err = of_target(c->fs->open(c->fs->arg, path, FS_CREATE_NEW, &target), out);
     if (err != 0)
         return err;
-    out->end_offset = seg->base_offset;
+    int64_t records_before = out->records;
+    out->end_offset = out->closed_end = seg->base_offset;
     err = copy_batches(c, seg, target, &whole, out);
+    int64_t offsets = (next != NULL ? next->base_offset : out->end_offset) - seg->base_offset;
+    if (out->records - records_before < offsets)
+        out->compacted_ms = MAX(out->compacted_ms, (int64_t)seg->status.st_mtim.tv_sec * 1000);
     (void)futimens(target.fd, times);
     if (err == 0)
         err = of_target(c->fs->sync(c->fs->arg, target), out);

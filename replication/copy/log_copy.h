@@ -24,7 +24,11 @@ struct log_copy {
 struct log_copied {
     int64_t bytes;
     int64_t end_offset;
-    int64_t gaps_end;  /* the last base offset that is above the end of the segment before, or 0 */
+    int64_t gaps_end;   /* the last base offset that is above the end of the segment before, or 0 */
+    int64_t closed_end; /* the base offset of the last segment */
+    /* When the newest segment with missing offsets was written, or 0. Links are not looked at. */
+    int64_t compacted_ms;
+    int64_t records;
     bool write_failed; /* the error is one of the target */
 };
 

@@ -1,7 +1,9 @@
 """Backups of running nodes, and clusters that are restored from them."""
+import contextlib
 import pathlib
 import re
 import shutil
+import sqlite3
 import subprocess
 from types import SimpleNamespace
 
@@ -53,7 +55,9 @@ def saved(shared_nodes, tmp_path_factory):
     until(lambda: sum(file.stat().st_size for file in sorted(
         cluster.data(2).glob("compacted-0/*.log"))[:-1]) < 1_300_000, what="a compaction")
     cluster.create_topic("unreplicated", 3, 1)
+    cluster.create_topic("pairs", 3, 2)
     for partition in range(3):
+        write(cluster, "pairs", [b"twice"], partition)
         write(cluster, "unreplicated", [b"only"], partition)
     cluster.create_topic("empty")
     with cluster.connect(cluster.coordinator("billing")) as conn:
@@ -64,7 +68,7 @@ def saved(shared_nodes, tmp_path_factory):
         acks = list(load.acks)
         said = [millrace("backup", cluster, node, to) for node, to in backups.items()]
     assert not load.failures
-    assert "7 of the cluster's 9 partitions in sync" in said[0]
+    assert "9 of the cluster's 12 partitions in sync" in said[0]
     return SimpleNamespace(cluster=cluster, backups=backups, acks=acks)
 
 
@@ -130,6 +134,25 @@ def test_one_backup_is_enough_for_the_partitions_that_it_has_in_sync(saved):
     restore(saved.cluster, {3: saved.backups[3]})
     saved.cluster.await_isr("orders", 3)
     check_history(saved.acks, read_all(saved.cluster.bootstrap(), "orders", 3))
+
+
+@pytest.mark.parametrize("node", [1, 3])
+def test_replica_that_a_backup_lacks_does_not_erase_the_good_copy(saved, tmp_path, node):
+    cluster, first = saved.cluster, saved.backups[2]
+    partition, = (p for p in range(3) if not (first / f"pairs-{p}").exists())
+    copy = shutil.copytree(saved.backups[node], tmp_path / "copy")
+    with contextlib.closing(sqlite3.connect(copy / "metadata.sqlite")) as db, db:
+        db.execute("DELETE FROM backup_logs WHERE partition=? AND topic_id IN (SELECT topic_id"
+                   " FROM topics WHERE CAST(name AS TEXT)='pairs')", [partition])
+    lose_everything(cluster)
+    said = millrace("restore", cluster, node, copy, "--first", first, status=1)
+    assert f"pairs-{partition} is not in this backup" in said
+    said = millrace("restore", cluster, node, copy, "--first", first, "--with", copy)
+    assert f"pairs-{partition} is in sync in none of the backups" in said
+    backups = {**saved.backups, node: copy}
+    restore(cluster, backups, "--with", backups[1], "--with", backups[3])
+    cluster.await_isr("pairs", 2)
+    assert read(cluster, "pairs", 3) == [(0, b"twice")] * 3
 
 
 def test_wrong_backup_is_refused_before_anything_is_written(saved, tmp_path):

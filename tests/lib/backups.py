@@ -25,11 +25,12 @@ def lose_everything(cluster: Cluster) -> None:
         shutil.rmtree(cluster.data(node), ignore_errors=True)
 
 
-def restore(cluster: Cluster, backups: dict[int, pathlib.Path]) -> None:
+def restore(cluster: Cluster, backups: dict[int, pathlib.Path], *words: object) -> None:
     """Does what the manual says. The backups are in the order in which they began."""
     first = next(iter(backups))
     lose_everything(cluster)
     for node, folder in backups.items():
-        millrace("restore", cluster, node, folder, "--first", backups[first] / "metadata.sqlite")
+        millrace("restore", cluster, node, folder, "--first", backups[first] / "metadata.sqlite",
+                 *words)
     cluster.start(first)
     cluster.up_again()

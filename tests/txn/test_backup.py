@@ -1,7 +1,13 @@
 """Transactions go on between the backups of the nodes."""
 import contextlib
+import os
+import shutil
+import sqlite3
 
-from backups import millrace, restore
+import pytest
+
+from backups import lose_everything, millrace, restore
+from cluster_fixtures import clusters
 from millrace_cluster import until
 from txn import Raw, is_settled, producer, read_all, send
 
@@ -57,3 +63,44 @@ def test_restored_transactions_are_whole_or_absent_and_their_producers_go_on(clu
     await_settled(cluster)
     for topic in "old", "new":
         assert read_all(cluster, topic, 3) == {p: ["before", "again"] for p in range(3)}
+
+
+@pytest.fixture
+def alone(request, tmp_path):
+    for make in clusters(tmp_path, lambda: request.session.testsfailed):
+        yield make(1, log_cleaner_backoff_ms=50, log_segment_bytes=1 << 20)
+
+
+def test_cut_does_not_take_the_only_value_of_a_compacted_key(alone, tmp_path):
+    cluster, early, late = alone, tmp_path / "early", tmp_path / "late"
+    cluster.create_topic("state", 1, 1, cleanup_policy="compact", min_cleanable_dirty_ratio="0")
+    client = producer(cluster, "writer")
+    for key, value in ("key", "1"), ("key", "2"), ("other", "3"):
+        client.begin_transaction()
+        client.produce("state", value * 600_000, key)
+        client.commit_transaction(30)
+        if value == "1":
+            until(lambda: is_settled(cluster, "state", 0))
+            millrace("backup", cluster, 1, early)
+    del client
+    oldest = min(cluster.data(1).glob("state-0/*.log"))
+    until(lambda: b"1" * 100 not in oldest.read_bytes(), what="a compaction")
+    millrace("backup", cluster, 1, late)
+    # A slow backup: the early metadata, and the late log.
+    shutil.copy(early / "metadata.sqlite", late)
+    segments = list(late.glob("state-0/*.log"))
+
+    def restore_with(*words, status=0):
+        with contextlib.closing(sqlite3.connect(late / "metadata.sqlite")) as db, db:
+            db.execute("UPDATE backup_logs SET bytes=?",
+                       [sum(file.stat().st_size for file in segments)])
+        lose_everything(cluster)
+        return millrace("restore", cluster, 1, late, *words, status=status)
+
+    assert "state-0 was compacted during the backup" in restore_with(status=1)
+    assert "state-0 stays whole" in restore_with("--uncut-compacted")
+    cluster.start(1)
+    assert read_all(cluster, "state", 1)[0][0] == "2" * 600_000
+    for file in segments:  # a compaction long ago cannot have used the newer records
+        os.utime(file, (1000, 1000))
+    assert "state-0 ends at offset 2" in restore_with()

@@ -8,6 +8,7 @@
 #include "broker/backup/cut.h"
 
 #define TAKEN_MS 1000
+#define REFUSED  (-1)
 
 /*
  * The metadata has producer 1 with epoch 5. Returns how many batches are kept. A batch is a letter
@@ -38,9 +39,10 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
         cut_see(&cut, &h);
     }
     assert_int_equal(cut.bytes, 100 * cut.end_offset);
+    bool loses = cut_loses_keys(&cut, &(struct log_copied){0});
     cut_deinit(&cut);
     backup_file_deinit(&metadata);
-    return cut.end_offset;
+    return loses ? REFUSED : cut.end_offset;
 }
 
 static void plain_records_and_finished_transactions_stay(void **state)
@@ -73,6 +75,12 @@ static void compacted_records_stay(void **state)
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 1, "r5 M6 r6 M7"), 2);
 }
 
+static void overlapping_transactions_do_not_pull_the_cut_into_compacted_records(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 3, "p0 r5 p0 n0 M6"), REFUSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -80,6 +88,7 @@ int main(void)
         cmocka_unit_test(later_transaction_goes_from_its_first_record_on),
         cmocka_unit_test(open_transaction_loses_its_marker_and_is_left_to_its_coordinator),
         cmocka_unit_test(compacted_records_stay),
+        cmocka_unit_test(overlapping_transactions_do_not_pull_the_cut_into_compacted_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
