@@ -83,6 +83,16 @@ def test_json_is_folded_and_its_numbers_are_not_rounded(tab, nodes):
     assert tab.flaws() == []
 
 
+def test_a_long_json_array_opens_in_steps(tab, nodes):
+    write(nodes, nodes.create_topic("long"), [json.dumps(list(range(600))).encode()])
+    tab.open("topic", name="long")
+    opened = open_first(tab)
+    opened.get_by_text("[600 items]").click()
+    expect(opened.locator(".literal")).to_have_count(500)
+    tab.press("Show more")
+    expect(opened.locator(".literal")).to_have_count(600)
+
+
 def test_a_large_binary_message_is_sent_again_byte_for_byte(tab, nodes):
     write(nodes, nodes.create_topic("again"), [b"line " * 14_000 + b"\r\nthe end"],
           keys=[b"\xff\0"], headers=[(b"h", b"\xfe"), (b"h", None), (b"h", b" x ")])

@@ -121,8 +121,8 @@ export function decode(value, wanted = "") {
     const text = attempt(() => FORMATS[format](data));
     if (text != null) return { format, text };
   }
+  if (wanted) return { ...decode(value), remark: `not valid as ${wanted}` };
   const plain = { format: "Hex", text: hex(data) };
-  if (wanted) return { ...plain, remark: `not valid as ${wanted}` };
   if (data.length <= 5 || data[0] !== 0) return plain;
   // A schema registry's serializers write a zero and the schema's id first.
   return { ...plain, remark: `schema ${integer(data.subarray(1, 5))} is not known here` };

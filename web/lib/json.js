@@ -6,6 +6,7 @@ import { counted, html, muted } from "./view.js";
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:]|[^\s,:{}[\]]+/g;
 const OPEN_DEPTH = 3;
 const OPEN_CHILDREN_MAX = 50;
+const CHILDREN_A_STEP = 500;
 
 /** @typedef {{name?: string, token: string, children?: Item[]}} Item */
 
@@ -35,6 +36,7 @@ function Branch({ item: { name, token, children }, depth }) {
   const [open, setOpen] = useState(
     depth < OPEN_DEPTH && (children ?? []).length <= OPEN_CHILDREN_MAX,
   );
+  const [limit, setLimit] = useState(CHILDREN_A_STEP);
   const label = name && `${name}: `;
   if (!children) {
     const kind = token.startsWith('"') ? "string" : "literal";
@@ -44,9 +46,12 @@ function Branch({ item: { name, token, children }, depth }) {
   const summary = token === "{" ? `{${counted(size, "field")}}` : `[${counted(size, "item")}]`;
   /** @param {Event & {currentTarget: HTMLDetailsElement}} event */
   const toggled = (event) => setOpen(event.currentTarget.open);
+  const shown = open ? children.slice(0, limit) : [];
+  const more = html`<button onClick=${() => setLimit(limit + CHILDREN_A_STEP)}>Show more</button>`;
   return html`<details open=${open} onToggle=${toggled}>
     <summary>${label}${muted(summary)}</summary>
-    ${open && children.map((child) => html`<${Branch} item=${child} depth=${depth + 1} />`)}
+    ${shown.map((child) => html`<${Branch} item=${child} depth=${depth + 1} />`)}
+    ${size > limit && more}
   </details>`;
 }
 

@@ -3,11 +3,12 @@ import { get, pathOf, preference, withParams } from "../../lib/data.js";
 import { decode } from "../../lib/decode.js";
 import { useSubmit } from "../../lib/forms.js";
 import { JsonTree } from "../../lib/json.js";
-import { bytes, failure, html, inUtc, muted, time } from "../../lib/view.js";
-import { useMemo, useState } from "../../vendor/preact.js";
+import { bytes, failure, html, inUtc, muted, time, visible } from "../../lib/view.js";
+import { h, useMemo, useState } from "../../vendor/preact.js";
 import { SendMessage } from "./send.js";
 
 const PREVIEW_LENGTH = 240;
+const PREVIEW_DECODED_MAX = 4096;
 
 /**
  * The name of the preference for a topic's format.
@@ -15,12 +16,18 @@ const PREVIEW_LENGTH = 240;
  */
 export const formatPreference = (topic, part) => `format.${part}.${topic}`;
 
+/** @param {NonNullable<Bytes>} value */
+const beginning = (value) =>
+  typeof value === "string"
+    ? value.slice(0, PREVIEW_DECODED_MAX)
+    : { base64: value.base64.slice(0, PREVIEW_DECODED_MAX) };
+
 /** @param {Bytes} value @param {string} format */
 function preview(value, format) {
   if (!value) return muted(value === null ? "null" : "empty");
-  const decoded = decode(value, format);
+  const decoded = decode(beginning(value), format);
   const text = decoded.text.slice(0, PREVIEW_LENGTH);
-  return decoded.format === "JSON" ? text.replace(/\s*\n\s*/g, " ") : text;
+  return /^[{[]/.test(text) ? text.replace(/\s*\n\s*/g, " ") : text; // Indented JSON is one line.
 }
 
 /** @param {string} title @param {Bytes} value @param {number} size @param {string} wanted */
@@ -31,7 +38,7 @@ function content(title, value, size, wanted) {
   const body =
     format === "JSON" || format === "Protobuf"
       ? html`<${JsonTree} text=${text} />`
-      : html`<div class="code">${text.split("\n").map((line) => html`${line}<br />`)}</div>`;
+      : h("div", { class: "code" }, text.split("\n").map(visible).join("\n"));
   return html`<div><strong>${title}</strong> ${muted(about)}${body}</div>`;
 }
 
