@@ -14,6 +14,7 @@ import { failure, html, inUtc, loaded, tag, visible } from "./lib/view.js";
 import { render, useErrorBoundary, useLayoutEffect, useState } from "./vendor/preact.js";
 
 const NOTICE_MS = 6000;
+const SYSTEM_DARK = matchMedia("(prefers-color-scheme: dark)");
 const LOGO = document.querySelector("link[rel=icon]")?.getAttribute("href");
 
 /** The menu. An entry leads to its first page; each page is a module in the folder of pages. */
@@ -76,7 +77,7 @@ function Notice() {
 }
 
 function Switches() {
-  const system = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
+  const system = SYSTEM_DARK.matches ? "dark" : "light";
   const dark = (preference("theme") || system) === "dark";
   const other = dark ? "light" : "dark";
   const logOut = () =>
@@ -125,10 +126,9 @@ function App() {
       <${Switches} />
     </header>
     <main class="stack" tabindex="-1">
-      <${Content} key=${`${page}/${query.name}`} page=${page} query=${query} />
+      <${Content} key=${`${page}/${query.name ?? query.id}`} page=${page} query=${query} />
     </main>
-    ${!locked && footer()}
-    <${Notice} />`;
+    ${!locked && html`${footer()}<${Notice} />`}`;
 }
 
 /**
@@ -145,6 +145,7 @@ function focusFilter(event) {
 }
 
 addEventListener("keydown", focusFilter);
+SYSTEM_DARK.addEventListener("change", () => emit("preference"));
 // The first page loads while the session is asked for. Content reports a failure.
 importPage(route().page).catch(() => null);
 render(html`<${App} />`, /** @type {Element} */ (document.getElementById("app")));

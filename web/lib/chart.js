@@ -93,7 +93,7 @@ function Chart({ title, format, lines, hour }) {
  */
 export function Charts({ of, kinds }) {
   /** @type {Answer<LastHour>} */
-  const answer = useApi(withParams("history", of), 10_000);
+  const answer = useApi(withParams("history", of));
   return loaded(answer, (hour) =>
     hour.times.length < 2
       ? nothing(`No chart yet. The nodes take a sample every ${hour.step_seconds} s.`)
