@@ -18,7 +18,7 @@ from kafka_side import member
 from millrace_cluster import ROOT, Cluster
 
 FOLDER = ROOT / "deploy" / "screenshots"
-SIZE = {"width": 1180, "height": 700}
+SIZE = {"width": 1180, "height": 740}
 TOPICS = {"clicks": 16, "emails": 3, "inventory": 8, "invoices": 6, "orders": 6, "payments": 12,
           "shipments": 6}
 TRAFFIC_SECONDS = 120
@@ -48,8 +48,10 @@ def traffic(cluster: Cluster) -> Iterator[None]:
 
 
 def shoot(tab: Tab, name: str, scheme: str) -> None:
-    """Playwright has no WebP, which is a third of the size. So this asks Chromium itself."""
+    """Chromium itself writes WebP, which keeps the pictures small."""
     tab.page.emulate_media(color_scheme=scheme)
+    tab.page.get_by_role("switch", name="Dark", checked=scheme == "dark").wait_for()
+    tab.page.mouse.move(0, 0)
     shot = tab.page.context.new_cdp_session(tab.page).send(
         "Page.captureScreenshot", {"format": "webp", "quality": 80})
     (FOLDER / f"{name}.webp").write_bytes(base64.b64decode(shot["data"]))
