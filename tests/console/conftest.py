@@ -14,7 +14,9 @@ def make_cluster(request, tmp_path_factory):
 @pytest.fixture(scope="session")
 def nodes(make_cluster):
     """Three nodes without a login. Tests leave them running."""
-    return make_cluster(3, group_initial_rebalance_delay_ms=0)
+    cluster = make_cluster(3, group_initial_rebalance_delay_ms=0)
+    cluster.create_topic("orders", 2, retention_ms="-1")  # Early: its charts need two samples.
+    return cluster
 
 
 @pytest.fixture(scope="session")

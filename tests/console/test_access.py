@@ -30,7 +30,8 @@ def test_a_new_user_logs_in_and_may_do_what_the_acls_say(admin, guarded):
     for topic in ("shop.carts", "salaries"):
         guarded.create_topic(topic, replicas=1)
     tab.open("users")
-    tab.act("Create user", {"Name": "shop", "Password": "shop-secret"})
+    tab.act("Create user", {"Name": "shop", "Password": "first"})
+    tab.act("Set password", {"Password": "shop-secret"}, within=tab.row("shop"))
     expect(tab.row("shop")).to_contain_text("SCRAM-SHA-512")
     assert tab.flaws() == []
     tab.open("acls")

@@ -99,7 +99,11 @@ def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
     expect(square(tab, "pair-0", follower, "leader")).to_be_visible()
     expect(square(tab, "pair-0", leader, "out of sync")).to_be_visible()
     square(tab, "single-0", third, "leader").click()
-    tab.act("Move", {"Brokers, the preferred leader first": str(leader)})  # This one has to wait.
+    to_the_dead = {"Brokers, the preferred leader first": str(leader)}
+    tab.act("Move", to_the_dead)
+    tab.act("Stop the move")
+    until(lambda: cluster.partition("single").replicas == [third])
+    tab.act("Move", to_the_dead)
     tab.open("overview")
     tab.shows(f"Open broker {leader}")
     assert tab.flaws() == []
@@ -113,8 +117,6 @@ def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
     expect(square(tab, "pair-0", leader, "follower")).to_be_visible()
     tab.act("Elect preferred leaders")
     expect(square(tab, "pair-0", leader, "leader")).to_be_visible()
-    tab.open("sql")
-    cluster.end()
 
 
 def test_the_map_follows_growth_and_a_drain(tab, make_cluster):
@@ -127,14 +129,14 @@ def test_the_map_follows_growth_and_a_drain(tab, make_cluster):
     tab.page.get_by_role("link", name="Broker 2", exact=True).click()
     tab.shows("A restart pauses the partitions that only this broker has.")
     tab.act("Drain")
+    tab.act("Stop draining")
+    tab.act("Drain")
     tab.open("map")
     expect(tab.page.get_by_title("on broker 2")).to_have_count(0)
     tab.open("broker", id=2)
     tab.act("Finish draining")
     tab.shows("It is not in the cluster.")
     tab.excuse("status of 404")  # The page may ask for the broker once more.
-    tab.open("sql")
-    cluster.end()
 
 
 def test_a_page_says_that_its_node_is_gone_and_recovers(tab, make_cluster):

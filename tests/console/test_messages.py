@@ -38,24 +38,29 @@ def test_the_newest_come_first_and_the_search_goes_on(tab, parcels):
     ({"Header": "trace"}, [59]),
     ({"Header": "trace: a=b"}, [59]),
     ({"JSON condition": ".n > 6 and .n < 9"}, [8, 7]),
+    ({"Text": "key-42", "Transactions": "Also open and aborted", "Partition": "0"}, [42]),
+    ({"Until (Asia/Tokyo)": "2020-01-01T00:00"}, []),
     ({"Start at": "An offset", "Offset": " 58"}, [58, 59]),
 ], ids=str)
 def test_a_search_finds_and_the_back_button_undoes_it(tab, parcels, fields, found):
     tab.open("topic", name=parcels, key="key-0")
     tab.fill({"Key equals": "", **fields})
     tab.press("Search")
+    tab.shows(f"{len(found)} shown")
     expect(values(tab)).to_have_text([f'{{"n":{n}}}' for n in found])
     tab.page.go_back()
     expect(values(tab)).to_have_text(['{"n":0}'])
     expect(tab.page.get_by_label("Key equals")).to_have_value("key-0")
 
 
-def test_a_download_has_all_that_match_and_not_only_those_shown(tab, parcels):
+def test_a_download_has_one_message_or_all_that_match_in_the_order_of_the_log(tab, parcels):
     tab.open("topic", name=parcels, text="key-")
-    with tab.page.expect_download() as download:
-        tab.page.get_by_text("Download all that match").click()
-    keys = [json.loads(line)["key"] for line in download.value.path().read_text().splitlines()]
-    assert sorted(keys) == sorted(f"key-{n}" for n in range(59))
+    open_first(tab)
+    for link, numbers in (("Download all that match", range(59)), ("Download", [58])):
+        with tab.page.expect_download() as download:
+            tab.page.get_by_text(link, exact=True).click()
+        keys = [json.loads(line)["key"] for line in download.value.path().read_text().splitlines()]
+        assert keys == [f"key-{n}" for n in numbers]
 
 
 def test_a_format_is_recognized_or_chosen(tab, nodes):

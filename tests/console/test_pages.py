@@ -34,7 +34,6 @@ PAGES = {
 @pytest.fixture(scope="module", autouse=True)
 def orders(nodes):
     nodes.create_topic("stock", cleanup_policy="compact")
-    nodes.create_topic("orders", 2, retention_ms="-1")
     write(nodes, "orders", [b'{"id": %d}' % i for i in range(3)],
           timestamps=[NOON_MS + hour * 3_600_000 for hour in range(3)])
     commit(nodes, "billing", "orders", 1)
@@ -62,7 +61,7 @@ def test_sql_shows_rows_or_what_is_wrong_with_the_query(tab):
     tab.excuse("status of 400")
 
 
-def test_the_first_view_takes_10_requests_and_40_kb_from_its_own_host(browser, nodes):
+def test_the_first_view_takes_10_requests_and_40_kb_from_its_own_host(browser, nodes, capsys):
     fresh = Tab(browser, console_url(nodes))
     fresh.open("overview")
     fresh.shows("Latest events")
@@ -70,7 +69,8 @@ def test_the_first_view_takes_10_requests_and_40_kb_from_its_own_host(browser, n
     sizes = dict(fresh.page.evaluate("""performance.getEntries()
         .filter((entry) => "transferSize" in entry).map((e) => [e.name, e.transferSize])"""))
     fresh.page.close()
-    print(f"figure: the first view has {len(sizes)} requests, {sum(sizes.values())} bytes")
+    with capsys.disabled():
+        print(f"\nfigure: the first view has {len(sizes)} requests, {sum(sizes.values())} bytes")
     assert all(url.startswith(fresh.url) for url in sizes)
     assert len(sizes) <= 10 and sum(sizes.values()) <= 40_000, sizes
 
@@ -105,7 +105,7 @@ def test_one_switch_turns_tables_and_pickers_to_utc(tab):
     switch.click()
 
 
-def test_the_switch_to_dark_is_remembered(tab):
+def test_the_switch_to_dark_is_remembered_or_follows_the_system(tab):
     tab.open("acls")
     body, switch = tab.page.locator("body"), tab.page.get_by_role("switch", name="Dark")
     light = body.evaluate("body => getComputedStyle(body).backgroundColor")
@@ -115,6 +115,9 @@ def test_the_switch_to_dark_is_remembered(tab):
     expect(body).not_to_have_css("background-color", light)
     switch.click()
     expect(body).to_have_css("background-color", light)
+    tab.page.emulate_media(color_scheme="dark")
+    expect(switch).to_be_checked()
+    tab.page.emulate_media(color_scheme="light")
 
 
 def test_a_long_list_comes_in_pages_and_is_sorted_by_a_click(tab, nodes):
