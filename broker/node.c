@@ -521,7 +521,7 @@ void node_stop(struct node *n)
     free(n->facts);
     peers_free(n->peers);
     server_free(n->server);
-    tls_free(n->tls);
+    tls_context_free(n->tls);
     quorum_free(n->quorum);
     scans_free(n->scans);
     groups_free(n->groups);

@@ -230,6 +230,6 @@ void http_free(struct http *h)
 {
     net_stop(&h->net);
     net_free(&h->net);
-    tls_free(h->tls);
+    tls_context_free(h->tls);
     free(h);
 }

@@ -240,8 +240,8 @@ void relay_add(struct relay *r, int fd, int plain, bool accepted)
 static void relay_free(struct relay *r)
 {
     net_free(&r->net);
-    tls_free(r->accepts);
-    tls_free(r->connects);
+    tls_context_free(r->accepts);
+    tls_context_free(r->connects);
     free(r);
 }
 

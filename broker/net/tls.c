@@ -307,7 +307,7 @@ static int start(struct tls *t, struct tls **out)
     t->context = context_new(t);
     *out = t->context != NULL ? t : NULL;
     if (*out == NULL)
-        tls_free(t);
+        tls_context_free(t);
     return *out != NULL ? 0 : -EINVAL;
 }
 
@@ -344,7 +344,7 @@ bool tls_is_optional(const struct tls *t)
     return t->optional;
 }
 
-void tls_free(struct tls *t)
+void tls_context_free(struct tls *t)
 {
     if (t == NULL)
         return;

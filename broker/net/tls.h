@@ -35,7 +35,7 @@ int tls_new_for_nodes(const struct config *c, bool connects, bool optional,
 bool tls_is_optional(const struct tls *t);
 /* Returns the time when this side's certificate expires, in seconds since 1970. */
 int64_t tls_expires_s(struct tls *t);
-void tls_free(struct tls *t); /* after its connections are closed; NULL is allowed */
+void tls_context_free(struct tls *t); /* after its connections are closed; NULL is allowed */
 
 /* The caller keeps the socket. tls_accept() and tls_connect() may run on any thread, the functions
  * below on the connection's thread. */

@@ -532,8 +532,8 @@ void server_free(struct server *s)
 {
     scans_free(s->conns.logins);
     for (int i = 0; i <= s->count; i++) {
-        tls_free(s->listeners[i].tls);
-        tls_free(s->listeners[i].nodes);
+        tls_context_free(s->listeners[i].tls);
+        tls_context_free(s->listeners[i].nodes);
         sasl_free(s->listeners[i].sasl);
         principal_rules_free(s->listeners[i].rules);
     }
