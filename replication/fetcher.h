@@ -10,7 +10,7 @@
  * records are not on disk yet is taken out of the session, while the others go on.
  *
  * At most two requests are sent and not answered. The first waits at the leader. The second brings
- * news, which ends the first one's wait (broker/handlers/fetch.c). So each partition is
+ * news, which ends the first one's wait (broker/handlers/records/fetch.c). So each partition is
  * acknowledged as soon as its own flush is done, and does not wait for others. fetcher_hold() is
  * the exception, for small answers.
  *

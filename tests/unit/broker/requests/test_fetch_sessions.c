@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/requests/fetch_sessions.h"
+#include "broker/handlers/records/fetch_sessions.h"
 
 #define EVICTION_MS 120000
 #define PARTITIONS  10 /* in all sessions */

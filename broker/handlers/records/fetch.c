@@ -15,11 +15,11 @@
 #include <stdlib.h>
 
 #include "broker/cluster/replica_throttle.h"
+#include "broker/handlers/records/fetch_sessions.h"
+#include "broker/handlers/records/leader_hint.h"
+#include "broker/handlers/records/read_replica.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
-#include "broker/requests/fetch_sessions.h"
-#include "broker/requests/leader_hint.h"
-#include "broker/requests/read_replica.h"
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
 #include "coord/metadata/image_access.h"

@@ -1,5 +1,5 @@
 /* Fetch sessions: a map of sessions, each with an ordered set of partitions. */
-#include "broker/requests/fetch_sessions.h"
+#include "broker/handlers/records/fetch_sessions.h"
 
 #include <stdlib.h>
 

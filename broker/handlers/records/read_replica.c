@@ -1,5 +1,5 @@
 /* Finds the replicas near a consumer. */
-#include "broker/requests/read_replica.h"
+#include "broker/handlers/records/read_replica.h"
 
 #include <errno.h>
 

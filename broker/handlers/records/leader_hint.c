@@ -1,5 +1,5 @@
 /* Finds the leaders that an answer names. */
-#include "broker/requests/leader_hint.h"
+#include "broker/handlers/records/leader_hint.h"
 
 #include "coord/quorum/quorum.h"
 

@@ -1,5 +1,5 @@
 /* Creates topics automatically. */
-#include "broker/requests/topic_create.h"
+#include "broker/handlers/topics/topic_create.h"
 
 #include "broker/config/config.h"
 #include "broker/requests/request_quota.h"

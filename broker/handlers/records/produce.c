@@ -2,9 +2,9 @@
  * watermark. */
 #include "broker/cluster/handover.h"
 #include "broker/coordinators/txn_append.h"
+#include "broker/handlers/records/leader_hint.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
-#include "broker/requests/leader_hint.h"
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
 #include "proto/base/clock.h"
