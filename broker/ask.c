@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "broker/net/relay.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/frame.h"
 
 #define ANSWER_BYTES_MAX 4194304u

@@ -9,7 +9,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/rng.h"
 
 #define PASSWORD_MAX 1024

@@ -1,6 +1,6 @@
 /* Changes of the cluster's nodes. */
 #include "broker/audit/entry.h"
-#include "coord/metadata/cordon.h"
+#include "coord/image/cordon.h"
 
 static void node_entry(struct audit *a, int16_t err, int32_t id, const char *details)
 {

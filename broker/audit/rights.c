@@ -1,7 +1,7 @@
 /* Changes of ACLs, users and tokens. No secret of these requests is logged. */
 #include "broker/access/users/delegation.h"
 #include "broker/audit/entry.h"
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 #include "proto/base/map.h"
 
 /* The subject is the user. So the events of a topic do not tell who may use it. */

@@ -3,7 +3,7 @@
 #include "broker/config/config.h"
 #include "broker/config/config_foreign.h"
 #include "broker/requests/config_change.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 struct target {
     int8_t type;

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "broker/cluster/folders.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_resources.h"
 
 #define COMMAND_MS 5000
 

@@ -1,5 +1,5 @@
 /*
- * Log folders that take no new replicas (coord/metadata/cordon.h). This module marks them for the
+ * Log folders that take no new replicas (coord/image/cordon.h). This module marks them for the
  * replicas. Only the broker itself knows its folders and its file, so it also writes both into its
  * settings in the metadata. The controller needs them for the placement of replicas.
  */

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 #define DEPARTURE_LISTED_MS 5000
 

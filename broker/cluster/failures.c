@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
+#include "coord/image/offline.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/offline.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 struct inbox;
 struct quorum;

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "broker/self.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "replication/replicas.h"
 
 /* Returns true if another broker can take over. `img` may be NULL. */

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "coord/controller/report.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/level.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "broker/net/client.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "coord/quorum/quorum.h"
 
 struct peers;

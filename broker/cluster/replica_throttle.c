@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "broker/config/node_settings.h"
-#include "coord/metadata/image_diff.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_diff.h"
+#include "coord/image/image_resources.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/thread.h"

@@ -12,7 +12,7 @@
 #pragma once
 
 #include "broker/config/config.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 struct replica_throttle;
 

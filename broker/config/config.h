@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "coord/metadata/topic_config.h"
+#include "coord/image/topic_config.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/slice.h"

@@ -6,7 +6,7 @@
 
 #include "broker/config/config_foreign.h"
 #include "broker/config/config_internal.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/logging.h"
 
 bool config_is_loopback(const char *host)

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "coord/metadata/topic_config.h"
+#include "coord/image/topic_config.h"
 
 /* The settings that Kafka can change at run time. */
 extern const struct topic_config config_foreign[];

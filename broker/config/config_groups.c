@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/metadata/topic_config.h"
+#include "coord/image/topic_config.h"
 
 static const struct config_bounded BOUNDED[] = {
     {"consumer.session.timeout.ms", CONFIG_CONSUMER_SESSION_MS, CONFIG_CONSUMER_SESSION_MIN_MS,

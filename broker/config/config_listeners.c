@@ -9,7 +9,7 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/cordons.h"
 #include "broker/config/first_topics.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/logging.h"
 
 static const char *const PROTOCOLS[] = {

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "coord/metadata/cordon.h"
+#include "coord/image/cordon.h"
 #include "proto/base/buffer.h"
 #include "replication/replicas.h"
 

@@ -1,5 +1,5 @@
 /*
- * This node's cordoned log folders (coord/metadata/cordon.h). The setting in the metadata wins over
+ * This node's cordoned log folders (coord/image/cordon.h). The setting in the metadata wins over
  * the one in the node's file.
  */
 #pragma once

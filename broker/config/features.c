@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/level.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 
 /* metadata.version is there for clients and tools. The version of Millrace's own metadata is
  * LEVEL_FEATURE. A feature that Millrace does not have yet has only level 0. It is shown, but

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/check.h"
 
 struct feature {

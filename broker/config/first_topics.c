@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "coord/metadata/topic_name.h"
+#include "coord/image/topic_name.h"
 
 #define DIGITS_MAX 6
 

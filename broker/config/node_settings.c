@@ -8,7 +8,7 @@
 
 #include "broker/config/address_overrides.h"
 #include "broker/config/config_foreign.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 static const enum config_key DYNAMIC[] = {
     CONFIG_CORDONED_LOG_DIRS, /* cordons.h */

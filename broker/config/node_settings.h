@@ -6,8 +6,8 @@
 #pragma once
 
 #include "broker/config/config.h"
+#include "coord/image/image.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image.h"
 #include "proto/errors.h"
 
 bool node_setting_is_dynamic(struct slice name);

@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "broker/config/node_settings.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/topic_config.h"
 #include "proto/frame.h"
 
 /* Returns the name of the broker setting that gives a topic setting its value. */

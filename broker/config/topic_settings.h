@@ -5,12 +5,12 @@
 #pragma once
 
 #include "broker/config/config.h"
-#include "coord/metadata/image.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/image.h"
+#include "coord/image/topic_config.h"
 #include "proto/validate.h"
 #include "replication/partition.h"
 
-/* Gives this node's configuration to the functions of coord/metadata/topic_config.h. */
+/* Gives this node's configuration to the functions of coord/image/topic_config.h. */
 struct config_node topic_config_node(const struct config *c);
 
 /* Looks up each setting by name and parses it. That is slow, so call it when a topic has changed,

@@ -2,7 +2,7 @@
 #include "broker/console/attempts.h"
 
 #include "broker/access/users/scram_keys.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/check.h"
 
 static int64_t *slot_of(struct attempts *a, struct slice address)

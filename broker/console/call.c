@@ -7,7 +7,7 @@
 
 #include "broker/access/acl/permits.h"
 #include "broker/console/login.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/console/console.h"
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 #include "coord/quorum/quorum.h"
 #include "proto/json.h"
 

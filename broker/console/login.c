@@ -13,7 +13,7 @@
 #include "broker/console/sessions.h"
 #include "broker/requests/login_failures.h"
 #include "broker/self.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"

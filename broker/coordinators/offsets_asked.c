@@ -2,7 +2,7 @@
 #include "broker/coordinators/offsets_asked.h"
 
 #include "broker/requests/access.h"
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 
 struct offsets_asked *offsets_asked_new(struct request *req, size_t count,
                                         const struct offsets_rules *rules)

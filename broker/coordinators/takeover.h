@@ -12,7 +12,7 @@
 #pragma once
 
 #include "broker/coordinators/parts.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 struct takeover;
 

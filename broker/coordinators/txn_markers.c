@@ -6,8 +6,8 @@
 
 #include "broker/cluster/peers.h"
 #include "broker/requests/request.h"
+#include "coord/image/level.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/level.h"
 #include "coord/metadata/marker_epochs.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/clock.h"

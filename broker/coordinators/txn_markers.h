@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/coordinators/parts.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/slice.h"
 
 struct request;

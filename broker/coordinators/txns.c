@@ -5,8 +5,8 @@
 
 #include "broker/coordinators/txn_markers.h"
 #include "broker/requests/scans.h"
+#include "coord/image/level.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/level.h"
 #include "coord/metadata/txn.h"
 #include "coord/metadata/txn_ages.h"
 #include "proto/base/clock.h"

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "coord/database/events_table.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 struct events;
 

@@ -1,7 +1,7 @@
 /* The changes of brokers and partitions, and their reasons. */
 #include "broker/events/from_images.h"
 
-#include "coord/metadata/cordon.h"
+#include "coord/image/cordon.h"
 #include "proto/base/ids.h"
 #include "proto/base/map.h"
 

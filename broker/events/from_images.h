@@ -2,7 +2,7 @@
 #pragma once
 
 #include "coord/database/events_table.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 /* Appends rows without time and node. All partitions with the same change share one row, so a
  * failover makes a few rows however many partitions there are. */

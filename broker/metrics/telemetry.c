@@ -7,7 +7,7 @@
 #include "broker/metrics/exposition.h"
 #include "broker/metrics/otlp.h"
 #include "coord/groups/topic_regex.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"

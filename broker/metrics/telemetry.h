@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
 #include "proto/errors.h"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "broker/net/net.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/clock.h"
 #include "proto/base/list.h"
 #include "proto/base/logging.h"

@@ -6,7 +6,7 @@
 
 #include "broker/net/tls_ciphers.h"
 #include "broker/net/tls_internal.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"

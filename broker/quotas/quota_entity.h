@@ -2,7 +2,7 @@
  * The entity that a quota is for: a user, a client id, both, or an address. Each is given by its
  * name, or is the default.
  *
- * In the metadata an entity is the name of a resource (coord/metadata/image_resources.h). The name
+ * In the metadata an entity is the name of a resource (coord/image/image_resources.h). The name
  * has the parts in a fixed order: "client-id=web,user=<default>". Bytes in names other than
  * [a-zA-Z0-9._-] are written as %XX.
  */

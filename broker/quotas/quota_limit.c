@@ -3,7 +3,7 @@
 
 #include "broker/quotas/quota_entity.h"
 #include "broker/quotas/quotas.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "proto/base/buffer.h"
 
 static const char *const KEYS[QUOTA_KINDS_COUNT] = {

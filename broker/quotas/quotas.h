@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/arena.h"
 #include "proto/errors.h"
 

@@ -7,8 +7,8 @@
 #include "broker/requests/config_change.h"
 #include "broker/requests/dispatch.h"
 #include "broker/requests/server.h"
-#include "coord/metadata/image_access.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_access.h"
+#include "coord/image/image_resources.h"
 #include "proto/base/logging.h"
 
 #define OPERATIONS_OF_TOPIC                                                                        \

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "broker/requests/request.h"
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 
 #define OPERATIONS_NOT_ASKED INT32_MIN
 

@@ -7,7 +7,7 @@
 #include "broker/requests/request.h"
 #include "coord/metadata/command.h"
 
-/* The numbers are Kafka's. More of them are in coord/metadata/image_resources.h. */
+/* The numbers are Kafka's. More of them are in coord/image/image_resources.h. */
 #define CONFIG_RESOURCE_TOPIC         2
 #define CONFIG_RESOURCE_BROKER        4
 #define CONFIG_RESOURCE_BROKER_LOGGER 8

@@ -7,8 +7,8 @@
 #include "broker/requests/named.h"
 #include "coord/controller/balance.h"
 #include "coord/controller/report.h"
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/voters.h"
 
 bool config_is_own(struct slice name)

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "broker/requests/request.h"
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 
 enum handler_flags {
     HANDLER_PUBLIC = 0,

@@ -14,7 +14,7 @@
 #pragma once
 
 #include "broker/requests/conn.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/api.h"
 #include "proto/errors.h"
 #include "proto/frame.h"

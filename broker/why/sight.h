@@ -1,7 +1,7 @@
 /* What a client may see of events. Pure. */
 #pragma once
 
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 #include "proto/events_row.h"
 
 /* The rights of one client. */

@@ -6,7 +6,7 @@
 
 #include "broker/why/sight.h"
 #include "coord/database/database.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/topic_config.h"
 #include "proto/base/map.h"
 #include "proto/events_row.h"
 

@@ -1,7 +1,7 @@
 /* Why partitions are offline, behind or moving, and why a topic keeps more than its retention. */
 #include "broker/why/why.h"
 
-#include "coord/metadata/offline.h"
+#include "coord/image/offline.h"
 #include "proto/base/ids.h"
 
 #define TRANSACTION_MS 60000 /* the producers' default of transaction.timeout.ms */

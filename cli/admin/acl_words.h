@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/commands.h"
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 
 struct acls {
     VEC(struct acl) list;

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
 
 /* Most preferred leaderships that change in one round. They copy nothing. */
 #define LEADS_MAX 50

@@ -13,8 +13,8 @@
  */
 #pragma once
 
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 #include "proto/base/vec.h"
 

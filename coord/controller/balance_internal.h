@@ -2,7 +2,7 @@
 #pragma once
 
 #include "coord/controller/balance.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 struct load {
     int32_t node_id;

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "coord/controller/laggards.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/level.h"
-#include "coord/metadata/offline.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/level.h"
+#include "coord/image/offline.h"
 #include "proto/base/check.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"

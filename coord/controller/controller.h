@@ -20,8 +20,8 @@
 #pragma once
 
 #include "coord/controller/balance.h"
+#include "coord/image/image.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image.h"
 
 struct controller_options {
     int64_t session_timeout_ms;    /* broker.session.timeout.ms */

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "coord/controller/balance_internal.h"
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_internal.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_internal.h"
 
 int32_t drain_left(const struct image *img, int32_t node_id)
 {

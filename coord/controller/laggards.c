@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_internal.h"
 
 void laggards_deinit(struct laggards *l)
 {

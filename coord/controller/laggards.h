@@ -12,7 +12,7 @@
 #pragma once
 
 #include "coord/controller/balance.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 
 struct laggard {

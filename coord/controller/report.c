@@ -2,9 +2,9 @@
 #include "coord/controller/report.h"
 
 #include "coord/controller/balance.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/offline.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/offline.h"
 #include "coord/metadata/voters.h"
 
 #define SHOWN_MAX 20 /* most lines of one kind */

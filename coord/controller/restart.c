@@ -2,9 +2,9 @@
 #include "coord/controller/restart.h"
 
 #include "coord/controller/report.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/topic_config.h"
 
 #define SHOWN_MAX 20 /* most lines of one kind */
 

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/logging.h"
 

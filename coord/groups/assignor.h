@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 #include "proto/base/arena.h"
 

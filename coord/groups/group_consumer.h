@@ -21,7 +21,7 @@
 #pragma once
 
 #include "coord/groups/group_classic.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 
 #define CONSUMER_EPOCH_LEAVE        (-1)

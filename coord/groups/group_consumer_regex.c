@@ -8,7 +8,7 @@
 
 #include "coord/groups/group_consumer_internal.h"
 #include "coord/groups/topic_regex.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 
 #define HASH_START 14695981039346656037u
 

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"

@@ -16,7 +16,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"

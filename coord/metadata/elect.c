@@ -1,9 +1,9 @@
 /* Elects leaders and keeps ISR and ELR. */
 #include "coord/metadata/elect.h"
 
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/level.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
+#include "coord/image/topic_config.h"
 #include "proto/base/check.h"
 #include "proto/base/mutant.h"
 

@@ -21,7 +21,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 /* A partition's next state. */
 struct election {

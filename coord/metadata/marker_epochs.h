@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 struct marker_epochs {
     struct {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
 

@@ -11,8 +11,8 @@
  */
 #pragma once
 
+#include "coord/image/image.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image.h"
 #include "proto/base/arena.h"
 #include "proto/base/vec.h"
 

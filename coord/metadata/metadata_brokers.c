@@ -2,9 +2,9 @@
  * ids. */
 #include <stdio.h>
 
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/level.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 

@@ -1,12 +1,12 @@
 /* Changes settings of topics, of the cluster's brokers and of other resources, one by one or all at
  * once. */
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/level.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/level.h"
+#include "coord/image/resource_config.h"
+#include "coord/image/topic_config.h"
+#include "coord/image/topic_config_set.h"
 #include "coord/metadata/metadata_internal.h"
-#include "coord/metadata/resource_config.h"
-#include "coord/metadata/topic_config.h"
-#include "coord/metadata/topic_config_set.h"
 
 #define CONFIG_NAME_MAX  249
 #define CONFIG_VALUE_MAX 32767

@@ -1,7 +1,7 @@
 /* One number for the whole state. The order of all parts is fixed. */
 #include "coord/metadata/metadata.h"
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
 

@@ -3,7 +3,7 @@
  * slot's epoch protects them: a command of a coordinator that was replaced is refused, even when it
  * arrives late.
  */
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 

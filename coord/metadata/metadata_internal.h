@@ -1,7 +1,7 @@
 /* What the files of the state machine (metadata*.c, slots.c, elect.c) share. */
 #pragma once
 
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_internal.h"
 #include "coord/metadata/metadata.h"
 #include "coord/metadata/placement.h"
 #include "proto/base/buffer.h"

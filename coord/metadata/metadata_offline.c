@@ -10,8 +10,8 @@
  * reports that the replica works again. (A replica can work again as a follower that copied
  * everything anew.) Below that level the metadata does not say which replicas failed.
  */
+#include "coord/image/level.h"
 #include "coord/metadata/elect.h"
-#include "coord/metadata/level.h"
 #include "coord/metadata/metadata_internal.h"
 
 static void give_up(struct election *e, int32_t node_id)

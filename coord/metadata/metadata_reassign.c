@@ -7,8 +7,8 @@
  *              so that a removed replica no longer counts
  *   cancel:    replicas = replicas - adding
  */
+#include "coord/image/level.h"
 #include "coord/metadata/elect.h"
-#include "coord/metadata/level.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 

@@ -1,10 +1,10 @@
 /* Topics: creation, more partitions, deletion. */
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
+#include "coord/image/topic_config.h"
+#include "coord/image/topic_config_set.h"
+#include "coord/image/topic_name.h"
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/placement.h"
-#include "coord/metadata/topic_config.h"
-#include "coord/metadata/topic_config_set.h"
-#include "coord/metadata/topic_name.h"
 
 #define PARTITIONS_MAX 10000 /* in one request, as in Kafka */
 

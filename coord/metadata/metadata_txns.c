@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/mutant.h"

@@ -1,9 +1,9 @@
 /* Places replicas by the numbers that brokers have. */
 #include "coord/metadata/placement.h"
 
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/level.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "proto/base/vec.h"
 
 struct candidate {

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"

@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 #define VOTERS_COUNT_MAX 9
 /* The cluster-wide setting for the number of voters. */

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/level.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"

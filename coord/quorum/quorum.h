@@ -13,8 +13,8 @@
 #pragma once
 
 #include "coord/database/database.h"
+#include "coord/image/image.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image.h"
 
 #define QUORUM_VOTERS_MAX 16
 

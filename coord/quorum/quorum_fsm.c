@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/metadata/cordon.h"
+#include "coord/image/cordon.h"
 #include "coord/metadata/voters.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"

@@ -17,7 +17,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/crc32c.h"

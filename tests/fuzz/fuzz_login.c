@@ -12,7 +12,7 @@
 #include "broker/access/sasl/scram.h"
 #include "broker/net/https_get.h"
 #include "broker/net/tls_subject.h"
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_internal.h"
 #include "proto/frame.h"
 #include "proto/messages.h"
 #include "tests/fuzz/fuzz.h"

@@ -6,8 +6,8 @@
  */
 #include <stdlib.h>
 
-#include "coord/metadata/level.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/level.h"
+#include "coord/image/topic_config.h"
 #include "tests/sim/sim.h"
 
 #define CONTROLLER_STREAM 90 /* node id of the controller's own batches */

@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "coord/metadata/offline.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/offline.h"
+#include "coord/image/topic_config.h"
 #include "tests/sim/node.h"
 
 #define REPORT_MS   300  /* between two reports of one replica */

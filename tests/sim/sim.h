@@ -17,7 +17,7 @@
 #pragma once
 
 #include "coord/controller/controller.h"
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/mutant.h"
 #include "proto/base/vec.h"

@@ -37,14 +37,15 @@ MAY_INCLUDE = {
 # client, and the client reads the same kinds of files, passwords and ACLs.
 ALSO = {"broker/main.c": {"cli/cli.h", "cli/kafka_names.h"},
         "cli": {"broker/config/properties.h", "broker/net/tls_pack.h", "broker/new_password.h",
-                "broker/access/acl/authorizer.h", "coord/metadata/acl.h"}}
+                "broker/access/acl/authorizer.h", "coord/image/acl.h"}}
 # Rooms of a folder that may not include each of its others.
 ROOM_MAY_INCLUDE = {
-    "coord/metadata": set(),
-    "coord/database": {"coord/metadata"},
-    "coord/groups": {"coord/metadata"},
-    "coord/quorum": {"coord/database", "coord/metadata"},
-    "coord/controller": {"coord/metadata", "coord/quorum"},
+    "coord/image": set(),
+    "coord/metadata": {"coord/image"},
+    "coord/database": {"coord/image", "coord/metadata"},
+    "coord/groups": {"coord/image", "coord/metadata"},
+    "coord/quorum": {"coord/image", "coord/database", "coord/metadata"},
+    "coord/controller": {"coord/image", "coord/metadata", "coord/quorum"},
     "replication/log": set(),
 }
 # Rooms of broker/: each may include those before it, and broker/self.h. Only handlers and the files

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 #include "proto/errors.h"
 
 /* ACL_ANY_PATTERN: an ACL of either pattern type with exactly this name. ACL_MATCH: all ACLs that

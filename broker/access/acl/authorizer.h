@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 
 /* A set of operations: bit 1 << enum acl_operation. */
 #define ACCESS(operation) (1U << (operation))

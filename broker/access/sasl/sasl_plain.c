@@ -7,7 +7,7 @@
 
 #include "broker/access/sasl/plain.h"
 #include "broker/access/sasl/sasl_internal.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 
 /* Hashes of equal length are compared, so that the time says nothing about a password. */
 static void hash_password(const struct sasl *s, struct slice salt, struct slice password,

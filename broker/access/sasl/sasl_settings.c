@@ -8,7 +8,7 @@
 #include "broker/access/sasl/jaas.h"
 #include "broker/access/sasl/sasl_internal.h"
 #include "broker/config/config_access.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/logging.h"
 
 static const struct mechanism *const MECHANISMS[] = {&sasl_plain, &sasl_scram_256, &sasl_scram_512,

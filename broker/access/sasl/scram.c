@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "broker/access/sasl/sasl_name.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base64.h"
 
 void scram_server_deinit(struct scram_server *s)

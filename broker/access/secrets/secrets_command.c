@@ -12,7 +12,7 @@
 #include "broker/access/secrets/certificate.h"
 #include "broker/access/users/scram_keys.h"
 #include "broker/config/properties.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
 #include "proto/base64.h"

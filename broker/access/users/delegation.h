@@ -6,7 +6,7 @@
 #pragma once
 
 #include "broker/config/config.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 
 #define DELEGATION_HMAC_SIZE        64
 #define DELEGATION_FINGERPRINT_SIZE 32

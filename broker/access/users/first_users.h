@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/arena.h"
 
 /* Makes the credentials, which takes milliseconds for each. They are in the arena. Returns NULL, or

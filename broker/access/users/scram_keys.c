@@ -5,7 +5,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/check.h"
 
 static const EVP_MD *hash_of(int mechanism)

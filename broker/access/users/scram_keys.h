@@ -19,7 +19,7 @@ struct scram_keys {
     size_t size; /* of each key */
 };
 
-/* `mechanism` is enum scram_mechanism (coord/metadata/image_access.h), in all functions. */
+/* `mechanism` is enum scram_mechanism (coord/image/image_access.h), in all functions. */
 size_t scram_hash_size(int mechanism);
 /* The keyed hash (HMAC) of the mechanism. `out` has room for scram_hash_size(). */
 void scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out);

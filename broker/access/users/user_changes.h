@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/arena.h"
 #include "proto/errors.h"
 #include "proto/messages.h"

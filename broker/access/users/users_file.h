@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/arena.h"
 
 /* Both return 0, or -errno after logging the reason. */

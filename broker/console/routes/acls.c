@@ -2,7 +2,7 @@
 #include "broker/access/acl/permits.h"
 #include "broker/console/routes/routes.h"
 #include "broker/requests/access.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 
 /* In the order of Kafka's numbers. */
 #define RESOURCES "TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER"

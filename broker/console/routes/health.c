@@ -4,9 +4,9 @@
 #include <ctype.h>
 
 #include "broker/console/put.h"
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/offline.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/cordon.h"
+#include "coord/image/offline.h"
+#include "coord/image/topic_config.h"
 #include "proto/base/ids.h"
 #include "proto/base/vec.h"
 

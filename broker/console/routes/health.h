@@ -1,7 +1,7 @@
 /* The states of partitions and brokers, and what a person should know about them. Pure. */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/json.h"
 
 enum health { HEALTH_GOOD, HEALTH_MOVING, HEALTH_BEHIND, HEALTH_OFFLINE, HEALTHS }; /* ever worse */

@@ -1,7 +1,7 @@
 /* The users that the cluster keeps for SCRAM. */
 #include "broker/access/users/scram_keys.h"
 #include "broker/console/routes/routes.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/rng.h"
 
 void route_users(struct call *c)

@@ -10,8 +10,8 @@
 #include "broker/requests/named.h"
 #include "broker/requests/request.h"
 #include "broker/requests/submissions.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image_resources.h"
 
 enum match { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY };
 

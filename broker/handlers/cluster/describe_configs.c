@@ -9,8 +9,8 @@
 #include "broker/requests/access.h"
 #include "broker/requests/config_change.h"
 #include "broker/requests/scans.h"
-#include "coord/metadata/resource_config.h"
-#include "coord/metadata/topic_name.h"
+#include "coord/image/resource_config.h"
+#include "coord/image/topic_name.h"
 #include "coord/metadata/voters.h"
 #include "proto/base/log_levels.h"
 

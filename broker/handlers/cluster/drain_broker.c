@@ -10,8 +10,8 @@
 #include "broker/requests/access.h"
 #include "broker/requests/submissions.h"
 #include "coord/controller/balance.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image_resources.h"
 #include "coord/metadata/voters.h"
 
 static bool votes(const struct node *node, int32_t node_id)

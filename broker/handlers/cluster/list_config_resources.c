@@ -2,7 +2,7 @@
  * metrics subscriptions. */
 #include "broker/requests/config_change.h"
 #include "broker/requests/request.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 static bool asked_for(const struct request *req, int8_t type)
 {

@@ -5,8 +5,8 @@
 #include "broker/node.h"
 #include "broker/requests/request.h"
 #include "broker/requests/submissions.h"
+#include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"
-#include "coord/metadata/image_resources.h"
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 

@@ -22,7 +22,7 @@
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 #include "replication/first_read.h"
 #include "replication/reads.h"

@@ -6,7 +6,7 @@
 
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
-#include "coord/metadata/topic_name.h"
+#include "coord/image/topic_name.h"
 
 struct walk {
     struct request *req;

@@ -7,7 +7,7 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
-#include "coord/metadata/topic_name.h"
+#include "coord/image/topic_name.h"
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 

@@ -2,7 +2,7 @@
  * transactions. */
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
-#include "coord/metadata/topic_name.h"
+#include "coord/image/topic_name.h"
 #include "proto/base/vec.h"
 #include "replication/reads.h"
 

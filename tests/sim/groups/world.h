@@ -15,7 +15,7 @@
 
 #include "coord/groups/group_classic.h"
 #include "coord/groups/group_consumer.h"
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/mutant.h"
 #include "proto/base/rng.h"

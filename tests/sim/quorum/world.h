@@ -19,7 +19,7 @@
  */
 #pragma once
 
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/mutant.h"
 #include "proto/base/rng.h"

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "broker/access/sasl/scram.h"
-#include "coord/metadata/image_access.h"
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_access.h"
+#include "coord/image/image_internal.h"
 #include "proto/base/vec.h"
 #include "proto/base64.h"
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "broker/config/config.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 #define QUORUM "CONTROLLER://127.0.0.1:10092"
 #define PLAIN  "listeners=PLAINTEXT://:9092," QUORUM

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "broker/config/topic_settings.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
 
 struct kit {
     struct config config;

@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "broker/net/relay.h"
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 #define LARGE   (3 << 20)
 #define WAIT_MS 20000

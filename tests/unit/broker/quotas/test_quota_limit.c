@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "broker/quotas/quotas.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
 
 struct kit {
     struct image *img;

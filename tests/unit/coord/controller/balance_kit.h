@@ -5,7 +5,7 @@
 
 #include "coord/controller/balance.h"
 #include "coord/controller/controller.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 #define MOVES_MAX 4
 #define GB        (INT64_C(1) << 30)

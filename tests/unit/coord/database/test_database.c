@@ -13,7 +13,7 @@
 #include <errno.h>
 
 #include "coord/database/database_internal.h"
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "proto/base/rng.h"
 #include "proto/wire.h"
 

@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/level.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 
 struct kit {

@@ -1,8 +1,8 @@
 /* Cordoned log folders: what counts as one, and that brokers without another get nothing new. */
 #include "tests/unit/coord/controller/balance_kit.h"
 
-#include "coord/metadata/cordon.h"
-#include "coord/metadata/level.h"
+#include "coord/image/cordon.h"
+#include "coord/image/level.h"
 
 #define FOLDERS SLICE("/a,/b")
 

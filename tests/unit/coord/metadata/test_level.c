@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 static enum error_code raise_to(struct kit *k, const char *level)
 {

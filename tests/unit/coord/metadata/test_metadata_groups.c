@@ -1,7 +1,7 @@
 /* Groups, offsets, producer ids, repeated batches, and rebuilding from rows. */
 #include "metadata_kit.h"
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "proto/wire.h"
 
 static struct commit_offsets offsets_of(struct kit *k, struct slice group,

@@ -3,7 +3,7 @@
  * must come to the same state, and what has to hold does after every command.
  */
 #include "access_kit.h"
-#include "coord/metadata/image_diff.h"
+#include "coord/image/image_diff.h"
 #include "coord/metadata/metadata_internal.h"
 #include "metadata_kit.h"
 

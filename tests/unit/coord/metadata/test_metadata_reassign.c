@@ -1,8 +1,8 @@
 /* Partitions that move, and the settings of brokers, groups and clients. */
 #include "metadata_kit.h"
 
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/resource_config.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/resource_config.h"
 
 static enum error_code reassign(struct kit *k, const int32_t *replicas, int count, bool factor)
 {

@@ -1,8 +1,8 @@
 /* Creating, growing, deleting and configuring topics (C63, C65). */
 #include "metadata_kit.h"
 
+#include "coord/image/topic_config.h"
 #include "coord/metadata/placement.h"
-#include "coord/metadata/topic_config.h"
 
 static struct create_topic topic(const char *name)
 {

@@ -1,7 +1,7 @@
 /* What is said of a partition without a leader: who has it, and what would bring it back. */
 #include "metadata_kit.h"
 
-#include "coord/metadata/offline.h"
+#include "coord/image/offline.h"
 
 static void begin(struct kit *k, const char *min_isr)
 {

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <glob.h>
 
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_internal.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
 static void form_with(struct cluster *c, int snapshot_threshold)

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 

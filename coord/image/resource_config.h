@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "coord/metadata/image_resources.h"
-#include "coord/metadata/topic_config.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/topic_config.h"
 
 extern const struct topic_config group_configs[]; /* sorted by name */
 extern const int group_configs_count;

@@ -1,5 +1,5 @@
 /* The order of ACLs, and their names. */
-#include "coord/metadata/acl.h"
+#include "coord/image/acl.h"
 
 const char *acl_operation_name(enum acl_operation operation)
 {

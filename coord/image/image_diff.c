@@ -1,5 +1,5 @@
 /* Merges the sorted topics of two images. */
-#include "coord/metadata/image_diff.h"
+#include "coord/image/image_diff.h"
 
 struct image_diff image_diff_begin(const struct image *from, const struct image *to, bool all)
 {

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 /* Resource types have Kafka's numbers where Kafka has one. */
 enum image_resource_kind {

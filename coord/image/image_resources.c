@@ -1,10 +1,10 @@
 /* The settings of brokers, groups, clients and features in an image. */
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_internal.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 

@@ -1,11 +1,11 @@
 /* The cluster's level. It is stored with the features that were set. */
-#include "coord/metadata/level.h"
+#include "coord/image/level.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 #include "proto/base/logging.h"
 
 static int parse(struct slice value)

@@ -1,5 +1,5 @@
 /* The table of topic settings. */
-#include "coord/metadata/topic_config.h"
+#include "coord/image/topic_config.h"
 
 #define I32_MAX 2147483647
 #define I64_MAX INT64_MAX

@@ -1,12 +1,12 @@
 /* Topic settings: checking values, and finding the value in force. */
-#include "coord/metadata/topic_config.h"
+#include "coord/image/topic_config.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
 
 const struct topic_config *topic_config_find(struct slice name)
 {

@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 /* A setting of a broker, made by an operator. If it is set, even to an empty list, the broker's
  * file does not count. */

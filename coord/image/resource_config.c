@@ -1,6 +1,6 @@
 /* Settings of groups and of client metrics: the tables, checking values, and finding the value in
  * force. */
-#include "coord/metadata/resource_config.h"
+#include "coord/image/resource_config.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Rules for the names of topics. */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/check.h"
 
 /* Returns true if the name has the form that topic_name_check() asks for. */

@@ -1,7 +1,7 @@
 /* Reads the settings that keep new replicas off a broker or off its log folders. */
-#include "coord/metadata/cordon.h"
+#include "coord/image/cordon.h"
 
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_resources.h"
 
 static int times(struct slice list, struct slice wanted)
 {

@@ -1,7 +1,7 @@
 /* Checks of settings of one topic that do not go together, or do not exist here. */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/check.h"
 #include "proto/errors.h"
 

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/buffer.h"
 
 /* Appends one sentence about a partition whose leader is -1. */

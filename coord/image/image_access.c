@@ -3,7 +3,7 @@
  * one, which shares the texts of the rows that stay. So an edit costs one pass over the list, also
  * when it adds thousands of rows.
  */
-#include "coord/metadata/image_access.h"
+#include "coord/image/image_access.h"
 
 #include <stdlib.h>
 

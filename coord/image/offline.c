@@ -1,8 +1,8 @@
 /* Explains why a partition has no leader. */
-#include "coord/metadata/offline.h"
+#include "coord/image/offline.h"
 
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/level.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "proto/base/vec.h"
 
 static const char *member_state(const struct image *img, const struct image_partition *p,

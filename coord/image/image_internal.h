@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/ids.h"
 
 /* An empty image with one reference: no brokers, no topics, and no slot has a coordinator. */

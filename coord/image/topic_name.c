@@ -1,9 +1,9 @@
 /* Topic names are also names of folders and metrics. The rules come from that. */
-#include "coord/metadata/topic_name.h"
+#include "coord/image/topic_name.h"
 
 #include <stdio.h>
 
-#include "coord/metadata/image_internal.h"
+#include "coord/image/image_internal.h"
 #include "proto/base/vec.h"
 
 #define TOPIC_NAME_SIZE_MAX 249

@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "coord/metadata/acl.h"
-#include "coord/metadata/image.h"
+#include "coord/image/acl.h"
+#include "coord/image/image.h"
 
 enum scram_mechanism { SCRAM_SHA_256 = 1, SCRAM_SHA_512 = 2 }; /* Kafka's numbers */
 

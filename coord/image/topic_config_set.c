@@ -1,5 +1,5 @@
 /* Settings of one topic that do not go together, or do not exist here. */
-#include "coord/metadata/topic_config_set.h"
+#include "coord/image/topic_config_set.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 struct image_diff {
     const struct image_topic *before; /* NULL: the topic is new */

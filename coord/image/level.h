@@ -31,7 +31,7 @@
  */
 #pragma once
 
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 #include "proto/base/check.h"
 
 #define LEVEL_FIRST   1 /* of clusters and brokers that do not name a level */

@@ -1,12 +1,12 @@
 /* The immutable view of the metadata: finding things in it, sharing it, and copying it for
  * changes. */
-#include "coord/metadata/image.h"
+#include "coord/image/image.h"
 
 #include <stdlib.h>
 
-#include "coord/metadata/image_access.h"
-#include "coord/metadata/image_internal.h"
-#include "coord/metadata/image_resources.h"
+#include "coord/image/image_access.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/image_resources.h"
 #include "proto/base/check.h"
 #include "proto/base/map.h"
 #include "proto/base/thread.h"
