@@ -18,6 +18,7 @@
 #include "broker/coordinators/txn_append.h"
 #include "broker/coordinators/txns.h"
 #include "broker/events/events.h"
+#include "broker/handlers/handlers.h"
 #include "broker/handlers/records/fetch_sessions.h"
 #include "broker/inspect/inspector.h"
 #include "broker/metrics/metrics.h"
@@ -360,6 +361,7 @@ static void server_open(struct node *n)
                                                    .access = authorized ? &n->access : NULL,
                                                    .node = n,
                                                    .answered = on_answered,
+                                                   .handle = HANDLER_FUNCTIONS,
                                                    .ended = on_ended,
                                                    .broker_lost = on_broker_lost});
 }

@@ -7,6 +7,25 @@
 
 #include "cli/output/say.h"
 
+const struct option GLOBAL_OPTIONS[] = {
+    {'b', "bootstrap-server", "HOST:PORT,...", "any broker of the cluster; 127.0.0.1:9092"},
+    {0, "profile", "NAME",
+     "~/.config/millrace/NAME.properties, the settings of a Kafka\n"
+     "client; or the environment's MILLRACE_PROFILE"},
+    {'F', "command-config", "FILE", "another file with such settings"},
+    {'X', "command-property", "KEY=VALUE", "one such setting, in Java's or librdkafka's words"},
+    {0, "tls", NULL, "encrypt, and trust the system's certificates"},
+    {0, "ca", "FILE", "encrypt, and trust these certificates (PEM or PKCS12)"},
+    {0, "cert", "FILE", "the certificate to show"},
+    {0, "key", "FILE", "its key, if it is not in the same file"},
+    {0, "user", "NAME",
+     "log in; the password comes from MILLRACE_PASSWORD, the\n"
+     "profile's sasl.password, or the terminal"},
+    {0, "json", NULL, "one JSON object a line, for programs"},
+    {'h', "help", NULL, "this text"},
+    {0},
+};
+
 static const struct option *find_in(const struct option *options, char letter, const char *name,
                                     size_t size)
 {

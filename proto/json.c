@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "proto/base/utf8.h"
 #include "proto/base64.h"
-#include "proto/utf8.h"
 
 #define DEPTH_MAX 32
 

@@ -1,6 +1,6 @@
 /* Reads and writes the wire types. */
 #include "proto/wire.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #define STRING_SIZE_MAX INT16_MAX
 

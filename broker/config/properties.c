@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 static const char ESCAPES[] = "tnrf\\", ESCAPED[] = "\t\n\r\f\\";
 

@@ -1,6 +1,6 @@
 /* Makes text UTF-8 that editors and shells have saved in other encodings. */
 #include "broker/config/properties.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 static void from_utf16(struct slice s, bool little, struct buffer *out)
 {

@@ -11,8 +11,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
+#include "proto/base/utf8.h"
 #include "proto/codec.h"
-#include "proto/utf8.h"
 
 #define STREAMS_MAX      32
 #define SILENCE_MS       2000 /* a blank line then keeps proxies open, and finds lost clients */

@@ -18,8 +18,8 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "proto/base/rng.h"
+#include "proto/base/utf8.h"
 #include "proto/base64.h"
-#include "proto/utf8.h"
 
 #define WAITERS_MAX 8 /* the other threads stay free for those who are logged in */
 

@@ -8,7 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #define PAUSE_MS       500 /* between two writes, so that changes come together */
 #define IDLE_MS        3600000

@@ -5,7 +5,7 @@
 #include <pcre2.h>
 
 #include "broker/inspect/json_filter.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #define TEXT_BYTES_MAX 1024
 #define JSON_BYTES_MAX (2 << 20) /* a tree takes up to 32 times the memory of its text */

@@ -18,7 +18,7 @@ static void submitted(struct request *req, void *arg, enum error_code err, struc
     }
     image_unref(req->image);
     req->image = quorum_image(req->parts->quorum);
-    req->handler->handle(req);
+    handler_run(req);
 }
 
 bool request_catch_up(struct request *req)

@@ -48,6 +48,7 @@ struct server_parts {
     const struct access_settings *access; /* NULL: every client may do everything */
     struct node *node;                    /* for handlers and the callbacks */
     void (*answered)(struct node *node, const struct handler *handler, int64_t duration_us);
+    void (*const *handle)(struct request *req); /* in the order of handlers.def */
     /* Once for each request: before its answer is sent, or when it ends without one. */
     void (*ended)(struct request *req);
     /* A connection on which a broker's hellos came was closed. */

@@ -13,10 +13,6 @@
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20) /* enough for a million names */
 
-#define API(name, key, flags) void handle_##name(struct request *req);
-#include "broker/handlers/handlers.def"
-#undef API
-
 #define NEEDS(name, ...) static const struct need NEEDS_OF_##name[] = {__VA_ARGS__};
 #define WHOLE(operation)                                                                           \
     {                                                                                              \
@@ -42,8 +38,7 @@
 #undef NEEDS
 
 static const struct handler HANDLERS[] = {
-#define API(name, key, flags)                                                                      \
-    {key, flags, handle_##name, NEEDS_OF_##name, (int)ARRAY_COUNT(NEEDS_OF_##name)},
+#define API(name, key, flags) {key, flags, NEEDS_OF_##name, (int)ARRAY_COUNT(NEEDS_OF_##name)},
 #include "broker/handlers/handlers.def"
 #undef API
 };
@@ -64,6 +59,11 @@ const struct handler *handler_at(int number)
 int handler_number(const struct handler *h)
 {
     return (int)(h - HANDLERS);
+}
+
+void handler_run(struct request *req)
+{
+    req->parts->handle[handler_number(req->handler)](req);
 }
 
 bool handler_needs(const struct handler *h, enum acl_resource resource,

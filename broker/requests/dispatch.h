@@ -25,7 +25,6 @@ struct need {
 struct handler {
     int16_t key;
     int flags;
-    void (*handle)(struct request *req);
     const struct need *needs;
     int needs_count;
 };
@@ -46,6 +45,8 @@ const struct handler *handler_find(int16_t key);
 /* `number` is below HANDLERS_COUNT. */
 const struct handler *handler_at(int number);
 int handler_number(const struct handler *h);
+/* Calls the request's handler, without any more checks. */
+void handler_run(struct request *req);
 /* Returns true if needs.def says that the API may need this. */
 bool handler_needs(const struct handler *h, enum acl_resource resource,
                    enum acl_operation operation);

@@ -34,5 +34,5 @@ void lease_wait_handle(struct request *req)
         self_lease_may_return(req->parts->self, MIN(session_ms, (int64_t)WAIT_MS_MAX)))
         request_when_any(req, LOOK_MS, lease_wait_handle);
     else
-        req->handler->handle(req);
+        handler_run(req);
 }

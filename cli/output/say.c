@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "proto/base/utf8.h"
 #include "proto/errors.h"
-#include "proto/utf8.h"
 
 /* Whether a character of two or more bytes is invisible and changes what is seen: C1 controls, and
  * the marks of bidirectional text. */

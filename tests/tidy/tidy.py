@@ -47,6 +47,7 @@ ROOM_MAY_INCLUDE = {
     "coord/quorum": {"coord/image", "coord/database", "coord/metadata"},
     "coord/controller": {"coord/image", "coord/metadata", "coord/quorum"},
     "replication/log": set(),
+    "proto/base": set(),
 }
 # Rooms of broker/: each may include those before it, and broker/self.h. Only handlers and the files
 # in broker/ itself know the whole node.
@@ -140,8 +141,8 @@ def blank_c(text):
 
 
 def room_may_include(room, other):
-    return room not in ROOM_MAY_INCLUDE or other == room or other.startswith("proto") or \
-        other in ROOM_MAY_INCLUDE[room]
+    return room not in ROOM_MAY_INCLUDE or other == room or other in ROOM_MAY_INCLUDE[room] or \
+        (other.startswith("proto") and room != "proto/base")
 
 
 def broker_room_may_include(path, name):

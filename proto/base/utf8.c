@@ -1,5 +1,5 @@
 /* Reads and writes UTF-8. */
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 size_t utf8_size(const uint8_t *p, size_t left)
 {
