@@ -106,7 +106,7 @@ int32_t balance_wanted(const struct image *img);
 /* The first active broker that has its share except for partitions that were stuck, or -1. */
 int32_t balance_partly(const struct image *img);
 
-/* --- Draining: everything moves off a broker that is to leave (metadata/cordon.h) --- */
+/* --- Draining: everything moves off a broker that is to leave (image/cordon.h) --- */
 
 /* Checks that the other brokers can take what this one has. Otherwise reason says why not. */
 enum error_code drain_check(const struct image *img, int32_t node_id, char reason[200]) MUST_CHECK;
