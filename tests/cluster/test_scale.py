@@ -130,6 +130,19 @@ def test_the_next_coordinator_has_a_large_group_as_it_was(shared, idle):
     assert "moving" not in {group for group, *_ in parts}
 
 
+def test_a_followers_session_outlives_the_wait_for_a_new_replica(make_cluster):
+    cluster = make_cluster(1)
+    old = cluster.create_topic("old", 1, 1)
+    with cluster.connect(1) as admin, cluster.connect(1) as conn, ThreadPoolExecutor() as pool:
+        session = api.fetch(conn, [(old, 0, 0)], VERSION, replica=2, session=(0, 0)).session
+        pool.submit(api.create_topics, admin, [api.topic_spec("new", 1000)])
+        until((cluster.data(1) / "new-0").exists, what="the first replica")
+        sent = [conn.send(wire.FETCH, VERSION, api.fetch_body(
+            [("new", 999, 0)], VERSION, replica=2, session=(session, epoch))) for epoch in (1, 2)]
+        answers = [api.read_fetch(conn.receive(wire.FETCH, VERSION, n), VERSION) for n in sent]
+    assert [answer.error for answer in answers] == [0, 0]
+
+
 def test_a_stop_does_not_wait_for_the_replicas_of_a_large_new_topic(make_cluster):
     cluster = make_cluster(1)
     with cluster.connect(1) as conn, ThreadPoolExecutor() as pool:

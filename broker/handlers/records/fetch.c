@@ -29,6 +29,7 @@
 
 #define BY_ID_VERSION         13
 #define STORAGE_ERROR_VERSION 6 /* older clients do not look for another leader after it */
+#define NEW_LOGS_AWAITED      32
 #define ABORTED_SIZE          ((int64_t)16) /* size of an aborted transaction in the answer */
 
 struct fetch_state {
@@ -547,12 +548,20 @@ static bool interrupt_former(struct request *req)
     return request_interrupt(former);
 }
 
-static bool role_is_coming(const struct request *req, const struct fetch_plan *plan)
+/* Whether to wait until this node has taken over its new roles. A follower does not wait while many
+ * logs are created, because the records of all its other partitions would wait, too. */
+static bool role_is_coming(const struct request *req, const struct fetch_state *st)
 {
-    for (int i = 0; i < plan->count; i++)
-        if (request_role_is_coming(req, topic_of(req, &plan->wants[i]), plan->wants[i].partition))
-            return true;
-    return false;
+    int coming = 0, missing = 0;
+    FOR_EACH (w, st->plan.wants, st->plan.count) {
+        if (!request_role_is_coming(req, topic_of(req, w), w->partition))
+            continue;
+        struct replica *r = replica_of(req, w);
+        coming++;
+        missing += r == NULL;
+        replica_unref(r);
+    }
+    return coming > 0 && (st->replica_id < 0 || missing <= NEW_LOGS_AWAITED);
 }
 
 static enum error_code begin(struct request *req, const struct fetch_request *in)
@@ -607,6 +616,11 @@ static void serve(struct request *req)
 {
     struct fetch_response *out = req->out;
     if (req->state == NULL) {
+        /* The previous request waits for a role. It would lose its session if this one began. */
+        if (req->conn->roles_awaited > 0 && !req->roles_awaited) {
+            request_when_roles(req, serve);
+            return;
+        }
         /* The answer to the previous request may find that the connection is broken. */
         request_hold(req);
         if (!interrupt_former(req)) {
@@ -620,8 +634,7 @@ static void serve(struct request *req)
             request_reply(req);
             return;
         }
-        struct fetch_state *st = req->state;
-        if (role_is_coming(req, &st->plan)) {
+        if (role_is_coming(req, req->state)) {
             request_when_roles(req, serve);
             return;
         }
