@@ -101,9 +101,10 @@ def over_partitions(cluster: Cluster, sizes: list[int]) -> None:
     print(f"{wide:,} partitions of one topic deleted beside them with "
           f"{cost_ms(cluster, lambda: delete(cluster, ['wide'])):.0f} ms of CPU")
     deleted_ms = cost_ms(cluster, lambda: delete(cluster, names))
-    fenced = sum(cluster.log(node).count("fencing a broker") for node in cluster.ids())
+    logs = "".join(cluster.log(node) for node in cluster.ids())
     print(f"{len(names):,} topics created with {created_ms:.0f} ms of CPU, deleted with "
-          f"{deleted_ms:.0f} ms; brokers fenced: {fenced}")
+          f"{deleted_ms:.0f} ms; brokers fenced: {logs.count('fencing a broker')}, "
+          f"new leaders of the quorum: {logs.count('this node leads the quorum') - 1}")
 
 
 def over_connections(cluster: Cluster, sizes: list[int]) -> None:
