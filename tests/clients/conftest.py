@@ -32,6 +32,7 @@ SETTINGS = {
     "min.insync.replicas": "2",
 }
 NODE_PIDS = []  # of the cluster that this session started
+LOG_ENDS = {}  # by node, after a failure
 
 
 def pytest_addoption(parser):
@@ -58,13 +59,15 @@ def bootstrap(request, kind, tmp_path_factory):
         NODE_PIDS[:] = [ask(*command, "pid", node) for node in "123"]
         yield ask(*command, "bootstrap")
         if ended_nodes() or request.session.testsfailed:
-            capture = request.config.pluginmanager.getplugin("capturemanager")
-            with capture.global_and_fixture_disabled():
-                for node in "123":
-                    print(f"\n---- the end of node {node}'s log")
-                    print(ask(*command, "logs", node)[-3000:])
+            LOG_ENDS.update({node: ask(*command, "logs", node)[-3000:] for node in "123"})
     finally:
         subprocess.run([*command, "down", "--wipe"], check=False, timeout=60)
+
+
+def pytest_terminal_summary(terminalreporter):
+    """The logs come after the failures, so that an output that is cut short has the reason."""
+    for node, end in LOG_ENDS.items():
+        terminalreporter.write_line(f"\n---- the end of node {node}'s log\n{end}")
 
 
 def ended_nodes():

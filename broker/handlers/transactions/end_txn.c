@@ -1,7 +1,8 @@
 /*
  * EndTxn commits or aborts a transaction. The result is final once the command is applied. The
- * committed offsets are then visible, too. The answer also waits a short time for the markers, so
- * that the client's next transaction and its consumers do not have to wait.
+ * committed offsets are visible once the group's coordinator has applied it, too. The answer also
+ * waits a short time for the markers, so that the client's next transaction and its consumers do
+ * not have to wait.
  */
 #include "broker/coordinators/txns.h"
 #include "broker/node.h"

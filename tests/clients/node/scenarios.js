@@ -99,8 +99,9 @@ async function transactions(client) {
 async function transactionWithOffsets(client) {
   const topic = await client.newTopic()
   const groupId = unique('group')
-  const member = await client.consumer(topic, { groupId })
-  await until(() => member.parts.length === 1, 'the partition')
+  /* The offsets lie inside the log. A member that is sent beyond its end commits -2 by itself. */
+  await (await client.producer()).send({ topic, messages: Array(10).fill({ value: 'v' }) })
+  await client.readAll(topic, 10, { groupId })
   const producer = await client.producer(
     { transactionalId: unique('txn'), idempotent: true, maxInFlightRequests: 1 })
   const committed = async () => {
@@ -116,7 +117,8 @@ async function transactionWithOffsets(client) {
     await settle()
   }
   await send('5', 'commit')
-  assert.strictEqual(await committed(), '5')
+  /* kafkajs does not ask for stable offsets, and the group's node may learn of the commit later. */
+  await until(async () => (await committed()) === '5', 'the committed offset')
   await send('9', 'abort')
   assert.strictEqual(await committed(), '5', 'offsets of an aborted transaction')
 }
