@@ -21,6 +21,8 @@ def listens(port: int) -> bool:
 class System:
     """The constructor builds what is missing, so that start() can be timed."""
 
+    consumes = True
+
     def __init__(self, name: str, folder: Path) -> None:
         self.name, self.folder = name, folder
         self.port = port_block()
@@ -167,6 +169,8 @@ class Nats(System):
 
 
 class Rabbit(System):
+    consumes = False  # this client stalls when it reads the large load from RabbitMQ 3.10
+
     def __init__(self, name: str, folder: Path) -> None:
         super().__init__(name, folder)
         self.programs = go_programs()

@@ -22,6 +22,10 @@ type system interface {
 	send(record []byte, count int)
 	// await waits for the acknowledgement of the oldest record that has none yet.
 	await()
+}
+
+// A system whose records are also read back.
+type reader interface {
 	consume(count int)
 }
 
@@ -94,6 +98,7 @@ func main() {
 	if len(os.Args) != 8 || systems[os.Args[1]] == nil {
 		log.Fatal("usage: others nats|rabbitmq ADDRESSES NAME COUNT BATCH WINDOW RATE")
 	}
+	time.AfterFunc(2*time.Minute, func() { log.Fatal("the load takes more than two minutes") })
 	number := func(i int) int { return must(strconv.Atoi(os.Args[i])) }
 	l := load{count: number(4), batch: number(5), window: number(6), rate: number(7)}
 	s := systems[os.Args[1]](os.Args[2], os.Args[3], l.batch*l.window)
@@ -106,6 +111,6 @@ func main() {
 	step(in, "produced", time.Since(began).Seconds(), took[len(took)/2], took[len(took)*99/100])
 
 	began = time.Now()
-	s.consume(l.count)
+	s.(reader).consume(l.count)
 	step(in, "consumed", time.Since(began).Seconds())
 }

@@ -11,8 +11,6 @@ import (
 )
 
 type rabbitStream struct {
-	env       *stream.Environment
-	name      string
 	producer  *stream.Producer
 	confirmed chan bool
 }
@@ -28,7 +26,7 @@ func openRabbit(addresses, name string, inFlight int) system {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	s := &rabbitStream{env, name, must(env.NewProducer(name, nil)), make(chan bool, inFlight)}
+	s := &rabbitStream{must(env.NewProducer(name, nil)), make(chan bool, inFlight)}
 	confirmations := s.producer.NotifyPublishConfirmation()
 	go func() {
 		for some := range confirmations {
@@ -52,16 +50,4 @@ func (s *rabbitStream) await() {
 	if !<-s.confirmed {
 		log.Fatal("a record was not confirmed")
 	}
-}
-
-func (s *rabbitStream) consume(count int) {
-	done := make(chan bool)
-	each := func(stream.ConsumerContext, *amqp.Message) {
-		if count--; count == 0 {
-			close(done)
-		}
-	}
-	options := stream.NewConsumerOptions().SetOffset(stream.OffsetSpecification{}.First())
-	must(s.env.NewConsumer(s.name, each, options.SetCRCCheck(false)))
-	<-done
 }
