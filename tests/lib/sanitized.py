@@ -1,8 +1,8 @@
-"""Print a CTestTestfile for the tests of the sanitizer builds: sanitized.py BUILD_DIR.
+"""Print a CTestTestfile for the tests of the sanitizer builds: sanitized.py BUILD_DIR usual|all.
 
-The unit tests of each, the simulation under AddressSanitizer (it has one thread), clang's
-libFuzzer, and tests with nodes of each: EVERY_RUN, or all of them, labelled `nightly`, where
-build/gcc is configured with NIGHTLY; likewise fuzz_node, and fuzz_node_long.
+`usual` has the unit tests, the simulation and fuzz_node under AddressSanitizer. `all` adds
+ThreadSanitizer, libFuzzer, and the tests with nodes in IN_CI. Where build/gcc is configured with
+NIGHTLY, it adds all tests with nodes, under the label `nightly`.
 """
 import json
 import pathlib
@@ -23,12 +23,12 @@ WANTED = {"asan": ["unit", "sim_seeds"], "tsan": ["unit"], "clang": ["fuzz"]}
 NODES = {**ENVIRONMENT, "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
 FOLDERS = ("cluster", "txn", "power")
 # The log and replication first. Each has the machine to itself, so every one makes the run longer.
-EVERY_RUN = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
-                      "cluster/following", "cluster/log_dirs", "cluster/retention",
-                      "cluster/replaced", "cluster/scrub", "power/power"),
-             "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/recovery",
-                      "cluster/following", "cluster/log_dirs", "cluster/retention",
-                      "power/full", "power/power")}
+IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
+                  "cluster/following", "cluster/log_dirs", "cluster/retention",
+                  "cluster/replaced", "cluster/scrub", "power/power"),
+         "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/recovery",
+                  "cluster/following", "cluster/log_dirs", "cluster/retention",
+                  "power/full", "power/power")}
 
 
 def tests_of(folder, wanted):
@@ -48,7 +48,7 @@ def is_nightly(build):
 def with_nodes(build, sanitizer):
     """folder/name of the test files to be run, and their labels."""
     if not is_nightly(build):
-        return [(test, sanitizer) for test in EVERY_RUN[sanitizer]]
+        return [(test, sanitizer) for test in IN_CI[sanitizer]]
     return [(f"{folder}/{path.stem.removeprefix('test_')}", f"{sanitizer};nightly")
             for folder in FOLDERS for path in sorted((HERE.parent / folder).glob("test_*.py"))]
 
@@ -67,14 +67,16 @@ def print_fuzz_node(build):
 
 def main():
     build = pathlib.Path(sys.argv[1])
-    for name, environment in ENVIRONMENT.items():
+    everything = sys.argv[2] == "all"
+    for name in ENVIRONMENT if everything else ["asan"]:
+        environment = ENVIRONMENT[name]
         for test in tests_of(build / name, WANTED[name]):
             command = " ".join(f'"{word}"' for word in test["command"])
             print(f'add_test({name}_{test["name"]} {command})')
             print(f'set_tests_properties({name}_{test["name"]} PROPERTIES '
                   f'LABELS "{name}" TIMEOUT 300 ENVIRONMENT "{environment}")')
     # These have the machine to themselves: three slowed-down nodes and their load fill it.
-    for name in EVERY_RUN:
+    for name in IN_CI if everything else []:
         environment = ";".join((
             NODES[name], f"MILLRACE={build}/{name}/millrace",
             f"MILLRACE_BUILD_DIR={build}/gcc/clients", "MILLRACE_TEST_SLOWER=3",
