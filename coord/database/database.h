@@ -112,3 +112,5 @@ int database_list_groups(struct database *s, struct arena *arena, struct slice *
                          int *count) MUST_CHECK;
 typedef void database_group_found(void *arg, struct slice id, struct slice blob);
 int database_each_group(struct database *s, database_group_found *found, void *arg) MUST_CHECK;
+typedef void database_offset_found(void *arg, struct slice group, const struct committed_offset *o);
+int database_each_offset(struct database *s, database_offset_found *found, void *arg) MUST_CHECK;

@@ -59,7 +59,8 @@ enum database_statement {
 
 struct database_reader {
     sqlite3 *db;
-    sqlite3_stmt *offset, *offsets, *group, *parts, *groups, *each_group, *txn, *txns, *pending;
+    sqlite3_stmt *offset, *offsets, *each_offset, *pending;
+    sqlite3_stmt *group, *parts, *groups, *each_group, *txn, *txns;
 };
 
 struct database {

@@ -38,6 +38,7 @@ static void reader_free(struct database_reader *r)
 {
     sqlite3_finalize(r->offset);
     sqlite3_finalize(r->offsets);
+    sqlite3_finalize(r->each_offset);
     sqlite3_finalize(r->group);
     sqlite3_finalize(r->parts);
     sqlite3_finalize(r->groups);
@@ -59,6 +60,7 @@ static bool reader_prepare(struct database_reader *r)
                      " WHERE group_id=? AND topic=? AND partition=?"},
         {&r->offsets, "SELECT " OFFSET_COLUMNS " FROM group_offsets WHERE group_id=?"
                       " ORDER BY topic, partition"},
+        {&r->each_offset, "SELECT group_id, topic, partition, committed_offset FROM group_offsets"},
         {&r->group, "SELECT value FROM \"groups\" WHERE group_id=?"},
         {&r->parts, "SELECT value FROM group_parts WHERE group_id=? ORDER BY key"},
         {&r->groups, COMMITTERS "SELECT group_id FROM \"groups\" UNION SELECT id FROM committers"
@@ -176,6 +178,22 @@ int database_read_offsets(struct database *s, struct slice group, struct arena *
     *count = 0;
     struct database_reader *r = reader_borrow(s);
     return r == NULL ? -EIO : read_offsets(s, r, r->offsets, group, arena, out, count);
+}
+
+int database_each_offset(struct database *s, database_offset_found *found, void *arg)
+{
+    struct database_reader *r = reader_borrow(s);
+    if (r == NULL)
+        return -EIO;
+    sqlite3_stmt *st = r->each_offset;
+    int rc;
+    while ((rc = sqlite3_step(st)) == SQLITE_ROW) {
+        struct committed_offset o = {.topic = database_column(st, 1),
+                                     .partition = sqlite3_column_int(st, 2),
+                                     .offset = sqlite3_column_int64(st, 3)};
+        found(arg, database_column(st, 0), &o);
+    }
+    return reader_return(s, r, st, rc);
 }
 
 int database_read_pending_offsets(struct database *s, struct slice group, struct arena *arena,

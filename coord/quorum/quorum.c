@@ -680,6 +680,13 @@ int quorum_list_groups(struct quorum *q, struct arena *arena, struct slice **ids
     return database_list_groups(q->database, arena, ids, count);
 }
 
+int quorum_each_offset(struct quorum *q,
+                       void (*found)(void *, struct slice group, const struct committed_offset *),
+                       void *arg)
+{
+    return database_each_offset(q->database, found, arg);
+}
+
 int quorum_each_group(struct quorum *q,
                       void (*found)(void *arg, struct slice id, struct slice blob), void *arg)
 {

@@ -182,6 +182,11 @@ int quorum_read_group(struct quorum *q, struct slice group, struct arena *arena,
                       struct slice *blob) MUST_CHECK;
 int quorum_list_groups(struct quorum *q, struct arena *arena, struct slice **ids,
                        int *count) MUST_CHECK;
+/* Calls found() for each offset of each group. Only topic, partition and offset are set, and they
+ * are valid during that call. */
+int quorum_each_offset(struct quorum *q,
+                       void (*found)(void *, struct slice group, const struct committed_offset *),
+                       void *arg) MUST_CHECK;
 /* Calls found() for each group, in no order. id and blob are valid during that call. blob is null
  * when the group has only offsets. */
 int quorum_each_group(struct quorum *q,

@@ -282,6 +282,18 @@ def test_the_newest_messages_are_found_across_the_gaps_of_compaction(shared, api
 # ---- groups and clients
 
 
+def test_the_groups_of_a_topic_are_sorted_by_their_lag_in_all_topics(shared, api, topic):
+    other = shared.create_topic(f"{topic}-other")
+    for name in (topic, other):
+        write(shared, name, [b"x"] * 10)
+    for group, name, offset in (("lag-a", topic, 7), ("lag-b", topic, 9), ("lag-b", other, 2),
+                                ("lag-c", other, 0), ("lag-d", topic, 5)):
+        with shared.connect(shared.coordinator(group)) as conn:
+            until(lambda: groups.offset_commit(conn, group, name, offset) == 0)
+    until(lambda: [(g["name"], g["lag"]) for g in api.all("groups", topic=topic, sort="-lag")]
+          == [("lag-b", 9), ("lag-d", 5), ("lag-a", 3)], what="three groups, by lag")
+
+
 @pytest.mark.parametrize("name", ["..", "a/b?c#d %2F+", '<b>"\u202e\n'])
 def test_offsets_are_reset_only_when_the_preview_is_switched_off(shared, api, topic, name):
     write(shared, topic, [b"x"] * 10, timestamps=[HOUR_AGO_MS + i for i in range(10)])

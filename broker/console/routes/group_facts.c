@@ -192,6 +192,34 @@ void facts_offsets(struct call *c, struct group_facts *groups, size_t count)
     }
 }
 
+struct offsets_scan {
+    struct call *call;
+    struct map groups; /* by name */
+    const struct image_topic *only;
+};
+
+static void offset_scanned(void *arg, struct slice group, const struct committed_offset *o)
+{
+    struct offsets_scan *scan = arg;
+    if (scan->only != NULL && !slice_equal(o->topic, scan->only->name))
+        return;
+    struct group_facts *g = map_find(&scan->groups, group);
+    if (g != NULL)
+        offset_add(scan->call, g, o->topic,
+                   (struct offset_facts){.index = o->partition, .committed = MAX(o->offset, -1)});
+}
+
+void facts_offsets_scan(struct call *c, struct group_facts *groups, size_t count,
+                        const struct image_topic *only)
+{
+    struct offsets_scan scan = {.call = c, .only = only};
+    FOR_EACH (g, groups, count)
+        map_put(&scan.groups, g->name, g);
+    if (quorum_each_offset(c->parts->quorum, offset_scanned, &scan) < 0)
+        call_check(c, ERR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
+    map_deinit(&scan.groups);
+}
+
 /* --- Lag --- */
 
 /* A group's lag is unknown if that of one of its committed offsets is. */

@@ -36,3 +36,8 @@ void facts_members(struct call *c, struct group_facts *groups, size_t count);
 void facts_offsets(struct call *c, struct group_facts *groups, size_t count);
 void facts_lag(struct call *c, struct group_facts *groups, size_t count);
 void facts_lag_ms(struct call *c, struct group_facts *groups, size_t count);
+
+/* In place of the first two, for thousands of groups: one pass over all offsets. With `only`, it
+ * keeps those of that topic. */
+void facts_offsets_scan(struct call *c, struct group_facts *groups, size_t count,
+                        const struct image_topic *only);

@@ -38,27 +38,27 @@ static struct group_facts *facts_of_rows(struct call *c, const struct page_row *
     return groups;
 }
 
-/* Only this needs the offsets of all groups. */
 static void rows_order_by_lag(struct call *c, struct page *page)
 {
     size_t count = page->all.count;
     struct group_facts *groups = facts_of_rows(c, page->all.items, count);
-    facts_offsets(c, groups, count);
+    facts_offsets_scan(c, groups, count, NULL);
     facts_lag(c, groups, count);
     for (size_t i = 0; i < count; i++)
         page->all.items[i].order = groups[i].lag;
     facts_deinit(groups, count);
 }
 
-static bool has_read(struct call *c, struct slice name, const struct image_topic *topic)
+static void rows_keep_readers(struct call *c, struct page *page, const struct image_topic *topic)
 {
-    struct group_facts g = facts_of(c, name);
-    bool has = false;
-    facts_offsets(c, &g, 1);
-    FOR_EACH (o, g.offsets.items, g.offsets.count)
-        has = has || o->topic == topic;
-    facts_deinit(&g, 1);
-    return has;
+    size_t count = page->all.count;
+    struct group_facts *groups = facts_of_rows(c, page->all.items, count);
+    facts_offsets_scan(c, groups, count, topic);
+    page->all.count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (groups[i].offsets.count > 0)
+            page->all.items[page->all.count++] = page->all.items[i];
+    facts_deinit(groups, count);
 }
 
 void route_groups(struct call *c)
@@ -70,9 +70,10 @@ void route_groups(struct call *c)
     if (quorum_list_groups(c->parts->quorum, &c->arena, &names, &count) < 0)
         call_check(c, ERR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
     FOR_EACH (name, names, count)
-        if (page_wants(&page, *name) && call_may(c, ACL_GROUP, *name, ACL_DESCRIBE) &&
-            (topic == NULL || has_read(c, *name, topic)))
+        if (page_wants(&page, *name) && call_may(c, ACL_GROUP, *name, ACL_DESCRIBE))
             page_add(&page, *name, 0, NULL);
+    if (topic != NULL)
+        rows_keep_readers(c, &page, topic);
     if (page.sort != 0)
         rows_order_by_lag(c, &page);
     page_open(&page);
