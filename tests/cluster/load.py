@@ -15,13 +15,14 @@ class Load(threading.Thread):
     """An idempotent producer with acks=all: keys in turn, each with its own count, at a rate."""
     text = str  # makes a value of the count
 
-    def __init__(self, bootstrap, topic, partitions, rate=500, producer=None, **settings):
+    def __init__(self, bootstrap, topic, partitions, rate=500, producer=None, keys="key-",
+                 **settings):
         """producer: another one in the place of librdkafka's, with the same calls."""
         super().__init__(name="load", daemon=True)
         self.topic, self.partitions, self.rate = topic, partitions, rate
         self.acks, self.failures, self.sent = [], [], 0
         self.fatal, self.numbers = None, collections.Counter()
-        self.keys = "key-"  # what the names of its keys begin with
+        self._keys = keys  # what the names of its keys begin with
         self.stopping = threading.Event()
         self.producer = producer or Producer({
             "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all",
@@ -44,7 +45,7 @@ class Load(threading.Thread):
 
     def _send(self, index):
         """Two keys to a partition; not by their hash, so that every partition has its share."""
-        key = f"{self.keys}{index}"
+        key = f"{self._keys}{index}"
         number, now_s = self.numbers[key], time.monotonic()
 
         def done(error, message):

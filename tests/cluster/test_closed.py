@@ -37,8 +37,8 @@ def _closed(tmp_path_factory):
 @pytest.fixture(name="load")
 def _load(closed, request):
     """alice writes during the test. Afterwards all of it has to be there."""
-    load = Load(closed.bootstrap(), TOPIC, PARTITIONS, 100, **closed.login("alice", "hers"))
-    load.keys = request.node.name
+    load = Load(closed.bootstrap(), TOPIC, PARTITIONS, 100, keys=request.node.name,
+                **closed.login("alice", "hers"))
     with load:
         load.await_acks()
         yield load

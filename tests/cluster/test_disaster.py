@@ -231,8 +231,7 @@ def test_c68_every_metadata_log_lost_the_snapshot_brings_the_topics_back(make_cl
         cluster.start(node)
     cluster.await_isr(topic, 3)
     check_history(acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
-    with Load(cluster.bootstrap(), topic, PARTITIONS) as load:
-        load.keys = "later-"
+    with Load(cluster.bootstrap(), topic, PARTITIONS, keys="later-") as load:
         load.await_acks()
     assert load.fatal is None and not load.failures
     for node in (1, 2, 3):

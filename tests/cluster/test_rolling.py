@@ -116,10 +116,9 @@ def test_c32_c36_producers_that_must_retry_keep_their_order_without_gaps_or_doub
     topic = shared.create_topic("retried", 2, min_insync_replicas="2")
     rng = random.Random(32)
     loads = [Load(shared.bootstrap(), topic, 2, rate=200, request_timeout_ms=PATIENCE_MS,
-                  max_in_flight=5) for _ in range(3)]
+                  max_in_flight=5, keys=f"p{number}-") for number in range(3)]
     with contextlib.ExitStack() as stack:
-        for number, load in enumerate(loads):
-            load.keys = f"p{number}-"
+        for load in loads:
             stack.enter_context(load)
         for number in range(3 * ROUNDS):
             leader = shared.leader(topic, number % 2)

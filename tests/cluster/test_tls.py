@@ -94,8 +94,7 @@ def test_b23_tls_is_turned_on_under_load_and_nothing_is_lost(cluster, tmp_path):
         secured.restart_all(KAFKA_INTER_BROKER_LISTENER_NAME="SSL",
                             KAFKA_SSL_CLIENT_AUTH="required")
         cluster.await_isr(TOPIC, 3)
-    with Load(secured.bootstrap(), TOPIC, PARTITIONS, **secured.settings) as late:
-        late.keys = "late-"
+    with Load(secured.bootstrap(), TOPIC, PARTITIONS, keys="late-", **secured.settings) as late:
         late.await_acks()
     assert not load.failures + late.failures
     check_history(load.acks + late.acks,

@@ -60,8 +60,8 @@ def test_an_open_cluster_is_upgraded_and_closed_without_a_failed_record(tmp_path
         cluster.set_password("alice", "hers")
         with cluster.connect(1) as admin:
             create_acls(admin, acl("alice", "WRITE", "TOPIC", TOPIC))
-        alice = Load(cluster.bootstrap(), TOPIC, PARTITIONS, 100, **cluster.login("alice", "hers"))
-        alice.keys = "alice-"
+        alice = Load(cluster.bootstrap(), TOPIC, PARTITIONS, 100, keys="alice-",
+                     **cluster.login("alice", "hers"))
         with alice:
             restart_all(cluster, alice, third, "SASL_SSL")
         check(cluster, anonymous, alice)
