@@ -10,7 +10,7 @@ const COLUMNS = [
     kind: "long",
     cell: (c) => (c.software ? html`${c.software} ${muted(c.version)}` : null),
   },
-  { title: "User", cell: (c) => c.user },
+  { title: "User", kind: "long", cell: (c) => c.user },
   { title: "From", cell: (c) => c.address },
   { title: "Broker", cell: (c) => html`${c.broker} ${muted(c.listener)}` },
   { title: "Connections", kind: "number", cell: (c) => count(c.connections) },
