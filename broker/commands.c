@@ -2,6 +2,7 @@
 #include "broker/commands.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -13,11 +14,40 @@
 #include "coord/metadata/voters.h"
 #include "coord/quorum/sql.h"
 #include "proto/errors.h"
+#include "proto/json.h"
 #include "proto/messages.h"
 
 #define ASK_EVERY_MS 500
 
 extern char **environ;
+
+static bool as_json; /* --json */
+
+/* Prints a result. `ok` is false while something is wrong or unfinished. */
+PRINTF(2, 3) static void tell(bool ok, const char *format, ...)
+{
+    struct buffer b = {0};
+    char *text;
+    va_list args;
+    va_start(args, format);
+    int size = vasprintf(&text, format, args);
+    va_end(args);
+    CHECK(size >= 0);
+    if (as_json) {
+        size -= size > 0 && text[size - 1] == '\n';
+        json_open(&b, '{');
+        json_key(&b, "ok");
+        json_bool(&b, ok);
+        json_key_text(&b, "message", slice_of(text, (size_t)size));
+        buffer_printf(&b, "}\n");
+        fwrite(b.data, 1, b.size, stdout);
+    } else {
+        fputs(text, stdout);
+    }
+    fflush(stdout);
+    buffer_deinit(&b);
+    free(text);
+}
 
 static int number_of(const char *text, long max, const char *what, int32_t *out)
 {
@@ -38,7 +68,7 @@ static int run_sql(struct config *c, int count, char **words)
     char path[4096];
     (void)count;
     int rc = config_quorum_dir(c, path, sizeof(path));
-    return rc == 0 ? sql_run(path, words[0], stdout) : rc;
+    return rc == 0 ? sql_run(path, words[0], as_json, stdout) : rc;
 }
 
 /* --- snapshot, restore --- */
@@ -51,7 +81,7 @@ static int run_snapshot(struct config *c, int count, char **words)
     if (rc == 0)
         rc = quorum_backup(path, words[0]);
     if (rc == 0)
-        printf("the cluster's metadata was written to %s\n", words[0]);
+        tell(true, "the cluster's metadata was written to %s\n", words[0]);
     return rc;
 }
 
@@ -62,9 +92,10 @@ static int run_restore(struct config *c, int count, char **words)
     int rc = node_restore(n, count > 0 ? words[0] : NULL);
     free(n);
     if (rc == 0)
-        printf("This node has the cluster's metadata now and is its only voter. Start it first.\n"
-               "Before you start the others, empty their folder quorum/raft. It is in one of the "
-               "log.dirs, or in metadata.log.dir.\n");
+        tell(true,
+             "This node has the cluster's metadata now and is its only voter. Start it first.\n"
+             "Before you start the others, empty their folder quorum/raft. It is in one of the "
+             "log.dirs, or in metadata.log.dir.\n");
     return rc;
 }
 
@@ -83,16 +114,16 @@ static int drain_ask(int fd, const struct drain_broker_request *in, int32_t *lef
                 error_name((enum error_code)out.error_code), SLICE_ARG(out.error_message));
         rc = -EINVAL;
     } else if (rc == 0 && in->cancel) {
-        printf("broker %d is not drained any more\n", in->broker_id);
+        tell(true, "broker %d is not drained any more\n", in->broker_id);
     } else if (rc == 0 && out.unregistered) {
-        printf("broker %d has no replicas left and is unregistered: its process may be stopped\n",
-               in->broker_id);
+        tell(true,
+             "broker %d has no replicas left and is unregistered: its process may be stopped\n",
+             in->broker_id);
     } else if (rc == 0) {
         int32_t now = out.partitions_left + out.votes;
         if (now != *left)
-            printf("broker %d: %d replicas left%s\n", in->broker_id, out.partitions_left,
-                   out.votes ? ", and its vote in the quorum" : "");
-        fflush(stdout);
+            tell(false, "broker %d: %d replicas left%s\n", in->broker_id, out.partitions_left,
+                 out.votes ? ", and its vote in the quorum" : "");
         *left = now;
         rc = 1;
     }
@@ -167,9 +198,10 @@ static int run_voters(struct config *c, int count, char **words)
         return fd;
     rc = voters_ask(fd, words[0]);
     if (rc == 0)
-        printf("The cluster will have %d voters as soon as it has enough nodes. \"millrace cluster "
-               "status\" shows them.\n",
-               wanted);
+        tell(true,
+             "The cluster will have %d voters as soon as it has enough nodes. \"millrace cluster "
+             "status\" shows them.\n",
+             wanted);
     close(fd);
     return rc;
 }
@@ -204,18 +236,16 @@ static int run_status(struct config *c, int count, char **words)
     (void)count, (void)words;
     int rc = status_ask(c, -1, &text);
     if (text != NULL)
-        fputs(text, stdout);
+        tell(rc == 0, "%s", text);
     free(text);
     return rc;
 }
 
 /* Prints what changed since the last time. */
-static void news_print(char **said, char *text)
+static void news_print(char **said, bool ok, char *text)
 {
-    if (text != NULL && (*said == NULL || strcmp(text, *said) != 0)) {
-        fputs(text, stdout);
-        fflush(stdout);
-    }
+    if (text != NULL && (*said == NULL || strcmp(text, *said) != 0))
+        tell(ok, "%s", text);
     free(*said);
     *said = text;
 }
@@ -238,13 +268,24 @@ static int run_restart_check(struct config *c, int count, char **words)
     while (rc == 0) {
         char *text = NULL;
         rc = status_ask(c, node_id, &text);
-        news_print(&said, text);
+        news_print(&said, rc == 0, text);
         if (rc == 0 || !waits)
             break;
         nanosleep(&pause, NULL);
         rc = 0;
     }
     free(said);
+    return rc;
+}
+
+/* --- user --- */
+
+static int run_user(struct config *c, int count, char **words)
+{
+    (void)count;
+    int rc = user_command(c, words[0]);
+    if (rc == 0)
+        tell(true, "%s can log in with SCRAM-SHA-256 and SCRAM-SHA-512\n", words[0]);
     return rc;
 }
 
@@ -265,7 +306,7 @@ static const struct verb VERBS[] = {
     {"restore", "[FILE]", 0, 1, run_restore},
     {"drain", "ID [--cancel]", 1, 2, run_drain},
     {"voters", "COUNT", 1, 1, run_voters},
-    {"user", "NAME", 1, 1, user_command},
+    {"user", "NAME", 1, 1, run_user},
 };
 
 static int usage(void)
@@ -279,9 +320,21 @@ static int usage(void)
     return EXIT_FAILURE;
 }
 
+/* Takes --json out of the arguments, and returns how many are left. */
+static int json_take(int argc, char **argv)
+{
+    int left = 0;
+    for (int i = 0; i < argc; i++)
+        if (strcmp(argv[i], "--json") != 0)
+            argv[left++] = argv[i];
+    as_json = left < argc;
+    return left;
+}
+
 int cluster_command(int argc, char **argv)
 {
     const struct verb *chosen = NULL;
+    argc = json_take(argc, argv);
     int words = argc - 4;
     FOR_EACH (verb, VERBS, ARRAY_COUNT(VERBS)) {
         if (argc > 2 && strcmp(argv[2], verb->name) == 0 && words >= verb->words_min &&

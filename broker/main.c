@@ -78,6 +78,8 @@ static const char HELP[] =
     "      Only when most voters are gone for good: this node, stopped, goes on alone with the\n"
     "      metadata of its own log, or of a file. See deploy/operations.md first.\n"
     "\n"
+    "  With --json at their end, the cluster commands print one object a line.\n"
+    "\n"
     "  millrace backup FILE.properties FOLDER [--link-dest EARLIER_BACKUP]\n"
     "      Copies this node's records and the metadata to a new FOLDER, also while it runs.\n"
     "      Segments that an earlier backup has already become hard links.\n"

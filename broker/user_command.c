@@ -34,15 +34,12 @@ static int set_password(const struct config *c, struct new_password *password)
     return rc;
 }
 
-int user_command(struct config *c, int count, char **words)
+int user_command(struct config *c, const char *name)
 {
     struct new_password password;
-    (void)count;
-    int rc = new_password_read(words[0], &password);
+    int rc = new_password_read(name, &password);
     if (rc == 0)
         rc = set_password(c, &password);
     OPENSSL_cleanse(&password, sizeof(password));
-    if (rc == 0)
-        printf("%s can log in with SCRAM-SHA-256 and SCRAM-SHA-512\n", words[0]);
     return rc;
 }

@@ -4,6 +4,6 @@
 
 #include "broker/config/config.h"
 
-/* words[0] is the user's name. The password comes from the terminal, or is the first line of
+/* The password comes from the terminal, or is the first line of
  * standard input. Returns 0, or -errno after printing the reason to standard error. */
-int user_command(struct config *c, int count, char **words) MUST_CHECK;
+int user_command(struct config *c, const char *name) MUST_CHECK;

@@ -8,6 +8,7 @@
 
 #include <sqlite3.h>
 
+#include "coord/database/cells.h"
 #include "proto/base/clock.h"
 #include "proto/base/vec.h"
 #include "proto/json.h"
@@ -20,7 +21,6 @@
 #define COLUMNS_MAX      100
 #define PATTERN_MAX      200
 #define STEPS_PER_LOOK   10
-#define EXACT_MAX        ((int64_t)1 << 53) /* JavaScript rounds larger numbers */
 
 static const char SETUP[] =
     "PRAGMA temp_store=MEMORY; BEGIN;"
@@ -132,38 +132,6 @@ static bool query_prepare(struct query *q, const char *sql, sqlite3_stmt **state
     return q->why == NULL;
 }
 
-/* 16 bytes are shown as an id, other bytes as hex. */
-static void blob_put(struct buffer *b, struct slice bytes)
-{
-    struct buffer text = {0};
-    struct uuid id;
-    if (bytes.size == sizeof(id)) {
-        memcpy(&id, bytes.data, sizeof(id));
-        uuid_to_text(id, (char *)buffer_reserve(&text, UUID_TEXT_SIZE));
-        text.size = UUID_TEXT_SIZE - 1;
-    } else {
-        FOR_EACH (byte, bytes.data, bytes.size)
-            buffer_printf(&text, "%02x", *byte);
-    }
-    json_text(b, buffer_slice(&text));
-    buffer_deinit(&text);
-}
-
-static void value_put(struct buffer *b, sqlite3_stmt *row, int i)
-{
-    int type = sqlite3_column_type(row, i);
-    int64_t number = sqlite3_column_int64(row, i);
-    const void *bytes =
-        type == SQLITE_BLOB ? sqlite3_column_blob(row, i) : sqlite3_column_text(row, i);
-    struct slice value = slice_of(bytes, (size_t)sqlite3_column_bytes(row, i));
-    if (type == SQLITE_BLOB)
-        blob_put(b, value);
-    else if (type == SQLITE_INTEGER && number > -EXACT_MAX && number < EXACT_MAX)
-        json_number(b, number);
-    else
-        json_text(b, value);
-}
-
 static bool rows_put(const struct query *q, sqlite3_stmt *row, struct buffer *b)
 {
     int rc, columns = sqlite3_column_count(row), count = 0;
@@ -179,7 +147,7 @@ static bool rows_put(const struct query *q, sqlite3_stmt *row, struct buffer *b)
            b->size < ANSWER_BYTES_MAX) {
         json_open(b, '[');
         for (int i = 0; i < columns; i++)
-            value_put(b, row, i);
+            cell_json(b, row, i);
         json_close(b, ']');
     }
     json_close(b, ']');

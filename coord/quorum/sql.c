@@ -6,63 +6,55 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coord/database/cells.h"
 #include "coord/database/database_internal.h"
 #include "coord/database/events_table.h"
 #include "coord/quorum/quorum_internal.h"
-#include "proto/base/slice.h"
+#include "proto/json.h"
 
-/* Prints 16 bytes as an id (of a topic or an incarnation), and other bytes as hex. */
-static void print_blob(const uint8_t *bytes, int size, FILE *out)
+static void print_row(sqlite3_stmt *row, bool json, FILE *out)
 {
-    if (size == (int)sizeof(struct uuid)) {
-        struct uuid id;
-        char text[UUID_TEXT_SIZE];
-        memcpy(&id, bytes, sizeof(id));
-        uuid_to_text(id, text);
-        fputs(text, out);
-        return;
-    }
-    for (int i = 0; i < size; i++)
-        fprintf(out, "%02x", bytes[i]);
-}
-
-static void print_row(sqlite3_stmt *row, FILE *out)
-{
+    struct buffer line = {0};
+    if (json)
+        json_open(&line, '{');
     for (int i = 0; i < sqlite3_column_count(row); i++) {
-        if (i > 0)
-            fputc('\t', out);
-        if (sqlite3_column_type(row, i) == SQLITE_BLOB)
-            print_blob(sqlite3_column_blob(row, i), sqlite3_column_bytes(row, i), out);
-        else if (sqlite3_column_type(row, i) != SQLITE_NULL)
-            fputs((const char *)sqlite3_column_text(row, i), out);
+        if (json) {
+            json_key(&line, sqlite3_column_name(row, i));
+            cell_json(&line, row, i);
+        } else {
+            buffer_printf(&line, "%s", i > 0 ? "\t" : "");
+            cell_text(&line, row, i);
+        }
     }
-    fputc('\n', out);
+    buffer_printf(&line, "%s\n", json ? "}" : "");
+    fwrite(line.data, 1, line.size, out);
+    buffer_deinit(&line);
 }
 
 /* Runs one statement, and moves *query to the next one. */
-static int print_one(sqlite3 *db, const char **query, FILE *out)
+static int print_one(sqlite3 *db, const char **query, bool json, FILE *out)
 {
     sqlite3_stmt *row = NULL;
     int rc = sqlite3_prepare_v2(db, *query, -1, &row, query);
     if (rc == SQLITE_OK && row == NULL)
         return SQLITE_DONE; /* only white space or a comment */
-    for (int i = 0; rc == SQLITE_OK && i < sqlite3_column_count(row); i++)
+    for (int i = 0; !json && rc == SQLITE_OK && i < sqlite3_column_count(row); i++)
         fprintf(out, "%s%s", sqlite3_column_name(row, i),
                 i + 1 < sqlite3_column_count(row) ? "\t" : "\n");
     while (rc == SQLITE_OK || rc == SQLITE_ROW) {
         rc = sqlite3_step(row);
         if (rc == SQLITE_ROW)
-            print_row(row, out);
+            print_row(row, json, out);
     }
     sqlite3_finalize(row);
     return rc;
 }
 
-static int print_all(sqlite3 *db, const char *query, FILE *out)
+static int print_all(sqlite3 *db, const char *query, bool json, FILE *out)
 {
     int rc = SQLITE_DONE;
     while (rc == SQLITE_DONE && *query != '\0')
-        rc = print_one(db, &query, out);
+        rc = print_one(db, &query, json, out);
     if (rc != SQLITE_DONE) {
         fprintf(stderr, "millrace: %s\n", sqlite3_errmsg(db));
         return -EINVAL;
@@ -145,7 +137,7 @@ static unsigned char *events_attach(sqlite3 *db, const char *quorum_dir)
     return bytes;
 }
 
-int sql_run(const char *quorum_dir, const char *query, FILE *out)
+int sql_run(const char *quorum_dir, const char *query, bool json, FILE *out)
 {
     char path[4096];
     if (snprintf(path, sizeof(path), "%s/metadata.db", quorum_dir) >= (int)sizeof(path))
@@ -161,7 +153,7 @@ int sql_run(const char *quorum_dir, const char *query, FILE *out)
     if (result == 0 && sqlite3_set_authorizer(db, hide_secrets, NULL) != SQLITE_OK)
         result = -EIO;
     if (result == 0)
-        result = print_all(db, query, out);
+        result = print_all(db, query, json, out);
     sqlite3_close(db);
     free(events);
     free(bytes);

@@ -7,11 +7,12 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/check.h"
 
 /* Runs SELECTs on the database of the node with this quorum folder. Prints a header and the rows of
- * each, separated by tabs. Ids are printed as Kafka prints them. Returns 0, or -errno after a line
- * on standard error. Any thread. */
-int sql_run(const char *quorum_dir, const char *query, FILE *out) MUST_CHECK;
+ * each, separated by tabs, or one object of JSON for each row. Ids are printed as Kafka prints
+ * them. Returns 0, or -errno after a line on standard error. Any thread. */
+int sql_run(const char *quorum_dir, const char *query, bool json, FILE *out) MUST_CHECK;

@@ -1,9 +1,11 @@
-"""`millrace cluster …` names an argument that is wrong, before it connects to a node."""
+"""`millrace cluster …` on a node: wrong arguments, and output for programs."""
+import json
 import subprocess
 
 import pytest
 
-from commands import BINARY
+from commands import BINARY, command
+from millrace_cluster import until
 
 
 @pytest.mark.parametrize("words, said", [
@@ -24,3 +26,26 @@ def test_wrong_argument_is_named(tmp_path, words, said):
                           capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 1 and done.stdout == ""
     assert said in done.stderr
+
+
+def objects(cluster, *words):
+    return [json.loads(line) for line in command(cluster, *words, "--json").stdout.splitlines()]
+
+
+def test_sql_prints_an_object_for_each_row(shared):
+    query = """SELECT 1 AS 'a"b', NULL n, '' e, x'00ff' x, zeroblob(16) id, 'a' || char(10) t,
+               1 << 60 large; SELECT 2 two"""
+    assert objects(shared, "sql", query) == [
+        {'a"b': 1, "n": None, "e": "", "x": "00ff", "id": "A" * 22, "t": "a\n",
+         "large": str(1 << 60)}, {"two": 2}]
+
+
+def test_json_says_whether_all_is_well(shared, tmp_path):
+    file = tmp_path / 'a "copy"'
+    assert objects(shared, "snapshot", file) == [
+        {"ok": True, "message": f"the cluster's metadata was written to {file}"}]
+    assert objects(shared, "restart-check", 2, "--wait")[-1]["ok"] is True
+    shared.stop(3)
+    until(lambda: [o["ok"] for o in objects(shared, "restart-check", 2)] == [False])
+    until(lambda: [o["ok"] for o in objects(shared, "status")] == [False])
+    shared.start(3)

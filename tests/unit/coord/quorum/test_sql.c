@@ -54,7 +54,7 @@ static void who_reads_slowly_does_not_make_the_wal_grow(void **unused)
     FILE *out = fopencookie(&l, "w", (cookie_io_functions_t){.write = part_read});
     assert_non_null(out);
     setvbuf(out, NULL, _IONBF, 0);
-    assert_int_equal(sql_run(dir, "SELECT * FROM cluster", out), 0);
+    assert_int_equal(sql_run(dir, "SELECT * FROM cluster", false, out), 0);
     fclose(out);
     assert_true(l.written > 2);
     assert_int_equal(l.kept, 0);
@@ -91,9 +91,9 @@ static void a_page_that_cannot_be_read_is_an_error_and_not_zeros(void **unused)
     sqlite3_close(db);
     (void)vfs->xSetSystemCall(vfs, "pread", (sqlite3_syscall_ptr)failing_pread);
     (void)vfs->xSetSystemCall(vfs, "pread64", (sqlite3_syscall_ptr)failing_pread);
-    assert_int_equal(sql_run(dir, "SELECT 1", stdout), 0);
+    assert_int_equal(sql_run(dir, "SELECT 1", false, stdout), 0);
     reads_fail = true;
-    assert_int_equal(sql_run(dir, "SELECT 1", stdout), -ENOENT);
+    assert_int_equal(sql_run(dir, "SELECT 1", false, stdout), -ENOENT);
     reads_fail = false;
     snprintf(command, sizeof(command), "rm -r %s", dir);
     assert_int_equal(system(command), 0);
@@ -121,7 +121,7 @@ static void keys_of_users_are_not_shown(void **unused)
                              "SELECT * FROM users; SELECT salt || 'x', hex(stored_key) FROM users;"
                              "SELECT u FROM (SELECT server_key AS u FROM users AS v) WHERE u > '';"
                              "SELECT count(*) FROM users",
-                             out),
+                             false, out),
                      0);
     fclose(out);
     assert_string_equal(text, "name\tmechanism\titerations\tsalt\tstored_key\tserver_key\n"
