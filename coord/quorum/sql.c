@@ -88,6 +88,27 @@ static int copy_read(const char *path, unsigned char **bytes, int64_t *size)
     return 0;
 }
 
+/* Overwrites the secrets in the copy with zeros, because SQLite does not ask hide_secrets() about
+ * the columns of JOIN ... USING. The file of an older version lacks these tables. */
+static int secrets_erase(sqlite3 *copy)
+{
+    static const char *const SECRETS[][2] = {{"users", "salt"},
+                                             {"users", "stored_key"},
+                                             {"users", "server_key"},
+                                             {"delegation_tokens", "fingerprint"}};
+    int rc = SQLITE_OK;
+    for (size_t i = 0; rc == SQLITE_OK && i < ARRAY_COUNT(SECRETS); i++) {
+        const char *table = SECRETS[i][0], *column = SECRETS[i][1];
+        char sql[128];
+        snprintf(sql, sizeof(sql), "UPDATE %s SET %s = zeroblob(length(%s))", table, column,
+                 column);
+        if (sqlite3_table_column_metadata(copy, "main", table, column, NULL, NULL, NULL, NULL,
+                                          NULL) != SQLITE_ERROR)
+            rc = sqlite3_exec(copy, sql, NULL, NULL, NULL);
+    }
+    return rc;
+}
+
 static int copy_open(const char *path, sqlite3 **copy, unsigned char **bytes)
 {
     int64_t size = 0;
@@ -97,6 +118,10 @@ static int copy_open(const char *path, sqlite3 **copy, unsigned char **bytes)
     int rc = sqlite3_open(":memory:", copy);
     /* Do not let a query write to other files. */
     (void)sqlite3_limit(*copy, SQLITE_LIMIT_ATTACHED, 0);
+    if (rc == SQLITE_OK)
+        rc = sqlite3_deserialize(*copy, "main", *bytes, size, size, 0);
+    if (rc == SQLITE_OK)
+        rc = secrets_erase(*copy);
     if (rc == SQLITE_OK && sqlite3_deserialize(*copy, "main", *bytes, size, size,
                                                SQLITE_DESERIALIZE_READONLY) == SQLITE_OK)
         return 0;

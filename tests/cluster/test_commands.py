@@ -49,3 +49,12 @@ def test_json_says_whether_all_is_well(shared, tmp_path):
     until(lambda: [o["ok"] for o in objects(shared, "restart-check", 2)] == [False])
     until(lambda: [o["ok"] for o in objects(shared, "status")] == [False])
     shared.start(3)
+
+
+@pytest.mark.parametrize("column", ["salt", "stored_key", "server_key"])
+def test_a_join_does_not_show_the_secrets_of_users(shared, column):
+    subprocess.run([BINARY, "cluster", "user", shared.dir / "node-1/server.properties", "bob"],
+                   input=b"his-password\n", check=True, timeout=60)
+    (row,) = objects(shared, "sql", f"""SELECT {column} FROM (SELECT 1 {column}) FULL JOIN users
+                                        USING ({column}) WHERE name = 'bob' AND mechanism = 1""")
+    assert len(set(row[column] or "")) <= 1
