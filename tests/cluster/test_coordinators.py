@@ -168,7 +168,8 @@ def test_c12_no_partition_falls_silent_while_leaders_and_coordinators_move(share
             Group(shared.bootstrap(), topic, "movers", members=2) as group:
         group.await_records_after(0, load, timeout_s=30)
         for number in range(2 * ROUNDS):
-            victim = shared.coordinator("movers") if number % 2 else shared.leader(topic, number)
+            victim = (shared.coordinator("movers") if number % 2
+                      else shared.leader(topic, number % 12))
             end = rng.choice([shared.kill, shared.stop])
             end(victim)
             advanced(group, load)
