@@ -12,6 +12,7 @@
 #include "broker/access/users/users_file.h"
 #include "broker/cluster/folders.h"
 #include "broker/config/node_settings.h"
+#include "coord/metadata/voters.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/logging.h"
 
@@ -215,7 +216,11 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
     bool voter = false;
     for (int i = 0; i < count; i++)
         voter = voter || voters[i].node_id == n->self.id;
-    struct image_config configs[ARRAY_COUNT(cluster_keys)];
+    /* A cluster has its number of voters from its first entry on. A default that was set later
+     * could overwrite the number that an operator has just set. */
+    const char wanted = (char)('0' + MIN(count, VOTERS_COUNT_MAX));
+    struct image_config configs[1 + ARRAY_COUNT(cluster_keys)] = {
+        {.name = VOTERS_COUNT, .value = slice_of(&wanted, 1)}};
     struct quorum_options options = {
         .node_id = n->self.id,
         .incarnation = n->self.incarnation,
@@ -233,7 +238,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
         .records_cluster_id = n->records_cluster_id,
         .plaintext = config_number(&n->config, CONFIG_QUORUM_PLAINTEXT) != 0,
         .configs = configs,
-        .configs_count = cluster_configs(n, configs),
+        .configs_count = 1 + cluster_configs(n, configs + 1),
         .callbacks = *callbacks,
     };
     options.callbacks.disk_full = on_disk_full;

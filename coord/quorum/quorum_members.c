@@ -180,7 +180,7 @@ static void wanted_done(void *arg, enum error_code err, struct slice value)
         LOG_WARN("could not note how many voters there are", "error=%s", error_name(err));
 }
 
-/* The default is the number of voters that formed the cluster. Operators can change it. */
+/* For a cluster that was formed without the number, as older software does it. */
 static void wanted_submit(struct quorum *q)
 {
     char text[12];

@@ -65,6 +65,13 @@ def test_bound_of_connections_is_changed_while_the_broker_runs(shared, broker, n
 VOTERS = "controller.quorum.voters.count"
 
 
+def test_a_new_cluster_has_its_number_of_voters_before_anybody_can_set_it(make_cluster):
+    with make_cluster(1).connect(1) as conn:
+        answer = ask(conn, "DescribeConfigs", 4, resources=[
+            {"resource_type": BROKER, "resource_name": "", "configuration_keys": [VOTERS]}])
+    assert [c["value"] for c in answer["results"][0]["configs"]] == ["1"]
+
+
 def test_settings_that_millrace_keeps_for_itself_are_not_for_clients(shared):
     for name in "broker.drain", "broker.settled", "broker.log.dirs", "broker.cordoned.log.dirs":
         for broker in "1", "":
