@@ -162,7 +162,8 @@ class Round:
     def _check_one(self):
         lag_s = int(self.cluster.settings["replica.lag.time.max.ms"]) / 1000
         return self.one.check_around(self.one.read(),
-                                     lambda s: self.nemesis.lasted(s, lag_s, RECOVERY_S))
+                                     lambda s: self.nemesis.lasted(s, lag_s, RECOVERY_S),
+                                     self.cluster.takeovers(self.one.topic))
 
     def report(self, healed):
         gap, of_one = self.load.longest_gap(self.begin_s, self.load.acks[-1].acked_s)

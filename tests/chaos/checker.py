@@ -7,6 +7,8 @@ there already is told to be a duplicate, and not where the first one is.
 """
 import collections
 
+TAKEOVER_S = 3  # so far a replica in sync may be behind
+
 
 def placed(acks):
     """Those whose offset is known."""
@@ -89,13 +91,21 @@ def real_time_order(acks):
     return wrong
 
 
-def lost_only_around_faults(acks, records, is_near_a_fault):
+def lost_only_around_faults(acks, records, is_near_a_fault, takeovers=()):
     """acks=1: (how many were lost, which must not have been). A record that its leader alone had
-    may go with it; one that had the time to be replicated may not."""
+    may go with it; one that had the time to be replicated may not. Leaders also change without a
+    fault. `takeovers` has (partition, offset) where a leader began: the records of the last moments
+    before it may be lost, from that offset on."""
     there = {(r.key, r.number) for r in records}
     lost = [a for a in acks if (a.key, a.number) not in there]
+    firsts = [a for a in lost if (a.partition, a.offset) in takeovers]
+
+    def may_be_lost(a):
+        return is_near_a_fault(a.acked_s) or any(
+            a.partition == first.partition and a.offset >= first.offset and
+            abs(a.acked_s - first.acked_s) <= TAKEOVER_S for first in firsts)
     return len(lost), [f"acks=1: {(a.key, a.number)} at {a.partition}/{a.offset} was lost, "
-                       "and no fault was near" for a in lost if not is_near_a_fault(a.acked_s)]
+                       "and no fault or new leader was near" for a in lost if not may_be_lost(a)]
 
 
 def copied_once(source, copy):

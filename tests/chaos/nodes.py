@@ -133,6 +133,12 @@ class Nodes(Cluster):
                 out.append(f"node {node} said: {log[max(found.start() - 200, 0):][:3000]}")
         return out
 
+    def takeovers(self, topic):
+        """{(partition, the offset at which a leader began)}"""
+        line = rf"became leader topic={topic} partition=(\d+) leader_epoch=\d+ start=(\d+)"
+        return {(int(partition), int(start)) for node in self.processes
+                for partition, start in re.findall(line, self.log(node))}
+
     def ended_unasked(self):
         return [n for n in self.everyone() if n not in self.wanted_down and not self.pid(n)]
 

@@ -69,6 +69,12 @@ class Checker(unittest.TestCase):
         self.assertEqual(checker.lost_only_around_faults(ACKS, RECORDS[1:], lambda s: True),
                          (1, []))
 
+    def test_a_new_leader_excuses_only_the_last_records_of_the_former(self):
+        acks = [Ack("a", offset, 0, offset, at_s, at_s)
+                for offset, at_s in ((4, 1), (5, 1), (6, 2), (7, 9))]
+        _, wrong = checker.lost_only_around_faults(acks, [], lambda s: False, {(0, 5), (1, 4)})
+        self.assertEqual([line.split(" at ")[1][:3] for line in wrong], ["0/4", "0/7"])
+
     def test_copies_are_there_once(self):
         self.assertEqual(checker.copied_once(RECORDS, reversed(RECORDS)), [])
         self.assertTrue(checker.copied_once(RECORDS, RECORDS[1:]))

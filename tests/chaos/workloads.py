@@ -78,8 +78,9 @@ class Single(Written):
                 "linger_ms": 20}
     lost = 0
 
-    def check_around(self, records, is_near_a_fault):
-        self.lost, late = checker.lost_only_around_faults(self.load.acks, records, is_near_a_fault)
+    def check_around(self, records, is_near_a_fault, takeovers):
+        self.lost, late = checker.lost_only_around_faults(self.load.acks, records, is_near_a_fault,
+                                                          takeovers)
         return [*checker.one_value_per_offset(records, self.tail.seen),
                 *checker.all_still_there(self.tail.seen, records),
                 *checker.no_phantom(records, self.load.numbers), *late]
