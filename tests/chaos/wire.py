@@ -10,6 +10,7 @@ Reads words from its standard input:
     break                every connection ends in the middle of what it carries, for one side only
 """
 import collections
+import contextlib
 import os
 import random
 import selectors
@@ -60,7 +61,7 @@ class Wires:
             self.selector.register(a, selectors.EVENT_READ, self.readable)
 
     def command(self, _):
-        words = sys.stdin.readline().split()
+        words = sys.stdin.buffer.raw.readline().decode().split()  # a buffer would hide the next
         if not words:
             os._exit(0)  # whoever steers us is gone
         if words[0] == "break":
@@ -127,7 +128,8 @@ class Wires:
                 near = way.sink
                 if near in self.selector.get_map():
                     self.selector.unregister(near)
-                near.shutdown(socket.SHUT_RDWR)
+                with contextlib.suppress(OSError):  # the node has closed it already
+                    near.shutdown(socket.SHUT_RDWR)
 
     def run(self):
         while True:
