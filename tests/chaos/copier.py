@@ -11,7 +11,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
-from members import CLASSIC, MODERN
+from members import CLASSIC, MODERN, stands_still
 from millrace_cluster import SLOWER
 
 TRANSACTION_S = 0.2  # so much is put into one
@@ -32,9 +32,13 @@ class Copier(threading.Thread):
             "auto.offset.reset": "earliest", "max.poll.interval.ms": 10000 * SLOWER,
             "isolation.level": "read_committed", **(MODERN if copy.modern else CLASSIC)})
 
-    def run(self):
+    def _subscribe(self):
         self.consumer.subscribe([self.copy.source], on_revoke=self._on_revoke)
-        while not self.copy.stopping.is_set():
+
+    def run(self):
+        self._subscribe()
+        # One that has a successor leaves: the two would fence each other for ever.
+        while not self.copy.stopping.is_set() and self.copy.members[self.number] is self:
             self.moved_s = time.monotonic()
             try:
                 if self.producer is None:
@@ -66,6 +70,9 @@ class Copier(threading.Thread):
                     messages.append(m)
                 else:
                     self.told[str(m.error())] += 1
+                    if stands_still(m.error()):
+                        self.consumer.unsubscribe()
+                        self._subscribe()
         if self.disturbed:  # whoever has the partitions now begins where we began
             self._rewind()
             return

@@ -16,6 +16,12 @@ MODERN = {"group.protocol": "consumer"}  # KIP-848: the broker says the times
 MOVED = (14, 15, 16)  # the coordinator loads, is not available, is another one
 
 
+def stands_still(error):
+    """librdkafka does not ask again for its offsets if the coordinator has moved just then, and
+    never fetches those partitions (its issue 5586). Subscribing anew helps."""
+    return "Failed to fetch committed offsets" in error.str()
+
+
 class Member(threading.Thread):
     """One consumer: polls, and commits what it has seen."""
 
@@ -30,9 +36,12 @@ class Member(threading.Thread):
             "topic.metadata.refresh.interval.ms": 1000, "check.crcs": True, "log_level": 2})
         self.positions, self.since, self.told = {}, {}, collections.Counter()
 
-    def run(self):
+    def _subscribe(self):
         self.consumer.subscribe([self.group.topic], on_assign=self._on_assign,
                                 on_revoke=self._on_revoke, on_lost=self._on_lost)
+
+    def run(self):
+        self._subscribe()
         committed_s = time.monotonic()
         while not self.group.stopping.is_set():
             for message in self.consumer.consume(500, 0.05):
@@ -40,6 +49,9 @@ class Member(threading.Thread):
                     self._take(message)
                 else:
                     self.told[str(message.error())] += 1
+                    if stands_still(message.error()):
+                        self.consumer.unsubscribe()
+                        self._subscribe()
             if time.monotonic() - committed_s >= COMMIT_EVERY_S:
                 self._commit()
                 committed_s = time.monotonic()

@@ -181,7 +181,7 @@ final class Copier extends Thread {
                     consumer.seek(part, committed.get(part) == null ? 0
                                                                     : committed.get(part).offset());
                 return;
-            } catch (KafkaException err) {
+            } catch (KafkaException | IllegalStateException err) { /* or no longer ours */
                 tell("failed " + err);
             }
         }
