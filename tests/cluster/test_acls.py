@@ -43,12 +43,13 @@ class World:
     """One node. The CONTROLLER port is the administrator's; the others are those of clients."""
 
     def __init__(self, node):
-        self.node, self.admin = node, node.connect("CONTROLLER")
+        self.node = node
         self.clients = {who: node.as_user(*who) for who in (*CLIENTS, OTHER_USER)}
         with node.as_user("admin") as conn:
             assert ask(conn, "CreateDelegationToken", 3, owner_principal_type="User",
                        owner_principal_name="job")["error_code"] == 0
         self.allowed = set()
+        self.admin = node.connect("CONTROLLER")  # which closes a connection that begins silent
         found = ask(self.admin, "ApiVersions", 3, client_software_name="test",
                     client_software_version="1")["api_keys"]
         self.served = {key["api_key"]: range(key["min_version"], key["max_version"] + 1)
