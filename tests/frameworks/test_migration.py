@@ -1,5 +1,6 @@
 """An Apache Kafka beside this: MirrorMaker 2 copies both ways, and topics' settings are taken."""
 import itertools
+import time
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -13,6 +14,7 @@ from millrace_cluster import until
 from mirror import MirrorMaker
 from scenario import CODECS, sample_records
 
+NOTED_S = 10  # MirrorMaker looks at groups once a second
 COPIED = {"compression.type": "zstd", "max.message.bytes": "2000000", "retention.ms": "86400000"}
 
 
@@ -35,13 +37,13 @@ class Side:
         self.admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
         self.admin.create_topics([NewTopic("orders", 2, config=COPIED)])["orders"].result(30)
 
-    def send(self, seed, partitions):
+    def send(self, seed, partitions, codecs=CODECS, each=60):
         """Some records of each codec to each partition."""
-        for codec in CODECS:
+        for codec in codecs:
             producer = Producer({"bootstrap.servers": self.cluster.bootstrap(),
                                  "compression.type": codec})
             for index, (key, value, headers, timestamp) in enumerate(
-                    sample_records(f"{seed} {codec}", 60)):
+                    sample_records(f"{seed} {codec}", each)):
                 producer.produce("orders", value, key, index % partitions, headers=headers,
                                  timestamp=timestamp)
             assert producer.flush(30) == 0
@@ -101,6 +103,26 @@ def await_copy(here, there):
     assert content(there.records(copy)) == content(wanted)
 
 
+def await_offsets(here, there):
+    """Until the group is at the end of the copy, as it is at the end of `orders` here.
+
+    MirrorMaker notes which offsets belong together, but only ten notes may be on their way. The
+    others wait for the next record, and a task that restarts forgets them. So records follow."""
+    copy, sent_s = f"{here.name}.orders", time.monotonic()
+
+    def at_the_end():
+        nonlocal sent_s
+        if time.monotonic() - sent_s > NOTED_S:
+            here.send("late", 2, codecs=["none"], each=2)
+            assert count(here.take("orders", 2)) == 2
+            await_copy(here, there)
+            sent_s = time.monotonic()
+        ends = {p: part[-1].offset() + 1 for p, part in there.records(copy).items()}
+        return there.committed(copy, 2) == ends
+
+    until(at_the_end, 90, f"the group's offsets in {copy}")
+
+
 def test_mirrormaker_copies_both_ways_once_while_a_broker_is_killed(make_cluster, kafka, tmp_path):
     millrace = make_cluster(3, **SETTINGS)
     sides = [Side("kafka", kafka), Side("millrace", millrace)]
@@ -113,8 +135,7 @@ def test_mirrormaker_copies_both_ways_once_while_a_broker_is_killed(make_cluster
             copy = f"{here.name}.orders"
             await_copy(here, there)
             assert there.settings(copy) == COPIED
-            ends = {p: part[-1].offset() + 1 for p, part in there.records(copy).items()}
-            until(lambda: there.committed(copy, 2) == ends, 30, "the group's offsets there")
+            await_offsets(here, there)
         for side in sides:
             side.admin.create_partitions([NewPartitions("orders", 3)])["orders"].result(30)
             side.send("second", 3)
