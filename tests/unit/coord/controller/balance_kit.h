@@ -1,4 +1,4 @@
-/* What the tests of balancing share: brokers that come, replicas that catch up, a controller. */
+/* Helpers for the balancing tests: brokers that join, replicas that catch up, a controller. */
 #pragma once
 
 #include "tests/unit/coord/metadata/metadata_kit.h"
@@ -9,7 +9,7 @@
 
 #define MOVES_MAX 4
 #define GB        (INT64_C(1) << 30)
-/* Longer than the tests below that are not about it. */
+/* Long enough that tests of other subjects end before the first check of the disks. */
 #define DISKS_CHECK_MS 300000
 
 static const struct balance_sizes NO_SIZES;
@@ -25,7 +25,7 @@ static inline int64_t replicas_at(const struct image *img, int32_t node_id, bool
     return n;
 }
 
-/* Who is in sync once everybody who is up, but for the one named, caught up. */
+/* The ISR after all active replicas except but_node_id have caught up. Returns its size. */
 static inline int in_sync_then(const struct image *img, const struct image_partition *p,
                                int32_t but_node_id, struct command_isr_member *out)
 {
@@ -39,7 +39,8 @@ static inline int in_sync_then(const struct image *img, const struct image_parti
     return count;
 }
 
-/* Everybody catches up, but for one broker and one topic (NULL: none), as their leaders propose. */
+/* The leaders add all active replicas to the ISR, except for one broker (-1: none) and one topic
+ * (NULL: none). */
 static inline void finish_moves_of(struct kit *k, int32_t node_id, const char *but_topic)
 {
     const struct image *img = kit_image(k);
@@ -106,7 +107,7 @@ static inline void size_add(struct kit *k, const char *name, int32_t partition, 
 static inline struct controller *controller_begin_with(struct kit *k, int moves_max)
 {
     struct controller_options options = {.session_timeout_ms = INT64_C(1)
-                                                               << 40, /* nobody says hello */
+                                                               << 40, /* no hellos are sent */
                                          .balance_enabled = true,
                                          .balance_interval_ms = 1000,
                                          .disks_check_ms = DISKS_CHECK_MS,
@@ -121,7 +122,8 @@ static inline struct controller *controller_begin(struct kit *k)
     return controller_begin_with(k, MOVES_MAX);
 }
 
-/* A controller's look at the balance, what it proposes applied; how many commands. */
+/* Runs one tick of the controller and applies the commands that it proposes. Gives it `sizes` if it
+ * asks for them. Returns the number of commands. */
 static inline int look_sized(struct kit *k, struct controller *c, int64_t now_ms,
                              const struct balance_sizes *sizes)
 {
@@ -130,7 +132,7 @@ static inline int look_sized(struct kit *k, struct controller *c, int64_t now_ms
     int count = (int)fx.commands.count;
     FOR_EACH (command, fx.commands.items, fx.commands.count)
         assert_int_equal(kit_run(k, command), ERR_NONE);
-    fx.commands.count = 0; /* kit_run() took them */
+    fx.commands.count = 0; /* kit_run() freed them */
     bool sizes_wanted = fx.sizes_wanted;
     controller_effects_deinit(&fx);
     if (!sizes_wanted)

@@ -1,4 +1,4 @@
-/* Balancing: what moves when a broker comes, and what does not. */
+/* Balancing: which replicas move when a broker joins, and which do not. */
 #include "balance_kit.h"
 
 static void assign(struct kit *k, const struct balance_move *m)
@@ -11,7 +11,7 @@ static void assign(struct kit *k, const struct balance_move *m)
     assert_int_equal(KIT_RUN(k, alter_reassignment, &c), ERR_NONE);
 }
 
-/* None of them makes more partitions copy at a time than allowed; everybody catches up. */
+/* Checks that at most MOVES_MAX of the moves copy data. Then starts all moves and finishes them. */
 static void moves_make(struct kit *k, struct balance_moves *moves)
 {
     int copying = 0;
@@ -26,7 +26,7 @@ static void moves_make(struct kit *k, struct balance_moves *moves)
     for (size_t i = 0; i < moves->list.count; i++) {
         struct balance_move m = moves->list.items[i];
         snprintf(names[i], sizeof(names[i]), SLICE_FMT, SLICE_ARG(m.topic));
-        m.topic = slice_from_text(names[i]); /* the image goes with the first command */
+        m.topic = slice_from_text(names[i]); /* the first command frees the image */
         vec_push(&all, m);
     }
     FOR_EACH (m, all.items, all.count)
@@ -36,7 +36,7 @@ static void moves_make(struct kit *k, struct balance_moves *moves)
     finish_moves(k);
 }
 
-/* Rounds until nothing is left. */
+/* Balances until nothing is left to move. Returns the number of rounds. */
 static int run_sized(struct kit *k, const struct balance_sizes *sizes)
 {
     for (int round = 1; round < 200; round++) {
@@ -128,7 +128,7 @@ static void two_replicas_do_not_meet_on_a_rack(void **unused)
     kit_deinit(&k);
 }
 
-/* Every third partition has ten times as much, and all of those lie on one broker. */
+/* Every third partition is ten times as large as the others. All large ones are on one broker. */
 static void bytes_become_even_too(void **unused)
 {
     (void)unused;
@@ -150,7 +150,7 @@ static void bytes_become_even_too(void **unused)
     kit_deinit(&k);
 }
 
-/* What an exchange brings is large beside what comes meanwhile, so that it ends. */
+/* Balancing ends because an exchange gains much more than the partitions grow meanwhile. */
 static void balancing_ends_while_partitions_grow(void **unused)
 {
     (void)unused;
@@ -193,7 +193,7 @@ static void nothing_moves_while_a_broker_is_down(void **unused)
     kit_deinit(&k);
 }
 
-/* One that came back may be behind for long: balancing is not over for that. */
+/* A broker that came back may be behind for a long time. Balancing is not finished meanwhile. */
 static void a_partition_that_is_behind_waits_for_its_move(void **unused)
 {
     (void)unused;
@@ -215,7 +215,7 @@ static void what_people_placed_by_hand_stays_until_a_broker_comes(void **unused)
     kit_init(&k);
     kit_brokers(&k, 3);
     struct controller *c = controller_begin(&k);
-    assert_int_equal(look(&k, c, 1000050), 3); /* a mark on each */
+    assert_int_equal(look(&k, c, 1000050), 3); /* each broker gets a mark */
     const int32_t one[] = {1};
     assert_int_equal(kit_topic_on(&k, "a", "1", one, 1), ERR_NONE);
     assert_int_equal(kit_topic_on(&k, "b", "1", (const int32_t[]){2}, 1), ERR_NONE);
@@ -224,13 +224,15 @@ static void what_people_placed_by_hand_stays_until_a_broker_comes(void **unused)
         assert_int_equal(kit_topic_on(&k, name, "1", one, 1), ERR_NONE);
     assert_int_equal(look(&k, c, 1001050), 0);
     join(&k, 4, NULL);
-    assert_int_equal(look(&k, c, 1002050), 1); /* its mark */
-    assert_int_equal(look(&k, c, 1003050), 3); /* of five on broker 1; the others had one or none */
+    assert_int_equal(look(&k, c, 1002050), 1); /* broker 4 gets its mark */
+    /* Three of the five replicas on broker 1 move. The other brokers had one or none. */
+    assert_int_equal(look(&k, c, 1003050), 3);
     controller_free(c);
     kit_deinit(&k);
 }
 
-/* The same topics on three brokers, and a fourth that comes; now_ms after its first replicas. */
+/* Adds a fourth broker to three, and balances until it has at least 8 replicas. Returns the
+ * time. */
 static int64_t half_filled(struct kit *k, struct controller *c)
 {
     int64_t now_ms = 1000050;
@@ -304,7 +306,7 @@ static void a_broker_whose_drain_is_canceled_gets_its_share_again(void **unused)
 
 /* --- Disks that become uneven --- */
 
-/* Every third partition, all of them on broker 1, has so much, the others a gigabyte. */
+/* Every third partition has `large` bytes and is on broker 1. The others have one gigabyte. */
 static struct controller *begin_uneven(struct kit *k, int64_t large, struct balance_sizes *sizes)
 {
     kit_init(k);
@@ -313,11 +315,12 @@ static struct controller *begin_uneven(struct kit *k, int64_t large, struct bala
     for (int32_t i = 0; i < 24; i++)
         size_add(k, "a", i, i % 3 == 0 ? large : GB, sizes);
     struct controller *c = controller_begin(k);
-    assert_int_equal(look(k, c, 1000050), 3); /* the marks */
+    assert_int_equal(look(k, c, 1000050), 3); /* each broker gets a mark */
     return c;
 }
 
-/* How many commands so many checks lead to; each is followed by looks that could move something. */
+/* Runs `count` checks of the disks, each followed by 50 ticks that could move replicas. Returns the
+ * number of commands. */
 static int checks(struct kit *k, struct controller *c, int64_t *now_ms, int count,
                   const struct balance_sizes *sizes)
 {
@@ -356,7 +359,8 @@ static void a_small_difference_or_half_an_answer_moves_nothing(void **unused)
     (void)unused;
     struct kit k;
     struct balance_sizes sizes = {0};
-    /* 10 on broker 1, 8 on the others: more than what ends balancing, less than what begins it. */
+    /* Broker 1 has 10 GB and the others have 8 GB. That difference is too large to end balancing,
+     * but too small to begin it. */
     struct controller *c = begin_uneven(&k, GB + GB / 4, &sizes);
     int64_t now_ms = 1000050;
     assert_int_equal(checks(&k, c, &now_ms, 10, &sizes), 0);
@@ -376,14 +380,14 @@ static void what_no_move_makes_more_even_stays_and_is_not_tried(void **unused)
     struct balance_sizes sizes = {0};
     struct controller *c = begin_uneven(&k, GB, &sizes);
     int64_t now_ms = 1000050;
-    sizes.list.items[0].bytes = 500 * GB; /* wherever it is, that broker has the most */
+    sizes.list.items[0].bytes = 500 * GB; /* its broker is always the fullest */
     assert_int_equal(checks(&k, c, &now_ms, 10, &sizes), 0);
     controller_free(c);
     vec_deinit(&sizes.list);
     kit_deinit(&k);
 }
 
-/* Partitions grow at speeds of their own, and retention takes away what is old. */
+/* Partitions grow at different rates, and retention deletes old records. */
 static void nothing_moves_to_and_fro_while_partitions_grow(void **unused)
 {
     (void)unused;
@@ -429,7 +433,7 @@ static void a_broker_that_was_emptied_by_hand_is_not_new(void **unused)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
-    give_marks(&k); /* before there is anything, all are alike */
+    give_marks(&k); /* without topics, all brokers have the same load */
     assert_int_equal(kit_topic_on(&k, "a", "1", (const int32_t[]){1, 2}, 2), ERR_NONE);
     assert_int_equal(kit_topic_on(&k, "b", "1", (const int32_t[]){2, 1}, 2), ERR_NONE);
     give_marks(&k);
@@ -437,7 +441,7 @@ static void a_broker_that_was_emptied_by_hand_is_not_new(void **unused)
     set_broker(&k, 3, BROKER_DRAIN, SLICE("true"));
     give_marks(&k);
     assert_int_equal(balance_wanted(kit_image(&k)), -1);
-    set_broker(&k, 3, BROKER_DRAIN, SLICE_NULL); /* it is to stay after all: to be filled again */
+    set_broker(&k, 3, BROKER_DRAIN, SLICE_NULL); /* the broker stays, and must be filled again */
     assert_int_equal(balance_wanted(kit_image(&k)), 3);
     kit_deinit(&k);
 }
@@ -475,7 +479,7 @@ static void a_drained_broker_gives_everything_away_and_gets_nothing(void **unuse
         assert_true(round < 50);
         struct balance_moves moves = {0};
         assert_false(balance_next(kit_image(&k), &NO_SIZES, NULL, MOVES_MAX,
-                                  &moves)); /* nothing meanwhile */
+                                  &moves)); /* no balancing during a drain */
         assert_int_equal(moves.list.count, 0);
         drain_next(kit_image(&k), NULL, MOVES_MAX, &moves);
         moves_make(&k, &moves);

@@ -1,4 +1,4 @@
-/* The controller over the state machine: what it proposes is applied at once. */
+/* The controller on top of the state machine. Commands that it proposes are applied at once. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
 #include "coord/controller/controller.h"
@@ -37,7 +37,7 @@ static void bench_deinit(struct bench *b)
 static void carry_out(struct bench *b, struct controller_effects *fx)
 {
     FOR_EACH (command, fx->commands.items, fx->commands.count) {
-        (void)kit_run(&b->k, command); /* frees it */
+        (void)kit_run(&b->k, command); /* frees the command */
         *command = (struct buffer){0};
         b->proposed++;
     }
@@ -145,7 +145,7 @@ static void silence_fences_after_the_session_timeout(void **state)
     assert_false(fenced(&b, 1));
     tick(&b, 100);
     assert_true(fenced(&b, 1));
-    hello(&b, 1, 1, 11); /* it was only paused */
+    hello(&b, 1, 1, 11); /* the broker was only paused */
     assert_false(fenced(&b, 1));
     bench_deinit(&b);
 }
@@ -159,7 +159,7 @@ static void who_is_heard_but_granted_nothing_is_not_fenced(void **state)
     join(&b, 2, 1, 12);
     struct image_endpoint endpoint;
     struct controller_hello first = hello_of(1, 1, 11, &endpoint);
-    struct controller_hello another = hello_of(2, 2, 13, &endpoint); /* not the one registered */
+    struct controller_hello another = hello_of(2, 2, 13, &endpoint); /* another incarnation */
     for (int i = 0; i < 10; i++) {
         tick(&b, TIMEOUT / 2);
         controller_hello_refused(b.c, &first, b.now_ms);
@@ -181,7 +181,7 @@ static void a_refused_connection_fences_at_once(void **state)
     lose(&b, 11);
     assert_int_equal(b.probes.count, 1);
     assert_int_equal(b.probes.items[0], 1);
-    assert_false(fenced(&b, 1)); /* a broken connection alone says little */
+    assert_false(fenced(&b, 1)); /* a broken connection does not prove that the broker is dead */
     refuse_connect(&b, 1);
     assert_true(fenced(&b, 1));
     bench_deinit(&b);
@@ -200,7 +200,7 @@ static void a_broker_that_connected_again_is_not_fenced_by_an_old_probe(void **s
     bench_deinit(&b);
 }
 
-/* Two processes under one id. */
+/* Two processes use the same broker id. */
 static void a_second_process_is_refused_while_the_first_lives(void **state)
 {
     (void)state;
@@ -240,7 +240,7 @@ static void a_hello_that_knows_no_later_registration_changes_nothing(void **stat
     int proposed = b.proposed;
     struct controller_hello h = hello_of(1, 2, 12, &endpoint);
     assert_int_equal(say(&b, &h), ERR_NONE);
-    assert_int_equal(b.answer.broker_epoch, -1); /* say it again soon */
+    assert_int_equal(b.answer.broker_epoch, -1); /* the broker must repeat the hello */
     assert_int_equal(b.proposed, proposed);
     h.broker.former_epoch = image_find_broker(kit_image(&b.k), 1)->epoch;
     assert_int_equal(say(&b, &h), ERR_NONE);
@@ -256,13 +256,15 @@ static void all_brokers_restarted_together_need_no_timeout(void **state)
     bench_init(&b);
     for (int32_t id = 1; id <= 3; id++)
         join(&b, id, 1, 10 + (uint64_t)id);
-    controller_activate(b.c, kit_image(&b.k), b.now_ms); /* a new one, which heard nobody yet */
+    /* A new controller, which has received no hello yet. */
+    controller_activate(b.c, kit_image(&b.k), b.now_ms);
     for (int32_t id = 1; id <= 3; id++)
         join(&b, id, 2, 20 + (uint64_t)id);
     bench_deinit(&b);
 }
 
-/* Counted from when the one before fell silent; a lease that it granted is over by then. */
+/* The timeout counts from when the previous controller fell silent. Any lease that it granted has
+ * expired by then. */
 static void a_new_controller_waits_a_session_timeout(void **state)
 {
     (void)state;
@@ -290,10 +292,10 @@ static void a_new_controller_asks_all_and_fences_at_once_who_refuses(void **stat
     controller_activate(b.c, kit_image(&b.k), b.now_ms);
     hello(&b, 2, 1, 22);
     tick(&b, 100);
-    assert_int_equal(b.probes.count, 1); /* who has come needs no question */
+    assert_int_equal(b.probes.count, 1); /* broker 2 sent a hello and needs no probe */
     assert_int_equal(b.probes.items[0], 1);
     tick(&b, 200);
-    assert_int_equal(b.probes.count, 2); /* no answer, no end of asking */
+    assert_int_equal(b.probes.count, 2); /* an unanswered probe is repeated */
     refuse_connect(&b, 1);
     refuse_connect(&b, 2);
     assert_true(fenced(&b, 1));

@@ -1,5 +1,5 @@
-/* Brokers that go for good, one by one or together, alive or dead. What is refused:
- * test_balance.c. */
+/* Draining: brokers leave permanently, one by one or together, alive or dead. Drains that are
+ * refused are tested in test_balance.c. */
 #include "balance_kit.h"
 
 static int64_t drain_looks(struct kit *k, struct controller *c, int64_t now_ms)
@@ -45,7 +45,7 @@ static void of_two_dead_brokers_neither_keeps_the_other(void **unused)
     assert_int_equal(KIT_FENCE(&k, 5), ERR_NONE);
     set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
     now_ms = drain_looks(&k, c, now_ms);
-    assert_true(drain_left(kit_image(&k), 4) > 0); /* 5 may come back: what it has stays on it */
+    assert_true(drain_left(kit_image(&k), 4) > 0); /* 5 may come back, so its replicas stay */
     set_broker(&k, 5, BROKER_DRAIN, SLICE("true"));
     drain_looks(&k, c, now_ms);
     assert_int_equal(drain_left(kit_image(&k), 4), 0);

@@ -6,7 +6,7 @@
 
 #define PATIENCE_MS 1000
 
-/* So many looks, a second each; everybody but one catches up at once. */
+/* Runs `count` ticks, one second apart. All brokers except but_node_id catch up at once. */
 static int64_t looks(struct kit *k, struct controller *c, int64_t now_ms, int count,
                      int32_t but_node_id)
 {
@@ -44,7 +44,7 @@ static void balancing_goes_on_without_a_broker_that_stays_away(void **unused)
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
     join(&k, 4, NULL);
     now_ms = looks(&k, c, now_ms, DISKS_CHECK_MS / 1000 - 1, -1);
-    assert_int_equal(replicas_at(kit_image(&k), 4, false), 0); /* it may still come back */
+    assert_int_equal(replicas_at(kit_image(&k), 4, false), 0); /* broker 3 may still come back */
     assert_reported(&k, "broker 4 is getting its share");
     now_ms = looks(&k, c, now_ms, 100, -1);
     int64_t now = replicas_at(kit_image(&k), 4, false);
@@ -58,7 +58,7 @@ static void balancing_goes_on_without_a_broker_that_stays_away(void **unused)
     kit_deinit(&k);
 }
 
-/* Its log folder is dead, say: whatever goes there does not arrive. */
+/* Replicas that move to this broker receive no data, for example because its log folder failed. */
 static void a_broker_where_nothing_arrives_does_not_keep_others_from_their_share(void **unused)
 {
     (void)unused;
@@ -73,7 +73,7 @@ static void a_broker_where_nothing_arrives_does_not_keep_others_from_their_share
     assert_int_equal(replicas_at(kit_image(&k), 4, false), MOVES_MAX);
     join(&k, 5, NULL);
     now_ms = looks(&k, c, now_ms, 10, 4);
-    assert_int_equal(replicas_at(kit_image(&k), 5, false), 0); /* all moves are taken */
+    assert_int_equal(replicas_at(kit_image(&k), 5, false), 0); /* MOVES_MAX moves are running */
     now_ms = looks(&k, c, now_ms, 2 * DISKS_CHECK_MS / 1000, 4);
     assert_int_equal(replicas_at(kit_image(&k), 4, false), MOVES_MAX);
     assert_in_range(replicas_at(kit_image(&k), 5, false), 5, 7);
@@ -97,12 +97,12 @@ static void draining_finds_another_way_round_a_broker_where_nothing_arrives(void
     set_broker(&k, 1, BROKER_DRAIN, SLICE("true"));
     looks(&k, c, now_ms, 2 * DISKS_CHECK_MS / 1000, 4);
     assert_int_equal(drain_left(kit_image(&k), 1), 0);
-    assert_int_equal(replicas_at(kit_image(&k), 4, false), 10); /* those that it had */
+    assert_int_equal(replicas_at(kit_image(&k), 4, false), 10); /* as many as before the drain */
     controller_free(c);
     kit_deinit(&k);
 }
 
-/* So large are a leader and the copy that follows it. */
+/* Sets the sizes of a moving partition on its leader and on its new replica. */
 static void sizes_of_move(struct kit *k, const char *topic, int64_t leader, int64_t copy,
                           struct balance_sizes *out)
 {
@@ -142,7 +142,7 @@ static void what_is_written_faster_than_copied_is_stuck_until_it_comes_nearer(vo
     sizes_of_move(&k, "a", leader / 2, copy, &sizes); /* records are deleted, none copied */
     laggards_look(&l, kit_image(&k), &sizes, PATIENCE_MS, now_ms);
     assert_int_equal(l.stuck.count, 1);
-    sizes_of_move(&k, "a", leader, copy + 20, &sizes); /* nobody writes any more */
+    sizes_of_move(&k, "a", leader, copy + 20, &sizes); /* the producers have stopped */
     laggards_look(&l, kit_image(&k), &sizes, PATIENCE_MS, now_ms + 1);
     assert_int_equal(l.stuck.count, 0);
     laggards_deinit(&l);
@@ -160,7 +160,7 @@ static void a_partition_that_never_catches_up_does_not_keep_others_from_moving(v
     assert_int_equal(kit_topic_on(&k, "hot", "1", IDS(1), 1), ERR_NONE);
     assert_int_equal(kit_topic(&k, "a", 30, 1), ERR_NONE);
     struct controller *c = controller_begin_with(&k, 1);
-    begin_move(&k, "hot", 2); /* takes the only place */
+    begin_move(&k, "hot", 2); /* the only move that is allowed at a time */
     join(&k, 4, NULL);
     int64_t now_ms = 1000050, size = GB;
     for (int i = 0; i < 2 * DISKS_CHECK_MS / 1000; i++) {

@@ -1,11 +1,11 @@
-/* Whether a node may stop now: what the others can spare, and what waiting would not change. */
+/* Whether a node may stop now: whether the others can do without it, and whether waiting helps. */
 #include "balance_kit.h"
 
 #include "coord/controller/restart.h"
 
 static const struct quorum_member VOTERS[] = {{1, true, "a:1"}, {2, true, "b:1"}, {3, true, "c:1"}};
 
-/* Three brokers that vote. */
+/* Three brokers, all of them voters. */
 static void begin(struct kit *k)
 {
     kit_init(k);
@@ -34,7 +34,7 @@ static void a_replica_that_is_needed_holds_its_broker(void **state)
     assert_true(may_stop(&k, 3, 1, "node 1    may stop now\n"));
     assert_int_equal(kit_isr(&k, "t", IDS(1, 2), 2), ERR_NONE);
     assert_false(may_stop(&k, 3, 2, "t-0: 1 other replica is in sync, 2 needed\n"));
-    assert_true(may_stop(&k, 3, 3, "may stop")); /* it is behind, and nobody waits for it */
+    assert_true(may_stop(&k, 3, 3, "may stop")); /* 3 is not in the ISR, so it is not needed */
     assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3), 3), ERR_NONE);
     assert_true(may_stop(&k, 3, 2, "may stop"));
     kit_deinit(&k);

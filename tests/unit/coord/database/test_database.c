@@ -1,4 +1,4 @@
-/* The database: what is applied comes back from a snapshot as the same state machine. */
+/* The metadata database: a snapshot restores the same state machine that was applied to it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -38,8 +38,8 @@ static ssize_t full_pwrite(int fd, const void *data, size_t size, off_t position
     return pwrite(fd, data, size, position);
 }
 
-/* SQLite's writes (of `size` bytes, 0: all) meet a full disk until on_disk_full() was called so
- * often. */
+/* SQLite's writes of `size` bytes (0: of any size) fail with `err` until on_disk_full() has been
+ * called `until` times. */
 static void disk_fills(int until, int err, size_t size)
 {
     sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
@@ -62,7 +62,7 @@ static ssize_t failing_pread(int fd, void *data, size_t size, off_t position)
     return pread(fd, data, size, position);
 }
 
-/* SQLite's read of a page number `count` from now on fails. */
+/* Makes one of SQLite's next page reads fail. `count` says which: 1 is the next one. */
 static void read_fails(int count)
 {
     sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
@@ -195,7 +195,7 @@ static void commit(struct node *n, struct slice group, int64_t offset)
     assert_int_equal(apply(n, &b), ERR_NONE);
 }
 
-/* The database as it is now; raft_free() the bytes. */
+/* Returns a snapshot of the database as it is now. Free the bytes with raft_free(). */
 static struct slice snapshot_of(struct node *n)
 {
     void *data;
@@ -349,7 +349,7 @@ static void a_full_quota_is_a_full_disk(void **unused)
     commit_while_full(EDQUOT);
 }
 
-/* Many rows of one group, in one entry: `bytes` of metadata each. */
+/* Commits `count` offsets of one group in one entry, each with `bytes` bytes of metadata. */
 static void commit_many(struct node *n, struct slice group, int count, int bytes)
 {
     struct buffer b = {0}, note = {0};
@@ -371,8 +371,8 @@ static void commit_many(struct node *n, struct slice group, int count, int bytes
     buffer_deinit(&note);
 }
 
-/* From 4062 pages in the WAL on, its index needs another piece, which SQLite makes by writing its
- * last byte. */
+/* From 4062 pages in the WAL on, the WAL index needs another region. SQLite allocates the region by
+ * writing its last byte. */
 static void the_index_of_the_wal_grows_on_a_full_disk(void **unused)
 {
     (void)unused;
@@ -418,7 +418,7 @@ static void a_page_that_could_not_be_read_is_in_no_snapshot(void **unused)
         size_t size;
         read_fails(i);
         assert_int_equal(database_pin_encode(pin, &data, &size), 0);
-        assert_true(reads_until_error < 0); /* it was met, and the page was read again */
+        assert_true(reads_until_error < 0); /* the read failed and was repeated */
         database_pin_free(pin);
         restore(&other, slice_of(data, size));
         assert_true(metadata_digest(other.m) == metadata_digest(n.m));
@@ -484,7 +484,7 @@ static void comes_back_from_a_snapshot_of_the_pinned_moment(void **unused)
         command_encode_fence_broker(&b, &(struct broker_change){id, -1});
         assert_int_equal(apply(&n, &b), ERR_NONE);
     }
-    command_encode_unfence_broker(&b, &(struct broker_change){1, -1}); /* 3 led last */
+    command_encode_unfence_broker(&b, &(struct broker_change){1, -1}); /* 3 was the last leader */
     assert_int_equal(apply(&n, &b), ERR_NONE);
     commit(&n, SLICE("g1"), 41);
     uint64_t digest = metadata_digest(n.m);
@@ -507,7 +507,7 @@ static void comes_back_from_a_snapshot_of_the_pinned_moment(void **unused)
     assert_int_equal(
         database_read_offset(other.database, SLICE("g1"), SLICE("orders"), 2, &arena, &one), 0);
     assert_int_equal(one.offset, 41);
-    commit(&other, SLICE("g1"), 43); /* and it goes on */
+    commit(&other, SLICE("g1"), 43); /* the restored database accepts new commits */
     assert_int_equal(
         database_read_offset(other.database, SLICE("g1"), SLICE("orders"), 2, &arena, &one), 0);
     assert_int_equal(one.offset, 43);
@@ -598,7 +598,8 @@ static void offsets_of_a_transaction_come_with_its_commit_only(void **unused)
     node_close(&other);
 }
 
-/* What of two transactions ends last was committed first. Older software took the last end. */
+/* The transaction that commits its offset first ends last. The newest commit counts. Below
+ * LEVEL_NEWEST_OFFSETS, the transaction that ends last counts. */
 static void the_newest_commit_of_an_offset_counts(void **unused)
 {
     (void)unused;
@@ -654,7 +655,7 @@ static void deleted_offsets_do_not_come_back_with_a_transaction(void **unused)
     node_close(&n);
 }
 
-/* Another topic of the name would begin where the transaction left this one. */
+/* Otherwise consumers of a new topic with the same name would begin at the transaction's offset. */
 static void a_deleted_topic_takes_offsets_of_open_transactions_along(void **unused)
 {
     (void)unused;
@@ -673,7 +674,7 @@ static void a_deleted_topic_takes_offsets_of_open_transactions_along(void **unus
     node_close(&n);
 }
 
-/* It was sent before the deletion, and comes behind it. */
+/* The commit was sent before the topic was deleted, but is applied after the deletion. */
 static void a_commit_that_comes_behind_its_topics_end_is_dropped(void **unused)
 {
     (void)unused;
@@ -689,7 +690,8 @@ static void a_commit_that_comes_behind_its_topics_end_is_dropped(void **unused)
     node_close(&n);
 }
 
-/* As if it had been written by software without one column, and with another. */
+/* The snapshot looks like one from another version: columns are missing, and it has an unknown
+ * column and an unknown table. */
 static void takes_over_a_snapshot_of_another_version(void **unused)
 {
     (void)unused;
@@ -736,7 +738,7 @@ static void topics_deleted_in_one_entry_lose_only_their_earlier_offsets(void **u
     struct node n;
     struct changes changes = {0};
     node_open(&n);
-    /* A name after '+' gets an offset, one after '-' is deleted. */
+    /* Each letter is a topic. '+' commits an offset for it, and '-' deletes it. */
     for (const char *step = "+a+b+c+d-a-b+a-c"; *step != '\0'; step += 2) {
         struct change c = {.kind = *step == '+' ? CHANGE_OFFSET : CHANGE_OFFSET_GONE,
                            .key = *step == '+' ? SLICE("g") : SLICE_NULL,

@@ -151,7 +151,8 @@ static void a_snapshot_without_these_tables_has_no_users(void **state)
     node_close(&other);
 }
 
-/* Not even for a moment: who opened it then could go on reading. */
+/* Others must not have access even for a moment: a process that opened a file then could go on
+ * reading it. */
 static void only_the_owner_can_read_the_database(void **state)
 {
     (void)state;

@@ -1,6 +1,6 @@
 /*
- * What the tests of groups of the consumer protocol share: a cluster's topics, a group, members
- * that do what a client does, and a watch over who has what.
+ * Helpers for tests of groups that use the consumer protocol: topics, a group, members that behave
+ * like clients, and checks of which member owns which partition.
  */
 #pragma once
 
@@ -23,7 +23,7 @@ struct ck_answer {
     struct partition_set assignment;
 };
 
-/* A client: what it was told, and what it has. */
+/* A client: the assignment that it received (`told`), and the partitions that it owns (`has`). */
 struct ck_member {
     char id[64];
     const char *instance;
@@ -36,7 +36,7 @@ struct ck_member {
     int32_t epoch;
     struct partition_set told;
     struct partition_set has;
-    bool keeps; /* it does not give anything up */
+    bool keeps; /* the client ignores new assignments */
 };
 
 struct consumer_kit {
@@ -48,7 +48,7 @@ struct consumer_kit {
     bool writes_held;
     uint64_t held; /* number of the write that is held, 0: none */
     int writes;
-    struct map parts; /* as the database would have them: key -> struct command_part */
+    struct map parts; /* as stored in the database: key -> struct command_part */
     struct arena parts_arena;
     struct ck_answer answers[CK_TOKENS];
     struct ck_member members[CK_MEMBERS];
@@ -96,7 +96,7 @@ static inline struct uuid ck_topic_id(struct consumer_kit *k, const char *name)
     return t->id;
 }
 
-/* Never a partition of two, neither in the group's books nor in the clients' hands. */
+/* Checks that no partition has two owners, in the group's state or among the clients. */
 static inline void ck_check(struct consumer_kit *k)
 {
     struct partition_set all = {0}, held = {0};
@@ -124,7 +124,8 @@ static inline int ck_by_key(const void *a, const void *b)
     return slice_compare(x->key, y->key);
 }
 
-/* Writes what has changed. With the earlier parts, that must be the whole group. */
+/* Writes the parts that changed. Together with the earlier parts, they must equal the whole
+ * group. */
 static inline void ck_write_parts(struct consumer_kit *k)
 {
     struct put_group_parts c = {0};
@@ -157,7 +158,7 @@ static inline void ck_take(struct consumer_kit *k, struct group_effects *fx)
     for (size_t i = 0; i < fx->replies.count; i++) {
         const struct group_reply *r = &fx->replies.items[i];
         struct ck_answer *a = &k->answers[(intptr_t)r->token];
-        assert_false(a->came); /* exactly one each */
+        assert_false(a->came); /* exactly one reply for each request */
         a->came = true;
         a->err = r->err;
         a->epoch = r->beat.epoch;
@@ -170,7 +171,7 @@ static inline void ck_take(struct consumer_kit *k, struct group_effects *fx)
     group_effects_deinit(fx);
     if (number == 0)
         return;
-    assert_int_equal(k->held, 0); /* one at a time */
+    assert_int_equal(k->held, 0); /* one write at a time */
     ck_write_parts(k);
     k->held = number;
     k->writes++;
@@ -221,7 +222,7 @@ static inline struct consumer_event ck_event(struct consumer_kit *k)
     return (struct consumer_event){kit_image(&k->kit), k->now_ms, ck_shown};
 }
 
-/* Send it; returns the answer's place. */
+/* Sends the heartbeat. Returns a pointer to its answer, which may be filled in later. */
 static inline struct ck_answer *ck_send(struct consumer_kit *k, struct consumer_heartbeat *in)
 {
     struct consumer_event event = ck_event(k);
@@ -239,7 +240,8 @@ static inline struct ck_answer *ck_send(struct consumer_kit *k, struct consumer_
     return &k->answers[k->token];
 }
 
-/* What a client does with its answer: give up first, then take. */
+/* Applies an answer as a client does: takes the epoch and, unless `keeps` is set, the
+ * assignment. */
 static inline void ck_obey(struct ck_member *m, const struct ck_answer *a)
 {
     if (a->err != ERR_NONE)
@@ -274,7 +276,7 @@ static inline struct ck_answer *ck_join_again(struct consumer_kit *k, int i)
     return a;
 }
 
-/* Member i, by the name m<i>, joins. */
+/* Member i joins. Its id is m<i> unless it already has one. */
 static inline struct ck_answer *ck_join(struct consumer_kit *k, int i, const char *topics)
 {
     struct ck_member *m = &k->members[i];
@@ -313,7 +315,7 @@ static inline struct ck_answer *ck_leave(struct consumer_kit *k, int i, int32_t 
     return ck_send(k, &in);
 }
 
-/* Everybody speaks until nothing changes. */
+/* All members send heartbeats for eight rounds. The group must then be stable. */
 static inline void ck_settle(struct consumer_kit *k, int count)
 {
     for (int round = 0; round < 8; round++)
@@ -337,7 +339,7 @@ static inline void ck_pass(struct consumer_kit *k, int64_t ms)
         group_effects_init(&fx);
         group_consumer_tick(&k->g, &event, &fx);
         ck_take(k, &fx);
-        assert_true(group_consumer_deadline(&k->g) > k->now_ms); /* or it would spin */
+        assert_true(group_consumer_deadline(&k->g) > k->now_ms); /* or this loop would spin */
     }
     k->now_ms = end_ms;
 }

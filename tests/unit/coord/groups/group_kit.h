@@ -1,6 +1,6 @@
 /*
- * What the tests of classic groups share: a group, a clock that only they move, and the answers to
- * numbered requests.
+ * Helpers for tests of classic groups: a group, a clock that only the test advances, and the
+ * answers to numbered requests.
  */
 #pragma once
 
@@ -35,12 +35,12 @@ struct group_kit {
     struct group_classic g;
     struct group_config config;
     int64_t now_ms;
-    int token; /* the last one given */
+    int token; /* token of the last request */
     uint8_t unique;
     struct group_answer answers[KIT_TOKENS];
     uint64_t written; /* number of the newest write */
     int writes;
-    bool writes_held; /* their outcome is the test's to tell */
+    bool writes_held; /* the test completes writes with kit_persisted() */
 };
 
 static inline struct group_kit *group_kit_new(void)
@@ -67,7 +67,7 @@ static inline void kit_text(char *out, size_t size, struct slice s)
 static inline void kit_answer(struct group_kit *k, const struct group_reply *reply)
 {
     struct group_answer *a = &k->answers[(intptr_t)reply->token];
-    assert_false(a->came); /* exactly one reply each */
+    assert_false(a->came); /* exactly one reply for each request */
     *a = (struct group_answer){.came = true,
                                .err = reply->err,
                                .generation = reply->generation,
@@ -85,7 +85,7 @@ static inline void kit_answer(struct group_kit *k, const struct group_reply *rep
 
 static inline void kit_persisted(struct group_kit *k, uint64_t number, enum error_code err);
 
-/* Take the effects of an event; a write is durable at once unless they are held. */
+/* Handles the effects of an event. A write is durable at once unless writes_held is set. */
 static inline void kit_take(struct group_kit *k, struct group_effects *fx)
 {
     uint64_t number = fx->persist_number;
@@ -126,7 +126,7 @@ struct kit_join {
     const char *type;
     int session_ms;
     int rebalance_ms;
-    int version; /* 0: 3, which is admitted at once */
+    int version; /* of JoinGroup; 0: version 3, which admits a new member at once */
 };
 
 /* Returns the token. */
@@ -167,7 +167,7 @@ static inline int kit_join_(struct group_kit *k, struct kit_join j)
 
 #define KIT_JOIN(k, ...) kit_join_((k), (struct kit_join){__VA_ARGS__})
 
-/* assignments: "id=a id=b", NULL: none, as a follower. */
+/* `assignments` has the form "id=a id=b". A follower passes NULL. */
 static inline int kit_sync_instance(struct group_kit *k, const char *id, const char *instance,
                                     int32_t generation, const char *assignments)
 {
@@ -205,7 +205,7 @@ static inline enum error_code kit_beat(struct group_kit *k, const char *id, int3
     return group_classic_heartbeat(&k->g, slice_from_text(id), SLICE_NULL, generation, k->now_ms);
 }
 
-/* All of them in one request; the error of the last. */
+/* The members leave in one request. Returns the error code of the last one. */
 static inline enum error_code kit_leave(struct group_kit *k, const char *const *ids, int count)
 {
     struct group_effects fx;
@@ -218,7 +218,7 @@ static inline enum error_code kit_leave(struct group_kit *k, const char *const *
     return err;
 }
 
-/* Time passes, in the steps in which the group asks to be looked at. */
+/* Advances the clock, and ticks the group at each of its deadlines. */
 static inline void kit_pass(struct group_kit *k, int64_t ms)
 {
     int64_t end_ms = k->now_ms + ms;
@@ -231,12 +231,12 @@ static inline void kit_pass(struct group_kit *k, int64_t ms)
         group_effects_init(&fx);
         group_classic_tick(&k->g, k->now_ms, &fx);
         kit_take(k, &fx);
-        assert_true(group_classic_deadline(&k->g) > k->now_ms); /* or it would spin */
+        assert_true(group_classic_deadline(&k->g) > k->now_ms); /* or this loop would spin */
     }
     k->now_ms = end_ms;
 }
 
-/* A stable group of `count` members, which all want range; ids[0] leads. */
+/* Makes a stable group of `count` members that all use "range". ids[0] is the leader. */
 static inline void kit_stable(struct group_kit *k, char ids[][64], int count)
 {
     int tokens[16];

@@ -39,7 +39,7 @@ static void bench_free(struct bench *b)
     free(b);
 }
 
-/* Topics by the order of their ids, which is the order of their making. */
+/* Topic ids grow in the order of creation, so the first topic created has index 0. */
 static void topic(struct bench *b, const char *name, int32_t partitions)
 {
     assert_int_equal(kit_topic(&b->kit, name, partitions, 1), ERR_NONE);
@@ -60,7 +60,8 @@ static void all_want_all(struct bench *b)
     }
 }
 
-/* Run, check what must hold always, and take the result as what is now; returns what moved. */
+/* Runs the assignor, checks that no partition has two owners, and makes the result the current
+ * assignment. Returns the number of partitions that members lost. */
 static size_t run(struct bench *b, assignor *assign)
 {
     const struct image *img = kit_image(&b->kit);
@@ -110,14 +111,14 @@ static void uniform_shares_evenly_and_moves_only_what_it_must(void **state)
     run(b, assign_uniform);
     assert_int_equal(count_of(b), 12);
     assert_even(b);
-    assert_int_equal(run(b, assign_uniform), 0); /* the same again */
-    b->g.members_count = 2;                      /* one is gone: the others keep all */
+    assert_int_equal(run(b, assign_uniform), 0); /* a second run moves nothing */
+    b->g.members_count = 2;                      /* one leaves; the others lose nothing */
     partition_set_deinit(&b->members[2].now);
     assert_int_equal(run(b, assign_uniform), 0);
     assert_int_equal(count_of(b), 12);
     assert_even(b);
     snprintf(b->ids[2], sizeof(b->ids[2]), "m02");
-    b->g.members_count = 3; /* and is back: four come from the others */
+    b->g.members_count = 3; /* it comes back and gets four partitions from the others */
     assert_int_equal(run(b, assign_uniform), 4);
     assert_even(b);
     struct create_partitions more = {.topic = SLICE("a"), .count = 10, .assignments_count = -1};
@@ -154,7 +155,7 @@ static void uniform_levels_members_that_want_different_topics(void **state)
     assert_int_equal(b->members[2].now.count, 2);
     assert_int_equal(b->members[0].now.count, 3);
     assert_int_equal(b->members[1].now.count, 3);
-    /* Member 0 has all of a topic that member 1 wants now, too. */
+    /* Member 0 gets all of topic "a". Then member 1 subscribes to that topic, too. */
     b->members[1].topics_count = b->members[2].topics_count = 0;
     want(b, 1, 1);
     run(b, assign_uniform);
@@ -170,7 +171,7 @@ static void uniform_levels_members_that_want_different_topics(void **state)
     bench_free(b);
 }
 
-/* Topics of one partition, each on the broker of one rack alone. */
+/* Each topic has one partition with one replica, and each replica is in a different rack. */
 static void uniform_gives_partitions_to_members_in_their_rack(void **state)
 {
     (void)state;
@@ -207,7 +208,7 @@ static void range_cuts_topics_alike_and_puts_static_members_first(void **state)
     all_want_all(b);
     b->members[1].instance_id = SLICE("i");
     run(b, assign_range);
-    assert_int_equal(b->members[1].now.count, 4); /* 0 and 1 of both */
+    assert_int_equal(b->members[1].now.count, 4); /* partitions 0 and 1 of both topics */
     assert_int_equal(b->members[0].now.count, 2);
     assert_int_equal(b->members[0].now.items[0].index, 2);
     assert_int_equal(b->members[0].now.items[1].index, 2);

@@ -1,4 +1,4 @@
-/* Expressions of members that may not describe every topic. */
+/* Subscriptions by regular expression, for members that may not describe every topic. */
 #include "consumer_kit.h"
 
 #define TEST(name) static void name(void **state __attribute__((unused)))
@@ -55,7 +55,7 @@ TEST(each_member_matches_what_it_may_describe)
     assert_int_equal(has_of(k, 1, "logs-b"), 4);
     assert_int_equal(has_of(k, 0, "logs-a") + has_of(k, 1, "logs-a"), 2);
     assert_false(group_consumer_subscribes(&k->g, SLICE("logs-c")));
-    ck_join(k, 2, "logs-c"); /* names are checked when they come */
+    ck_join(k, 2, "logs-c"); /* topic names are checked earlier, in the request */
     ck_settle(k, 3);
     assert_int_equal(has_of(k, 2, "logs-c"), 1);
     ck_free(k);
@@ -74,7 +74,7 @@ TEST(members_follow_their_acls)
     ck_settle(k, 2);
     assert_int_equal(k->members[0].has.count, 3);
     assert_int_equal(k->members[1].has.count, 3);
-    forbid(k, "logs-b", "User:one"); /* the group goes on having the topic */
+    forbid(k, "logs-b", "User:one"); /* the group still subscribes to the topic */
     ck_settle(k, 2);
     assert_int_equal(has_of(k, 0, "logs-b"), 0);
     assert_int_equal(has_of(k, 1, "logs-b"), 4);
@@ -109,7 +109,7 @@ TEST(a_new_coordinator_knows_the_members_rights)
     allow(k, "logs-b", "User:one", "*");
     ck_settle(k, 2);
     assert_true(has_of(k, 0, "logs-b") > 0);
-    forbid(k, "logs-b", "User:one"); /* nobody notices before the coordinator changes */
+    forbid(k, "logs-b", "User:one"); /* no heartbeat comes before the coordinator changes */
     move_coordinator(k);
     ck_settle(k, 2);
     assert_int_equal(has_of(k, 0, "logs-b"), 0);
@@ -129,7 +129,7 @@ TEST(a_right_may_be_for_one_host)
     ck_settle(k, 4);
     assert_int_equal(k->members[2].has.count, 0);
     assert_int_equal(k->members[3].has.count, 1);
-    k->members[2].host = "/10.0.0.2"; /* they change places */
+    k->members[2].host = "/10.0.0.2"; /* the members swap their hosts */
     k->members[3].host = "/10.0.0.1";
     ck_settle(k, 4);
     assert_int_equal(k->members[2].has.count, 1);

@@ -1,4 +1,4 @@
-/* Groups of the consumer protocol: who has what, through joins, leaves and silences. */
+/* Groups of the consumer protocol: assignments when members join, leave or fall silent. */
 #include "consumer_kit.h"
 
 #define TEST(name) static void name(void **state __attribute__((unused)))
@@ -14,7 +14,7 @@ TEST(the_first_member_has_all_at_once)
     assert_true(a->told);
     assert_int_equal(a->assignment.count, 3);
     a = ck_beat(k, 0);
-    assert_false(a->told); /* nothing new */
+    assert_false(a->told); /* the assignment has not changed */
     assert_string_equal(group_consumer_state_name(&k->g), "Stable");
     ck_free(k);
 }
@@ -32,7 +32,7 @@ TEST(what_the_second_gets_is_given_up_by_the_first_before)
     a = ck_beat(k, 0);
     assert_true(a->told);
     assert_int_equal(a->assignment.count, 2);
-    assert_int_equal(a->epoch, 2); /* until it has given up */
+    assert_int_equal(a->epoch, 2); /* until the member has released the revoked partitions */
     assert_false(ck_beat(k, 1)->told);
     a = ck_beat(k, 0);
     assert_int_equal(a->epoch, 2);
@@ -129,7 +129,8 @@ TEST(other_epochs_than_the_members_are_fenced)
     int32_t epoch = k->members[0].epoch;
     k->members[0].epoch = epoch + 1;
     assert_int_equal(ck_beat(k, 0)->err, ERR_FENCED_MEMBER_EPOCH);
-    /* The one before is that of a member that missed an answer, if it has nothing more. */
+    /* A member that missed an answer sends its previous epoch. That is accepted if the member owns
+     * no partitions outside its assignment. */
     k->members[0].epoch = epoch - 1;
     assert_int_equal(ck_beat(k, 0)->err, ERR_NONE);
     k->members[0].epoch = epoch - 1;
@@ -142,7 +143,7 @@ TEST(other_epochs_than_the_members_are_fenced)
     ck_free(k);
 }
 
-/* KAFKA-19233: the way back of a fenced member, at any epoch of the group. */
+/* A fenced member can rejoin with epoch 0, whatever the epoch of the group is. */
 TEST(a_fenced_member_comes_back_with_epoch_0)
 {
     struct consumer_kit *k = ck_new(1);
@@ -157,7 +158,7 @@ TEST(a_fenced_member_comes_back_with_epoch_0)
     assert_int_equal(a->err, ERR_NONE);
     assert_int_equal(a->epoch, epoch);
     assert_int_equal(a->assignment.count, 2);
-    assert_int_equal(k->g.epoch, epoch); /* nobody else notices */
+    assert_int_equal(k->g.epoch, epoch); /* the other member is not disturbed */
     ck_free(k);
 }
 
@@ -309,7 +310,7 @@ TEST(a_member_with_an_expression_follows_the_topics_that_match)
     ck_join(k, 0, NULL);
     assert_int_equal(k->members[0].has.count, 2);
     ck_topic(k, "logs-b", 3);
-    ck_beat(k, 0); /* it comes with the next heartbeat */
+    ck_beat(k, 0); /* the next heartbeat assigns the new topic */
     assert_int_equal(k->members[0].has.count, 5);
     int32_t epoch = k->g.epoch;
     ck_topic(k, "unwanted", 1);
@@ -356,7 +357,8 @@ TEST(a_new_coordinator_matches_expressions_anew_without_a_new_epoch)
     group_consumer_deinit(&k->g);
     group_consumer_init(&k->g, &config);
     assert_int_equal(group_consumer_decode(&k->g, buffer_slice(&blob), k->now_ms, &time_ms), 0);
-    assert_true(group_consumer_subscribes(&k->g, SLICE("x"))); /* nobody knows yet */
+    /* The expression is not matched yet. */
+    assert_true(group_consumer_subscribes(&k->g, SLICE("x")));
     assert_false(ck_beat(k, 0)->told);
     assert_false(group_consumer_subscribes(&k->g, SLICE("x")));
     assert_int_equal(k->g.epoch, 2);
@@ -389,7 +391,7 @@ TEST(a_static_member_that_is_away_finds_what_it_had)
     assert_true(partition_set_equal(&a->assignment, &had));
     assert_int_equal(k->g.epoch, epoch);
     assert_int_equal(k->g.members_count, 2);
-    /* Who had the instance before is nobody now. */
+    /* The previous member with this instance id is fenced. */
     k->members[0].epoch = epoch;
     assert_int_equal(ck_beat(k, 0)->err, ERR_FENCED_INSTANCE_ID);
     partition_set_deinit(&had);
@@ -438,7 +440,7 @@ TEST(no_answer_leaves_before_what_it_says_is_durable)
     ck_persisted(k);
     assert_true(first->came);
     assert_false(second->came || third->came);
-    assert_int_equal(k->writes, 2); /* the other two in one */
+    assert_int_equal(k->writes, 2); /* the other two joins share one write */
     ck_persisted(k);
     assert_true(second->came && third->came);
     assert_int_equal(k->writes, 2);
@@ -476,7 +478,7 @@ TEST(a_new_coordinator_goes_on_where_the_old_one_was)
     ck_join(k, 0, "a b");
     ck_join(k, 1, "a");
     k->members[0].keeps = true;
-    ck_beat(k, 0); /* it has something to give up */
+    ck_beat(k, 0); /* the member has partitions to release */
     struct buffer blob = {0}, again = {0};
     int64_t time_ms = 0;
     group_consumer_encode(&k->g, 77, &blob);
@@ -530,7 +532,7 @@ TEST(commits_are_checked_by_member_epoch)
     assert_int_equal(commit(k, "m0", epoch, &none), ERR_NONE);
     assert_int_equal(commit(k, "m0", epoch + 1, &none), ERR_STALE_MEMBER_EPOCH);
     assert_int_equal(commit(k, "m0", epoch - 1, &k->members[1].has), ERR_STALE_MEMBER_EPOCH);
-    /* What it has had since then it may commit still. */
+    /* A member may commit with an older epoch for partitions that it has owned since that epoch. */
     assert_int_equal(commit(k, "m0", epoch - 1, &k->members[0].has), ERR_NONE);
     assert_int_equal(commit(k, "m1", epoch - 1, &k->members[1].has), ERR_STALE_MEMBER_EPOCH);
     assert_int_equal(group_consumer_check_fetch(&k->g, SLICE_NULL, -1), ERR_NONE);
@@ -551,17 +553,18 @@ TEST(offsets_expire_by_their_age_but_not_of_topics_that_are_read)
     assert_false(group_consumer_offset_expired(&k->g, 1, &read, 999999, 500));
     assert_false(group_consumer_offset_expired(&k->g, 1, &left, 1499, 500));
     assert_true(group_consumer_offset_expired(&k->g, 1, &left, 1500, 500));
-    left.expire_time_ms = 5000; /* an old client asked for it */
+    left.expire_time_ms = 5000; /* set by an old client */
     assert_false(group_consumer_offset_expired(&k->g, 1, &left, 4999, 500));
     assert_true(group_consumer_offset_expired(&k->g, 1, &left, 5000, 500));
     ck_leave(k, 0, CONSUMER_EPOCH_LEAVE);
     assert_true(group_consumer_offset_expired(&k->g, 1, &read, 1500, 500));
-    assert_false(group_consumer_offset_expired(&k->g, 9000, &read, 9499, 500)); /* it left then */
+    /* The last member left at 9000. */
+    assert_false(group_consumer_offset_expired(&k->g, 9000, &read, 9499, 500));
     assert_true(group_consumer_offset_expired(&k->g, 9000, &read, 9500, 500));
     ck_free(k);
 }
 
-/* --- Chance --- */
+/* --- Random steps --- */
 
 static uint32_t draw(uint64_t *seed, uint32_t below)
 {
@@ -589,7 +592,7 @@ static void act(struct consumer_kit *k, int i, uint64_t *seed)
             partition_set_keep(&m->has, &m->told);
         struct ck_answer *a = ck_beat(k, i);
         if (a->err != ERR_NONE)
-            ck_join_again(k, i); /* it drops what it has and comes back */
+            ck_join_again(k, i); /* the client drops its partitions and rejoins */
     }
 }
 

@@ -1,4 +1,4 @@
-/* Which offsets may go, and what a consumer group subscribes to. */
+/* Which offsets expire, and which topics a classic group subscribes to. */
 #include "group_kit.h"
 
 #define RETENTION_MS 1000
@@ -40,7 +40,7 @@ static void a_topic_that_a_member_reads_is_subscribed(void **state)
 {
     (void)state;
     struct group_kit *k = group_kit_new();
-    assert_false(group_classic_subscribes(&k->g, SLICE("a"))); /* nobody is there */
+    assert_false(group_classic_subscribes(&k->g, SLICE("a"))); /* the group has no members */
     subscribed(k, "consumer", slice_of(METADATA, sizeof(METADATA)));
     assert_true(group_classic_subscribes(&k->g, SLICE("a")));
     assert_true(group_classic_subscribes(&k->g, SLICE("bc")));
@@ -68,9 +68,9 @@ static void c54_offsets_of_a_living_group_stay(void **state)
     struct group_kit *k = group_kit_new();
     subscribed(k, "consumer", slice_of(METADATA, sizeof(METADATA)));
     assert_false(expired(&k->g, "a", 0, OLD_MS + 100 * RETENTION_MS));
-    assert_true(expired(&k->g, "other", 0, OLD_MS + RETENTION_MS)); /* nobody reads it any more */
+    assert_true(expired(&k->g, "other", 0, OLD_MS + RETENTION_MS)); /* no member subscribes to it */
     assert_false(expired(&k->g, "other", 0, OLD_MS + RETENTION_MS - 1));
-    KIT_JOIN(k, .version = 3); /* a rebalance: who knows */
+    KIT_JOIN(k, .version = 3); /* during a rebalance the subscriptions are unknown */
     assert_false(expired(&k->g, "other", 0, OLD_MS + 100 * RETENTION_MS));
     group_kit_free(k);
 }
@@ -95,7 +95,8 @@ static void c54_the_clock_of_an_empty_group_starts_when_the_last_member_left(voi
     int64_t left_ms = OLD_MS + 50 * RETENTION_MS;
     assert_false(expired(&k->g, "a", left_ms, left_ms + RETENTION_MS - 1));
     assert_true(expired(&k->g, "a", left_ms, left_ms + RETENTION_MS));
-    assert_false(expired(&k->g, "a", 0, OLD_MS + RETENTION_MS - 1)); /* committed since */
+    /* The offset was committed after the last member left, so the time of the commit counts. */
+    assert_false(expired(&k->g, "a", 0, OLD_MS + RETENTION_MS - 1));
     group_kit_free(k);
 }
 

@@ -1,4 +1,4 @@
-/* Coming into a classic group. */
+/* Joining a classic group. */
 #include "group_kit.h"
 
 static void a_new_member_is_told_its_id_and_joins_with_it(void **state)
@@ -28,8 +28,8 @@ static void an_id_that_is_not_used_is_forgotten_and_holds_nobody_up(void **state
     KIT_JOIN(k, .version = 4);
     char pending[64];
     strcpy(pending, kit_last(k)->member_id);
-    int joins = KIT_JOIN(k, .id = ids[0]); /* the leader again: a rebalance */
-    assert_false(k->answers[joins].came);  /* the new one is waited for */
+    int joins = KIT_JOIN(k, .id = ids[0]); /* the leader rejoins, which starts a rebalance */
+    assert_false(k->answers[joins].came);  /* the group waits for the pending member */
     kit_pass(k, KIT_SESSION_MS);
     assert_true(k->answers[joins].came);
     assert_int_equal(k->answers[joins].generation, 2);
@@ -46,10 +46,10 @@ static void the_first_rebalance_waits_for_more_members_but_not_for_ever(void **s
     int first = KIT_JOIN(k, .rebalance_ms = 7000, .session_ms = 60000);
     kit_pass(k, 2000);
     int second = KIT_JOIN(k, .rebalance_ms = 7000, .session_ms = 60000);
-    kit_pass(k, 2000); /* 4 s: prolonged because of the second */
+    kit_pass(k, 2000); /* 4 s: the delay was extended because the second member joined */
     assert_false(k->answers[first].came);
     int third = KIT_JOIN(k, .rebalance_ms = 7000, .session_ms = 60000);
-    kit_pass(k, 2000); /* 6 s: prolonged by the last second that is left of the 7 */
+    kit_pass(k, 2000); /* 6 s: the delay was extended by the 1 s that is left of the 7 s */
     assert_false(k->answers[first].came);
     KIT_JOIN(k, .rebalance_ms = 7000, .session_ms = 60000);
     kit_pass(k, 1000);
@@ -137,7 +137,7 @@ static void joins_that_are_refused(void **state)
         kit_join_(k, TABLE[i].join);
         assert_true(kit_last(k)->came);
         assert_int_equal(kit_last(k)->err, TABLE[i].err);
-        assert_int_equal(k->g.state, GROUP_STABLE); /* and nobody else is disturbed */
+        assert_int_equal(k->g.state, GROUP_STABLE); /* the members are not disturbed */
     }
     group_kit_free(k);
 }

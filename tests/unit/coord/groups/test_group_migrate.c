@@ -1,4 +1,4 @@
-/* A live group from the classic protocol to the consumer protocol and back. */
+/* A live group migrates from the classic protocol to the consumer protocol and back. */
 #include "consumer_kit.h"
 
 #include "coord/groups/group_embedded.h"
@@ -6,7 +6,7 @@
 
 #define TEST(name) static void name(void **state __attribute__((unused)))
 
-/* A consumer of the classic protocol: what it has, and where it is. */
+/* A consumer that uses the classic protocol: its partitions and its state. */
 struct classic_client {
     char id[64];
     const char *topics;
@@ -106,7 +106,7 @@ static void subscription(struct migrate_kit *k, const struct classic_client *c, 
     buffer_deinit(&owned);
 }
 
-/* UNKNOWN_SERVER_ERROR: there is no answer yet. */
+/* Handles the answer to a join. Returns UNKNOWN_SERVER_ERROR if there is no answer yet. */
 static enum error_code joined(struct migrate_kit *k, int i, int token)
 {
     struct classic_client *c = &k->clients[i];
@@ -157,7 +157,7 @@ static enum error_code join(struct migrate_kit *k, int i)
     return join_version(k, i, false);
 }
 
-/* An eager client has nothing while it joins; then what it is told. */
+/* Sends SyncGroup. As with an eager client, the answer replaces all partitions that it owned. */
 static enum error_code sync(struct migrate_kit *k, int i, const struct group_assignment *list,
                             int count)
 {
@@ -206,7 +206,7 @@ static enum error_code beat(struct migrate_kit *k, int i)
 static void two_classic(struct migrate_kit *k)
 {
     join(k, 0);
-    join(k, 1); /* parked: a rebalance */
+    join(k, 1); /* starts a rebalance and waits */
     int second = k->token;
     join(k, 0); /* both are answered */
     assert_int_equal(joined(k, 1, second), ERR_NONE);
@@ -260,7 +260,8 @@ static void downgrade(struct migrate_kit *k)
     take(k, &fx);
 }
 
-/* Classic clients hear of it, give all up, and come again. */
+/* Runs eight rounds of heartbeats. Classic clients that learn of a rebalance release all their
+ * partitions and rejoin. */
 static void rounds(struct migrate_kit *k)
 {
     for (int round = 0; round < 8; round++) {
@@ -290,7 +291,7 @@ TEST(classic_members_keep_what_they_have_until_they_are_told)
     struct ck_answer *a = ck_join(k->c, 0, "a");
     assert_int_equal(a->err, ERR_NONE);
     assert_int_equal(a->epoch, generation + 1);
-    assert_int_equal(a->assignment.count, 0); /* the others have it all */
+    assert_int_equal(a->assignment.count, 0); /* the classic members own all partitions */
     assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
     rounds(k);
     assert_int_equal(k->c->members[0].has.count, 2);
@@ -324,7 +325,8 @@ TEST(the_last_consumer_member_leaves_a_classic_group_behind)
     mk_free(k);
 }
 
-/* There and back while they still read what they are to give up. */
+/* The group migrates back and forth while classic members still read partitions that they must
+ * release. */
 TEST(what_a_classic_member_has_not_given_up_yet_stays_its_own)
 {
     struct migrate_kit *k = mk_new();
@@ -343,7 +345,7 @@ TEST(who_waits_in_a_rebalance_is_told_to_join_again)
 {
     struct migrate_kit *k = mk_new();
     two_classic(k);
-    join(k, 0); /* the leader: a rebalance that waits for the second */
+    join(k, 0); /* the leader starts a rebalance, which waits for the second member */
     assert_int_equal(k->classic.state, GROUP_PREPARING_REBALANCE);
     int waiting = k->token;
     assert_false(k->told[waiting].came);
@@ -383,7 +385,7 @@ TEST(classic_members_are_checked_as_ever)
     c->generation -= 5;
     strcpy(k->clients[2].id, "nobody");
     assert_int_equal(beat(k, 2), ERR_UNKNOWN_MEMBER_ID);
-    strcpy(k->clients[2].id, "m0"); /* of the other protocol */
+    strcpy(k->clients[2].id, "m0"); /* a member that uses the consumer protocol */
     assert_int_equal(beat(k, 2), ERR_UNKNOWN_MEMBER_ID);
     struct consumer_commit commit = {.member_id = slice_from_text(c->id), .epoch = c->generation};
     assert_int_equal(group_consumer_check_commit(&k->c->g, &commit), ERR_NONE);
@@ -416,7 +418,7 @@ TEST(a_classic_member_that_does_not_rejoin_or_sync_is_out)
         ck_pass(k->c, 6000);
         ck_beat(k->c, 0);
         if (i == 0)
-            join(k, 1); /* and does not sync */
+            join(k, 1); /* this member does not sync */
         if (i < 4)
             assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
     }
@@ -442,7 +444,7 @@ TEST(a_classic_member_that_heartbeats_as_a_consumer_is_classic_no_more)
     mk_free(k);
 }
 
-/* As earlier versions stored one that had gone on to the consumer protocol. */
+/* Earlier versions stored a member in this form after it had switched to the consumer protocol. */
 TEST(a_stored_classic_member_without_protocols_is_a_consumer)
 {
     struct migrate_kit *k = mk_new();

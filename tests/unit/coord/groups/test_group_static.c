@@ -1,4 +1,4 @@
-/* Static members (KIP-345, 814), the durable state, and what holds whatever happens. */
+/* Static members (KIP-345, KIP-814), the durable state, and invariants under random requests. */
 #include "group_kit.h"
 #include "proto/base/rng.h"
 
@@ -36,7 +36,7 @@ static void c51_a_static_member_comes_back_without_a_rebalance(void **state)
     assert_string_not_equal(back, ids[0]);
     assert_int_equal(kit_last(k)->generation, 2);
     assert_string_equal(kit_last(k)->leader, back);
-    assert_true(kit_last(k)->skip_assignment); /* it leads, and assigns nothing anew */
+    assert_true(kit_last(k)->skip_assignment); /* it leads, but does not assign again */
     assert_true(kit_last(k)->members[0] != '\0');
     assert_int_equal(k->g.state, GROUP_STABLE);
     kit_sync_instance(k, back, "s", 2, NULL);
@@ -97,7 +97,8 @@ static void who_waits_while_it_is_replaced_is_fenced(void **state)
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     static_pair(k, ids);
-    int waits = KIT_JOIN(k, .id = ids[0], .instance = "s", .version = 9); /* a rebalance */
+    /* Rejoining starts a rebalance. */
+    int waits = KIT_JOIN(k, .id = ids[0], .instance = "s", .version = 9);
     int takes = KIT_JOIN(k, .instance = "s", .version = 9);
     assert_int_equal(k->answers[waits].err, ERR_FENCED_INSTANCE_ID);
     KIT_JOIN(k, .id = ids[1]);
@@ -129,7 +130,7 @@ static void a_static_member_keeps_its_place_through_a_rebalance(void **state)
     static_pair(k, ids);
     int joins =
         KIT_JOIN(k, .id = ids[1], .metadata = "new", .session_ms = 60000, .rebalance_ms = 5000);
-    k->g.join_deadline_ms = k->now_ms + 5000; /* before the static one's session ends */
+    k->g.join_deadline_ms = k->now_ms + 5000; /* before the static member's session ends */
     kit_pass(k, 5000);
     assert_int_equal(k->answers[joins].err, ERR_NONE);
     assert_int_equal(k->g.members_count, 2);
@@ -177,10 +178,10 @@ static void a_group_goes_on_where_its_coordinator_left_it(void **state)
     assert_int_equal(kit_beat(next, ids[1], 2), ERR_NONE);
     assert_int_equal(beat_static(next, ids[0], "s"), ERR_NONE);
     assert_string_equal(next->answers[kit_sync(next, ids[1], 2, NULL)].assignment, "two");
-    KIT_JOIN(next, .id = ids[1]); /* a follower: nothing new */
+    KIT_JOIN(next, .id = ids[1]); /* a follower rejoins without a rebalance */
     assert_int_equal(kit_last(next)->generation, 2);
     assert_string_equal(kit_last(next)->leader, ids[0]);
-    kit_pass(next, KIT_SESSION_MS); /* sessions run here, too */
+    kit_pass(next, KIT_SESSION_MS); /* sessions expire on the new coordinator, too */
     assert_int_equal(next->g.state, GROUP_EMPTY);
     buffer_deinit(&blob);
     group_kit_free(next);
@@ -251,7 +252,7 @@ static void a_broken_state_is_an_error_and_leaves_an_empty_group(void **state)
     group_classic_encode(&k->g, 5, &blob);
     for (size_t size = 0; size < blob.size; size++) {
         struct group_kit *next = group_kit_new();
-        uint8_t *cut = mem_alloc(size + 1); /* so that reading past it is found */
+        uint8_t *cut = mem_alloc(size + 1); /* a copy, so that a sanitizer sees reads past it */
         memcpy(cut, blob.data, size);
         assert_int_not_equal(group_classic_decode(&next->g, slice_of(cut, size), 0, &time_ms), 0);
         assert_int_equal(next->g.members_count, 0);
@@ -263,14 +264,14 @@ static void a_broken_state_is_an_error_and_leaves_an_empty_group(void **state)
     group_kit_free(k);
 }
 
-/* --- Whatever happens --- */
+/* --- Random requests --- */
 
 #define RANDOM_MEMBERS 6
 
 struct random_member {
     char id[64];
     char instance[16];
-    int join; /* tokens not looked at yet */
+    int join; /* tokens of requests whose answers are not handled yet */
     int sync;
     int32_t generation;
     bool leads;
@@ -326,8 +327,8 @@ static void random_step(struct group_kit *k, struct rng *r, struct random_member
     }
 }
 
-/* Every request is answered once (the kit looks), generations only grow, and when all fall silent
- * the group is empty after a bounded time, with nobody left waiting. */
+/* Every request is answered once (kit_answer() checks that), and generations never decrease. When
+ * all members fall silent, the group is empty after a bounded time, and no request still waits. */
 static void random_run(uint64_t seed)
 {
     struct group_kit *k = group_kit_new();

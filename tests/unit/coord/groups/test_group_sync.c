@@ -1,4 +1,4 @@
-/* Living in a classic group: assignments, heartbeats, leaving, commits, time. */
+/* Members of a classic group: assignments, heartbeats, leaving, commits, timeouts. */
 #include "group_kit.h"
 
 static void an_assignment_is_told_only_once_it_is_durable(void **state)
@@ -17,7 +17,8 @@ static void an_assignment_is_told_only_once_it_is_durable(void **state)
     assert_int_equal(k->answers[sync].err, ERR_NONE);
     assert_string_equal(k->answers[sync].assignment, "all");
     assert_int_equal(k->g.state, GROUP_STABLE);
-    assert_string_equal(k->answers[kit_sync(k, leader, 1, NULL)].assignment, "all"); /* again */
+    /* A repeated SyncGroup gets the same assignment. */
+    assert_string_equal(k->answers[kit_sync(k, leader, 1, NULL)].assignment, "all");
     group_kit_free(k);
 }
 
@@ -226,7 +227,7 @@ static void who_may_commit(void **state)
     assert_int_equal(commit(k, ids[1], 1), ERR_ILLEGAL_GENERATION);
     assert_int_equal(commit(k, ids[1], -1), ERR_ILLEGAL_GENERATION);
     KIT_JOIN(k, .id = ids[0]);
-    assert_int_equal(commit(k, ids[1], 2), ERR_NONE); /* before it gives its partitions up */
+    assert_int_equal(commit(k, ids[1], 2), ERR_NONE); /* allowed until it releases its partitions */
     KIT_JOIN(k, .id = ids[1]);
     assert_int_equal(commit(k, ids[1], 3), ERR_REBALANCE_IN_PROGRESS);
     group_kit_free(k);
@@ -251,7 +252,7 @@ static void nobody_is_put_out_for_a_pause_of_the_coordinator(void **state)
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
-    k->now_ms += 10 * KIT_SESSION_MS; /* nothing ran */
+    k->now_ms += 10 * KIT_SESSION_MS; /* the coordinator was paused */
     group_classic_revive(&k->g, k->now_ms);
     kit_pass(k, KIT_SESSION_MS - 1);
     assert_int_equal(kit_beat(k, ids[0], 2), ERR_NONE);

@@ -1,4 +1,4 @@
-/* Expressions by which members subscribe: RE2's, all of the name, in bounded time. */
+/* Regular expressions in subscriptions: RE2 syntax, matching the whole name, in bounded time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
-/* Cordoned log folders: what counts as one, and that brokers without another get nothing new. */
+/* Cordoned log folders: which are cordoned, and that a broker gets no new replicas if all its
+ * folders are. */
 #include "tests/unit/coord/controller/balance_kit.h"
 
 #include "coord/image/cordon.h"
@@ -94,7 +95,7 @@ static void balancing_and_draining_go_round_a_cordoned_broker(void **unused)
         look(&k, c, now_ms += 1000);
         finish_moves(&k);
     }
-    assert_in_range(replicas_at(kit_image(&k), 4, false), 9, 11); /* it was new all the time */
+    assert_in_range(replicas_at(kit_image(&k), 4, false), 9, 11); /* broker 4 still counts as new */
     controller_free(c);
     kit_deinit(&k);
 }

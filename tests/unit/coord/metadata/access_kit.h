@@ -32,7 +32,7 @@ static inline struct acl kit_acl(const char *topic, const char *principal)
                         .host = SLICE("*")};
 }
 
-/* It counts for a second. */
+/* A delegation token that expires after one second. */
 static inline struct create_token kit_token(const char *id, const char *user, int64_t issue_ms)
 {
     return (struct create_token){{.id = slice_from_text(id),

@@ -1,5 +1,5 @@
 /*
- * What the tests of the state machine share: a cluster in a few calls.
+ * Helpers for tests of the state machine. They build a cluster in a few calls.
  */
 #pragma once
 
@@ -46,7 +46,7 @@ static inline struct uuid kit_uuid(uint8_t kind, int32_t n)
     return id;
 }
 
-/* Apply one entry made of one batch. */
+/* Applies one entry that consists of one batch. */
 static inline void kit_batch(struct kit *k, const struct command_batch *batch)
 {
     struct buffer bytes = {0};
@@ -65,7 +65,8 @@ static inline void kit_batch(struct kit *k, const struct command_batch *batch)
     buffer_deinit(&entry);
 }
 
-/* Takes the command's bytes; returns its error code. The result's value: kit_value(). */
+/* Applies the command, frees its bytes and returns its error code. kit_value() returns the value of
+ * the result. */
 static inline enum error_code kit_run(struct kit *k, struct buffer *command)
 {
     struct slice one = buffer_slice(command);
@@ -98,7 +99,8 @@ static inline const struct image *kit_image(struct kit *k)
     return img;
 }
 
-/* With a listener, the level, and what it knows of its former registration. */
+/* Registers the broker. Fills in a listener, the level, and the epoch of its former
+ * registration. */
 static inline enum error_code kit_register_as(struct kit *k, struct register_broker r)
 {
     struct image_endpoint endpoint = {SLICE("PLAINTEXT"), SLICE("localhost"), 9090 + r.node_id, 0};
@@ -120,7 +122,7 @@ static inline enum error_code kit_register(struct kit *k, int32_t node_id, int32
                                     .rack = slice_from_text(rack)});
 }
 
-/* Before anything else, for what has a level. */
+/* Forms the cluster at this level. Call it first in tests of behavior that depends on the level. */
 static inline void kit_level(struct kit *k, int64_t level)
 {
     struct form_cluster form = {.cluster_id = SLICE("kit"), .level = level};
@@ -155,7 +157,7 @@ static inline enum error_code kit_topic(struct kit *k, const char *name, int32_t
     return KIT_RUN(k, create_topic, &c);
 }
 
-/* Partition 0 of `name` on these replicas, with this min.insync.replicas. */
+/* Creates topic `name` with one partition on these replicas, and with this min.insync.replicas. */
 static inline enum error_code kit_topic_on(struct kit *k, const char *name, const char *min_isr,
                                            const int32_t *replicas, int count)
 {
@@ -184,7 +186,7 @@ static inline const struct image_partition *kit_partition(struct kit *k, const c
     return p;
 }
 
-/* The leader's proposal with the epochs as they are. */
+/* The leader of partition 0 proposes this ISR, with the current epochs. */
 static inline enum error_code kit_isr(struct kit *k, const char *topic, const int32_t *isr,
                                       int count)
 {

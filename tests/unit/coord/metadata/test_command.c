@@ -1,4 +1,4 @@
-/* Commands, batches and entries to bytes and back; what comes broken is refused. */
+/* Encoding and decoding of commands, batches and entries. Malformed input is refused. */
 #include "metadata_kit.h"
 
 #include "proto/base/rng.h"
@@ -61,7 +61,7 @@ static void broken_batches_are_refused(void **state)
     struct slice whole = sample_batch(&bytes);
     assert_int_equal(command_batch_check(whole), ERR_NONE);
     for (size_t size = 0; size < whole.size; size++) {
-        uint8_t *copy = malloc(size + 1); /* exact, so that a sanitizer sees one byte too far */
+        uint8_t *copy = malloc(size + 1); /* cut to size, so a sanitizer sees any read past it */
         copy = realloc(copy, size ? size : 1);
         memcpy(copy, whole.data, size);
         assert_int_equal(command_batch_check(slice_of(copy, size)), ERR_INVALID_REQUEST);

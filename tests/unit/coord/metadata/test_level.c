@@ -1,4 +1,4 @@
-/* Two versions in one cluster: what may be told to whom. */
+/* Two versions in one cluster: which commands and brokers each level allows. */
 #include "metadata_kit.h"
 
 #include <errno.h>
@@ -58,7 +58,7 @@ static void a_broker_with_too_old_software_stays_out(void **state)
     kit_deinit(&k);
 }
 
-/* A field that we do not know changes what the command does for those who know it. */
+/* An unknown field would change what the command does on nodes that know the field. */
 static void a_command_with_an_unknown_field_is_refused(void **state)
 {
     (void)state;

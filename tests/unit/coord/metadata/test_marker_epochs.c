@@ -1,4 +1,5 @@
-/* What markers say of their coordinator grows, and has an end that harms nobody. */
+/* The coordinator epoch in transaction markers grows. Reaching its limit for a slot does no
+ * harm. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -28,7 +29,7 @@ static void a_slot_that_moved_is_above_all_before_and_counts_anew(void **state)
     while (!marker_epochs_lost(&m, 3, 7))
         lost++;
     assert_int_equal(lost, 4095);
-    assert_false(marker_epochs_lost(&m, 3, 7)); /* that is told once */
+    assert_false(marker_epochs_lost(&m, 3, 7)); /* the limit is reported only once */
     int32_t last = marker_epoch(&m, 3, 7);
     assert_true(marker_epoch(&m, 3, 8) > last);
     marker_epochs_lost(&m, 3, 8);

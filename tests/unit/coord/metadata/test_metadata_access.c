@@ -106,11 +106,11 @@ static void acls_are_a_sorted_set(void **state)
         assert_true(acl_compare(&all[i], &all[i + 1]) < 0);
     int64_t version = image_acls_version(kit_image(&k));
 
-    /* What is there already changes nothing. */
+    /* Creating ACLs that already exist changes nothing. */
     assert_int_equal(KIT_RUN(&k, create_acls, &(struct change_acls){acls, 2}), ERR_NONE);
     assert_int_equal(image_acls_version(kit_image(&k)), version);
 
-    /* Only the one that is named goes. */
+    /* Only the named ACL is deleted. */
     assert_int_equal(KIT_RUN(&k, delete_acls, &(struct change_acls){acls, 1}), ERR_NONE);
     assert_true(image_acls_version(kit_image(&k)) > version);
     assert_false(image_has_acl(kit_image(&k), &acls[0]));

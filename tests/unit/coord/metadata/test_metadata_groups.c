@@ -41,7 +41,7 @@ static void a_deposed_coordinator_is_refused(void **state)
 
 #define START_MS 1000
 
-/* A transaction of this producer that ends, and of which COMPLETE speaks. */
+/* Begins and ends a transaction of this producer. Returns the command that would complete it. */
 static struct complete_txn ending_txn(struct kit *k, const struct command_txn_producer *p)
 {
     struct command_txn_partition partition = {kit_image(k)->topics[0]->id, 0};
@@ -57,7 +57,7 @@ static struct complete_txn ending_txn(struct kit *k, const struct command_txn_pr
                                      kit_image(k)->slots[image_slot_of(p->transactional_id)].epoch};
 }
 
-/* An id whose coordinator dies: what that one said before comes late. */
+/* The coordinator of a transactional id dies, and the commands that it sent arrive late. */
 static void a_deposed_coordinator_begins_fills_and_ends_no_transaction(void **state)
 {
     (void)state;
@@ -87,8 +87,8 @@ static void a_deposed_coordinator_begins_fills_and_ends_no_transaction(void **st
     kit_deinit(&k);
 }
 
-/* What it has to say is true of a transaction before, which by another clock began at the same
- * time. */
+/* The late command is about an earlier transaction. By another node's clock, that one began at the
+ * same time as the current one. */
 static void a_deposed_coordinator_completes_no_transaction(void **state)
 {
     (void)state;
@@ -232,18 +232,18 @@ static void a_repeated_batch_answers_what_it_answered(void **state)
     assert_int_equal(command_value_int64(kit_value(&k)), 0);
     assert_int_equal(k.changes.list.count, 0);
     assert_int_equal(metadata_digest(k.m), digest);
-    allocate(&k, 1, 4); /* older still */
+    allocate(&k, 1, 4); /* an older sequence number */
     assert_int_equal(k.results.list.items[0].error_code, ERR_INVALID_REQUEST);
     allocate(&k, 1, 6);
     assert_int_equal(command_value_int64(kit_value(&k)), PRODUCER_ID_BLOCK);
-    allocate(&k, 2, 0); /* the process began anew */
+    allocate(&k, 2, 0); /* the process restarted */
     assert_int_equal(command_value_int64(kit_value(&k)), 2 * PRODUCER_ID_BLOCK);
-    allocate(&k, 1, 6); /* a late copy of one before is answered as it was */
+    allocate(&k, 1, 6); /* a late repeat from the former process gets its old answer */
     assert_int_equal(command_value_int64(kit_value(&k)), PRODUCER_ID_BLOCK);
-    allocate(&k, 3, 9); /* even the first that comes of it disturbs no other */
+    allocate(&k, 3, 9); /* the first batch of a third process does not disturb the others */
     allocate(&k, 2, 0);
     assert_int_equal(command_value_int64(kit_value(&k)), 2 * PRODUCER_ID_BLOCK);
-    for (int32_t life = 4; life < 8; life++) /* the oldest are forgotten, with their rows */
+    for (int32_t life = 4; life < 8; life++) /* the oldest streams and their rows are deleted */
         allocate(&k, life, 0);
     int forgotten = 0;
     FOR_EACH (c, k.changes.list.items, k.changes.list.count)
@@ -268,7 +268,7 @@ static void a_cluster_is_formed_once(void **state)
     kit_deinit(&k);
 }
 
-/* As the database does it: every row of one state machine into another. */
+/* Loads every row of one state machine into a new one, as the database does. */
 static struct metadata *reloaded(struct kit *k, struct slice stream)
 {
     const struct image *img = kit_image(k);

@@ -1,4 +1,4 @@
-/* A replica whose disk failed gives everything up. */
+/* A replica whose disk failed gives up its leadership and its place in the ISR. */
 #include "metadata_kit.h"
 
 static enum error_code failed(struct kit *k, int32_t node_id, int64_t epoch_more)
@@ -44,7 +44,7 @@ static void another_in_sync_leads_when_the_leader_lost_its_disk(void **unused)
     assert_int_equal(partition(&k)->leader_epoch, epoch + 1);
     assert_ids(partition(&k)->isr, partition(&k)->isr_count, 2, 3);
     int32_t seen = partition(&k)->partition_epoch;
-    assert_int_equal(failed(&k, 1, 0), ERR_NONE); /* known */
+    assert_int_equal(failed(&k, 1, 0), ERR_NONE); /* a repeated report changes nothing */
     assert_int_equal(partition(&k)->partition_epoch, seen);
     kit_deinit(&k);
 }
@@ -72,7 +72,7 @@ static void a_damaged_one_leaves_while_another_is_in_sync(void **unused)
     assert_int_equal(partition(&k)->leader, 2);
     assert_true(partition(&k)->leader_epoch > epoch);
     epoch = partition(&k)->leader_epoch;
-    /* A follower's, too, ends every fetch that is under way. */
+    /* Damage on a follower also raises the leader epoch, which ends every fetch in progress. */
     assert_int_equal(damaged(&k, 3), ERR_NONE);
     assert_true(partition(&k)->leader_epoch > epoch);
     assert_ids(partition(&k)->isr, partition(&k)->isr_count, 2);
@@ -90,7 +90,7 @@ static void the_last_in_sync_stays_without_leading(void **unused)
         assert_int_equal(failed(&k, id, 0), ERR_NONE);
     assert_int_equal(partition(&k)->leader, -1);
     assert_ids(partition(&k)->isr, partition(&k)->isr_count, 3);
-    /* Started again, with its disk repaired, it leads. */
+    /* Broker 3 restarts with a repaired disk, and leads. */
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
     assert_int_equal(kit_register(&k, 3, 2, -1, NULL), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
@@ -98,7 +98,7 @@ static void the_last_in_sync_stays_without_leading(void **unused)
     kit_deinit(&k);
 }
 
-/* Nor is it asked to lead again because it led last. */
+/* A failed replica is not elected again just because it was the last leader. */
 static void who_failed_is_not_remembered_as_the_last_leader(void **unused)
 {
     (void)unused;
@@ -173,7 +173,7 @@ static void lose_power(struct kit *k)
     assert_int_equal(KIT_FENCE(k, 2), ERR_NONE);
     assert_int_equal(KIT_FENCE(k, 1), ERR_NONE);
     assert_int_equal(kit_register(k, 3, 2, -1, NULL), ERR_NONE);
-    assert_int_equal(KIT_UNFENCE(k, 3), ERR_NONE); /* it was behind, and waits */
+    assert_int_equal(KIT_UNFENCE(k, 3), ERR_NONE); /* 3 was behind, so it must not lead */
     assert_int_equal(kit_register(k, 1, 2, -1, NULL), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(k, 1), ERR_NONE);
     assert_int_equal(partition(k)->leader, -1);
@@ -210,7 +210,7 @@ static void the_last_in_sync_waits_for_the_last_leader(void **unused)
         assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
         assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
         assert_int_equal(partition(&k)->leader, -1);
-        if (crash) /* again: then it is not waited for */
+        if (crash) /* broker 1 crashes again, so the partition stops waiting for it */
             assert_int_equal(kit_register(&k, 1, 4, -1, NULL), ERR_NONE);
         else
             assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
@@ -219,7 +219,7 @@ static void the_last_in_sync_waits_for_the_last_leader(void **unused)
     }
 }
 
-/* By hand it leads at once: what was committed is there. */
+/* A manual election makes the replica the leader at once. It has all committed records. */
 static void a_replica_that_waits_may_be_elected_by_hand(void **unused)
 {
     (void)unused;
@@ -235,7 +235,8 @@ static void a_replica_that_waits_may_be_elected_by_hand(void **unused)
     kit_deinit(&k);
 }
 
-/* The last leader is up first, leads, and proves it: then nobody needs to be remembered. */
+/* The last leader comes up first and leads. When its ISR is large enough again, the ELR is
+ * cleared. */
 static void the_last_leader_takes_over_with_the_last_in_sync_beside_it(void **unused)
 {
     (void)unused;
@@ -279,7 +280,7 @@ static void an_unclean_election_by_hand_passes_over_failed_replicas(void **unuse
     kit_deinit(&k);
 }
 
-/* Brokers come and go, and it is not asked to lead again and again. */
+/* The failed replica is not elected again each time another broker is fenced or unfenced. */
 static void a_failed_replica_does_not_lead_before_its_broker_registers_again(void **unused)
 {
     (void)unused;
@@ -288,7 +289,7 @@ static void a_failed_replica_does_not_lead_before_its_broker_registers_again(voi
     int32_t epoch = partition(&k)->partition_epoch;
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
-    assert_int_equal(failed(&k, 1, 0), ERR_NONE); /* known */
+    assert_int_equal(failed(&k, 1, 0), ERR_NONE); /* a repeated report changes nothing */
     assert_int_equal(partition(&k)->leader, -1);
     assert_int_equal(partition(&k)->partition_epoch, epoch);
     int64_t clean = image_find_broker(kit_image(&k), 1)->epoch;
@@ -300,7 +301,7 @@ static void a_failed_replica_does_not_lead_before_its_broker_registers_again(voi
     kit_deinit(&k);
 }
 
-/* Outside the ISR, too, so that clients are told. */
+/* A replica outside the ISR is marked offline, too, so that clients learn of it. */
 static void a_failed_replica_joins_no_isr_before_it_works_again(void **unused)
 {
     (void)unused;
@@ -314,7 +315,7 @@ static void a_failed_replica_joins_no_isr_before_it_works_again(void **unused)
     assert_int_equal(returned(&k, 2), ERR_NONE);
     assert_int_equal(partition(&k)->offline_count, 0);
     int32_t epoch = partition(&k)->partition_epoch;
-    assert_int_equal(returned(&k, 2), ERR_NONE); /* known */
+    assert_int_equal(returned(&k, 2), ERR_NONE); /* a repeated report changes nothing */
     assert_int_equal(partition(&k)->partition_epoch, epoch);
     assert_int_equal(kit_isr(&k, "t", IDS(1, 3, 2), 3), ERR_NONE);
     kit_deinit(&k);

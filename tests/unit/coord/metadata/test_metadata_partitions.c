@@ -1,4 +1,4 @@
-/* Who leads, who is in sync and who is eligible, when brokers come and go. */
+/* Leader, ISR and eligible leader replicas (ELR) when brokers come and go. */
 #include "metadata_kit.h"
 
 static void fencing_the_leader_elects_the_first_in_sync(void **state)
@@ -70,7 +70,7 @@ static void the_last_member_stays_in_sync_without_a_leader(void **state)
     kit_deinit(&k);
 }
 
-/* C07: followers die one by one, then the lone leader dies uncleanly: an eligible one leads. */
+/* C07: followers die one by one, then the leader dies uncleanly. An eligible replica leads. */
 static void an_eligible_replica_leads_after_the_last_leader_lost_its_tail(void **state)
 {
     (void)state;
@@ -82,7 +82,7 @@ static void an_eligible_replica_leads_after_the_last_leader_lost_its_tail(void *
     KIT_FENCE(&k, 3);
     const struct image_partition *p = kit_partition(&k, "t", 0);
     assert_ids(p->isr, p->isr_count, 1);
-    assert_ids(p->elr, p->elr_count, 3); /* 2 left while two remained */
+    assert_ids(p->elr, p->elr_count, 3); /* 2 left while the ISR stayed large enough */
     KIT_FENCE(&k, 1);
     int32_t epoch = kit_partition(&k, "t", 0)->leader_epoch;
     assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_NONE); /* unclean */
@@ -99,14 +99,14 @@ static void an_eligible_replica_leads_after_the_last_leader_lost_its_tail(void *
     kit_deinit(&k);
 }
 
-/* All lost power, in a cluster that does not remember last leaders yet: the last candidate is never
- * forgotten, and nobody has to allow an unclean election for it. */
+/* All brokers lose power, in a cluster that does not remember last leaders yet. The last candidate
+ * is never dropped, and it leads without an unclean election. */
 static void after_unclean_restarts_of_all_the_last_candidate_leads(void **state)
 {
     (void)state;
     for (int min_isr = 1; min_isr <= 2; min_isr++) {
         struct kit k;
-        int32_t last = min_isr == 1 ? 1 : 2; /* the lone leader; the eligible one beside it */
+        int32_t last = min_isr == 1 ? 1 : 2; /* 1: the last leader; 2: the eligible replica */
         kit_init(&k);
         kit_brokers(&k, 3);
         assert_int_equal(kit_topic_on(&k, "t", min_isr == 1 ? "1" : "2", IDS(1, 2, 3), 3),
@@ -118,7 +118,7 @@ static void after_unclean_restarts_of_all_the_last_candidate_leads(void **state)
         const struct image_partition *p = kit_partition(&k, "t", 0);
         assert_ids(p->isr, p->isr_count, last);
         assert_int_equal(p->elr_count, 0);
-        KIT_UNFENCE(&k, 3); /* it was behind when the others still went on */
+        KIT_UNFENCE(&k, 3); /* 3 fell behind while the others still accepted writes */
         KIT_UNFENCE(&k, 3 - last);
         assert_int_equal(kit_partition(&k, "t", 0)->leader, -1);
         KIT_UNFENCE(&k, last);
@@ -129,7 +129,8 @@ static void after_unclean_restarts_of_all_the_last_candidate_leads(void **state)
 
 enum last_leader { LAST_RETURNS, LAST_HAS_A_NEW_DISK, LAST_IS_UNREGISTERED };
 
-/* All lost power; 1 led last, with 2 eligible beside it. Who leads, as Apache Kafka does it? */
+/* All brokers lose power. Broker 1 was the last leader and broker 2 was eligible. Checks that
+ * broker `right` leads afterwards, as in Apache Kafka. */
 static void all_restart_uncleanly(int level, enum last_leader last, int32_t right)
 {
     struct kit k;
@@ -138,7 +139,7 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
     kit_brokers(&k, 3);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
     KIT_FENCE(&k, 3), KIT_FENCE(&k, 2);
-    assert_int_equal(kit_partition(&k, "t", 0)->last_known_leader, -1); /* it leads */
+    assert_int_equal(kit_partition(&k, "t", 0)->last_known_leader, -1); /* there is a leader */
     KIT_FENCE(&k, 1);
     assert_int_equal(kit_partition(&k, "t", 0)->last_known_leader, 1);
     assert_int_equal(
@@ -148,7 +149,7 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
                                                      .new_disk = last == LAST_HAS_A_NEW_DISK}),
         ERR_NONE);
     const struct image_partition *p = kit_partition(&k, "t", 0);
-    assert_ids(p->isr, p->isr_count, 2); /* as long as it may have kept everything */
+    assert_ids(p->isr, p->isr_count, 2); /* 2 stays as long as it may have all records */
     assert_int_equal(p->last_known_leader, last == LAST_HAS_A_NEW_DISK ? -1 : 1);
     int32_t epoch = p->leader_epoch;
     if (last == LAST_IS_UNREGISTERED)
@@ -158,7 +159,7 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
     p = kit_partition(&k, "t", 0);
     assert_ids(p->isr, p->isr_count, right);
     if (level >= LEVEL_OFFLINE_REPLICAS && last == LAST_RETURNS)
-        assert_ids(p->elr, p->elr_count, 2); /* it waits, in case that 1 cannot lead */
+        assert_ids(p->elr, p->elr_count, 2); /* 2 stays eligible in case 1 cannot lead */
     else
         assert_int_equal(p->elr_count, 0);
     assert_true(p->leader_epoch > epoch);
@@ -236,7 +237,7 @@ static void controlled_shutdown_hands_over_what_it_can(void **state)
     assert_int_equal(kit_topic_on(&k, "alone", "1", IDS(1), 1), ERR_NONE);
     assert_int_equal(KIT_SHUTDOWN(&k, 1), ERR_NONE);
     assert_int_equal(kit_partition(&k, "t", 0)->leader, 2);
-    assert_int_equal(kit_partition(&k, "alone", 0)->leader, 1); /* until it is gone */
+    assert_int_equal(kit_partition(&k, "alone", 0)->leader, 1); /* until broker 1 is fenced */
     assert_int_equal(kit_isr(&k, "t", IDS(2, 1), 2), ERR_INELIGIBLE_REPLICA);
     FOR_EACH (slot, kit_image(&k)->slots, COORDINATOR_SLOTS)
         assert_int_equal(slot->node_id, 2);
@@ -274,7 +275,8 @@ static void alter_partition_compares_before_it_sets(void **state)
     c = good, c.partition_epoch = -1;
     assert_int_equal(KIT_RUN(&k, alter_partition, &c), ERR_INVALID_UPDATE_VERSION);
     c = good, c.isr = isr + 1;
-    assert_int_equal(KIT_RUN(&k, alter_partition, &c), ERR_INVALID_REQUEST); /* without leader */
+    /* The proposed ISR lacks the leader. */
+    assert_int_equal(KIT_RUN(&k, alter_partition, &c), ERR_INVALID_REQUEST);
     c = good, c.isr_count = 0;
     assert_int_equal(KIT_RUN(&k, alter_partition, &c), ERR_INVALID_REQUEST);
     isr[1].broker_epoch = 77; /* KIP-903 */
@@ -330,12 +332,12 @@ static void unclean_election_only_where_allowed(void **state)
     const struct image_partition *p = kit_partition(&k, "t", 0);
     assert_int_equal(p->leader, 2);
     assert_ids(p->isr, p->isr_count, 2);
-    assert_int_equal(p->elr_count, 0); /* what 1 has and 2 has not is given up */
+    assert_int_equal(p->elr_count, 0); /* records that only 1 has are given up */
     kit_deinit(&k);
 }
 
-/* A node that stopped cleanly keeps its place, whatever a former process of it said before it
- * died. */
+/* A node that stopped cleanly keeps its place, even if a registration from one of its dead former
+ * processes arrives late. */
 static void a_late_registration_of_a_former_process_is_refused(void **state)
 {
     (void)state;
@@ -355,7 +357,7 @@ static void a_late_registration_of_a_former_process_is_refused(void **state)
     assert_int_equal(KIT_RUN(&k, register_broker, &r), ERR_STALE_BROKER_EPOCH);
     r.former_epoch = image_find_broker(kit_image(&k), 1)->epoch;
     assert_int_equal(KIT_RUN(&k, register_broker, &r), ERR_NONE);
-    r.incarnation = kit_uuid('b', 3001); /* as long waiting as the one before */
+    r.incarnation = kit_uuid('b', 3001); /* another process with the same former epoch */
     assert_int_equal(KIT_RUN(&k, register_broker, &r), ERR_STALE_BROKER_EPOCH);
     kit_deinit(&k);
 }
@@ -368,7 +370,7 @@ static void a_live_incarnation_guards_its_id(void **state)
     kit_brokers(&k, 1);
     int64_t epoch = image_find_broker(kit_image(&k), 1)->epoch;
     assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_DUPLICATE_BROKER_REGISTRATION);
-    assert_int_equal(kit_register(&k, 1, 1, -1, NULL), ERR_NONE); /* itself again */
+    assert_int_equal(kit_register(&k, 1, 1, -1, NULL), ERR_NONE); /* the same incarnation */
     assert_int_equal(command_value_int64(kit_value(&k)), epoch);
     KIT_FENCE(&k, 1);
     assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_NONE);

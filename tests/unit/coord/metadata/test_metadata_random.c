@@ -1,6 +1,6 @@
 /*
- * Random commands on two state machines, one of which is read (images are held) all the time: both
- * must come to the same state, and what has to hold does after every command.
+ * Random commands are applied to two state machines. Images of one of them are held all the time.
+ * Both must reach the same state, and the invariants must hold after every command.
  */
 #include "access_kit.h"
 #include "coord/image/image_diff.h"
@@ -17,7 +17,7 @@ struct world {
     struct kit a;
     struct kit b;
     struct rng rng;
-    struct image *held[4]; /* of a: makes it copy */
+    struct image *held[4]; /* images of `a`; holding them forces it to copy */
     struct image *before;
     int life;
 };
@@ -137,8 +137,8 @@ static void put_replica_failed(struct world *w, struct buffer *out)
         c = (struct replica_failed){.node_id = b->node_id, .broker_epoch = b->epoch};
     if (t != NULL)
         c.partition = (int32_t)rng_below(&w->rng, (uint64_t)t->partitions_count);
-    /* Where it is not known as offline, the last one stays without a leader, which the rules below
-     * call a fault. */
+    /* Below LEVEL_OFFLINE_REPLICAS a failed replica is not marked offline. If it is the last one in
+     * the ISR, the partition has no leader, and check_partition() would call that a fault. */
     bool known = level_of(kit_image(&w->a)) >= LEVEL_OFFLINE_REPLICAS;
     if (t != NULL && (known || t->partitions[c.partition].isr_count > 1))
         c.topic_id = t->id;
@@ -295,7 +295,7 @@ static void check_partition(const struct image *img, const struct image_partitio
     for (int i = 0; i < p->isr_count; i++) {
         bool active = image_replica_able(img, p, p->isr[i]);
         assert_false(p->leader < 0 && active);
-        /* Who is not active stays in sync only where nobody active is. */
+        /* An inactive replica stays in the ISR only if there is no active leader. */
         assert_true(active || leader == NULL || leader->shutting_down);
     }
     assert_false(p->awaits_leader && (p->leader >= 0 || p->elr_count == 0));
@@ -303,7 +303,7 @@ static void check_partition(const struct image *img, const struct image_partitio
         assert_false(image_replica_able(img, p, p->elr[i]));
 }
 
-/* Epochs only grow, and grow whenever what they stand for changed. */
+/* Epochs never decrease. They grow whenever the state that they cover changes. */
 static void check_step(const struct image_partition *old, const struct image_partition *new)
 {
     assert_true(new->leader_epoch >= old->leader_epoch);
@@ -327,7 +327,7 @@ static void check_slots(const struct image *before, const struct image *img)
     }
 }
 
-/* A node that has read a snapshot counts anew, and has to place replicas as the others do. */
+/* A node that has read a snapshot counts again. It must place replicas as the other nodes do. */
 static void check_counts(const struct placement_counts *kept, const struct image *img)
 {
     struct placement_counts rest = {.partitions = kept->partitions};

@@ -1,4 +1,4 @@
-/* Partitions that move, and the settings of brokers, groups and clients. */
+/* Partition reassignments, and the settings of brokers, groups and clients. */
 #include "metadata_kit.h"
 
 #include "coord/image/image_resources.h"
@@ -84,7 +84,7 @@ static void cancelling_goes_back(void **state)
     kit_deinit(&k);
 }
 
-/* Only those that were added are in sync: the old ones cannot take over without losing records. */
+/* Only an added replica is in sync, so the old replicas cannot take over without losing records. */
 static void a_move_is_not_cancelled_onto_replicas_out_of_sync(void **state)
 {
     (void)state;
@@ -130,7 +130,8 @@ static void another_target_replaces_the_first(void **state)
     kit_deinit(&k);
 }
 
-/* 3 is no new replica of the second move, but has nothing yet; 2 would go, who has all. */
+/* Broker 3 is not a new replica in the second move, but it has no records yet. Broker 2 has all
+ * records, so it must stay until 3 is in sync. */
 static void a_move_that_replaces_another_waits_for_its_replicas(void **state)
 {
     (void)state;
@@ -194,7 +195,7 @@ static void resources_keep_what_is_set_on_them(void **state)
     assert_true(slice_is_null(image_broker_config(kit_image(&k), 2, SLICE("log.retention.ms"))));
     assert_int_equal(KIT_RUN(&k, alter_resource, &(struct alter_resource){.kind = RESOURCE_QUOTA}),
                      ERR_INVALID_REQUEST);
-    assert_int_equal(k.changes.list.count, 1); /* the refused command's stream only */
+    assert_int_equal(k.changes.list.count, 1); /* only the row of the command's stream */
 
     assert_int_equal(set(&k, RESOURCE_QUOTA, "g", SLICE("anything"), SLICE_NULL), ERR_NONE);
     assert_null(image_find_resource(kit_image(&k), RESOURCE_QUOTA, SLICE("g")));

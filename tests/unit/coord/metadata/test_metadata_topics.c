@@ -34,7 +34,7 @@ static void names_follow_the_rules(void **state)
     assert_int_equal(kit_topic(&k, "c.x_y.", 1, 1), ERR_INVALID_TOPIC_EXCEPTION);
     assert_int_equal(kit_topic(&k, "c.x", 1, 1), ERR_TOPIC_ALREADY_EXISTS);
     assert_int_equal(kit_topic(&k, "__cluster_metadata", 1, 1), ERR_INVALID_REQUEST);
-    assert_true(kit_value(&k).size > 0); /* says why */
+    assert_true(kit_value(&k).size > 0); /* the value gives the reason */
     kit_deinit(&k);
 }
 
@@ -78,7 +78,7 @@ static void a_fenced_broker_gets_replicas_but_no_leadership(void **state)
         assert_int_equal(p->isr_count, 2);
         assert_int_equal(p->leader, p->replicas[0]);
     }
-    assert_int_equal(kit_topic(&k, "u", 6, 2), ERR_NONE); /* enough others */
+    assert_int_equal(kit_topic(&k, "u", 6, 2), ERR_NONE); /* there are enough unfenced brokers */
     for (int32_t i = 0; i < 6; i++)
         assert_int_equal(kit_partition(&k, "u", i)->isr_count, 2);
     kit_deinit(&k);
@@ -94,7 +94,8 @@ static void manual_assignments_are_taken_or_refused(void **state)
     struct command_assignment as[2] = {{1, ids[1], 2}, {0, ids[0], 2}};
     struct create_topic c = topic("t");
     c.assignments = as, c.assignments_count = 2;
-    assert_int_equal(KIT_RUN(&k, create_topic, &c), ERR_INVALID_REQUEST); /* and counts */
+    /* Assignments and counts must not both be given. */
+    assert_int_equal(KIT_RUN(&k, create_topic, &c), ERR_INVALID_REQUEST);
     c.partitions = -1, c.replication_factor = -1;
     as[0].partition_index = 2;
     assert_int_equal(KIT_RUN(&k, create_topic, &c), ERR_INVALID_REPLICA_ASSIGNMENT);
@@ -188,7 +189,7 @@ static void a_topic_made_anew_has_another_id(void **state)
     assert_int_equal(KIT_RUN(&k, delete_topic, &d), ERR_UNKNOWN_TOPIC_ID);
     assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_NONE);
     assert_null(image_find_topic_by_id(kit_image(&k), d.topic_id));
-    assert_non_null(image_find_topic(old, SLICE("t"))); /* a reader's image stays */
+    assert_non_null(image_find_topic(old, SLICE("t"))); /* a reader's image does not change */
     image_unref(old);
     kit_deinit(&k);
 }
@@ -270,7 +271,7 @@ static void a_value_comes_from_the_nearest_layer(void **state)
     struct alter_configs c = {.ops = &op, .ops_count = 1};
     assert_int_equal(KIT_RUN(&k, alter_configs, &c), ERR_NONE);
     struct command_config_op own = {SLICE("log.retention.ms"), CONFIG_SET, SLICE("98")};
-    struct alter_resource r = {4, SLICE("1"), false, &own, 1}; /* a broker's own */
+    struct alter_resource r = {4, SLICE("1"), false, &own, 1}; /* a setting of broker 1 */
     assert_int_equal(KIT_RUN(&k, alter_resource, &r), ERR_NONE);
     assert_int_equal(alter(&k, "retention.ms", CONFIG_SET, "11"), ERR_NONE);
     img = kit_image(&k);

@@ -1,4 +1,4 @@
-/* What is said of a partition without a leader: who has it, and what would bring it back. */
+/* Reports on a partition without a leader: which brokers have it, and what would bring it back. */
 #include "metadata_kit.h"
 
 #include "coord/image/offline.h"
@@ -52,7 +52,8 @@ static void the_last_in_sync_or_an_unclean_election(void **unused)
     kit_deinit(&k);
 }
 
-/* Each report that is due is made, until the controller knows: how many there were. */
+/* Applies each report that is due until the metadata knows the replica's state. Returns the number
+ * of reports. */
 static int reports_made(struct kit *k, int32_t node_id, bool works)
 {
     int count = 0;
@@ -70,7 +71,7 @@ static int reports_made(struct kit *k, int32_t node_id, bool works)
     return count;
 }
 
-/* In a cluster of an earlier level, too, where the metadata has no place for it. */
+/* This also holds at earlier levels, where the metadata cannot record that a replica is offline. */
 static void a_failed_replica_is_reported_once(void **unused)
 {
     (void)unused;
@@ -84,7 +85,7 @@ static void a_failed_replica_is_reported_once(void **unused)
         for (int32_t id = 1; id <= 3; id++)
             assert_int_equal(reports_made(&k, id, false), 1);
         assert_int_equal(kit_partition(&k, "t", 0)->leader, -1);
-        /* Brokers come and go: one report each time at most. */
+        /* When another broker is fenced, at most one more report follows. */
         assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
         assert_true(reports_made(&k, 3, false) <= 1);
         assert_int_equal(kit_partition(&k, "t", 0)->leader, -1);

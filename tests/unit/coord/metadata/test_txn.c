@@ -117,7 +117,7 @@ static void who_wants_another_epoch_in_its_own_transaction_gets_the_next_one(voi
         assert_int_equal(out.producer_id, 1000 + i);
         assert_int_equal(out.epoch, 1 - i);
         add(t, 0);
-        init(t, -1, -1); /* somebody else */
+        init(t, -1, -1); /* another producer takes over the transactional id */
         complete(t, t->producer_id, t->epoch);
         assert_int_equal(init(t, 1000 + i, (int16_t)(1 - i)).error_code, ERR_PRODUCER_FENCED);
         txn_free(t);
@@ -133,7 +133,7 @@ static void producer_that_continues_is_known_by_its_epoch(void **state)
     assert_int_equal(out.epoch, 1);
     out = init(t, 1000, 0); /* the answer was lost */
     assert_int_equal(out.epoch, 1);
-    init(t, -1, -1); /* somebody else */
+    init(t, -1, -1); /* another producer takes over the transactional id */
     assert_int_equal(init(t, 1000, 1).error_code, ERR_PRODUCER_FENCED);
     assert_int_equal(init(t, 1000, 0).error_code, ERR_PRODUCER_FENCED);
     assert_int_equal(init(t, 77, 2).error_code, ERR_PRODUCER_FENCED);
@@ -184,7 +184,7 @@ static void version_two_raises_the_epoch_and_late_ends_change_nothing(void **sta
     assert_int_equal(out.offsets, TXN_OFFSETS_DROP);
     assert_int_equal(out.epoch, 2);
     complete(t, 1000, 2);
-    out = end(t, 1000, 2, false, 2); /* nothing was written: done at once, with its own epoch */
+    out = end(t, 1000, 2, false, 2); /* an empty transaction ends at once, with a new epoch */
     assert_int_equal(out.epoch, 3);
     assert_int_equal(t->state, TXN_COMPLETE_ABORT);
     txn_free(t);
@@ -200,7 +200,7 @@ static void epochs_that_are_used_up_bring_a_new_producer_id(void **state)
     struct txn_answer out = end(t, 1000, INT16_MAX - 1, true, 2);
     assert_int_equal(out.producer_id, 1001);
     assert_int_equal(out.epoch, 0);
-    assert_int_equal(t->producer_id, 1000); /* the markers' */
+    assert_int_equal(t->producer_id, 1000); /* the markers still use the old id */
     assert_int_equal(t->epoch, INT16_MAX);
     assert_int_equal(complete(t, 1000, INT16_MAX).error_code, ERR_NONE);
     assert_int_equal(t->producer_id, 1001);
@@ -260,9 +260,9 @@ static void after_a_timeout_of_the_last_epoch_the_producer_goes_on_with_the_next
     assert_int_equal(out.error_code, ERR_NONE);
     assert_int_equal(out.producer_id, 1001);
     assert_int_equal(out.epoch, 0);
-    init(t, -1, -1); /* somebody else */
+    init(t, -1, -1); /* another producer takes over the transactional id */
     assert_int_equal(init(t, 1000, INT16_MAX - 1).error_code, ERR_PRODUCER_FENCED);
-    t->epoch = INT16_MAX - 1; /* of the next id: its owner is another one */
+    t->epoch = INT16_MAX - 1; /* the same epoch, but of the new id and another producer */
     assert_int_equal(init(t, 1000, INT16_MAX - 1).error_code, ERR_PRODUCER_FENCED);
     txn_free(t);
 }
@@ -295,7 +295,7 @@ static void epochs_that_no_producer_may_have_are_not_given_out_again(void **stat
 {
     (void)state;
     for (int commit = 0; commit < 2; commit++) {
-        struct txn *t = with_epoch(INT16_MAX); /* a client has it already */
+        struct txn *t = with_epoch(INT16_MAX); /* a client already has this epoch */
         struct txn_answer out = end(t, 1000, INT16_MAX, commit, 2);
         assert_int_equal(out.producer_id, 1001);
         assert_int_equal(out.epoch, 0);
@@ -307,7 +307,7 @@ static void epochs_that_no_producer_may_have_are_not_given_out_again(void **stat
         assert_int_equal(out.epoch, 0);
         txn_free(t);
     }
-    /* What timed out and was complete before the cluster's level was raised. */
+    /* The transaction timed out and was completed before the cluster's level was raised. */
     for (int asks_init = 0; asks_init < 2; asks_init++) {
         struct txn *t = with_epoch(INT16_MAX - 1);
         ids.renews = false;

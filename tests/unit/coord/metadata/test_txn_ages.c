@@ -1,4 +1,4 @@
-/* How old a transaction is does not depend on the clock of whoever began it. */
+/* The age of a transaction does not depend on the clock of the node that began it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Who votes: no step leaves the quorum with less than it had. */
+/* Which nodes are voters. No step leaves the quorum weaker than it was. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,7 +31,8 @@ static void expect(struct voters_change c, enum voters_step step, int32_t node_i
     assert_int_equal(c.member != NULL ? c.member->node_id : -1, node_id);
 }
 
-/* The majority of the three could not take in the standby if another one died meanwhile. */
+/* The dead voter is demoted first, because a majority of the voters must be able to decide at each
+ * step. */
 static void dead_voter_loses_its_vote_before_another_gets_one(void **state)
 {
     (void)state;
@@ -45,7 +46,7 @@ static void dead_voter_loses_its_vote_before_another_gets_one(void **state)
     m[1].voter = false;
     expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
     m[3].voter = true;
-    m[1].silent_ms = 0; /* it comes back, and stands by */
+    m[1].silent_ms = 0; /* the node comes back and stays a standby */
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
@@ -73,7 +74,7 @@ static void drained_voter_is_replaced_first_and_hands_its_leadership_over(void *
     m[0].voter = false;
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
     m[0].gone = true;
-    expect(next(m, 4, 3), VOTERS_SETTLED, -1); /* it runs */
+    expect(next(m, 4, 3), VOTERS_SETTLED, -1); /* the node still runs */
     m[0].silent_ms = SILENT_MS;
     expect(next(m, 4, 3), VOTERS_FORGET, 1);
 }
@@ -89,7 +90,7 @@ static void more_and_fewer_one_at_a_time(void **state)
     m[4].voter = true;
     expect(next(m, 5, 5), VOTERS_SETTLED, -1);
     expect(next(m, 5, 3), VOTERS_DEMOTE, 5);
-    m[0].silent_ms = 5000; /* rather one that is not there */
+    m[0].silent_ms = 5000; /* a silent voter is demoted first */
     expect(next(m, 5, 3), VOTERS_DEMOTE, 1);
 }
 

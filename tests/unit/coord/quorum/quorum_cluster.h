@@ -1,6 +1,7 @@
 /*
- * Quorums of one process for tests: temporary folders, own ports, forwarding wired from one to the
- * other. Every node's quorum runs on its own thread; the test's thread starts and stops them.
+ * A quorum of several nodes in one test process. The nodes have temporary folders and their own
+ * ports, and forward batches by direct calls. Each node's quorum runs on its own thread. The test's
+ * thread starts and stops them.
  */
 #pragma once
 
@@ -26,7 +27,7 @@ struct cluster_node {
     int32_t id;
     char dir[96];
     struct sockaddr_in socket_address;
-    char address[32]; /* the same as text */
+    char address[32]; /* socket_address as text */
     struct quorum *q; /* guarded by cluster.lock */
     int starts;       /* guarded by cluster.lock */
 };
@@ -36,14 +37,14 @@ struct cluster {
     struct mutex lock;
     struct cluster_node nodes[NODES];
     struct quorum_voter voters[3];
-    atomic_int drop_answers; /* of so many forwarded batches the fate stays unknown */
-    atomic_int cut_off;      /* what this node forwards is lost; -1: none */
+    atomic_int drop_answers; /* number of forwarded batches whose answers are dropped */
+    atomic_int cut_off;      /* the node whose forwarded batches are lost; -1: none */
     atomic_llong cut_from;   /* from this sequence on */
     atomic_llong lost;       /* the last sequence that was lost */
     atomic_int adopted;
-    int snapshot_threshold;             /* of nodes that start */
-    int heartbeat_ms;                   /* likewise; elections take four of them */
-    const struct image_config *configs; /* likewise: of a new cluster */
+    int snapshot_threshold;             /* for nodes that start from now on */
+    int heartbeat_ms;                   /* likewise; the election timeout is four heartbeats */
+    const struct image_config *configs; /* likewise; the settings of a new cluster */
     int configs_count;
 };
 
@@ -53,8 +54,8 @@ struct forwarded {
     int64_t sequence;
 };
 
-/* The host is this process's alone, so that nobody else takes its ports, not even while their nodes
- * are down: on 127.0.0.1 they would go to anybody's connection. */
+/* Each test process has its own loopback address, so no other process takes its ports while its
+ * nodes are down. On 127.0.0.1, any outgoing connection could take them. */
 static inline struct sockaddr_in own_address(void)
 {
     static uint16_t port = 10000;
@@ -108,7 +109,7 @@ static inline void adopt(void *arg, int fd)
 {
     struct cluster_node *n = arg;
     char byte;
-    CHECK(recv(fd, &byte, 1, 0) == 1 && byte == 'K'); /* nothing was read from it */
+    CHECK(recv(fd, &byte, 1, 0) == 1 && byte == 'K'); /* the quorum consumed no bytes */
     atomic_fetch_add(&n->c->adopted, 1);
     close(fd);
 }
@@ -192,7 +193,7 @@ static inline void cluster_deinit(struct cluster *c)
     mutex_deinit(&c->lock);
 }
 
-/* The leader among the running nodes that the others know, too; -1 after WAIT_MS. */
+/* Waits until all running nodes agree on a leader, and returns it. Returns -1 after WAIT_MS. */
 static inline int cluster_leader(struct cluster *c)
 {
     for (int64_t end = clock_monotonic_ms() + WAIT_MS; clock_monotonic_ms() < end; usleep(2000)) {
@@ -254,7 +255,7 @@ static inline void waiter_wait(struct waiter *w)
     pthread_mutex_unlock(&w->lock);
 }
 
-/* Submits the command so many times through this node, and waits for all answers. */
+/* Submits the command `count` times through this node, and waits for all answers. */
 static inline struct waiter submit_many(struct cluster_node *n, const struct buffer *command,
                                         int64_t timeout_ms, int count)
 {
@@ -266,8 +267,8 @@ static inline struct waiter submit_many(struct cluster_node *n, const struct buf
     return w;
 }
 
-/* Allocates `count` blocks of producer ids through this node: numbers that must neither repeat nor
- * skip. The last one, or -1. */
+/* Allocates `count` blocks of producer ids through this node. Tests use them as numbers that must
+ * neither repeat nor skip. Returns the first id of the last block, or -1. */
 static inline int64_t allocate_many(struct cluster_node *n, int count)
 {
     struct buffer command = {0};

@@ -1,4 +1,4 @@
-/* In which order the addresses of a name are tried, and what a listener without a host is. */
+/* The order in which the addresses of a name are tried, and listeners without a host. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -53,7 +53,7 @@ static void the_next_attempt_begins_where_the_last_one_was_told(void **unused)
     expect(&a, 2, 3, 1);
     addresses_begin_at(&a, &known.items[0]);
     expect(&a, 1, 2, 3);
-    addresses_begin_at(&a, &gone); /* the name has others now */
+    addresses_begin_at(&a, &gone); /* the name no longer has this address */
     expect(&a, 1, 2, 3);
 }
 
@@ -80,10 +80,10 @@ static int port_of(int fd)
     struct sockaddr_storage own;
     socklen_t size = sizeof(own);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&own, &size), 0);
-    return ntohs(((struct sockaddr_in6 *)&own)->sin6_port); /* where an IPv4 one has it, too */
+    return ntohs(((struct sockaddr_in6 *)&own)->sin6_port); /* same offset as in sockaddr_in */
 }
 
-/* 0 or -1, as connect() */
+/* Returns 0 or -1, like connect(). */
 static int reach(const char *host, int port)
 {
     char text[8];

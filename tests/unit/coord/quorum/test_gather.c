@@ -7,7 +7,7 @@
 
 #include "coord/quorum/gather.h"
 
-/* An entry of as many batches as wait; it takes 1 ms. */
+/* Writes one entry with all waiting batches. The write takes 1 ms. */
 static void entry(struct gather *g, int64_t now_ms)
 {
     assert_int_equal(gather_pause_ms(g, now_ms), 0);

@@ -1,4 +1,4 @@
-/* Whether a leader is sure of itself. */
+/* Whether a leader of the quorum is certain that it still leads. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 
 #define ELECTION 250
 
-/* One that a majority answered at 1000, and whose entry was committed then. */
+/* A leader that a majority answered at time 1000, and whose entry was committed then. */
 static struct pulse sure_leader(void)
 {
     struct pulse p;
@@ -58,7 +58,7 @@ static void after_a_pause_only_a_later_entry_confirms(void **state)
     /* libraft read answers that had waited in the sockets. */
     pulse_turn(&p, 1000 + 2 * ELECTION, 1000 + ELECTION);
     assert_false(pulse_is_sure(&p, 1000 + ELECTION));
-    pulse_confirmed(&p, before); /* proposed before the pause: it proves nothing */
+    pulse_confirmed(&p, before); /* the entry was proposed before the pause and proves nothing */
     assert_false(pulse_is_sure(&p, 1000 + ELECTION));
     pulse_confirmed(&p, p.stalls);
     assert_true(pulse_is_sure(&p, 1000 + ELECTION));

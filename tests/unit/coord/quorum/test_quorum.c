@@ -1,4 +1,5 @@
-/* Three voters and a standby in one process: form, submit anywhere, lose, come back. */
+/* Three voters and a standby in one process: forming the quorum, submitting on any node, losing
+ * nodes and restarting them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -134,7 +135,8 @@ static void the_first_command_after_a_pause_does_not_wait_for_a_heartbeat(void *
     int leader = cluster_leader(&c);
     assert_true(leader >= 0);
     for (int i = 0; i < COUNT; i++) {
-        usleep((useconds_t)(c.heartbeat_ms * 3300)); /* three without entries, one is far away */
+        /* Three heartbeats without entries pass, and the next one is not due soon. */
+        usleep((useconds_t)(c.heartbeat_ms * 3300));
         int64_t began_ms = clock_monotonic_ms();
         allocate(&c.nodes[leader]);
         waited_ms += clock_monotonic_ms() - began_ms;
@@ -156,7 +158,7 @@ static void a_new_cluster_begins_with_the_settings_of_its_first_node(void **unus
     assert_true(cluster_leader(&c) >= 0);
     assert_int_equal(allocate(&c.nodes[1]), 0);
     struct image *img = quorum_image(c.nodes[1].q);
-    /* The cluster may have raised its own level by now, which is among them, too. */
+    /* The cluster may have raised its level by now. The level is one of these settings, too. */
     assert_true(slice_equals_text(
         configs_find(img->broker_configs, img->broker_configs_count, configs[0].name), "2"));
     image_unref(img);
@@ -216,7 +218,7 @@ static void a_command_that_timed_out_does_not_happen_after_later_ones(void **unu
     cluster_deinit(&c);
 }
 
-/* What is submitted while a batch is under way travels in the next one together. */
+/* Commands that are submitted while a batch is in flight go into the next batch together. */
 static void a_command_that_is_awaited_happens_without_those_that_timed_out(void **unused)
 {
     (void)unused;
@@ -341,8 +343,8 @@ static void snapshots_carry_restarts_laggards_and_new_members(void **unused)
     for (int i = 0; i < 150; i++, expected += PRODUCER_ID_BLOCK)
         assert_int_equal(allocate(n), expected);
     assert_true(has_snapshot(n));
-    assert_int_equal(node_start(laggard), 0); /* behind the log: the leader sends its snapshot */
-    assert_int_equal(node_start(&c.nodes[3]), 0); /* so it does to a new member */
+    assert_int_equal(node_start(laggard), 0);     /* too far behind, so it gets a snapshot */
+    assert_int_equal(node_start(&c.nodes[3]), 0); /* a new member gets a snapshot, too */
     wait_applied(laggard, applied(n));
     wait_applied(&c.nodes[3], applied(n));
     for (int i = 0; i < 100; i++, expected += PRODUCER_ID_BLOCK)
@@ -363,7 +365,7 @@ static void wait_voter(struct cluster *c, int leader, int32_t node_id)
     for (int64_t end = clock_monotonic_ms() + WAIT_MS; clock_monotonic_ms() < end; usleep(20000)) {
         if (marker_read(dir, &m) != 0 || m.raft_id >> 32 == 0)
             continue;
-        /* With it and the leader alone there is a majority only if it votes. */
+        /* With the third node stopped, there is a majority only if this node votes. */
         struct cluster_node *third = &c->nodes[3 - leader - node_id];
         usleep(1000 * 1000);
         node_stop(third, true);
@@ -405,7 +407,7 @@ static void strangers_go_to_the_broker_or_away(void **unused)
         const char *text = i == 0 ? "Kafka would say something" : "MRQ1\377\377 and noise";
         assert_true(send(fd, text, strlen(text), 0) > 0);
         char byte;
-        assert_true(recv(fd, &byte, 1, 0) <= 0); /* closed */
+        assert_true(recv(fd, &byte, 1, 0) <= 0); /* the node closed the connection */
         close(fd);
     }
     assert_int_equal(atomic_load(&c.adopted), 1);

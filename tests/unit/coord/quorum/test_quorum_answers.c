@@ -1,4 +1,4 @@
-/* Which cluster a node joins is what others say, not who says it last. */
+/* The answers of the other nodes decide which cluster a node joins. Their order does not matter. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
 #include "coord/quorum/quorum_answers.h"
@@ -15,7 +15,7 @@ static struct transport_answer answer(enum join_status status, const char *clust
 
 #define FORMED(cluster, restored, leader) answer(STATUS_FORMED, cluster, restored, leader)
 
-/* In each order that turning and mirroring the list gives. */
+/* Checks the result for every rotation of the list, forwards and backwards. */
 static void expect(const struct transport_answer *list, size_t count, const char *own,
                    uint64_t own_restored, const struct quorum_side *wanted)
 {

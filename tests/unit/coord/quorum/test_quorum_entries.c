@@ -1,4 +1,5 @@
-/* What libraft is given of a leader's messages: it takes more than one kind of them wrongly. */
+/* How a leader's messages are changed before libraft gets them. libraft handles several kinds of
+ * them wrongly. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +11,7 @@
 
 #define PARTS_MAX 4
 
-/* As libraft gets them; it frees the entries. */
+/* The messages as libraft would get them. take() frees their entries, as libraft does. */
 static struct raft_append_entries parts[PARTS_MAX];
 static char first_bytes[PARTS_MAX];
 static int parts_count;
@@ -28,7 +29,7 @@ static void take(struct raft_io *io, struct raft_message *message)
     }
 }
 
-/* A node with all up to `snapshot` in its snapshot of term 2, and all up to `commit` committed. */
+/* A node whose snapshot (term 2) ends at index `snapshot`, and whose commit index is `commit`. */
 static struct quorum *node_at(raft_index snapshot, raft_index commit)
 {
     struct quorum *q = mem_zalloc(sizeof(*q));
@@ -40,7 +41,7 @@ static struct quorum *node_at(raft_index snapshot, raft_index commit)
     return q;
 }
 
-/* Entries of term 2 behind `prev`; each has its index as its byte. */
+/* Delivers `count` entries of term 2 after index `prev`. Each has its index as its only byte. */
 static void receive(struct quorum *q, raft_index prev, unsigned count, raft_index change,
                     raft_index commit)
 {
@@ -82,7 +83,7 @@ static void entries_that_the_snapshot_has_are_not_appended_again(void **unused)
     (void)unused;
     receive(node_at(22, 22), 0, 25, 0, 22);
     expect(0, 22, 3, 22);
-    receive(node_at(22, 22), 5, 17, 0, 22); /* up to the snapshot: it has them all */
+    receive(node_at(22, 22), 5, 17, 0, 22); /* the snapshot already has all these entries */
     expect(0, 22, 0, 22);
     receive(node_at(22, 22), 0, 0, 0, 22);
     expect(0, 22, 0, 22);
@@ -111,8 +112,8 @@ static void a_configuration_begins_a_message(void **unused)
     assert_int_equal(parts_count, 2);
 }
 
-/* Else this node would not know the last change as committed, and return to the one before it when
- * the next is taken back. */
+/* Otherwise this node would not know that the last configuration change is committed. If the next
+ * change were taken back, it would return to the configuration before both. */
 static void the_last_change_is_committed_before_the_next_one_comes(void **unused)
 {
     (void)unused;
@@ -124,7 +125,7 @@ static void the_last_change_is_committed_before_the_next_one_comes(void **unused
     assert_int_equal(parts_count, 2);
     q = node_at(0, 4);
     q->raft.configuration_uncommitted_index = 5;
-    receive(q, 6, 1, 7, 4); /* not committed yet: it stays as it is */
+    receive(q, 6, 1, 7, 4); /* 5 is not committed yet, so the message is not changed */
     expect(0, 6, 1, 4);
     assert_int_equal(parts_count, 1);
 }
@@ -132,7 +133,7 @@ static void the_last_change_is_committed_before_the_next_one_comes(void **unused
 static struct raft_server before[] = {{1, NULL, RAFT_VOTER}, {2, NULL, RAFT_VOTER}},
                           after[] = {{1, NULL, RAFT_VOTER}, {2, NULL, RAFT_STANDBY}};
 
-/* How many of 3 entries behind 10 node `to` gets, where 12 is a change. */
+/* Returns how many of the entries 11 to 13 node `to` gets. Entry 12 is a configuration change. */
 static unsigned entries_for(raft_id to, struct raft_server *from, struct raft_server *into,
                             raft_index commit)
 {
@@ -152,7 +153,7 @@ static void a_voter_hears_that_it_is_none_when_that_is_committed(void **unused)
     assert_int_equal(entries_for(2, before, after, 11), 1);
     assert_int_equal(entries_for(2, before, after, 12), 3);
     assert_int_equal(entries_for(1, before, after, 11), 3);
-    assert_int_equal(entries_for(2, after, before, 11), 3); /* it gets a vote */
+    assert_int_equal(entries_for(2, after, before, 11), 3); /* node 2 becomes a voter */
 }
 
 int main(void)

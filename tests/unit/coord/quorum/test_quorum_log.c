@@ -1,4 +1,4 @@
-/* The metadata log on a disk that refuses something: nothing is acknowledged that is not there. */
+/* The metadata log on a disk that fails: no entry is acknowledged unless it is stored. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@
 
 static atomic_bool writes_fail;
 
-/* libraft's way to the kernel: this takes the place of libc's function. */
+/* Replaces libc's syscall(), which libraft uses for its asynchronous writes. */
 long syscall(long number, ...)
 {
     long (*real)(long, ...) = (long (*)(long, ...))dlsym(RTLD_NEXT, "syscall");
@@ -39,7 +39,7 @@ long syscall(long number, ...)
 
 static atomic_bool closing_fails; /* once */
 
-/* libuv's way to it, likewise: a file of the log gets its name when it is full. */
+/* Replaces libc's rename(), which libuv calls to give a full log segment its final name. */
 int rename(const char *from, const char *to)
 {
     int (*real)(const char *, const char *) =
@@ -50,7 +50,7 @@ int rename(const char *from, const char *to)
     return -1;
 }
 
-/* --- In a process of its own, which may die --- */
+/* --- These run in a child process, which may die --- */
 
 static struct quorum *log_open(const char *dir)
 {
@@ -84,7 +84,7 @@ static void written(struct raft_io_append *req, int status)
     req->data = NULL;
 }
 
-/* As libraft does it: what is there from `index` on goes first. */
+/* Truncates the log at `index` first and then appends, as libraft does. */
 static void write_entries(struct quorum *q, raft_index index, raft_term term, unsigned count)
 {
     struct raft_entry entries[16];
@@ -107,7 +107,8 @@ static void entries_are_replaced(const char *dir)
     write_entries(q, 8, NEW_TERM, 1);
 }
 
-/* What libraft would write first when it cuts entries 2 to 10 at 6, cannot be made. */
+/* To truncate entries 2 to 10 at 6, libraft first writes a temporary file. A folder with that name
+ * makes this fail. */
 static void entries_cannot_be_replaced(const char *dir)
 {
     char path[256];
@@ -119,7 +120,7 @@ static void entries_cannot_be_replaced(const char *dir)
     write_entries(q, 6, NEW_TERM, 2);
 }
 
-/* Alone in its quorum. */
+/* Starts a node that is the only voter. */
 static struct quorum *start_alone(const char *dir, int snapshot_threshold)
 {
     struct quorum_voter alone = {1, "127.0.0.1:1"};
@@ -145,7 +146,7 @@ static void the_disk_dies(const char *dir)
     allocate(&n);
 }
 
-/* Refused when it is applied, but it is in the log until then. */
+/* The commands are refused when they are applied, but they are written to the log first. */
 static void write_megabytes(struct quorum *q, int count)
 {
     static char bytes[1 << 20];
@@ -165,14 +166,14 @@ static void write_megabytes(struct quorum *q, int count)
     buffer_deinit(&command);
 }
 
-/* Enough for files of the log that follow each other, and for snapshots. */
+/* Writes enough for several log segments and for snapshots. */
 static void others_take_all_descriptors(const char *dir)
 {
     const struct rlimit limit = {128, 128};
     CHECK(setrlimit(RLIMIT_NOFILE, &limit) == 0);
     struct cluster_node n = {.id = 1, .q = start_alone(dir, 10)};
     struct quorum_status s = {0};
-    for (; !s.formed; usleep(1000)) /* nothing is under way then */
+    for (; !s.formed; usleep(1000)) /* no write is in progress after that */
         quorum_status(n.q, &s);
     CHECK(allocate(&n) == 0);
     int taken[128], count = 0;
@@ -206,7 +207,8 @@ static void goes_on(const char *dir)
 
 /* --- The test's own process --- */
 
-/* How it ended: its exit status, or the signal as a negative number. Its log lines go to `log`. */
+/* Calls `run` in a child process. Returns its exit status, or the signal as a negative number. The
+ * child's log lines go to the file `log`. */
 static int end_of(void (*run)(const char *), const char *dir, const char *log)
 {
     int status;
@@ -294,7 +296,7 @@ static void the_metadata_has_descriptors_when_others_took_all(void **unused)
     place_remove(&p);
 }
 
-static int opens_fail; /* so often */
+static int opens_fail; /* number of calls that will fail */
 
 static int failing_open(const char *path, int flags, int mode)
 {
@@ -350,7 +352,7 @@ static void timed_out(void *arg, enum error_code err, struct slice value)
     atomic_fetch_add((atomic_int *)arg, err == ERR_REQUEST_TIMED_OUT);
 }
 
-/* What a leader wrote that nobody else has: one entry, and a barrier of each term. */
+/* Makes a leader write entries that no other node has: one command, and a barrier for each term. */
 static void write_alone(struct cluster_node *n)
 {
     static atomic_int count;

@@ -1,5 +1,5 @@
-/* Files that take the place of others: whichever operation fails, the old one or the new one is
- * there, and the next try works. */
+/* Replacing a file: whichever operation fails, the old or the new file exists, and the next attempt
+ * works. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@
 
 #include "coord/quorum/quorum_internal.h"
 
-static int until_failure; /* of the operations that follow, 0: none fails */
+static int until_failure; /* which of the next operations fails; 0: none */
 static int folder_syncs;
 
 static bool fails(void)
@@ -26,7 +26,7 @@ static bool fails(void)
     return until_failure > 0 && --until_failure == 0;
 }
 
-/* These take the place of libc's functions. */
+/* These replace libc's functions. */
 int fsync(int fd)
 {
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, "fsync");
@@ -80,7 +80,9 @@ static void a_file_takes_the_place_of_another_for_good(void **unused)
         int err = file_replace(temporary, path);
         failures += err != 0;
         get(path, text);
-        assert_string_equal(text, err == 0 || i == 3 ? "new" : "old"); /* 3: it may be lost again */
+        /* Operation 3 syncs the folder. If it fails, the new file is in place but may still be
+         * lost. */
+        assert_string_equal(text, err == 0 || i == 3 ? "new" : "old");
         until_failure = 0;
         put(temporary, "newer");
         folder_syncs = 0;
@@ -104,7 +106,7 @@ static void a_marker_that_cannot_be_written_leaves_the_one_before(void **unused)
         m.raft_id = raft_id_of(1, (uint32_t)i);
         marker_write(dir, &m);
         pid_t child = fork();
-        if (child == 0) { /* it stops the process */
+        if (child == 0) { /* a failed write aborts the process */
             m.raft_id = raft_id_of(1, 100);
             until_failure = i;
             marker_write(dir, &m);

@@ -1,4 +1,4 @@
-/* Nodes that have other addresses than before. */
+/* Nodes whose addresses change. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
-/* The voters' list in the cluster's files follows. */
+/* Gives the node a new address. The configured list of voters points to it, and so changes too. */
 static void move(struct cluster_node *n)
 {
     char host[INET_ADDRSTRLEN];
@@ -28,8 +28,8 @@ static void stop_all(struct cluster *c)
         node_stop(&c->nodes[i], true);
 }
 
-/* All nodes, the standby too, know the leader, and the next command is the first one after those of
- * before. Returns its result. */
+/* Checks that all nodes, including the standby, know the leader, and that producer ids continue
+ * after the block `before`. Returns the last block allocated. */
 static int64_t goes_on(struct cluster *c, int64_t before)
 {
     assert_int_not_equal(cluster_leader(c), -1);
@@ -73,7 +73,7 @@ static void await_told(const struct cluster *c, const struct cluster_node *moved
     }
 }
 
-/* The files of nodes that still run have the old addresses. */
+/* The configuration of the nodes that still run has the old addresses. */
 static void nodes_move_one_after_the_other(void **unused)
 {
     (void)unused;
@@ -95,7 +95,7 @@ static void nodes_move_one_after_the_other(void **unused)
     cluster_deinit(&c);
 }
 
-/* Nobody is at that address, or another voter. */
+/* One node has a wrong address for a voter. Either nothing listens there, or another voter does. */
 static void wrong_address_in_one_file_is_made_up_for(void **unused)
 {
     (void)unused;

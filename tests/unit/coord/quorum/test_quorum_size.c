@@ -1,4 +1,4 @@
-/* Metadata that is as large as it may be: it grows no more, and all else goes on. */
+/* Metadata at its size limit: it stops growing, and everything else keeps working. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,11 +10,11 @@
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
 #define BYTES_MAX (1 << 20)
-#define ROWS      50 /* of a commit */
+#define ROWS      50 /* offsets in one commit */
 
 static char note[4000];
 
-/* Alone in its quorum. */
+/* Starts a node that is the only voter. */
 static struct quorum *start(const char *dir, int threshold, int trailing)
 {
     struct quorum_voter alone = {1, "127.0.0.1:1"};
@@ -122,7 +122,7 @@ static void forget(struct quorum *q, int group)
     assert_int_equal(submit(q, &b), ERR_NONE);
 }
 
-/* Commits of new groups until they are refused: how many were taken. */
+/* Commits offsets for new groups until a commit is refused. Returns how many were accepted. */
 static int commit_all(struct quorum *q, int first)
 {
     int count = 0;
@@ -145,7 +145,7 @@ static void full_metadata_grows_no_more_and_all_else_goes_on(void **unused)
     int groups = commit_all(q, 0);
     assert_true(groups >= 4);
     assert_int_equal(create_topic(q, SLICE("more"), 10), ERR_POLICY_VIOLATION);
-    assert_int_equal(commit(q, 0, 2), ERR_NONE); /* takes the place of another */
+    assert_int_equal(commit(q, 0, 2), ERR_NONE); /* replaces existing offsets */
     quorum_metadata_size(q, &bytes, &most);
     assert_true(bytes >= most && bytes < 2 * most && most == BYTES_MAX);
     quorum_stop(q);

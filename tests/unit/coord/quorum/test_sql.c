@@ -1,4 +1,4 @@
-/* Questions to the metadata database, while a node writes it. */
+/* SQL queries on the metadata database while a node writes to it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,10 +17,11 @@
 
 struct listener {
     sqlite3 *writer;
-    int written, kept; /* parts of the answer, and those while which the WAL was held */
+    int written, kept; /* parts of the answer: all, and those during which the WAL was held */
 };
 
-/* An answer is read slowly: meanwhile the node wants to begin its WAL anew. */
+/* Simulates a slow reader of the answer: meanwhile the node writes and tries to truncate its
+ * WAL. */
 static ssize_t part_read(void *arg, const char *data, size_t size)
 {
     struct listener *l = arg;
