@@ -1,5 +1,5 @@
-/* Forms of records: kcat's tokens give what kcat gives, and text of others does not control the
- * terminal. */
+/* Record formats: kcat's tokens give the same output as in kcat, and text from records cannot
+ * control the terminal. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

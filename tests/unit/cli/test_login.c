@@ -1,4 +1,4 @@
-/* Who logs in, and the proof that he knows the password. */
+/* Client settings for login (credentials, addresses), and the SCRAM proof of the password. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -43,9 +43,9 @@ static void a_wrong_broker_gets_no_proof(void **state)
 {
     static const char *const WRONG[] = {
         "",
-        "r=mine,s=AAAA,i=4096",   /* the broker adds nothing */
+        "r=mine,s=AAAA,i=4096",   /* the broker adds nothing to the nonce */
         "r=others,s=AAAA,i=4096", /* another nonce */
-        "r=mine+more,s=AAAA,i=0", /* no work */
+        "r=mine+more,s=AAAA,i=0", /* no iterations */
         "r=mine+more,s=AAAA,i=1000001",
         "r=mine+more,s=A,i=4096",
         "r=mine+more,i=4096",

@@ -41,7 +41,7 @@ static void limit_is_never_passed(void **state)
     assert_null(arena_alloc(&a, 16));
     assert_int_equal(a.used_bytes, 96);
     arena_deinit(&a);
-    assert_int_equal(a.limit_bytes, 100); /* and is still set for the next request */
+    assert_int_equal(a.limit_bytes, 100); /* the limit stays set for the next request */
 }
 
 static void array_of_overflowing_size_is_refused(void **state)

@@ -68,7 +68,7 @@ static void list_keeps_order_and_survives_removal_inside_the_loop(void **state)
         assert_int_equal(item->value, seen++);
         if (item->value % 2 == 1) {
             list_remove(&item->link);
-            list_remove(&item->link); /* harmless */
+            list_remove(&item->link); /* removing twice is harmless */
         }
     }
     assert_int_equal(seen, 5);

@@ -1,4 +1,4 @@
-/* Codecs: what others wrote, round trips, and streams made to hurt. */
+/* Compression codecs: output of other libraries, round trips, and hostile streams. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -79,7 +79,7 @@ static void every_cut_stream_is_refused_and_out_kept(void **state)
             uint8_t *copy = mem_alloc(size + 1);
             memcpy(copy, foreign[i].bytes.data, size);
             int err = codec_decompress(foreign[i].codec, slice_of(copy, size), &out, MB);
-            /* Cut between chunks a xerial stream is whole, only shorter: 16 bytes, 34 bytes. */
+            /* A xerial stream that is cut between chunks (at 16 or 34 bytes) is still valid. */
             bool chunk_end =
                 foreign[i].codec == CODEC_SNAPPY && i == 1 && (size == 16 || size == 34);
             assert_int_equal(err, chunk_end ? 0 : -EBADMSG);
@@ -167,7 +167,7 @@ static void any_level_is_taken(void **state)
     buffer_deinit(&out);
 }
 
-/* 64 MB of zeros behind a limit of 1 MB: memory stays near the limit. */
+/* Decompresses 64 MB of zeros with a limit of 1 MB. Memory use stays near the limit. */
 static void F128_a_bomb_is_not_inflated_past_the_limit(void **state)
 {
     (void)state;

@@ -28,7 +28,7 @@ static void api_versions_answers_never_have_header_tags(void **state)
     (void)state;
     for (int16_t v = 0; v <= 9; v++)
         assert_int_equal(response_header_version(API_API_VERSIONS, v), 0);
-    assert_int_equal(request_header_version(API_API_VERSIONS, 9), 2); /* a version yet unknown */
+    assert_int_equal(request_header_version(API_API_VERSIONS, 9), 2); /* an unknown version */
 }
 
 static void reads_a_request_header_byte_by_byte(void **state)

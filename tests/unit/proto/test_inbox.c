@@ -57,7 +57,7 @@ static void messages_of_each_writer_arrive_in_order(void **state)
     }
     int got = 0;
     while (got < WRITERS * MESSAGES) {
-        inbox_wait(&in, 5000); /* a lost wake-up would stop here until the test's time is over */
+        inbox_wait(&in, 5000); /* a lost wake-up would delay the test by 5 s */
         got += inbox_drain(&in);
     }
     for (int i = 0; i < WRITERS; i++) {

@@ -1,4 +1,4 @@
-/* JSON that comes back in. */
+/* The JSON reader. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Log lines for programs: what a value contains stays in its field. */
+/* Machine-readable log lines: the content of a value stays inside its field. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -52,8 +52,8 @@ static void sample_deinit(struct sample *s)
     arena_deinit(&s->arena);
 }
 
-/* Decode exactly these bytes, from memory of their own so that a sanitizer sees a read past them.
- * The arena has the limit that valid messages never reach. */
+/* Decodes a copy of exactly these bytes, so that a sanitizer sees a read past them. The arena has a
+ * limit that valid messages never reach. */
 static int decode(const struct sample *s, struct slice bytes, struct buffer *encoded_again)
 {
     uint8_t *copy = malloc(bytes.size ? bytes.size : 1);
@@ -109,7 +109,8 @@ static void survives_a_round_trip_in_every_version(void **state)
 
 static void check_prefixes(struct sample *s, uint64_t seed)
 {
-    /* Every cut of a short message; of a long one its ends and some between. */
+    /* A short message is cut at every byte. A long one is cut at every byte near its ends, and at
+     * random places between them. */
     struct rng rng;
     rng_init(&rng, seed);
     size_t size = 0;
@@ -184,7 +185,7 @@ static void count_beyond_the_frame_allocates_nothing(void **state)
 static void arena_limit_refuses_the_request(void **state)
 {
     (void)state;
-    uint8_t frame[5 + 2 * 2000] = {0, 0, 0x07, 0xd0}; /* Metadata v0: 2,000 topics of no letters */
+    uint8_t frame[5 + 2 * 2000] = {0, 0, 0x07, 0xd0}; /* Metadata v0: 2,000 empty topic names */
     struct arena arena;
     arena_init(&arena, 4096);
     struct wire_reader r;

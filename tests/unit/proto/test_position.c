@@ -1,4 +1,4 @@
-/* Where to begin and to stop, as people write it. */
+/* Parsing of start and end positions, as users write them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

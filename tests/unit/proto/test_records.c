@@ -135,7 +135,7 @@ static void builds_the_java_clients_bytes(void **state)
     buffer_deinit(&out);
 }
 
-/* timestamps -> one batch at base_offset, in out. */
+/* Appends to `out` one batch at base_offset, with one record for each timestamp. */
 static void build(struct buffer *out, int codec, int64_t base_offset, const int64_t *timestamps,
                   size_t count)
 {
@@ -209,7 +209,7 @@ static void iterates_batches_and_stops_at_a_torn_tail(void **state)
         assert_int_equal(ret, 0);
         assert_int_equal(count, expected);
     }
-    out.data[first + 16] = 1; /* another format */
+    out.data[first + 16] = 1; /* another magic byte */
     struct slice rest = slice_of(out.data + first, out.size - first);
     assert_int_equal(batch_next(&rest, &batch, &h), -EBADMSG);
     buffer_deinit(&out);

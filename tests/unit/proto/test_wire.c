@@ -145,7 +145,7 @@ static void string_that_is_not_utf_8_is_mended(void **state)
         {"a\xff\x80z", "a??z"},
         {"\xc0\xaf", "??"},           /* overlong */
         {"\xed\xa0\x80", "???"},      /* a surrogate */
-        {"\xf4\x90\x80\x80", "????"}, /* beyond the last one */
+        {"\xf4\x90\x80\x80", "????"}, /* above U+10FFFF */
         {"cut \xe2\x82", "cut ??"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
