@@ -41,7 +41,7 @@ static void news_reach_the_socket_that_the_manager_names(void **state)
         rmdir(folder);
     }
     unsetenv("NOTIFY_SOCKET");
-    service_tell("READY=1"); /* nobody listens, and nothing happens */
+    service_tell("READY=1"); /* without a socket this does nothing */
 }
 
 static void loading_extends_the_limit_until_the_logs_are_there(void **state)

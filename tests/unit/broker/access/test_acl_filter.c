@@ -1,4 +1,4 @@
-/* Which ACLs a filter means, and which ACLs may be created. */
+/* Which ACLs a filter matches, and which ACLs may be created. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -33,7 +33,7 @@ static void names_match_by_the_type_of_pattern(void **state)
     static const struct {
         int pattern; /* of the filter */
         const char *name;
-        const char *matches; /* of the four ACLs below */
+        const char *matches; /* one digit for each of the four ACLs below; 1: match */
     } CASES[] = {
         {ACL_LITERAL, "foobar", "1000"},  {ACL_LITERAL, "*", "0100"},
         {ACL_LITERAL, "foo", "0000"},     {ACL_PREFIXED, "foo", "0010"},
@@ -62,7 +62,7 @@ static void every_field_matches_by_itself(void **state)
     const struct acl acl = make(ACL_LITERAL, "t");
     struct acl_filter f = EVERYTHING;
     assert_true(acl_filter_matches(&f, &acl));
-    f.operation = ACL_ALL; /* is not every operation here */
+    f.operation = ACL_ALL; /* in a filter, ALL is not a wildcard */
     assert_false(acl_filter_matches(&f, &acl));
     f = EVERYTHING;
     f.permission = ACL_DENY;
@@ -126,7 +126,7 @@ static void an_acl_is_for_something_definite(void **state)
     } while (0)
     REFUSED(resource, ACL_ANY_RESOURCE);
     REFUSED(resource, 8);
-    REFUSED(resource, ACL_CLUSTER); /* its name is kafka-cluster */
+    REFUSED(resource, ACL_CLUSTER); /* the cluster's name must be kafka-cluster */
     REFUSED(pattern, ACL_ANY_PATTERN);
     REFUSED(pattern, ACL_MATCH);
     REFUSED(pattern, 5);

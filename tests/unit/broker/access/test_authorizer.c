@@ -1,4 +1,4 @@
-/* Who may do what by ACLs. */
+/* Authorization decisions by ACLs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,14 +30,14 @@ static struct access_client client(const char *principal, const char *address)
 static const char *const NAMES[] = {"a",  "b",   "aa", "ab", "ba",  "aab",
                                     "ab", "aba", "*",  "b*", "abab"};
 static const char *const PRINCIPALS[] = {ALICE, "User:bob", "User:*", "user:alice"};
-/* Those that cover 10.1.2.3 come first. */
+/* The hosts that cover 10.1.2.3 come first. */
 static const char *const HOSTS[] = {"*",        "10.1.2.3",   "10.0.0.0/8", "0.0.0.0/0",
                                     "10.1.2.4", "11.0.0.0/8", "::/0",       "localhost"};
 #define COVERING 4
 
 static struct acl random_acl(struct rng *rng)
 {
-    /* Most ACLs are for the client, so that many rules meet. */
+    /* Most ACLs apply to the client, so that many rules overlap. */
     size_t host = rng_below(rng, 4) != 0 ? 0 : rng_below(rng, ARRAY_COUNT(HOSTS));
     size_t principal = rng_below(rng, 2) != 0 ? 0 : rng_below(rng, ARRAY_COUNT(PRINCIPALS));
     return (struct acl){
@@ -89,7 +89,7 @@ static bool search(const struct access_rules *rules, int resource, struct slice 
     return found ? allowed && !denied : rules->open;
 }
 
-/* Calls `each` with every name of one to five letters. Returns true if a call did. */
+/* Returns true if search() allows `asked` on some topic name of one to five characters. */
 static bool some_name(const struct access_rules *rules, int asked)
 {
     static const char LETTERS[] = "ab*z";
@@ -133,14 +133,14 @@ static void decisions_are_those_of_a_plain_search(void **state)
     }
 }
 
-/* ---- cases with a story ---------------------------------------------------------------------- */
+/* ---- specific cases -------------------------------------------------------------------------- */
 
 #define TOPIC(permission, pattern, operation, name, principal)                                     \
     {                                                                                              \
         ACL_TOPIC, pattern, operation, permission, SLICE(name), SLICE(principal), SLICE("*")       \
     }
 
-/* KAFKA-14265: the search for prefixes ended at a name that is none. */
+/* KAFKA-14265: the search for prefixes must not end at a name that is not a prefix. */
 static void a_name_between_two_prefixes_hides_none(void **state)
 {
     struct acl acls[] = {TOPIC(ACL_ALLOW, ACL_PREFIXED, ACL_READ, "f", ALICE),

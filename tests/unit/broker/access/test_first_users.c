@@ -1,4 +1,4 @@
-/* The users that a cluster begins with. */
+/* The users that a new cluster starts with. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

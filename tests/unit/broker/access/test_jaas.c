@@ -1,4 +1,4 @@
-/* sasl.jaas.config as people have it. */
+/* Parsing sasl.jaas.config in the forms that users write. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

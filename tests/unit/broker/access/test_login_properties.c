@@ -1,4 +1,4 @@
-/* What holds for all names, passwords and tokens. */
+/* Properties that hold for all user names, passwords and tokens. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,7 @@
 
 #define SEEDS 2000
 
-/* What one seed has drawn. */
+/* The random values of one seed. */
 struct drawn {
     struct rng rng;
     struct arena arena;
@@ -148,7 +148,7 @@ static bool scram_holds(struct drawn *d)
     proof_append(&text, mechanism, salted,
                  arena_printf(&d->arena, "n=" SLICE_FMT ",r=client,r=clientserver,s=YWJj,i=1,%s",
                               SLICE_ARG(d->escaped), LAST));
-    struct slice last = buffer_slice(&text); /* the end of base64 has bits without a meaning */
+    struct slice last = buffer_slice(&text); /* the last base64 digit has unused bits */
     bool holds = scram_passes(img, mechanism, first, last) &&
                  !scram_passes(img, mechanism, damaged(d, first, first.size), last) &&
                  !scram_passes(img, mechanism, first, damaged(d, last, last.size - 3));

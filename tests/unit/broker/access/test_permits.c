@@ -1,4 +1,4 @@
-/* What a connection remembers of the decisions about its client. */
+/* A connection's cache of the authorization decisions for its client. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,7 +46,7 @@ static void a_decision_is_made_once(void **state)
     struct permits *p = alice(NULL, false);
     (void)state;
     assert_true(reads(p, &some, 1, SLICE("t")));
-    assert_true(reads(p, &none, 1, SLICE("t"))); /* the same version, so nobody looks */
+    assert_true(reads(p, &none, 1, SLICE("t"))); /* same version: the cached decision is used */
     assert_false((permits_find(p, &none, 1, ACL_GROUP, SLICE("t")) & ACCESS(ACL_READ)) != 0);
     permits_free(p);
 }

@@ -16,7 +16,7 @@ static void user_and_password_are_read(void **state)
     assert_true(plain_read(SLICE("\0alice\0secret"), &p));
     assert_true(slice_equals_text(p.user, "alice"));
     assert_true(slice_equals_text(p.password, "secret"));
-    assert_true(plain_read(SLICE("alice\0alice\0p\xc3\xa4ss,=w"), &p)); /* kafka-python */
+    assert_true(plain_read(SLICE("alice\0alice\0p\xc3\xa4ss,=w"), &p)); /* from kafka-python */
     assert_true(slice_equals_text(p.password, "p\xc3\xa4ss,=w"));
 }
 
@@ -27,7 +27,7 @@ static void other_messages_are_refused(void **state)
         {(const uint8_t *)"\0\0", 2},    {(const uint8_t *)"\0a\0", 3},
         {(const uint8_t *)"\0\0p", 3},   {(const uint8_t *)"a\0p", 3},
         {(const uint8_t *)"\0a", 2},     {(const uint8_t *)"\0a\0p\0", 5},
-        {(const uint8_t *)"b\0a\0p", 5}, /* one user as another */
+        {(const uint8_t *)"b\0a\0p", 5}, /* one user acts as another */
     };
     (void)state;
     struct plain p;

@@ -1,4 +1,4 @@
-/* What a client may send while it logs in. The rows are those of Kafka's
+/* Which requests a client may send while it logs in. The rows follow Kafka's
  * SaslServerAuthenticator. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -73,7 +73,7 @@ static void a_request_is_admitted_by_the_state(void **state)
         {SASL_TOKEN, HANDSHAKE, SASL_REFUSE_LATE},
         {SASL_TOKEN, METADATA, SASL_REFUSE_LATE},
         {SASL_TOKEN, VERSIONS_NEW, SASL_CLOSE},
-        {SASL_TOKEN, UNKNOWN, SASL_CLOSE}, /* there is no answer to it */
+        {SASL_TOKEN, UNKNOWN, SASL_CLOSE}, /* an unknown API has no response */
         {SASL_RAW_TOKEN, {0}, SASL_SERVE},
         {SASL_READY, METADATA, SASL_SERVE},
         {SASL_READY, UNKNOWN, SASL_SERVE}, /* dispatch refuses it */

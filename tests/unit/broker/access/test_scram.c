@@ -93,7 +93,7 @@ static void the_example_of_the_rfc_logs_in(void **state)
     assert_out(k, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
 }
 
-/* librdkafka does so before version 2.6.1, and Debian 12 has 2.0.2. */
+/* librdkafka does this before version 2.6.1, and Debian 12 has 2.0.2. */
 static void a_client_may_repeat_its_own_nonce(void **state)
 {
     struct kit *k = *state;
@@ -139,8 +139,8 @@ static void first_messages_that_are_refused(void **state)
         "n,,n=user,r=a b",
         "y,,n=user,r=abc", /* channel binding */
         "p=tls-unique,,n=user,r=abc",
-        "n,a=admin,n=user,r=abc", /* one user as another */
-        "n,,m=x,n=user,r=abc",    /* extensions that must be understood */
+        "n,a=admin,n=user,r=abc", /* one user acts as another */
+        "n,,m=x,n=user,r=abc",    /* a mandatory extension */
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(WRONG); i++) {
@@ -163,7 +163,7 @@ static void last_messages_that_are_refused(void **state)
         "c=biwS,r=" NONCE ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=",
         /* only the end of the nonce is right (CVE-2024-56128) */
         "c=biws,r=x" SERVER ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=",
-        /* something else before it, though the proof is right */
+        /* the nonce has a wrong prefix, although the proof is right */
         "c=biws,r=x" NONCE ",p=p7x95cxl15Yv6bKlx4AhGsuqndss3Z8C23UR4HdPPpQ=",
         "c=biws,r=" CLIENT CLIENT NONCE ",p=4EpKIrw4Ag40JVwq2/qNwfdcyGKlY0pjt2aLjlNtUbg=",
     };
@@ -194,8 +194,8 @@ static void a_salt_is_a_number_of_130_bits_in_base_36(void **state)
     assert_salt(random, "1omfro7zwmumr3umxudzyj6scf");
 }
 
-/* Salts of Kafka's tools are numbers of 130 bits in base 36. So one of 26 digits begins with a 1,
- * and most are shorter. */
+/* Kafka's tools make salts from 130-bit numbers in base 36. So a salt of 26 digits begins with a 1,
+ * and most salts are shorter. */
 static void made_up_salts_look_like_those_of_kafka(void **state)
 {
     struct kit *k = *state;
@@ -217,7 +217,7 @@ static void made_up_salts_look_like_those_of_kafka(void **state)
     assert_in_range(shorter, 80, 160);
 }
 
-/* A client cannot find out who exists: it gets a salt, which is always the same. */
+/* A client cannot find out which users exist: an unknown user gets a salt, always the same one. */
 static void an_unknown_user_looks_like_a_known_one(void **state)
 {
     struct kit *k = *state;
@@ -229,7 +229,7 @@ static void an_unknown_user_looks_like_a_known_one(void **state)
     assert_true(slice_equal(buffer_slice(&first), buffer_slice(&k->out)));
     begin(k, SCRAM_SHA_256, "n,,n=somebody,r=" CLIENT);
     assert_false(slice_equal(buffer_slice(&first), buffer_slice(&k->out)));
-    /* The keys of nobody are zero. They must not be good for a login. */
+    /* The keys of an unknown user are zero. They must not allow a login. */
     uint8_t zero[SCRAM_HASH_MAX] = {0}, proof[SCRAM_HASH_MAX];
     struct buffer message = {0}, course = {0};
     buffer_append_slice(&course, buffer_slice(&k->scram.course));

@@ -1,4 +1,4 @@
-/* Web tokens, made with OpenSSL's command line, and the first message of OAUTHBEARER. */
+/* JSON Web Tokens, made with OpenSSL's command line, and the first message of OAUTHBEARER. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -63,7 +63,7 @@ static void who_signed_it_is_checked(void **state)
     assert_wrong(OTHER_KEY, 1500, FORGED);
     assert_wrong(OTHER_ALGORITHM, 1500, FORGED);
     assert_wrong(UNKNOWN_KEY, 1500, "the token is signed by an unknown key");
-    assert_wrong(NO_KEY, 1500, "the token is signed by an unknown key"); /* there are several */
+    assert_wrong(NO_KEY, 1500, "the token is signed by an unknown key"); /* the set has several */
     char *changed = mem_strdup(GOOD);
     char *signature = strrchr(changed, '.') + 1;
     *signature = *signature == 'A' ? 'B' : 'A';
@@ -87,7 +87,7 @@ static void what_it_says_is_checked(void **state)
     assert_wrong(GOOD, 900, "the token is not valid yet");
     assert_wrong(GOOD, 2030, "the token has expired");
     char *user;
-    assert_null(check(GOOD, 2029, &user).wrong); /* clocks may differ */
+    assert_null(check(GOOD, 2029, &user).wrong); /* clock skew is tolerated */
     free(user);
 }
 

@@ -1,4 +1,4 @@
-/* What AlterUserScramCredentials asks for, user by user. */
+/* The changes that an AlterUserScramCredentials request asks for, user by user. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -73,7 +73,7 @@ static void both_mechanisms_of_a_user_change_together(void **state)
     assert_int_equal(c[0].users_count, 2);
     assert_int_equal(c[0].users[1].credential.stored_key.size, 64);
     assert_int_equal(c[1].err, ERR_UNACCEPTABLE_CREDENTIAL);
-    /* The salted password is as good as the password, so it is not kept. */
+    /* The salted password is enough to log in, so it is not stored. */
     assert_false(slice_equal(c[0].users[1].credential.stored_key, slice_of(SALTED, 64)));
     assert_false(slice_equal(c[0].users[1].credential.server_key, slice_of(SALTED, 64)));
     arena_deinit(&arena);

@@ -1,7 +1,7 @@
-/* Web tokens for tests. Their times are 1000 to 2000 seconds after 1970. */
+/* JSON Web Tokens for tests. They are valid from 1000 to 2000 seconds of Unix time. */
 #pragma once
 
-/* "one" is for RS256 only; "all" is the same key, for any algorithm by RSA; "two" is for ES256. */
+/* "one" is for RS256 only; "all" is the same key, for any RSA algorithm; "two" is for ES256. */
 static const char KEYS[] =
     "{\"keys\":[{\"kid\":\"one\",\"kty\":\"RSA\",\"alg\":\"RS256\",\"use\":\"sig\",\"e\":\"AQAB\","
     "\"n\":\"vudA57unQi"

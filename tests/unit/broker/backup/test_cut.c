@@ -11,10 +11,11 @@
 #define REFUSED  (-1)
 
 /*
- * The metadata has producer 1 with epoch 5. Returns how many batches are kept. A batch is a letter
- * and an epoch:
- *   p  plain records          r  records of producer 1        n, N  records, marker of a new one
- *   m  a marker of producer 1, by its clock before the metadata     M  the same, after it
+ * The metadata has producer 1 with epoch 5. Returns how many batches are kept, or REFUSED if the
+ * cut may lose keys. Each batch is written as a letter and an epoch:
+ *   p  plain records          r  records of producer 1
+ *   n  records of a producer that the metadata does not know    N  its marker
+ *   m  a marker of producer 1, with a timestamp before the metadata was taken    M  after it
  */
 static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const char *batches)
 {

@@ -7,7 +7,7 @@
 
 #include "broker/cluster/departures.h"
 
-/* The image of one broker. */
+/* Notes an image that has only broker 7. */
 static void note(struct departures *d, bool fenced, int64_t now_ms)
 {
     struct image_broker broker = {.node_id = 7, .fenced = fenced};
@@ -24,7 +24,7 @@ static void fenced_broker_is_recent_for_a_while(void **state)
     assert_false(departures_recent(d, 7, 1000));
     note(d, true, 90000);
     assert_true(departures_recent(d, 7, 90000));
-    note(d, true, 91000); /* another image, the same absence */
+    note(d, true, 91000); /* a later image does not restart the period */
     assert_true(departures_recent(d, 7, 90000 + DEPARTURE_LISTED_MS - 1));
     assert_false(departures_recent(d, 7, 90000 + DEPARTURE_LISTED_MS));
     departures_free(d);

@@ -1,4 +1,4 @@
-/* The topics that a cluster begins with: how the list is read, and which of them are created. */
+/* The topics that a new cluster starts with: how the list is parsed, and which are created. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
 #include <errno.h>
@@ -6,7 +6,7 @@
 #include "broker/cluster/first_topics.h"
 #include "broker/config/first_topics.h"
 
-/* The steps that create.topics=a:2:1:compact needs now. */
+/* Returns the next step for one entry of create.topics, such as "a:2:1:compact". */
 static enum first_topic_step decide(const struct image *img, const char *entry,
                                     struct create_topic *command)
 {
@@ -92,7 +92,7 @@ static void topic_that_was_deleted_stays_deleted(void **state)
     assert_int_equal(
         KIT_RUN(&k, alter_configs, &(struct alter_configs){.ops = &op, .ops_count = 1}), ERR_NONE);
     assert_int_equal(decide(kit_image(&k), "a", &c), FIRST_TOPIC_KNOWN);
-    assert_int_equal(decide(kit_image(&k), "b", &c), FIRST_TOPIC_KNOWN); /* it is gone */
+    assert_int_equal(decide(kit_image(&k), "b", &c), FIRST_TOPIC_KNOWN); /* it was deleted */
     op.value = SLICE("c");
     assert_int_equal(
         KIT_RUN(&k, alter_configs, &(struct alter_configs){.ops = &op, .ops_count = 1}), ERR_NONE);

@@ -1,4 +1,4 @@
-/* One folder under several names, and a folder in another one. */
+/* Detects one folder under several names, and a folder inside another one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,7 +30,7 @@ static int teardown(void **state)
                : -1;
 }
 
-/* What is left of these folders, separated by blanks; "refused" otherwise. */
+/* Returns the folders that remain, separated by spaces, or "refused". */
 static const char *told_apart(const char *const *names, int count)
 {
     static char text[256];
@@ -56,7 +56,7 @@ static void folder_with_several_names_counts_once(void **state)
     assert_string_equal(told_apart(names, 7), "data other ");
 }
 
-/* Such a disk is a failed one; another one may be missing, too. */
+/* A missing folder counts as a failed disk. Several folders may be missing. */
 static void folders_that_are_not_there_are_kept(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* Connections to other brokers: addresses, and one question to all of them. */
+/* Connections to other brokers: their addresses, and sending one request to all of them. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <setjmp.h>
@@ -16,10 +16,10 @@
 #include "proto/frame.h"
 #include "proto/messages.h"
 
-#define TIMEOUT_MS 60000 /* a wait that ends earlier when all is well */
+#define TIMEOUT_MS 60000 /* only a failing test waits this long */
 
-/* A broker that answers one connection's AwaitImage requests with its own number. If that is 0, it
- * closes the connection instead, as a listener does that is not for nodes. */
+/* A broker that answers the AwaitImage requests of one connection with `number`. If `number` is 0,
+ * it closes the connection instead, like a listener that is not meant for brokers. */
 struct broker {
     int listener;
     int32_t port;
@@ -210,7 +210,7 @@ static void the_answers_of_all_live_brokers_are_gathered(void **state)
     for (int i = 0; i < BROKERS; i++)
         list[i] = &brokers[i];
     struct image img = {.brokers = list, .brokers_count = BROKERS};
-    for (int round = 0; round < 2; round++) { /* the second one uses the same connections */
+    for (int round = 0; round < 2; round++) { /* round 1 reuses the connections */
         ask(&a, &img);
         assert_int_equal(a.answers, 3);
         assert_int_equal(a.dones, 1);

@@ -1,4 +1,4 @@
-/* Brokers that seem dead: noted, cleared, forgotten. */
+/* Brokers that are suspected to be dead: how a suspicion is noted, cleared and expires. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -34,7 +34,7 @@ static void is_suspected_until_it_answers_or_for_a_while(void **state)
     suspects_note(s, 1, 1000);
     suspects_note(s, 2, 1500);
     suspects_note(s, 1, 1800);           /* refused again */
-    assert_int_equal(count(s, 1800), 2); /* each once */
+    assert_int_equal(count(s, 1800), 2); /* each broker is listed once */
     assert_true(suspects_has(s, 1, 1800 + SUSPECT_MS - 1));
     assert_false(suspects_has(s, 2, 1500 + SUSPECT_MS));
     assert_false(suspects_has(s, 3, 1900));

@@ -1,4 +1,4 @@
-/* Settings: what is allowed for a key, which of several names counts, and what is said. */
+/* Settings: which values a key allows, which of several names wins, and what is logged. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -26,7 +26,7 @@ static int config_end(void **state)
     return 0;
 }
 
-/* Takes "key=value key=value …" and returns what config_apply() says. */
+/* Takes "key=value|key=value|…" and returns the result of config_apply(). */
 static int apply(struct config *c, const char *settings)
 {
     struct slice rest = slice_from_text(settings), setting;
@@ -144,7 +144,8 @@ static void lists_have_no_blanks_and_no_empty_entries(void **state)
     assert_string_equal(config_text(c, CONFIG_QUORUM_BOOTSTRAP), "h1:1,h2:1");
 }
 
-/* Writes a file and reads it as the configuration. Returns what config_apply() says. */
+/* Writes a file and reads it as the configuration. Returns the read's error, or the result of
+ * config_apply(). */
 static int apply_file(struct config *c, const char *text)
 {
     char path[] = "/tmp/millrace-config-XXXXXX";

@@ -1,4 +1,4 @@
-/* Folders that version 0.1.0 made with a blank too many in their names. */
+/* Folders that version 0.1.0 created with an extra space in their names. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -62,7 +62,7 @@ static void data_is_found_behind_a_blank_too_many(void **state)
     make("d");
     assert_found("a,b,c,d", "a , b, c ,d");
     make("b");
-    assert_found("b,a", "b,a "); /* the right name counts where both are in use */
+    assert_found("b,a", "b,a "); /* the correct name wins if both folders exist */
     end("a ");
     end(" b");
     end(" c ");

@@ -1,4 +1,4 @@
-/* Listeners: each has a protocol that was asked for, and what asks for protection gets it. */
+/* Listeners: each gets the configured protocol, and no security setting is silently ignored. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 #define QUORUM "CONTROLLER://127.0.0.1:10092"
 #define PLAIN  "listeners=PLAINTEXT://:9092," QUORUM
 
-/* Returns what config_check() says about a node with these settings, "key=value|key=value". */
+/* Returns the result of config_check() for a node with these settings, "key=value|key=value". */
 static int check(struct config *c, const char *settings)
 {
     struct slice rest = slice_from_text(settings), setting;
@@ -131,7 +131,7 @@ static void protection_that_is_not_there_is_refused(void **state)
 {
     (void)state;
     assert_wrong(PLAIN "|authorizer.class.name=com.acme.Authorizer");
-    /* Without a listener that uses SASL, its settings ask for nothing, as in Kafka. */
+    /* SASL settings have no effect if no listener uses SASL, as in Kafka. */
     assert_right(PLAIN "|sasl.enabled.mechanisms=PLAIN|sasl.jaas.config=x");
     assert_right(PLAIN "|listener.name.plaintext.plain.sasl.jaas.config=x");
     assert_wrong(PLAIN "|create.topic.policy.class.name=Mine");

@@ -1,4 +1,4 @@
-/* Properties files: what Java makes of them, in the encodings that editors write. */
+/* Properties files are parsed as Java does, in the encodings that editors write. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 #include "broker/config/properties.h"
 #include "proto/base/check.h"
 
-/* Returns "line key=value|line key=value|", or why the bytes are no text. */
+/* Returns "line key=value|line key=value|", or the reason why the bytes are not text. */
 static char *read_all(const void *bytes, size_t size)
 {
     struct buffer out = {0};

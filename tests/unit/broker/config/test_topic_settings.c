@@ -1,4 +1,4 @@
-/* A topic's settings in force: which layer counts, and what the numbers are. */
+/* A topic's effective settings: which layer wins, and the resulting values. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +13,7 @@
 struct kit {
     struct config config;
     struct image *img;
-    struct image_topic *topic; /* img's */
+    struct image_topic *topic; /* belongs to img */
 };
 
 static int kit_init(void **state)
@@ -81,7 +81,7 @@ static void the_topic_counts_before_the_broker_the_cluster_and_the_file(void **s
     assert_int_equal(in_force(k).rules.message_bytes_max, 1005);
 }
 
-/* Whatever topics inherit can be changed at run time, also what only this broker has. */
+/* Every default that topics inherit can be changed at run time, even one that Kafka lacks. */
 static void write_caching_for_all_topics_can_be_changed_at_run_time(void **state)
 {
     struct kit *k = *state;

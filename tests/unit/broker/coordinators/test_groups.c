@@ -1,11 +1,11 @@
-/* Outcomes of a group's writes that come when the group was read again. */
+/* Results of a group's writes that arrive after the group was loaded again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
 #include <cmocka.h>
 
-#include "broker/coordinators/groups.c" /* what arrives from the quorum is private to it */
+#include "broker/coordinators/groups.c" /* for its private quorum callbacks */
 
 static struct hosted_group *group_put(struct group_slot *slot, struct slice id, bool consumer)
 {
@@ -31,7 +31,7 @@ static void arrive(struct groups *gs, struct slice id, uint64_t life, uint64_t n
     write_arrived(&w->message);
 }
 
-/* Two writes were under way. The first one failed, so that the group is read again. */
+/* Several writes are in flight. The first one fails, so the group is loaded again. */
 static void the_outcome_of_a_former_life_says_nothing_of_the_next(void **state)
 {
     (void)state;
@@ -49,7 +49,7 @@ static void the_outcome_of_a_former_life_says_nothing_of_the_next(void **state)
         struct hosted_group *g = group_put(slot, id, consumer);
         mutex_unlock(&slot->lock);
         arrive(gs, id, former, 2, ERR_NONE);
-        assert_true(group_is_idle(g)); /* it has nothing on its way */
+        assert_true(group_is_idle(g)); /* the new group has no write in flight */
         arrive(gs, id, former, 3, ERR_REQUEST_TIMED_OUT);
         mutex_lock(&slot->lock);
         assert_ptr_equal(map_remove(&slot->groups, id), g);

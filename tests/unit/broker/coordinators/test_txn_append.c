@@ -1,4 +1,4 @@
-/* A transaction's first batch, after the metadata log was asked about it. */
+/* A transaction's first batch, after it was verified against the metadata log. */
 #include "tests/unit/replication/log/log_fixture.h"
 
 #include "broker/coordinators/txn_append.h"
@@ -34,8 +34,8 @@ static void append_marker(struct partition *p, int16_t epoch)
     buffer_deinit(&bytes);
 }
 
-/* From transactions version 2 on, the marker of a transaction has the epoch of the next one. It may
- * come after the next one's first batch. */
+/* From transaction version 2 on, a transaction's marker has the epoch of the next transaction. The
+ * marker may arrive after the first batch of that next transaction. */
 static void a_marker_that_comes_meanwhile_has_the_client_send_again(void **state)
 {
     (void)state;

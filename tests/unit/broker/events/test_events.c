@@ -1,4 +1,4 @@
-/* Events from images, their queue, and the bounds of their table. */
+/* Events from images, their queue, and the limits of their table. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
 #include <stdio.h>
@@ -48,7 +48,7 @@ static void reopen(void)
     table = events_table_new(dir, ROWS_MAX, BYTES_MAX);
 }
 
-/* Fills `rows`, the newest first. */
+/* Fills `rows`, newest first. */
 static size_t find(const char *kinds, const char *subject, int32_t partition)
 {
     struct node_facts_request q = {.kinds = slice_from_text(kinds),
@@ -61,7 +61,7 @@ static size_t find(const char *kinds, const char *subject, int32_t partition)
     return rows.list.count;
 }
 
-/* Returns how many were lost. */
+/* Adds `count` events. Returns how many were lost. */
 static int64_t add(const char *kind, int count, int size)
 {
     struct events_row row = {.kind = slice_from_text(kind),

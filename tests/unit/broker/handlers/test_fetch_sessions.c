@@ -1,4 +1,4 @@
-/* Fetch sessions: what is answered, what is refused, who has to go. */
+/* Fetch sessions: what is answered, what is refused, and which session is evicted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 #define BY_NAME     7
 #define BY_ID       13
 
-/* A cache and one client's request that is built up for each call. */
+/* A session cache and one client's request, which is rebuilt for each call. */
 struct client {
     struct fetch_sessions *cache;
     struct arena arena;
@@ -92,7 +92,7 @@ static enum error_code end(struct client *c)
     return fetch_sessions_end(c->cache, &c->plan, c->news, c->follower, c->now_ms, &c->session_id);
 }
 
-/* The plan's partitions, as in request(). */
+/* Returns the plan's partitions in the notation of request(). */
 static const char *planned(const struct client *c)
 {
     static char text[64];
@@ -106,7 +106,7 @@ static const char *planned(const struct client *c)
     return text;
 }
 
-/* How many partitions the answer has. */
+/* Returns how many partitions the response includes. */
 static int included(const struct client *c)
 {
     int count = 0;
@@ -225,7 +225,7 @@ static void partitions_are_added_changed_and_forgotten(void **state)
     fetch_sessions_free(c.cache);
 }
 
-/* It may have dropped the answer before, which was about another offset. */
+/* The follower may have ignored the previous response, which was for another offset. */
 static void follower_that_moved_on_is_told_again(void **state)
 {
     (void)state;
@@ -274,7 +274,7 @@ static void wrong_session_epoch_and_kind_of_name_are_refused(void **state)
     refused(&c, id, 1, ERR_FETCH_SESSION_TOPIC_ID_ERROR);
     c.version = BY_NAME;
     request(&c, id, 1, "", "");
-    assert_int_equal(begin(&c), ERR_NONE); /* none of them cost the session anything */
+    assert_int_equal(begin(&c), ERR_NONE); /* the errors left the session intact */
     client_deinit(&c);
     fetch_sessions_free(c.cache);
 }
@@ -321,7 +321,7 @@ static void full_cache_gives_no_session_to_a_young_rival(void **state)
     int32_t id = open_session(&c, "a0");
     c.now_ms = EVICTION_MS / 2;
     assert_int_equal(open_session(&c, "a0a1"), 0);
-    assert_int_equal(included(&c), 2); /* served all the same */
+    assert_int_equal(included(&c), 2); /* served without a session */
     request(&c, id, 1, "", "");
     assert_int_equal(begin(&c), ERR_NONE);
     client_deinit(&c);
@@ -340,11 +340,11 @@ static void unused_session_goes_first_then_a_smaller_settled_one(void **state)
     assert_int_equal(begin(&c), ERR_NONE);
     assert_int_equal(end(&c), ERR_NONE);
     c.now_ms = EVICTION_MS + 1;
-    int32_t other = open_session(&c, "b0"); /* `large` was not used for too long */
+    int32_t other = open_session(&c, "b0"); /* `large` was unused for too long */
     assert_true(other > 0);
     refused(&c, large, 1, ERR_FETCH_SESSION_ID_NOT_FOUND);
     assert_int_equal(open_session(&c, "b1"), 0); /* not larger than `small` */
-    assert_true(open_session(&c, "b1b2") > 0);   /* `small` is settled, `other` is young */
+    assert_true(open_session(&c, "b1b2") > 0);   /* only `small` is old enough to evict */
     refused(&c, small, 2, ERR_FETCH_SESSION_ID_NOT_FOUND);
     client_deinit(&c);
     fetch_sessions_free(c.cache);
@@ -382,10 +382,10 @@ static void cache_holds_so_many_partitions_in_however_many_sessions(void **state
     assert_int_equal(open_session(&b, "c0c1"), 0);
     assert_int_not_equal(open_session(&b, "c0"), 0);
     request(&a, first, 1, "a5", "");
-    assert_int_equal(begin(&a), ERR_FETCH_SESSION_ID_NOT_FOUND); /* it ends with that */
+    assert_int_equal(begin(&a), ERR_FETCH_SESSION_ID_NOT_FOUND); /* over the limit: it is closed */
     assert_int_equal(fetch_sessions_count(cache), 2);
     assert_int_not_equal(open_session(&follower, "d0d1d2d3d4d5d6d7"), 0);
-    assert_int_equal(fetch_sessions_count(cache), 1); /* consumers' go for it */
+    assert_int_equal(fetch_sessions_count(cache), 1); /* the consumers' sessions were evicted */
     client_deinit(&a);
     client_deinit(&b);
     client_deinit(&follower);

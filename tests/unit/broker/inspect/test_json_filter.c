@@ -1,4 +1,4 @@
-/* Conditions on JSON, as people type them. */
+/* Filter conditions on JSON, as users type them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

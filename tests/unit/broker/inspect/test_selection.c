@@ -19,7 +19,7 @@ struct topic {
     struct selection_part parts[PARTS];
 };
 
-/* Reads the partitions in any order, and may stop at any point, as a search does. */
+/* Reads the partitions in random order and stops at a random point, as a search may. */
 static void page_fill(struct topic *t, struct selection *s)
 {
     FOR_EACH (part, t->parts, PARTS) {

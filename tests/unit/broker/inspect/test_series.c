@@ -1,4 +1,4 @@
-/* The last hour of one measure. */
+/* The last hour of one metric. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

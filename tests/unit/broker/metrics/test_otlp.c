@@ -1,4 +1,4 @@
-/* Clients' metrics: what is shown of them, and what a stranger's bytes may do. */
+/* Client metrics: which of them are shown, and how damaged input is handled. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +13,7 @@
 #define LIMIT  1000
 #define ROUNDS 200000
 
-/* org.apache.kafka.x.y: a gauge with two points, the first of node_id=7; and "z": a sum of 0.5. */
+/* org.apache.kafka.x.y: a gauge with two points, the first with node_id=7. z: a sum of 0.5. */
 static const uint8_t MESSAGE[] = {
     0x0a, 0x55, 0x12, 0x53, 0x12, 0x3d, 0x0a, 0x14, 0x6f, 0x72, 0x67, 0x2e, 0x61, 0x70, 0x61,
     0x63, 0x68, 0x65, 0x2e, 0x6b, 0x61, 0x66, 0x6b, 0x61, 0x2e, 0x78, 0x2e, 0x79, 0x2a, 0x25,

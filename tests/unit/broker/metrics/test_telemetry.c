@@ -40,7 +40,7 @@ static enum error_code subscribe(int number, int64_t now_ms, int32_t *subscripti
 
 static bool is_known(int number, int64_t now_ms)
 {
-    int32_t subscription; /* a known client would ask too early */
+    int32_t subscription; /* a known client is throttled, because it asks again too early */
     return subscribe(number, now_ms, &subscription) == ERR_THROTTLING_QUOTA_EXCEEDED;
 }
 

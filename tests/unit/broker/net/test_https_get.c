@@ -1,4 +1,4 @@
-/* Answers of HTTP/1.1, as servers send them. */
+/* HTTP/1.1 responses, as servers send them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Answers on their way out: what they cost, and that all of them arrives. */
+/* Sending responses: how much memory they take, and that all their bytes arrive. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,10 +22,10 @@
 #define PIECES_MAX    2000
 #define MIB           ((size_t)1 << 20)
 
-/* --- What libevent takes --- */
+/* --- Memory that libevent allocates --- */
 
 static size_t held_bytes, largest_bytes;
-static size_t refuse_from; /* 0: everything is given */
+static size_t refuse_from; /* allocations of this size or more fail; 0: none fails */
 
 static void *counted_alloc(size_t size)
 {
@@ -49,7 +49,7 @@ static void *counted_realloc(void *p, size_t size)
     return counted_alloc(size); /* not called: buffers do not use it */
 }
 
-/* --- A client, and an answer with pieces of one segment --- */
+/* --- A client, and a response with pieces of one segment --- */
 
 struct client {
     struct output output;
@@ -59,7 +59,7 @@ struct client {
     struct buffer answer;
     struct wire_writer writer;
     struct file_range ranges[PIECES_MAX];
-    struct buffer sent; /* what has to arrive */
+    struct buffer sent; /* the bytes that must arrive */
 };
 
 static void piece_released(void *owner)
@@ -101,7 +101,8 @@ static void add_text(struct client *c, const char *text)
     buffer_append(&c->sent, text, strlen(text));
 }
 
-/* `size` bytes that stand at `position` in the segment, behind their size. */
+/* Writes `size` bytes at `position` of the segment, and adds them to the response after their
+ * length. */
 static void add_piece(struct client *c, int index, int64_t position, int32_t size)
 {
     uint8_t length[4];
@@ -198,7 +199,7 @@ static void an_answer_without_memory_is_refused_and_not_sent_without_its_end(voi
     refuse_from = MIB;
     assert_false(output_add(&c.output, &c.writer));
     refuse_from = 0;
-    /* the caller gives back what the output did not take */
+    /* The caller releases the pieces that the output did not take. */
     for (size_t i = 0; i < c.writer.splices.count; i++)
         piece_released(&c);
     client_close(&c);

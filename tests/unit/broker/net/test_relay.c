@@ -1,4 +1,5 @@
-/* Plain bytes on one side, TLS between nodes on the other. One relay plays both nodes. */
+/* The relay has plaintext on one side and TLS between nodes on the other. One relay plays both
+ * nodes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -105,8 +106,8 @@ static int folder_remove(void **state)
 struct nodes {
     struct config config;
     struct relay *relay;
-    int here, there; /* the plain sides: of the one that connects, and of the one that accepts */
-    int adopted[2];  /* a pipe with the first byte of an adopted connection */
+    int here, there; /* the plaintext sockets of the connecting and of the accepting node */
+    int adopted[2];  /* a pipe that receives the first byte of an adopted connection */
 };
 
 static void adopt(void *arg, int fd, struct tls_conn *tls)
@@ -160,7 +161,7 @@ static void nodes_close(struct nodes *n)
     config_deinit(&n->config);
 }
 
-/* Reads this much, or less if the other side ends. */
+/* Reads `size` bytes, or fewer if the peer closes the connection. */
 static size_t take(int fd, void *out, size_t size)
 {
     size_t got = 0;

@@ -1,4 +1,4 @@
-/* ssl.cipher.suites: only what was asked for is left, and no version without a suite. */
+/* ssl.cipher.suites: only the listed suites stay enabled, and no TLS version without a suite. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Certificates and keys in the forms that people have them. The key here protects nothing. */
+/* Certificates and keys in the formats that users have. The key here protects nothing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -136,7 +136,7 @@ static void marks_of_an_editor_in_front_do_not_count(void **state)
     struct tls_pack p = {0};
     (void)state;
     int size = snprintf(text, sizeof(text), "\xef\xbb\xbf%s", CERTIFICATE);
-    for (char *at = strstr(text, "E-----") + 6; *at != '\0'; at++) /* not in the marks */
+    for (char *at = strstr(text, "E-----") + 6; *at != '\0'; at++) /* marks keep their spaces */
         if (*at == ' ' && strncmp(at - 3, "END", 3) != 0)
             *at = '\n';
     assert_null(read_file(&p, text, (size_t)size, NULL));
@@ -146,7 +146,7 @@ static void marks_of_an_editor_in_front_do_not_count(void **state)
     tls_pack_deinit(&p);
 }
 
-/* PEM of another certificate, which is not the one of KEY. */
+/* Returns the PEM of another certificate, which does not belong to KEY. */
 static char *authority(void)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
@@ -166,8 +166,8 @@ static char *authority(void)
     return copy;
 }
 
-/* Writes PEM that stands on one line with these ends of lines, and with `before` in front of each.
- * Blanks within marks stay. */
+/* Appends one-line PEM to `to` as lines that start with `before` and are separated by `end`. Spaces
+ * within the BEGIN and END marks stay. */
 static void add_lines(char *to, const char *pem, const char *before, const char *end)
 {
     bool in_mark = false;
@@ -190,7 +190,7 @@ static void add_lines(char *to, const char *pem, const char *before, const char 
 static void pem_is_read_as_people_save_and_join_it(void **state)
 {
     static const struct {
-        const char *before, *end, *last; /* the end between two files */
+        const char *before, *end, *last; /* `last` separates two files */
     } FORMS[] = {{"", "\n", "\n"}, {"", "\n", ""},       {"", "\r\n", "\r\n"},
                  {"", "\r", "\r"}, {"    ", "\n", "\n"}, {"\t", "\r\n", ""}};
     char *other = authority(), text[8000];

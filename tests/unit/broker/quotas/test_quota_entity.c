@@ -1,4 +1,4 @@
-/* Quota entities as names of resources, and which of them may be. */
+/* Quota entities as resource names, and which entities are valid. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -111,7 +111,7 @@ static void a_strict_client_is_refused_and_an_older_one_has_to_wait(void **state
     int32_t strict_ms, older_ms;
     set(k, "client-id=web", "controller_mutation_rate", "1");
     struct quota_limit limit = limit_of(k, "web", QUOTA_MUTATION);
-    /* Any number is allowed at once, and has to be waited for afterwards. */
+    /* One request may exceed the quota by any amount. Later requests have to wait for it. */
     assert_int_equal(quotas_mutate(qs, &limit, 1000, true, &strict_ms), ERR_NONE);
     assert_int_equal(strict_ms, 0);
     assert_int_equal(quotas_mutate(qs, &limit, 1, true, &strict_ms), ERR_THROTTLING_QUOTA_EXCEEDED);

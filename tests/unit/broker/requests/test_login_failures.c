@@ -1,4 +1,4 @@
-/* Which failed logins the log tells. */
+/* Which failed logins are logged. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

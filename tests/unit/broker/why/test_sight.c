@@ -3,7 +3,7 @@
 
 #include "broker/why/why.h"
 
-/* Allows DESCRIBE and the operation in `arg`, on all but the name "top-secret". */
+/* Allows DESCRIBE and the operation in `arg` on every name except "top-secret". */
 static bool allows(const void *arg, enum acl_resource resource, struct slice name,
                    enum acl_operation operation)
 {
