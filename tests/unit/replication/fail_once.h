@@ -1,7 +1,7 @@
 /*
- * One operation of a file table fails, the next one works: a passing I/O error, a disk that was
- * full for a moment, a lack of descriptors. A test counts the operations of what it tries by
- * letting each of them fail in turn, until none is left to fail.
+ * Makes one operation of a `struct fs` fail, while the next one works again: a transient I/O error,
+ * a disk that is full for a moment, a lack of descriptors. A test lets each operation of its
+ * scenario fail in turn, until it has passed the last one.
  */
 #pragma once
 
@@ -13,23 +13,23 @@
 static struct fail_once {
     struct fs below;
     atomic_int left;     /* operations before the one that fails; below 0: none fails */
-    atomic_bool failed;  /* one has */
+    atomic_bool failed;  /* an operation has failed */
     atomic_int error;    /* -errno */
-    atomic_bool lasting; /* all later changes fail, too: the process died */
-    bool alone;          /* only what `thread` does counts */
+    atomic_bool lasting; /* all later changes fail too, as if the process had died */
+    bool alone;          /* only the operations of `thread` count */
     pthread_t thread;
 } fail_once;
 
-/* What an operation does, and so how it can fail. */
+/* What an operation does. This decides which errors it can get. */
 enum fail_kind {
     FAIL_READS = 1,
-    FAIL_CHANGES = 2, /* it may need room */
+    FAIL_CHANGES = 2, /* it may need disk space */
     FAIL_OPENS = 4,   /* it may need a descriptor */
 };
 
 static const int FAIL_ERRORS[] = {-EIO, -ENOSPC, -EMFILE};
 
-/* 0 or the error that this operation is to return. */
+/* Returns 0, or the error that this operation must return. */
 static int fail_step(int kinds)
 {
     if (fail_once.lasting && (kinds & FAIL_CHANGES) == 0)
@@ -61,7 +61,7 @@ static int64_t fail_read(void *arg, struct fs_file file, void *out, size_t size,
     return err != 0 ? err : fail_once.below.read(arg, file, out, size, position);
 }
 
-/* A part of the bytes is written all the same. */
+/* A failing write still writes a part of the bytes, unless `lasting` is set. */
 static int fail_write(void *arg, struct fs_file file, const struct iovec *parts, int count,
                       int64_t position)
 {
@@ -114,7 +114,7 @@ static int fail_make_dir(void *arg, const char *path)
     return err != 0 ? err : fail_once.below.make_dir(arg, path);
 }
 
-/* Not done at all: it takes long, and no test of these cuts the power. */
+/* Skips the real sync: it is slow, and none of these tests simulates a power cut. */
 static int fail_sync_dir(void *arg, const char *path)
 {
     (void)arg;
@@ -129,7 +129,7 @@ static int fail_list(void *arg, const char *path, int (*each)(void *each_arg, co
     return err != 0 ? err : fail_once.below.list(arg, path, each, each_arg);
 }
 
-/* Let operations of this table fail on demand. */
+/* Wraps the operations of `fs` so that they can fail on demand. */
 static inline void fail_once_over(struct fs *fs)
 {
     memset(&fail_once, 0, sizeof(fail_once));
@@ -149,7 +149,7 @@ static inline void fail_once_over(struct fs *fs)
     fs->list = fail_list;
 }
 
-/* Many rounds are quicker in memory. */
+/* Moves the test folder to memory if possible, which makes the many rounds faster. */
 static inline void folder_in_memory(void)
 {
     const char *parent = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
@@ -171,7 +171,7 @@ static inline int fail_once_setup(void **state)
 /* For the tests of one log. */
 #define FAIL_ONCE_TEST(name) cmocka_unit_test_setup_teardown(name, fail_once_setup, folder_teardown)
 
-/* An empty folder for the next round. */
+/* Empties the folder for the next round. */
 static inline void fail_once_begin(void)
 {
     assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
@@ -179,7 +179,7 @@ static inline void fail_once_begin(void)
     faults.synced_count = 0;
 }
 
-/* After so many operations that can have this error, one has it. */
+/* Of the operations that can get `error`, the first `after` succeed and the next one fails. */
 static inline void fail_once_at(int after, int error)
 {
     fail_once.error = error;
@@ -187,7 +187,7 @@ static inline void fail_once_at(int after, int error)
     atomic_store(&fail_once.left, after);
 }
 
-/* None fails from now on. Did one? */
+/* Disarms the failure. Returns true if an operation failed. */
 static inline bool fail_once_end(void)
 {
     atomic_store(&fail_once.left, -1);

@@ -1,7 +1,7 @@
 /*
- * For the tests of replicas, waiters, flush and checkpoints: a node's replicas with its real
- * threads, over a temporary folder and the real files, except that the sync of a segment can be
- * held back and can fail. It goes on the fixture of the log's tests for batches and names.
+ * Fixture for the tests of replicas, waiters, flush and checkpoints: a node's replicas with their
+ * real threads and real files in a temporary folder. The sync of a segment can be blocked and can
+ * fail. Batches and the folder come from log/log_fixture.h.
  */
 #pragma once
 
@@ -13,20 +13,20 @@
 #include "tests/unit/replication/log/log_fixture.h"
 
 #define FDS_MAX 4096
-#define WAIT_S  20 /* for what must happen; long, for a busy machine */
+#define WAIT_S  20 /* timeout for expected events; long, because the machine may be busy */
 #define ME      1
 
-/* Syncs of *.log files, as the flush threads meet them, or of others. */
+/* Counts, blocks or fails the syncs of some files. By default these are the *.log files. */
 static struct gate {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct fs fs;
-    const char *of;     /* how the names of the files end */
-    bool held[FDS_MAX]; /* by descriptor */
+    const char *of;     /* the suffix of these files */
+    bool held[FDS_MAX]; /* by descriptor: the file has that suffix */
     bool closed;        /* syncs wait */
     int waiting;
     int syncs;
-    int error; /* -errno of the next ones */
+    int error; /* -errno of the next syncs */
     int flushed_calls, failed_calls, proposals;
     struct isr_proposal proposal;
 } gate;
@@ -47,7 +47,7 @@ static struct timespec deadline(void)
     return at;
 }
 
-/* Until *count reached `wanted`; the counters of the gate only. */
+/* Waits until *count reaches `wanted`. `count` must be a counter of the gate. */
 static inline void gate_await(const int *count, int wanted)
 {
     struct timespec at = deadline();
@@ -67,7 +67,7 @@ static inline int gate_count(const int *count)
     return n;
 }
 
-/* What the next syncs give; 0: they work. */
+/* Sets the result of the next syncs. 0: they succeed. */
 static inline void gate_fail(int error)
 {
     pthread_mutex_lock(&gate.lock);
@@ -153,7 +153,7 @@ static inline struct replicas *replicas_start_as(struct uuid incarnation)
         .log_dirs_count = 1,
         .flush_threads = 2,
         .checkpoint_interval_ms = checkpoint_ms,
-        .retention_check_interval_ms = 3600000, /* its records are old */
+        .retention_check_interval_ms = 3600000, /* the test records have old timestamps */
         .callbacks = {.propose_isr = on_propose,
                       .follower_flushed = on_flushed,
                       .replica_failed = on_failed},
@@ -244,7 +244,7 @@ static inline void empty_folders(void)
     }
 }
 
-/* --- A partition of the topic "t" with replicas 1 (we), 2 and 3 --- */
+/* --- A partition of the topic "t" with replicas 1 (this node), 2 and 3 --- */
 
 static inline struct partition_state led_by(int32_t leader, int32_t leader_epoch, int32_t epoch,
                                             int isr_count)
@@ -271,7 +271,7 @@ static inline struct replica *lead(struct replicas *rs, int isr_count)
     struct replica *r = replicas_find(rs, topic_t, 0);
     assert_non_null(r);
     pthread_mutex_lock(&gate.lock);
-    gate.syncs = 0; /* opening syncs, too */
+    gate.syncs = 0; /* ignore the syncs of opening the log */
     pthread_mutex_unlock(&gate.lock);
     return r;
 }
@@ -314,7 +314,7 @@ static inline enum error_code produce_as(struct replicas *rs, struct replica *r,
     return err;
 }
 
-/* One record with acks=all; returns its end. */
+/* Appends one record with acks=all. Returns its end offset. */
 static inline int64_t produce(struct replicas *rs, struct replica *r)
 {
     struct partition_append_result out;
@@ -380,7 +380,7 @@ static inline bool is_woken(struct parked *parked)
     return atomic_load(&parked->times) > 0;
 }
 
-/* What it was woken with; gives the waiter back. */
+/* Waits until the request is woken, and removes the waiter. Returns the error it was woken with. */
 static inline enum error_code unpark(struct parked *parked)
 {
     struct timespec at = deadline();

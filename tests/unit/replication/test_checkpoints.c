@@ -26,7 +26,7 @@ static bool exists(const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* Ten records, six of them below the high watermark. */
+/* Appends ten records. Six of them end up below the high watermark. */
 static void fill(struct replicas *rs)
 {
     struct replica *r = lead(rs, 2);
@@ -54,7 +54,7 @@ static void a_clean_stop_keeps_the_high_watermark(void **state)
     assert_string_equal(text, "0\n1\nt 0 10\n");
 
     rs = replicas_start();
-    assert_false(exists(".kafka_cleanshutdown")); /* from now on a crash is a crash */
+    assert_false(exists(".kafka_cleanshutdown")); /* a crash from now on must not look clean */
     struct replica *r = replicas_find(rs, topic_t, 0);
     assert_int_equal(watermark_of(r), 6);
     assert_int_equal(end_of(r), 10);
@@ -173,14 +173,15 @@ static void the_marker_names_the_broker_epoch(void **state)
     checkpoint_text(".kafka_cleanshutdown", text);
     assert_string_equal(text, "{\"version\":0,\"brokerEpoch\":77,"
                               "\"incarnation\":\"AAAAAAAAAAAAAAAAAAAAAA\"}\n");
-    for (int i = 0; i < 2; i++) { /* the second time nothing registered in between */
+    for (int i = 0; i < 2; i++) { /* the broker does not register between the starts */
         rs = replicas_start();
         assert_int_equal(replicas_clean_epoch(rs), 77);
         replicas_close(rs);
     }
 }
 
-/* The answer to a registration is lost, and the process stops: it can name itself only. */
+/* If the response to a registration is lost and the process stops, it knows only its incarnation
+ * id, not its broker epoch. */
 static void the_marker_names_the_process_that_closed_the_data(void **state)
 {
     (void)state;
@@ -198,7 +199,7 @@ static void the_marker_names_the_process_that_closed_the_data(void **state)
     assert_int_equal(replicas_clean_epoch(rs), 77);
     assert_true(replicas_closed_by(rs, second));
     replicas_close(rs);
-    /* An older version wrote it. */
+    /* A marker from an older version has no incarnation id. */
     checkpoint_put(".kafka_cleanshutdown", "{\"version\":0,\"brokerEpoch\":78}\n");
     rs = replicas_start_as(first);
     assert_int_equal(replicas_clean_epoch(rs), 78);
@@ -206,7 +207,7 @@ static void the_marker_names_the_process_that_closed_the_data(void **state)
     replicas_close(rs);
 }
 
-/* The process dies now: what the files have at this moment is what the next one finds. */
+/* Simulates a crash: the next start finds the files as they are at this moment. */
 static void crash(struct replicas *rs)
 {
     char command[300];
@@ -236,7 +237,7 @@ static struct replica *begin_alone(struct replicas *rs, int32_t segment_bytes)
     return replicas_find(rs, topic_t, 0);
 }
 
-/* So many records, acknowledged. */
+/* Appends `records` records and waits until they are acknowledged. */
 static void acknowledge(struct replicas *rs, struct replica *r, int records)
 {
     struct parked w;
@@ -247,7 +248,7 @@ static void acknowledge(struct replicas *rs, struct replica *r, int records)
         assert_int_equal(unpark(&w), ERR_NONE);
 }
 
-/* A crash before the checkpoints are written again, in the middle of a write. */
+/* The process crashes in the middle of a write, before the checkpoints are written again. */
 static void what_was_noted_of_a_log_does_not_count_for_the_next_one(void **state)
 {
     (void)state;
@@ -259,7 +260,7 @@ static void what_was_noted_of_a_log_does_not_count_for_the_next_one(void **state
 
     checkpoint_ms = 3600000;
     rs = replicas_start();
-    replicas_remove(rs, topic_t, 0); /* and given back */
+    replicas_remove(rs, topic_t, 0); /* and then assigned to this node again */
     r = begin_alone(rs, 1 << 20);
     acknowledge(rs, r, 3);
     replica_unref(r);
@@ -295,7 +296,7 @@ static void what_was_written_after_a_truncation_is_missed_as_well(void **state)
     mutex_lock(&r->lock);
     assert_int_equal(log_truncate(partition_log(r->partition), 3, 0), ERR_NONE);
     mutex_unlock(&r->lock);
-    for (int i = 0; i < 4; i++) /* it ends below its old recovery point */
+    for (int i = 0; i < 4; i++) /* the log ends below its old recovery point */
         produce(rs, r);
     replica_unref(r);
     replicas_close(rs);
@@ -326,7 +327,7 @@ static void a_log_without_its_first_segment_is_damaged(void **state)
     }
 }
 
-/* It knows no beginnings, and may have deleted segments: its file says nothing of them. */
+/* An earlier version does not record the first segment's offset, and may have deleted segments. */
 static void what_an_earlier_version_wrote_misses_no_segment(void **state)
 {
     (void)state;
@@ -344,8 +345,8 @@ static void what_an_earlier_version_wrote_misses_no_segment(void **state)
     replicas_close(rs);
 }
 
-/* Its files are still there when the process dies, and the checkpoints are of before; it may die
- * again before they are written. */
+/* The process crashes while the segment's files still exist and the checkpoints are older than the
+ * deletion. It may crash again before they are written. */
 static void a_first_segment_that_was_deleted_is_not_missed(void **state)
 {
     (void)state;
@@ -368,8 +369,8 @@ static void a_first_segment_that_was_deleted_is_not_missed(void **state)
     }
 }
 
-/* Ten records that were deleted, of a topic that was deleted and made anew; three of the new one.
- * Then a crash, before checkpoints were written again. */
+/* A topic has ten deleted records. It is deleted and created again, and gets three records. Then
+ * the process crashes before the checkpoints are written again. */
 static void a_new_topic_begins_where_it_began_not_where_its_predecessor_ended(void **state)
 {
     (void)state;
@@ -410,7 +411,7 @@ static void a_new_topic_begins_where_it_began_not_where_its_predecessor_ended(vo
     const struct log *log = partition_log(r->partition);
     assert_int_equal(log_start_offset(log), 0);
     assert_int_equal(log_end_offset(log), 3);
-    assert_int_equal(log_flushed_end_offset(log), 0); /* nobody knows */
+    assert_int_equal(log_flushed_end_offset(log), 0); /* no checkpoint covers the new log */
     assert_int_equal(partition_high_watermark(r->partition), 0);
     mutex_unlock(&r->lock);
     replica_unref(r);

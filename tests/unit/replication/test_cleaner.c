@@ -3,7 +3,7 @@
 #define UPDATES 300
 #define DAY_MS  (INT64_C(24) * 3600 * 1000)
 
-/* --- The clocks of proto/base/clock.h, the wall clock to be set --- */
+/* --- Replacements for the clocks of proto/base/clock.h; tests can set the wall clock --- */
 
 static _Atomic int64_t wall_ahead_ms;
 
@@ -102,7 +102,7 @@ static int64_t size_of(struct replica *r)
     return size;
 }
 
-/* All but the active segment. */
+/* Returns true if all segments except the active one are compacted. */
 static bool is_clean(struct replica *r)
 {
     mutex_lock(&r->lock);
@@ -137,14 +137,14 @@ static void dirty_logs_are_compacted_while_they_grow(void **state)
     replica_unref(other);
     replicas_close(rs);
 
-    rs = start_with_cleaner(); /* knows how far it was */
+    rs = start_with_cleaner(); /* the cleaned offset survives the restart */
     r = replicas_find(rs, topic_t, 0);
     assert_true(is_clean(r));
     replica_unref(r);
     replicas_close(rs);
 }
 
-/* At this rate a round would take days, and after this pause it would begin in an hour. */
+/* At this rate a round would take days, and with this backoff it would begin in an hour. */
 static void other_settings_count_at_once(void **state)
 {
     (void)state;
@@ -170,7 +170,7 @@ static void other_settings_count_at_once(void **state)
     for (int i = 0; i < UPDATES; i++)
         update(rs, r, i % 5);
     replica_unref(r);
-    replicas_close(rs); /* does not wait for it */
+    replicas_close(rs); /* does not wait for the slow round */
 }
 
 static void a_topic_can_be_deleted_meanwhile(void **state)

@@ -1,11 +1,11 @@
-/* Two log folders, one of which dies. */
+/* Two log folders, one of which fails. */
 #include "replicas_fixture.h"
 
 #include "replication/replicas_internal.h"
 
 #define PARTITIONS 4
 
-static atomic_bool dead; /* the second one */
+static atomic_bool dead; /* the second folder has failed */
 
 static bool in_dead_folder(const char *path)
 {
@@ -72,7 +72,7 @@ static void idle_replicas_of_a_dead_folder_go_offline_and_no_others(void **state
     }
     replicas_close(rs);
 
-    /* Started again without it, what was in there is not made anew elsewhere. */
+    /* After a restart without that folder, its replicas are not recreated in the other one. */
     rs = start_mortal();
     assert_int_equal(replicas_clean_epoch(rs), -1);
     for (int32_t i = 0; i < PARTITIONS; i++)
@@ -80,7 +80,7 @@ static void idle_replicas_of_a_dead_folder_go_offline_and_no_others(void **state
             assert_int_equal(apply_to(rs, i, led_by(ME, 2, 2, 2)), ERR_KAFKA_STORAGE_ERROR);
             assert_false(is_online(rs, i));
             struct partition_state out = led_by(2, 3, 3, 1);
-            out.isr[0] = 2; /* nobody counts on it any more */
+            out.isr[0] = 2; /* this replica has left the ISR */
             assert_int_equal(apply_to(rs, i, out), ERR_NONE);
             assert_int_equal(dir_of(rs, i), 0);
         }
@@ -104,7 +104,7 @@ static void a_single_failure_leaves_the_folder(void **state)
     gate_await(&gate.failed_calls, 1);
     replica_unref(r);
     while (atomic_load(&rs->dirs[0].suspect) || atomic_load(&rs->dirs[1].suspect))
-        usleep(1000); /* until it was looked at */
+        usleep(1000); /* until the folders have been checked */
     assert_true(is_online(rs, 1));
     assert_false(replicas_dir_failed(rs, 0));
     assert_false(replicas_dir_failed(rs, 1));

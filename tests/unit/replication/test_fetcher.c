@@ -11,7 +11,8 @@
 #define BACKOFF_MS 50
 #define PARTITIONS 4
 
-/* A follower's partitions 0..3 with their positions; requests as text: "0@5" asks, "-1" forgets. */
+/* A follower's partitions 0..3 and their positions. In a request's text, "0@5" fetches partition 0
+ * at offset 5, and "-1" forgets partition 1. */
 struct bench {
     struct fetcher *f;
     struct arena arena;
@@ -60,7 +61,7 @@ static void bench_deinit(struct bench *b)
     arena_deinit(&b->arena);
 }
 
-/* The next request as text, "none" when there is none. */
+/* Returns the next request as text, or "none". */
 static const char *next(struct bench *b)
 {
     if (!fetcher_next(b->f, b->now_ms, position_of, b, &b->arena, &b->request))
@@ -82,7 +83,7 @@ static bool answer(struct bench *b, int64_t number)
     return fetcher_answered(b->f, number, ERR_NONE, 9, b->now_ms);
 }
 
-/* Open session 9, so that request 2 is the first in it. */
+/* Opens session 9, so that request 2 is the first incremental one. */
 static void open_session(struct bench *b)
 {
     assert_string_not_equal(next(b), "none");
@@ -96,7 +97,7 @@ static bool takes(struct bench *b, int64_t number, int32_t index)
     return fetcher_takes(b->f, number, &k, &leader_epoch);
 }
 
-/* Records of an answer: they move the partition, and are on disk at once or later. */
+/* Takes five records from a response. They are on disk at once, or later if `flushing` is set. */
 static void records(struct bench *b, int32_t index, bool flushing)
 {
     struct fetcher_key k = key(index);
@@ -134,13 +135,13 @@ static void partition_being_flushed_holds_up_only_itself(void **state)
     assert_string_equal(next(&b), "9/1:");
     assert_true(answer(&b, 2));
     records(&b, 0, true);
-    assert_string_equal(next(&b), "9/2: -0"); /* the other one goes on without it */
+    assert_string_equal(next(&b), "9/2: -0"); /* partition 1 goes on without partition 0 */
     assert_string_equal(next(&b), "none");
     flushed(&b, 0);
-    assert_string_equal(next(&b), "9/3: 0@5"); /* which ends the wait of request 3 */
+    assert_string_equal(next(&b), "9/3: 0@5"); /* this ends the wait of request 3 */
     assert_string_equal(next(&b), "none");
     assert_true(answer(&b, 3));
-    assert_string_equal(next(&b), "none"); /* request 4 waits, nothing to add */
+    assert_string_equal(next(&b), "none"); /* request 4 waits; there is nothing to add */
     bench_deinit(&b);
 }
 
@@ -213,7 +214,7 @@ static void records_are_taken_once_though_two_answers_bring_them(void **state)
     records(&b, 0, true);
     assert_string_equal(next(&b), "9/2: -0");
     flushed(&b, 0);
-    assert_string_equal(next(&b), "9/3: 0@5"); /* partition 1 is in both, at 0 */
+    assert_string_equal(next(&b), "9/3: 0@5"); /* both requests have partition 1 at offset 0 */
     assert_true(answer(&b, 3));
     assert_true(takes(&b, 3, 1));
     records(&b, 1, true);
@@ -297,7 +298,7 @@ static void partition_that_leaves_is_forgotten_and_the_session_goes_on(void **st
     open_session(&b);
     assert_string_equal(next(&b), "9/1:");
     assign(&b, 1);
-    assign(&b, 3); /* two return before the leader was told; one of them has no position yet */
+    assign(&b, 3); /* two return before the leader is told; one of them has no position yet */
     b.offsets[2] = -1;
     assert_string_equal(next(&b), "9/2: 1@0 -2 -3");
     assert_true(answer(&b, 2));

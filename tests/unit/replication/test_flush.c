@@ -1,6 +1,7 @@
 /*
- * How long a batch can wait for the disk beyond its own sync: for the one of its partition that is
- * under way, and for one of each partition that waits already. Where nobody waits: flush.ms.
+ * How long a batch can wait for the disk before its own sync: for the running sync of its
+ * partition, and for one sync of each partition that is already queued. If no request waits for the
+ * batch, flush.ms applies.
  */
 #include "replicas_fixture.h"
 
@@ -24,7 +25,7 @@ static int noting_open(void *arg, const char *path, enum fs_open_mode mode, stru
     return rc;
 }
 
-/* There is one flush thread. */
+/* Needs no lock, because there is only one flush thread. */
 static int noting_sync(void *arg, struct fs_file file)
 {
     if (gate.held[file.fd] && synced.count < (int)sizeof(synced.order) - 1)
@@ -61,7 +62,7 @@ static void a_busy_partition_holds_up_each_other_one_for_one_sync_at_most(void *
     produce(rs, busy);
     gate_await(&gate.waiting, 1);
     for (int i = 0; i < 100; i++)
-        produce(rs, busy); /* it wants the next turn, too, and was first */
+        produce(rs, busy); /* `busy` asks for another flush before `a` and `b` do */
     produce(rs, a);
     produce(rs, b);
     produce(rs, busy);
@@ -83,10 +84,10 @@ static void what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_appe
     config.log.flush_ms = CENTURY_MS;
     struct replica *r = lead_alone(rs, 0, &config);
     int64_t end = produce(rs, r);
-    assert_int_equal(watermark_of(r), end); /* it counts before */
+    assert_int_equal(watermark_of(r), end); /* the record is committed before its flush */
     mutex_lock(&r->lock);
     assert_false(flush_is_due(ENTRY(r)));
-    ENTRY(r)->flushed_ms -= CENTURY_MS; /* that long ago was the last flush */
+    ENTRY(r)->flushed_ms -= CENTURY_MS; /* makes the last flush look that old */
     mutex_unlock(&r->lock);
     assert_int_equal(gate_count(&gate.syncs), 0);
     gate_await(&gate.syncs, 1);

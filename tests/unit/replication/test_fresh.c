@@ -1,4 +1,4 @@
-/* A log that was just made: nothing is synced for it before its first flush. */
+/* A newly created log: nothing is synced for it before its first flush. */
 #include "tests/unit/replication/log/log_fixture.h"
 
 #include <inttypes.h>
@@ -50,8 +50,8 @@ static void the_first_flush_makes_all_of_it_durable(void **state)
     assert_int_equal(log_begin_epoch(log, 4), ERR_NONE);
     append(log, 3, 4);
     assert_int_equal(flush(log), ERR_NONE);
-    assert_int_equal(faults.syncs, 3);     /* the log, its epochs, its id */
-    assert_int_equal(faults.dir_syncs, 2); /* its folder and its folder's name */
+    assert_int_equal(faults.syncs, 3);     /* the segment, the epochs, the topic id */
+    assert_int_equal(faults.dir_syncs, 2); /* the log's folder and its parent */
     append(log, 2, 4);
     assert_int_equal(flush(log), ERR_NONE);
     assert_int_equal(faults.syncs, 4);
@@ -139,7 +139,7 @@ static void what_a_half_made_folder_holds_is_never_taken_for_another_topics(void
     char aside[FS_PATH_MAX], id[UUID_TEXT_SIZE];
     uuid_to_text(b, id);
     snprintf(aside, sizeof(aside), "%s.%s-stray/00000000000000000000.log", test_folder, id);
-    assert_int_equal(access(aside, F_OK), 0); /* kept for whoever wants to look */
+    assert_int_equal(access(aside, F_OK), 0); /* kept for inspection */
     snprintf(aside, sizeof(aside), "%s.%s-stray", test_folder, id);
     assert_int_equal(log_remove_folder(&fs_real, aside), 0);
 }
@@ -227,7 +227,7 @@ static void preallocated_blocks_are_taken_at_once_and_given_back(void **state)
     assert_true(disk_bytes(0) < 1 << 16);
     assert_true(disk_bytes(base) >= 1 << 20);
     log_close(log);
-    log = reopen(&config, false, 0); /* no zeros behind the end */
+    log = reopen(&config, false, 0); /* no zeros follow the last batch */
     assert_int_equal(log_end_offset(log), base);
     log_close(log);
 }

@@ -1,4 +1,4 @@
-/* Replicas with nothing to do: watches, ticks, and a stop. */
+/* Idle replicas: watches, ticks, and shutdown. */
 #include "replicas_fixture.h"
 
 #include "proto/base/clock.h"
@@ -39,7 +39,7 @@ static void scene_end(struct scene *s)
     watcher_close(s->watcher);
 }
 
-/* The watch is its own owner. */
+/* Sets a watch and makes it its own owner. */
 static struct watch *watch_at(struct scene *s, int32_t replica, int64_t offset, int64_t watermark)
 {
     struct partition_reader reader = {.fetch = {.replica = replica,
@@ -73,13 +73,13 @@ static void a_reader_that_lacks_something_gets_no_watch(void **state)
 {
     (void)state;
     struct scene s = scene_begin();
-    assert_null(watch_at(&s, CONSUMER, 0, 1)); /* a record */
-    assert_null(watch_at(&s, CONSUMER, 1, 0)); /* the high watermark */
-    assert_null(watch_at(&s, CONSUMER, 2, 1)); /* an error */
+    assert_null(watch_at(&s, CONSUMER, 0, 1)); /* lacks a record */
+    assert_null(watch_at(&s, CONSUMER, 1, 0)); /* lacks the high watermark */
+    assert_null(watch_at(&s, CONSUMER, 2, 1)); /* must get an error */
     follower_at(s.rs, s.r, 3, 1);
-    assert_null(watch_at(&s, 3, 1, 1)); /* its place in the ISR */
+    assert_null(watch_at(&s, 3, 1, 1)); /* is not in the ISR yet */
     produce(s.rs, s.r);
-    assert_null(watch_at(&s, 2, 1, 1)); /* a record that came after its read */
+    assert_null(watch_at(&s, 2, 1, 1)); /* lacks a record that came after its read */
     assert_null(watch_at(&s, 2, 2, 1)); /* the leader has not noted this position */
     scene_end(&s);
 }
@@ -105,7 +105,7 @@ static void whatever_changes_a_read_fires_the_watch(void **state)
     (void)state;
     struct scene s = scene_begin();
     struct watch *watch = watch_at(&s, 2, 1, 1);
-    assert_int_equal(apply(s.rs, led_by(ME, 1, 1, 2)), ERR_NONE); /* the same again */
+    assert_int_equal(apply(s.rs, led_by(ME, 1, 1, 2)), ERR_NONE); /* nothing changes */
     assert_null(watcher_take(s.watcher));
     assert_int_equal(apply(s.rs, led_by(ME, 1, 2, 3)), ERR_NONE);
     assert_fired_alone(&s, watch);
@@ -150,7 +150,7 @@ static void check_lag_counts_from_last_request(bool forgotten)
     watcher_heard(s.watcher, heard_ms);
     if (forgotten) {
         watch_end(watch);
-        watcher_heard(s.watcher, heard_ms + LAG_MS); /* this one is about other partitions */
+        watcher_heard(s.watcher, heard_ms + LAG_MS); /* this request is for other partitions */
     }
     produce(s.rs, s.r);
     assert_false(shrinks_at(s.r, heard_ms + LAG_MS));
@@ -192,7 +192,7 @@ static void ticks_end_with_the_work_and_return_with_a_record(void **state)
     }
     assert_int_equal(gate_count(&gate.proposals), 0);
     produce(s.rs, s.r);
-    gate_await(&gate.proposals, 1); /* the follower does not fetch it */
+    gate_await(&gate.proposals, 1); /* the follower does not fetch the record */
     scene_end(&s);
 }
 
@@ -225,7 +225,8 @@ static void an_expired_segment_keeps_its_file_until_the_checkpoints_know(void **
     assert_int_equal(noted, 1);
 }
 
-/* Starts, appends to so many of 130 partitions, and stops. Returns the syncs of the stop. */
+/* Starts, appends to `written` of 130 partitions, and stops. Returns how many syncs the stop
+ * made. */
 static int syncs_of_a_stop(int32_t written)
 {
     struct partition_config config = config_alone();
@@ -265,7 +266,8 @@ static void a_stop_without_time_keeps_the_records_and_is_not_clean(void **state)
     replicas_close(rs);
 }
 
-/* Waits for some tries to write the checkpoints. Returns the expired segments that have files. */
+/* Waits for several attempts to write the checkpoints. Returns how many expired segments still have
+ * files. */
 static size_t expired_after_failures(struct replica *r, int error)
 {
     gate_fail(error);

@@ -26,7 +26,7 @@ static void write_file(const char *name, const char *text)
 
 #define FIRST_SEGMENT "t-0/00000000000000000000.log"
 
-/* A byte of the log is another one from now on. */
+/* Overwrites one byte of the log. */
 static void flip(int64_t position)
 {
     struct fs_file file;
@@ -56,7 +56,7 @@ static bool keep_none(void *arg, struct uuid topic_id, int32_t index)
     return false;
 }
 
-/* So many batches on disk, stopped cleanly. */
+/* Writes `batches` batches and stops cleanly. */
 static void whole_log(int batches)
 {
     struct replicas *rs = replicas_start();
@@ -67,7 +67,7 @@ static void whole_log(int batches)
     replicas_close(rs);
 }
 
-/* Three batches; then a byte of the first one's length flips. */
+/* Writes three batches, then damages a byte in the length of the first one. */
 static void damaged_log(void)
 {
     whole_log(3);
@@ -142,7 +142,7 @@ static void lose_folder(void)
 static void (*const losses[])(void) = {lose_metadata, lose_metadata_file, lose_end, lose_log,
                                        lose_folder};
 
-/* The others would cut their whole copies to it. */
+/* The other replicas would truncate their intact logs to match it. */
 static void a_replica_that_is_less_than_it_was_never_leads(void **state)
 {
     (void)state;
@@ -164,7 +164,7 @@ static void a_replica_that_is_less_than_it_was_never_leads(void **state)
     }
 }
 
-static const char *out_of_reach; /* a part of the paths for which there is no descriptor */
+static const char *out_of_reach; /* opening a path that contains this fails with EMFILE */
 
 static int open_or_not(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
@@ -173,7 +173,7 @@ static int open_or_not(void *arg, const char *path, enum fs_open_mode mode, stru
     return gate_open(arg, path, mode, file);
 }
 
-/* It is opened when its role comes, and the checkpoints were written again by then. */
+/* The log is opened when it gets its role. By then the checkpoints have been written again. */
 static void a_log_that_could_not_be_opened_at_the_start_is_checked_as_well(void **state)
 {
     (void)state;
@@ -221,7 +221,7 @@ static void a_disk_error_at_the_start_does_not_make_it_forget_the_recovery_point
     replicas_close(rs);
 }
 
-/* As deploy/operations.md says. */
+/* deploy/operations.md describes this procedure. */
 static void what_is_left_is_served_once_somebody_deletes_the_line(void **state)
 {
     (void)state;
@@ -240,7 +240,7 @@ static void what_is_left_is_served_once_somebody_deletes_the_line(void **state)
     }
 }
 
-/* Others are in sync and lead: there is nothing to be careful with. */
+/* Other replicas are in sync and one of them leads, so no records are at risk. */
 static void a_replica_that_is_less_than_it_was_is_fetched_anew(void **state)
 {
     (void)state;
@@ -283,7 +283,8 @@ static void a_lost_replica_of_a_topic_that_is_gone_is_forgotten(void **state)
     }
 }
 
-/* The next start would take all of the log for unflushed, and cut it at the first bad bit. */
+/* Otherwise the next start would treat the whole log as unflushed, and truncate it at the first bad
+ * bit. */
 static void a_replica_that_fails_is_remembered_as_far_as_it_was_on_disk(void **state)
 {
     (void)state;
@@ -307,7 +308,8 @@ static void a_replica_that_fails_is_remembered_as_far_as_it_was_on_disk(void **s
     replicas_close(rs);
 }
 
-/* The damaged one may have more, so it stands for the partition; the other one is kept, too. */
+/* The damaged log may have more records, so it represents the partition. The other log is kept
+ * too. */
 static void of_a_partition_in_two_log_folders_both_are_remembered(void **state)
 {
     (void)state;
@@ -333,7 +335,7 @@ static void of_a_partition_in_two_log_folders_both_are_remembered(void **state)
     empty_folders();
 }
 
-/* Retention runs as soon as the logs are loaded, and the settings of a topic come with the role. */
+/* Retention runs as soon as the logs are loaded, but a topic's settings come only with the role. */
 static void nothing_expires_before_the_topic_is_known(void **state)
 {
     (void)state;
@@ -364,7 +366,8 @@ static char *text_of(const char *name)
     return text;
 }
 
-/* The process died before it wrote the checkpoints again: they tell of the topic before. */
+/* The process crashed before it wrote the checkpoints again, so they describe the previous
+ * topic. */
 static void a_topic_that_was_made_anew_keeps_its_folder(void **state)
 {
     (void)state;
@@ -397,8 +400,8 @@ static void a_topic_that_was_made_anew_keeps_its_folder(void **state)
     replicas_close(rs);
 }
 
-/* A follower had nothing, and then began where its leader's log begins. Its process died before it
- * noted that in the log's folder, and the next one between two checkpoint files. */
+/* An empty follower jumps to its leader's log start offset. The process crashes before it records
+ * that in the log's folder. The next process crashes between writing two checkpoint files. */
 static void a_log_may_begin_anywhere_while_nothing_is_on_disk(void **state)
 {
     (void)state;
@@ -459,7 +462,7 @@ static int open_but_marker(void *arg, const char *path, enum fs_open_mode mode,
     return err != 0 ? err : gate_open(arg, path, mode, file);
 }
 
-/* Else the start after the next crash would take the old marker for its own. */
+/* Otherwise the start after the next crash would find the old marker and assume a clean stop. */
 static void a_log_folder_whose_clean_marker_stays_is_not_used(void **state)
 {
     (void)state;
@@ -497,7 +500,7 @@ static void a_damaged_follower_outside_the_isr_begins_anew(void **state)
     assert_true(exists(".kafka_cleanshutdown"));
 }
 
-/* It may lead next. It is reported first, and then it is not eligible any more. */
+/* A replica in the ELR may lead next. It is reported first, which makes it no longer eligible. */
 static void a_damaged_replica_that_is_eligible_does_not_begin_anew(void **state)
 {
     (void)state;
@@ -557,7 +560,7 @@ static void make_partitions(int count)
     replicas_close(rs);
 }
 
-/* A log that is opened waits here until three are. */
+/* Blocks the opening of a log until three logs are being opened. */
 static int open_together(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
     if (strstr(path, ".log") != NULL) {
@@ -567,7 +570,7 @@ static int open_together(void *arg, const char *path, enum fs_open_mode mode, st
     return gate_open(arg, path, mode, file);
 }
 
-/* As when the metadata has come. */
+/* Raises the number of threads during loading, as the arrival of the metadata may do. */
 static int one_thread_then_three(void *arg)
 {
     int *asked = arg;
@@ -610,13 +613,13 @@ static void many_partitions_are_loaded_side_by_side(void **state)
 
 /* --- A start that takes long --- */
 
-/* Whoever opens the first file of partition 2 waits. */
+/* The thread that opens the first file of partition 2 blocks. */
 static struct {
     sem_t reached, go_on;
     struct replicas *rs;
     pthread_t thread;
     bool all;
-    char log[600]; /* the file to which lines go */
+    char log[600]; /* the file that receives the log lines */
     int stderr_fd;
 } slow;
 
@@ -625,7 +628,7 @@ static int slow_open(void *arg, const char *path, enum fs_open_mode mode, struct
     if (strstr(path, "/t-2/partition.metadata") != NULL) {
         sem_post(&slow.reached);
         sem_wait(&slow.go_on);
-        sem_post(&slow.go_on); /* once is enough */
+        sem_post(&slow.go_on); /* later opens do not block */
     }
     return gate_open(arg, path, mode, file);
 }
@@ -638,7 +641,7 @@ static void *slow_run(void *arg)
     return NULL;
 }
 
-/* A start that has done two of the four partitions. */
+/* Begins a start and returns when it has loaded two of the four partitions. */
 static void slow_again(void)
 {
     const char *dirs[] = {test_folder};
@@ -658,7 +661,7 @@ static void slow_again(void)
     sem_wait(&slow.reached);
 }
 
-/* The same, of partitions that have a batch each and were closed cleanly. */
+/* Like slow_again(), but first creates the partitions, with one batch each and a clean stop. */
 static void slow_start(void)
 {
     make_partitions(4);
@@ -671,7 +674,7 @@ static void slow_end(void)
     pthread_join(slow.thread, NULL);
 }
 
-/* What is logged from now on goes to a file. */
+/* Redirects the log lines to a file. */
 static void lines_catch(void)
 {
     snprintf(slow.log, sizeof(slow.log), "%s", in_folder("lines"));
@@ -714,12 +717,12 @@ static void a_canceled_start_leaves_all_as_it_was(void **state)
 {
     (void)state;
     slow_start();
-    assert_false(exists(".kafka_cleanshutdown")); /* a crash now would be one */
-    replicas_set_broker_epoch(slow.rs, 77);       /* it registered with this data */
+    assert_false(exists(".kafka_cleanshutdown")); /* a crash now must not look clean */
+    replicas_set_broker_epoch(slow.rs, 77);       /* the broker registered with this data */
     replicas_cancel_load(slow.rs);
     slow_end();
     assert_false(slow.all);
-    assert_int_equal(replicas_logs_left(slow.rs), 2); /* the one being opened, too */
+    assert_int_equal(replicas_logs_left(slow.rs), 2); /* including the one being opened */
     replicas_close(slow.rs);
     gate.fs.open = gate_open;
     struct replicas *rs = replicas_start();
@@ -727,7 +730,8 @@ static void a_canceled_start_leaves_all_as_it_was(void **state)
     assert_int_equal(records_of(rs), 4);
     replicas_close(rs);
 
-    /* After a crash it is still one, and what was not flushed surely is looked through again. */
+    /* A canceled start after a crash leaves no marker. Records that may be unflushed are checked
+     * again. */
     assert_int_equal(unlink(in_folder(".kafka_cleanshutdown")), 0);
     gate.fs.open = slow_open;
     slow_again();
@@ -777,7 +781,7 @@ static void half_made_folders_without_batches_go(void **state)
     assert_int_equal(unlink(in_folder("d-0/00000000000000000000.log")), 0);
 }
 
-/* A topic was deleted and made anew while this node was away. */
+/* A topic was deleted and created again while this node was down. */
 static void a_new_topic_takes_the_folder_of_its_predecessor(void **state)
 {
     (void)state;
@@ -799,7 +803,7 @@ static void a_new_topic_takes_the_folder_of_its_predecessor(void **state)
     replicas_close(rs);
 }
 
-/* Nothing is served before they are gone. */
+/* The node serves nothing until the stray replicas are set aside. */
 static void a_node_that_was_away_for_many_deletions_is_back_soon(void **state)
 {
     (void)state;
@@ -813,7 +817,7 @@ static void a_node_that_was_away_for_many_deletions_is_back_soon(void **state)
     rs = replicas_start();
     int64_t began_ms = clock_monotonic_ms();
     replicas_set_strays_aside(rs, keep_none, NULL);
-    assert_true(clock_monotonic_ms() - began_ms < 5000); /* so long each of them took once */
+    assert_true(clock_monotonic_ms() - began_ms < 5000); /* no timeout of 5 s per replica */
     assert_null(replicas_find(rs, topic_t, 2));
     replicas_close(rs);
 }
@@ -834,7 +838,7 @@ static void a_folder_of_another_node_is_left_alone(void **state)
     assert_false(replicas_are_of(rs, SLICE("another")));
     replicas_close(rs);
     assert_int_equal(fs_read_text(&fs_real, in_folder("meta.properties"), &text, 4096), 0);
-    assert_non_null(strstr(text, id)); /* the same for good */
+    assert_non_null(strstr(text, id)); /* the directory id never changes */
     free(text);
     free(id);
 

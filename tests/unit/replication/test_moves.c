@@ -9,11 +9,10 @@
 
 #define RECORDS 200
 
-/* --- A process that ends in the middle of it: from some operation on, nothing is done any more
- * --- */
+/* --- A crash during the move: from some operation on, every change fails --- */
 
 static struct {
-    atomic_int left; /* operations until then */
+    atomic_int left; /* operations before the crash */
     bool counts;
 } end;
 
@@ -44,7 +43,7 @@ static int ending_remove(void *arg, const char *path)
     return ended() ? -EIO : fs_real.remove(arg, path);
 }
 
-/* A process ends, not the power: nothing needs to be synced for that. */
+/* This simulates a process crash, not a power cut, so nothing needs to be synced. */
 static int ending_sync_dir(void *arg, const char *path)
 {
     (void)arg;
@@ -76,7 +75,7 @@ static void may_end(void)
     end.counts = false;
 }
 
-/* --- */
+/* --- Helpers and tests --- */
 
 static struct replica *lead_with(struct replicas *rs, int32_t segment_bytes, int32_t epoch)
 {
@@ -106,7 +105,7 @@ static void await_rest(struct replica *r)
     }
 }
 
-/* One record, until it counts. */
+/* Appends one record and waits until it is committed. */
 static int64_t produce_durably(struct replicas *rs, struct replica *r)
 {
     struct parked parked;
@@ -132,7 +131,7 @@ static int count_name(void *arg, const char *name)
     return 0;
 }
 
-/* Folders of the partition, whatever they are called. */
+/* Counts the partition's folders under any name. */
 static int folders_count(int dir)
 {
     int count = 0;
@@ -156,7 +155,7 @@ static void a_replica_moves_while_records_come(void **state)
     for (int i = 0; i < RECORDS; i++)
         produce(rs, r);
     int from = replica_dir(r);
-    for (int turn = 0; turn < 4; turn++) { /* there and back, and again */
+    for (int turn = 0; turn < 4; turn++) { /* there and back, twice */
         int to = (from + 1 + turn) % 2;
         assert_int_equal(replicas_move(rs, topic_t, 0, to), ERR_NONE);
         struct replica_copy copy;
@@ -181,7 +180,7 @@ static void a_replica_moves_while_records_come(void **state)
     empty_folders();
 }
 
-/* The copy is held back at its first sync; the log is cut and goes on with other records. */
+/* The copy is blocked at its first sync. Meanwhile the log is truncated and gets other records. */
 static void the_copy_is_cut_where_the_log_was(void **state)
 {
     (void)state;
@@ -199,7 +198,7 @@ static void the_copy_is_cut_where_the_log_was(void **state)
     assert_int_equal(log_truncate(log, 7, 0), ERR_NONE);
     assert_int_equal(log_begin_epoch(log, 5), ERR_NONE);
     append(log, 30, 5);
-    assert_int_equal(log_begin_epoch(log, 9), ERR_NONE); /* and never a record of it */
+    assert_int_equal(log_begin_epoch(log, 9), ERR_NONE); /* an epoch without records */
     mutex_unlock(&r->lock);
     await_rest(r);
     check_records(r, 37);
@@ -237,8 +236,8 @@ static void one_that_is_called_back_stays(void **state)
     empty_folders();
 }
 
-/* The disk stands still while a copy is synced; the replica is taken away, comes back, and
- * moves. */
+/* The disk stalls while a copy is synced. Meanwhile the replica is removed, assigned again, and
+ * moved. */
 static void a_removed_one_takes_its_copy_along_and_nothing_of_the_next(void **state)
 {
     (void)state;
@@ -288,7 +287,7 @@ static void one_to_come_is_made_where_it_was_asked_to_be(void **state)
     empty_folders();
 }
 
-/* What was produced before the process ends is there afterwards, in one folder. */
+/* All records that were produced before the crash must be there afterwards, in one folder. */
 static bool ends_after(int operations, bool *moved)
 {
     may_end();
@@ -334,7 +333,8 @@ static void an_end_at_any_step_leaves_one_log_with_everything(void **state)
     assert_true(stayed > 0);
 }
 
-/* Opens the partition's log in one of the folders, and writes these records of two epochs. */
+/* Opens the partition's log in folder `dir`. Writes `earlier` records in epoch 1 and `later`
+ * records in epoch 3. */
 static int64_t write_log(int dir, int earlier, int later)
 {
     struct log_config config = log_config_default();
@@ -352,8 +352,8 @@ static int64_t write_log(int dir, int earlier, int later)
     return end_offset;
 }
 
-/* The same partition in both folders, as after a crash between the renames, or when one was away.
- * The later epoch counts more than the offset. */
+/* Both folders have the partition, as after a crash between the renames or after one folder was
+ * missing. The later epoch wins over the higher offset. */
 static void of_two_logs_the_one_that_goes_further_is_used(void **state)
 {
     (void)state;
@@ -368,7 +368,7 @@ static void of_two_logs_the_one_that_goes_further_is_used(void **state)
             check_records(r, ends_at);
             replica_unref(r);
             replicas_close(rs);
-            assert_int_equal(folders_count(1 - further), lacks); /* four records are only there */
+            assert_int_equal(folders_count(1 - further), lacks); /* kept for its four records */
             replicas_close(start_on_two());
             assert_int_equal(folders_count(1 - further), lacks);
             empty_folders();
@@ -376,7 +376,7 @@ static void of_two_logs_the_one_that_goes_further_is_used(void **state)
     }
 }
 
-/* Its replica was on a disk that log.dirs does not name any more. */
+/* The copy's replica was on a disk that is no longer in log.dirs. */
 static void a_copy_without_its_replica_is_set_aside(void **state)
 {
     (void)state;

@@ -1,7 +1,7 @@
 /*
- * A node's log folders after one failed operation. Each line of the table below is something that
- * it does with them. Every operation of it fails once, while the next one works again; then the
- * process dies and starts anew. What counted before is there, and served.
+ * A node's log folders after one failed operation. Each row of the table below is a scenario. Each
+ * of its operations fails once, and the next one works again. Then the process crashes and
+ * restarts. All records that were acknowledged before must be there and be served.
  */
 #include "fail_once.h"
 #include "replicas_fixture.h"
@@ -26,7 +26,7 @@ static struct partition_config small(void)
     return config;
 }
 
-/* Lead alone. */
+/* Makes this node the leader in a new epoch, alone in the ISR. */
 static enum error_code lead_anew(struct node *n)
 {
     struct partition_config config = small();
@@ -35,7 +35,8 @@ static enum error_code lead_anew(struct node *n)
     return replicas_apply(n->rs, SLICE("t"), topic_t, 0, &alone, &config);
 }
 
-/* false: no folder could be read. Checkpoints are written when the test says so. */
+/* Returns false if the folders could not be opened or the partition could not be led. Checkpoints
+ * are written only when the test asks for it. */
 static bool node_start(struct node *n)
 {
     const char *dirs[] = {folders[0], folders[1]};
@@ -60,8 +61,8 @@ static bool node_start(struct node *n)
     return err == ERR_NONE;
 }
 
-/* One record; it counts when that is known. false: it may not. After the failure a flush may be
- * tried again much later, and that is not awaited. */
+/* Appends one record. Returns true if it was acknowledged; otherwise it may be lost. After the
+ * failure a flush may be retried much later, and this function does not wait for that. */
 static bool produce_one(struct node *n)
 {
     struct parked parked;
@@ -80,7 +81,7 @@ static bool produce_one(struct node *n)
     return known && parked.err == ERR_NONE;
 }
 
-/* --- What is tried --- */
+/* --- Scenarios --- */
 
 static void records_come(struct node *n)
 {
@@ -146,7 +147,7 @@ static const struct {
 
 /* --- Rounds --- */
 
-/* From now on nothing is written; then it stops. */
+/* Simulates a crash: all writes fail while the node stops. */
 static void die(struct node *n)
 {
     fail_once.error = -EIO;
@@ -158,7 +159,7 @@ static void die(struct node *n)
     (void)fail_once_end();
 }
 
-/* Records that can be read; -1: the replica is offline. */
+/* Reads all records. Returns the log end offset, or -1 if the replica is offline. */
 static int64_t records_there(struct node *n)
 {
     int64_t end = -1;

@@ -89,8 +89,8 @@ static void a_fetch_of_another_epoch_proves_nothing(void **state)
 static void append_as_follower(struct partition *p, int32_t leader_epoch, int64_t offset,
                                int32_t records);
 
-/* Our first epoch begins where deleted records end: an older one than that is of another history,
- * and its follower will be told to begin anew. */
+/* The leader's first epoch begins where the deleted records end. A follower with an older epoch has
+ * another history, and is told to start over. */
 static void a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync(void **state)
 {
     (void)state;
@@ -118,8 +118,7 @@ static void a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync(void **s
     partition_free(p);
 }
 
-/* KIP-392 */
-/* The records up to 8 are deleted, and the epoch of a later leader begins there. */
+/* The records below offset 8 are deleted, and the epoch of a later leader begins there. */
 static void an_epoch_older_than_the_log_ended_where_the_log_begins(void **state)
 {
     (void)state;
@@ -144,6 +143,7 @@ static void an_epoch_older_than_the_log_ended_where_the_log_begins(void **state)
     partition_free(p);
 }
 
+/* Fetching from a follower (KIP-392). */
 static void a_near_member_of_the_isr_that_has_the_offset_is_preferred(void **state)
 {
     (void)state;
@@ -155,12 +155,12 @@ static void a_near_member_of_the_isr_that_has_the_offset_is_preferred(void **sta
     assert_int_equal(produce(p, -1), ERR_NONE);
     assert_int_equal(produce(p, -1), ERR_NONE);
     assert_int_equal(flush(partition_log(p)), ERR_NONE);
-    assert_int_equal(partition_preferred_replica(p, 0, near, 3), 1); /* nothing known of 2 yet */
+    assert_int_equal(partition_preferred_replica(p, 0, near, 3), 1); /* 2 has not fetched yet */
     assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
     assert_int_equal(fetched(p, 3, 3, 2, &fx), ERR_NONE);
     assert_int_equal(partition_preferred_replica(p, 0, near, 3), 2);
     assert_int_equal(partition_preferred_replica(p, 1, near, 3), 2);
-    assert_int_equal(partition_preferred_replica(p, 2, near, 3), 1); /* 2 has not got so far */
+    assert_int_equal(partition_preferred_replica(p, 2, near, 3), 1); /* 2 lacks that offset */
     assert_int_equal(partition_preferred_replica(p, 0, far, 2), 1);
     assert_int_equal(partition_preferred_replica(p, 0, leader_too, 2), 1);
     assert_int_equal(partition_preferred_replica(p, 0, NULL, 0), 1);
@@ -202,7 +202,8 @@ static void append_as_follower(struct partition *p, int32_t leader_epoch, int64_
     buffer_deinit(&bytes);
 }
 
-/* A follower whose records of epochs 0 and 1 up to 6 are deleted: it starts at 6, and ends at 8. */
+/* Returns a follower with records of epochs 0 and 1 that are deleted below offset 6. Its log ends
+ * at 8. */
 static struct partition *follower_from_6(void)
 {
     struct partition *p = partition_open(1);
@@ -224,12 +225,12 @@ static void assert_starts_over(struct partition *p, const struct fetched *answer
     assert_true(fx.cut);
     assert_true(partition_fetch_position(p, &offset, &last_epoch, &leader_epoch));
     assert_int_equal(offset, at);
-    assert_int_equal(last_epoch, -1); /* else it would be refused for it again, for ever */
+    assert_int_equal(last_epoch, -1); /* otherwise the leader would refuse every fetch */
     assert_int_equal(log_start_offset(partition_log(p)), at);
     partition_free(p);
 }
 
-/* sim 1797509775501 */
+/* tests/sim/CMakeLists.txt replays this case with seed 1797509775501. */
 static void who_left_the_leaders_history_before_its_start_keeps_no_epoch(void **state)
 {
     (void)state;
@@ -243,7 +244,7 @@ static void who_left_the_leaders_history_before_its_start_keeps_no_epoch(void **
     assert_starts_over(follower_from_6(), &answer, 6);
 }
 
-/* After an unclean election. */
+/* This happens after an unclean election. */
 static void who_begins_behind_the_leaders_end_starts_over(void **state)
 {
     (void)state;
@@ -255,7 +256,8 @@ static void who_begins_behind_the_leaders_end_starts_over(void **state)
     assert_starts_over(follower_from_6(), &answer, 2);
 }
 
-/* After an unclean election: what is below may have gone for the sake of what goes now. */
+/* This happens after an unclean election. Compaction may have removed earlier records in favor of
+ * those that are truncated now. */
 static void who_leaves_the_leaders_history_below_what_is_compacted_starts_over(void **state)
 {
     (void)state;
@@ -281,7 +283,8 @@ static int add_bytes(void *arg, const char *path)
     return 0;
 }
 
-/* Bytes of the log files that are kept aside under this ending; 0: there is no such folder. */
+/* Returns the bytes of the log files in the folder that was set aside with this suffix, or 0 if
+ * there is no such folder. */
 static int64_t aside_bytes(const char *ending)
 {
     char pattern[FS_PATH_MAX];
@@ -306,7 +309,7 @@ static void aside_remove(void)
     }
 }
 
-/* So many committed records in several segments. */
+/* Appends committed records, one per batch, from offset `from` until the log ends at `records`. */
 static void follow(struct partition *p, int from, int records)
 {
     for (int i = from; i < records; i++)
@@ -329,7 +332,7 @@ static struct partition *follower_of(int records, bool unclean_elections)
     return p;
 }
 
-/* The leader ends there. */
+/* Tells the follower that the leader's log ends at `offset`. */
 static void cut(struct partition *p, int64_t offset)
 {
     struct partition_effects fx = {0};
@@ -352,7 +355,7 @@ static void committed_records_are_set_aside_before_they_are_cut(void **state)
         assert_true(log_first_base_offset(log) == 0 && log->segments.count > 3);
         cut(p, offset);
         assert_int_equal(aside_bytes("-stray"), before - log_size_bytes(log));
-        follow(p, (int)offset, 210); /* it goes on as any follower */
+        follow(p, (int)offset, 210); /* it goes on like any follower */
         read_all(log, 0, 300);
         partition_free(p);
         aside_remove();
@@ -368,7 +371,7 @@ static void what_an_unclean_election_gave_up_is_not_kept(void **state)
     partition_free(p);
 }
 
-/* The follower was away for longer than records are kept. */
+/* The follower was down for longer than the retention time. */
 static void what_the_leader_deleted_is_not_kept(void **state)
 {
     (void)state;
@@ -382,7 +385,7 @@ static void what_the_leader_deleted_is_not_kept(void **state)
     assert_int_equal(aside_bytes("-stray"), 0);
 }
 
-/* Or one bad disk would fill the others. */
+/* Otherwise one bad disk would fill the disks of the other brokers. */
 static void no_more_than_two_copies_are_kept_and_the_largest_is_one(void **state)
 {
     (void)state;
@@ -400,7 +403,7 @@ static void no_more_than_two_copies_are_kept_and_the_largest_is_one(void **state
     aside_remove();
 }
 
-/* Then nothing may be cut. */
+/* Without the copy, nothing may be truncated. */
 static void a_copy_that_cannot_be_made_ends_the_replica(void **state)
 {
     (void)state;
@@ -417,12 +420,12 @@ static void a_copy_that_cannot_be_made_ends_the_replica(void **state)
     assert_false(fx.cut);
     assert_int_equal(log_size_bytes(partition_log(p)), size);
     assert_int_equal(aside_bytes("-stray"), 0);
-    cut(p, 3); /* there is room again */
+    cut(p, 3); /* the disk has space again */
     partition_free(p);
     aside_remove();
 }
 
-/* DeleteRecords is done when no member of the ISR shows the records any more. */
+/* DeleteRecords is complete when no member of the ISR serves the records any more. */
 static void the_low_watermark_is_that_of_the_slowest_in_sync(void **state)
 {
     (void)state;
@@ -485,7 +488,7 @@ static void a_proposed_member_is_waited_for_until_the_answer(void **state)
     older.number--;
     partition_proposal_failed(p, &older, ERR_INELIGIBLE_REPLICA, 20);
     partition_tick(p, 21, &fx);
-    assert_int_equal(partition_high_watermark(p), 0); /* that was about another one */
+    assert_int_equal(partition_high_watermark(p), 0); /* an older proposal was refused */
     partition_proposal_failed(p, &fx.proposal, ERR_INELIGIBLE_REPLICA, 20);
     partition_tick(p, 21, &fx);
     assert_int_equal(partition_high_watermark(p), 1);
@@ -509,7 +512,7 @@ static void a_refused_copy_of_a_proposal_settles_nothing_while_another_is_out(vo
     assert_true(fx.propose);
     partition_proposal_failed(p, &first, ERR_INELIGIBLE_REPLICA, 3001);
     partition_tick(p, 3002, &fx);
-    assert_int_equal(partition_high_watermark(p), 0); /* the other one may be accepted */
+    assert_int_equal(partition_high_watermark(p), 0); /* the second copy may be accepted */
     partition_proposal_failed(p, &fx.proposal, ERR_INELIGIBLE_REPLICA, 3003);
     partition_tick(p, 3004, &fx);
     assert_int_equal(partition_high_watermark(p), 1);
@@ -541,13 +544,14 @@ static void a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rar
     partition_free(p);
 }
 
-/* C11: what must be waited for before a leader that took acks=1 may leave. */
+/* C11 in tests/cases.md: what a leader that accepted acks=1 writes must wait for before it
+ * stops. */
 static void c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took(void **state)
 {
     (void)state;
     struct partition *p = partition_open(3);
     struct partition_effects fx = {0};
-    struct partition_state s = state_of(1, 3, 1, 2); /* below the minimum: no watermark moves */
+    struct partition_state s = state_of(1, 3, 1, 2); /* below min ISR: the watermark stays */
     assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
     assert_int_equal(produce(p, 1), ERR_NONE);
     assert_false(partition_is_replicated(p));
@@ -559,11 +563,12 @@ static void c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took(void *
     assert_false(partition_is_replicated(p));
     s = state_of(2, 4, 2, 2);
     assert_int_equal(partition_apply(p, &s, 2, &fx), ERR_NONE);
-    assert_true(partition_is_replicated(p)); /* a follower leaves whenever it likes */
+    assert_true(partition_is_replicated(p)); /* a follower may stop at any time */
     partition_free(p);
 }
 
-/* A stopping broker fetches to its end: nobody is to wait for one that the controller refuses. */
+/* A stopping broker fetches until it exits. The controller would refuse to add it to the ISR, so
+ * the high watermark must not wait for it. */
 static void a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for(void **state)
 {
     (void)state;
@@ -578,14 +583,15 @@ static void a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for(
     assert_int_equal(flush(partition_log(p)), ERR_NONE);
     assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
     assert_int_equal(partition_high_watermark(p), 1);
-    s.absent = 0; /* it is back: the same epochs */
+    s.absent = 0; /* the broker is back; the epochs are unchanged */
     assert_int_equal(partition_apply(p, &s, 2, &fx), ERR_NONE);
     assert_int_equal(fetched(p, 3, 3, 1, &fx), ERR_NONE);
     assert_true(fx.propose);
     partition_free(p);
 }
 
-/* The late fetch is of a process that had its data; who runs now began with an empty disk. */
+/* The late fetch comes from an earlier process that had the data. The current process started with
+ * an empty disk. */
 static void a_fetch_without_registration_does_not_count_under_a_later_one(void **state)
 {
     (void)state;

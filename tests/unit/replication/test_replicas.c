@@ -26,7 +26,7 @@ static void acks_all_is_answered_when_the_disk_and_every_member_have_it(void **s
     assert_false(is_woken(&w));
     follower_at(rs, r, 3, end);
     assert_int_equal(unpark(&w), ERR_NONE);
-    /* Nothing to wait for any more. */
+    /* The record is committed, so the request is not parked. */
     assert_false(park(&w, r, WAIT_HIGH_WATERMARK, end));
     assert_int_equal(w.err, ERR_NONE);
     replica_unref(r);
@@ -101,7 +101,8 @@ static void a_removed_waiter_is_not_woken(void **state)
     replicas_close(rs);
 }
 
-/* Appended batches are not refused: a client would take that for "not there". */
+/* A producer whose batch was appended is not refused: the client would conclude that the batch was
+ * not written. */
 static void a_change_of_leader_refuses_those_who_wait_for_data(void **state)
 {
     (void)state;
@@ -118,7 +119,7 @@ static void a_change_of_leader_refuses_those_who_wait_for_data(void **state)
     struct partition_append_result out;
     assert_int_equal(produce_as(rs, r, 1, &out), ERR_NOT_LEADER_OR_FOLLOWER);
     assert_false(is_woken(&producer));
-    /* The new leader has it, and so it counts. */
+    /* The new leader has the record, so it is acknowledged. */
     struct fetched answer = {.leader_epoch = 2, .high_watermark = end, .diverging_epoch = -1};
     bool pending;
     assert_int_equal(replica_fetched(rs, r, &answer, &pending), ERR_NONE);
@@ -152,7 +153,7 @@ static void a_batch_that_the_next_leader_lacks_is_told_to_come_again(void **stat
     replicas_close(rs);
 }
 
-/* The new leader's batch, at an offset, and its watermark behind it. */
+/* Takes a batch at `offset` from the new leader, with the high watermark just after it. */
 static void follow_batch(struct replicas *rs, struct replica *r, int64_t offset)
 {
     struct buffer bytes = {0};
@@ -169,7 +170,7 @@ static void follow_batch(struct replicas *rs, struct replica *r, int64_t offset)
     buffer_deinit(&bytes);
 }
 
-/* Between its append and its parking a thread may stand still for long. */
+/* A thread may stall for a long time between its append and parking its request. */
 static void anothers_batch_at_the_same_offset_acknowledges_nothing(void **state)
 {
     (void)state;
@@ -244,7 +245,7 @@ static void a_follower_cuts_what_its_leader_does_not_have(void **state)
         produce(rs, r);
     follower_at(rs, r, 2, 2);
     assert_int_equal(apply(rs, led_by(2, 2, 2, 2)), ERR_NONE);
-    assert_int_equal(end_of(r), 5); /* not before the leader said so */
+    assert_int_equal(end_of(r), 5); /* no truncation before the leader's response */
     struct fetched answer = {
         .leader_epoch = 2, .high_watermark = 3, .diverging_epoch = 1, .diverging_end_offset = 3};
     bool pending;
@@ -349,7 +350,7 @@ static void a_failed_sync_takes_the_replica_offline(void **state)
     assert_true(park(&producer, r, WAIT_HIGH_WATERMARK, end));
     assert_true(park(&consumer, r, WAIT_COMMITTED_DATA, 0));
     gate_await(&gate.waiting, 1);
-    produce(rs, r); /* wants the next flush, which must not come */
+    produce(rs, r); /* asks for another flush, which must not happen */
     gate_fail(-EIO);
     gate_set(false);
     assert_int_equal(unpark(&producer), ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
@@ -383,7 +384,7 @@ static void a_failed_write_takes_the_replica_offline(void **state)
     struct replica *r = lead(rs, 2);
     struct parked w;
     struct partition_append_result out;
-    gate_set(true); /* a flush is under way when it happens */
+    gate_set(true); /* a flush is running when the write fails */
     int64_t end = produce(rs, r);
     gate_await(&gate.waiting, 1);
     assert_true(park(&w, r, WAIT_HIGH_WATERMARK, end));
@@ -435,7 +436,7 @@ static int count_folder(void *arg, const char *name)
     return 0;
 }
 
-/* Those of the partition, whatever they are called now. */
+/* Counts the partition's folders under any name. */
 static int folders_count(void)
 {
     int count = 0;
@@ -466,7 +467,7 @@ static void a_producer_meets_the_rules_that_were_applied_last(void **state)
     replicas_close(rs);
 }
 
-/* Else a producer with old metadata would be told that its batch is wrong, and drop it. */
+/* Otherwise a producer with stale metadata would be told that its batch is invalid, and drop it. */
 static void without_a_role_no_rule_refuses_a_batch_before_the_append_does(void **state)
 {
     (void)state;
@@ -498,7 +499,7 @@ static void a_partition_in_use_is_deleted_when_nobody_holds_it(void **state)
     int64_t end = produce(rs, r);
     assert_true(park(&w, r, WAIT_HIGH_WATERMARK, end));
     gate_await(&gate.waiting, 1);
-    replicas_remove(rs, topic_t, 0); /* waits for nobody */
+    replicas_remove(rs, topic_t, 0); /* does not wait for the flush */
     assert_int_equal(unpark(&w), ERR_UNKNOWN_TOPIC_OR_PARTITION);
     assert_null(replicas_find(rs, topic_t, 0));
     assert_int_equal(produce_as(rs, r, 1, &out), ERR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -558,14 +559,14 @@ static void strays_are_set_aside_even_when_they_cannot_be_opened(void **state)
     assert_int_equal(folders_count(), 1);
 }
 
-/* As when the same backup is put back again and again. */
+/* This happens when the same backup is restored several times. */
 static void strays_are_kept_each_under_a_name_of_its_own(void **state)
 {
     (void)state;
     for (int kept = 0; kept < 4; kept++) {
         struct replicas *rs = replicas_start();
         assert_int_equal(replicas_logs_left(rs), 0);
-        assert_null(replicas_find(rs, topic_t, 0)); /* the earlier ones are not loaded */
+        assert_null(replicas_find(rs, topic_t, 0)); /* earlier strays are not loaded */
         struct replica *r = lead(rs, 2);
         produce(rs, r);
         replica_unref(r);

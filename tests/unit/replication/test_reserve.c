@@ -1,4 +1,5 @@
-/* A full disk: appends are refused, deleting goes on, and everything comes back with the room. */
+/* On a full disk appends are refused and deleting goes on. Appends resume when there is space
+ * again. */
 #include "replicas_fixture.h"
 
 #define RESERVE (1 << 20)
@@ -6,7 +7,7 @@
 static atomic_bool disk_full;
 static _Atomic int64_t free_bytes;
 static atomic_int refused;
-static atomic_bool packed; /* there is no room for anything but in the reserve's place */
+static atomic_bool packed; /* writes fail until the reserve is released */
 
 static bool reserve_is_held(void)
 {
@@ -76,7 +77,7 @@ static void a_full_disk_refuses_until_there_is_room_again(void **state)
     assert_false(reserve_is_held());
     assert_int_equal(atomic_load(&refused), 1);
     atomic_store(&disk_full, false);
-    atomic_store(&free_bytes, RESERVE); /* the reserve, for what makes room */
+    atomic_store(&free_bytes, RESERVE); /* the freed reserve, meant for deleting */
     assert_int_equal(produce_as(rs, r, 1, &out), ERR_KAFKA_STORAGE_ERROR);
     assert_int_equal(atomic_load(&refused), 1);
     follower_at(rs, r, 2, 1);
@@ -91,7 +92,7 @@ static void a_full_disk_refuses_until_there_is_room_again(void **state)
     assert_int_equal(err, ERR_NONE);
     assert_int_equal(out.base_offset, 1);
     assert_true(reserve_is_held());
-    assert_int_equal(gate_count(&gate.failed_calls), 0); /* it was offline at no time */
+    assert_int_equal(gate_count(&gate.failed_calls), 0); /* the replica never went offline */
     replica_unref(r);
     replicas_close(rs);
 }
@@ -112,13 +113,13 @@ static void a_start_on_a_full_disk_keeps_what_is_left_for_deleting(void **state)
     rs = start_on_small_disk();
     assert_true(reserve_is_held());
     replicas_close(rs);
-    atomic_store(&free_bytes, RESERVE); /* and the reserve, which is held from before */
+    atomic_store(&free_bytes, RESERVE); /* in addition to the reserve, which is still held */
     rs = start_on_small_disk();
     r = lead(rs, 2);
     produce(rs, r);
     char quorum[100];
     snprintf(quorum, sizeof(quorum), "%s/quorum", test_folder);
-    replicas_disk_full(rs, quorum); /* as the metadata says */
+    replicas_disk_full(rs, quorum); /* the metadata quorum reports a full disk */
     assert_false(reserve_is_held());
     assert_int_equal(produce_as(rs, r, -1, &out), ERR_KAFKA_STORAGE_ERROR);
     replica_unref(r);

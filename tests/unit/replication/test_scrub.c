@@ -1,4 +1,4 @@
-/* Scrubbing: what it finds, what a damaged replica does about it. */
+/* Scrubbing: what it finds, and what a damaged replica does about it. */
 #include "fail_once.h"
 #include "replicas_fixture.h"
 
@@ -33,11 +33,11 @@ static void it_leaves_only_while_others_have_the_records(void **state)
     assert_true(scrub_may_leave(&v));
     v.leader = -1;
     assert_false(scrub_may_leave(&v));
-    v = view(2); /* two would be one: below the minimum */
+    v = view(2); /* leaving would take the ISR below the minimum */
     assert_false(scrub_may_leave(&v));
     v.min_insync_replicas = 1;
     assert_true(scrub_may_leave(&v));
-    v = view(2); /* it never gets better than two of two */
+    v = view(2); /* the ISR is complete with two of two replicas */
     v.replicas_count = 2;
     assert_true(scrub_may_leave(&v));
     v = view(1);
@@ -45,7 +45,7 @@ static void it_leaves_only_while_others_have_the_records(void **state)
     v.min_insync_replicas = 1;
     v.replicas_count = 1;
     assert_false(scrub_may_leave(&v));
-    v = view(1); /* it is out already */
+    v = view(1); /* the replica is not in the ISR */
     assert_false(scrub_may_leave(&v));
     v = view(3);
     v.since_report_ms = 9999;
@@ -69,14 +69,14 @@ static void a_follower_asks_its_leader_and_a_leader_hands_over_first(void **stat
     struct scrub_view v = view(3);
     v.since_asked_ms = INT64_MAX;
     assert_int_equal(scrub_decide(&v), SCRUB_ASK);
-    v.since_asked_ms = 9999; /* the answer may be under way */
+    v.since_asked_ms = 9999; /* the response may still come */
     assert_int_equal(scrub_decide(&v), SCRUB_WAIT);
     v.hopeless = true;
     assert_int_equal(scrub_decide(&v), SCRUB_LEAVE);
     v.hopeless = false;
     v.leader = 2;
     assert_int_equal(scrub_decide(&v), SCRUB_LEAVE);
-    v.isr_count = 1; /* nobody to hand over to */
+    v.isr_count = 1; /* no other replica can take over */
     assert_int_equal(scrub_decide(&v), SCRUB_WAIT);
     v.leader = -1;
     v.since_asked_ms = INT64_MAX;
@@ -108,7 +108,7 @@ static void flip(struct segment *seg, int64_t position)
     segment_release(seg);
 }
 
-/* Small batches, and one that is longer than a chunk. */
+/* The log has small batches, and one that is longer than a chunk. */
 static void every_flipped_byte_is_found(void **state)
 {
     (void)state;
@@ -128,7 +128,7 @@ static void every_flipped_byte_is_found(void **state)
     assert_int_equal(scrub(seg, &reading), 0);
     assert_int_equal(reading.position, seg->size);
     for (int i = 0; i < 4; i++) {
-        /* Everything the CRC covers, the length and the magic. */
+        /* Flip the bytes that the CRC covers, then the length and the magic. */
         for (int64_t at = starts[i] + 21; at < starts[i + 1]; at += i == 2 ? 3001 : 1) {
             flip(seg, at);
             assert_int_equal(scrub(seg, &reading), -EBADMSG);
@@ -147,9 +147,10 @@ static void every_flipped_byte_is_found(void **state)
     log_close(log);
 }
 
-/* --- Mending --- */
+/* --- Repairing --- */
 
-/* Five batches of three records in a closed segment; [i] is where each begins. */
+/* Writes five batches of three records and returns their segment, acquired. starts[i] is the
+ * position of batch i. */
 static struct segment *five_batches(struct log **log, int64_t starts[6])
 {
     struct log_config config = log_config_default();
@@ -203,15 +204,16 @@ static void records_that_do_not_fit_are_not_taken(void **state)
     struct repair repair = {.position = starts[1], .offset = 3};
     flip(seg, starts[1] + 70);
     flip(seg, starts[2] + 70);
-    assert_int_equal(repair_fit(seg, &repair), 0); /* none came */
+    assert_int_equal(repair_fit(seg, &repair), 0); /* no records came */
     read_from(seg, starts[3], starts[5], &repair.records);
-    assert_int_equal(repair_fit(seg, &repair), 0); /* of another offset */
+    assert_int_equal(repair_fit(seg, &repair), 0); /* records of another offset */
     buffer_clear(&repair.records);
-    /* The leader's was compacted: a record less, so ours does not go on behind it. */
+    /* The leader's batch was compacted and has one record less, so the local log does not continue
+     * after it. */
     build_batch(&repair.records, (struct batch_spec){.records = 2, .base_offset = 3});
     assert_int_equal(repair_fit(seg, &repair), 0);
     read_from(seg, starts[1], starts[2], &repair.records);
-    assert_int_equal(repair_fit(seg, &repair), -EBADMSG); /* damaged there, too */
+    assert_int_equal(repair_fit(seg, &repair), -EBADMSG); /* the leader's batch is damaged too */
     buffer_deinit(&repair.records);
     segment_release(seg);
     log_close(log);
@@ -268,7 +270,7 @@ static struct partition_config small(void)
     return config;
 }
 
-/* *good: the first segment before it. Returns the offset of the damaged batch. */
+/* Damages a batch and returns its offset. *good receives the first segment's bytes from before. */
 static int64_t flip_in_first_segment(struct replica *r, struct buffer *good)
 {
     struct batch_header h;
@@ -332,7 +334,7 @@ static struct partition_state led_by_two(int32_t epoch, int isr_count)
     return state;
 }
 
-/* A leader with 60 records and a bad batch, which it knows; then another one leads. */
+/* Returns a replica that led with 60 records and found a bad batch. Another replica leads now. */
 static struct replica *damaged_former_leader(struct replicas *rs, struct buffer *good,
                                              int64_t *offset)
 {
@@ -344,7 +346,7 @@ static struct replica *damaged_former_leader(struct replicas *rs, struct buffer 
         produce(rs, r);
     *offset = flip_in_first_segment(r, good);
     gate_await(&gate.failed_calls, 1);
-    assert_int_equal(produce(rs, r), 61); /* still its leader */
+    assert_int_equal(produce(rs, r), 61); /* it is still the leader */
     assert_int_equal(atomic_load(&wanted_offset), -1);
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &following, &config), ERR_NONE);
     assert_int_equal(end_of(r), 61);
@@ -362,7 +364,7 @@ static void a_damaged_leader_serves_until_another_leads_and_is_mended(void **sta
     struct slice batch, rest = buffer_slice(&good);
     struct batch_header h;
     assert_int_equal(batch_next(&rest, &batch, &h), 1);
-    replicas_mend(rs, topic_t, 0, offset + 1, rest); /* the answer to another question */
+    replicas_mend(rs, topic_t, 0, offset + 1, rest); /* a response for another offset */
     replicas_mend(rs, topic_t, 0, offset, rest);
     await_damaged(r, false);
     check_first_segment(r, &good);
@@ -387,7 +389,7 @@ static void one_that_cannot_be_mended_leaves_and_begins_anew(void **state)
     back.partition_epoch = 3;
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &back, &config), ERR_NONE);
     mutex_lock(&r->lock);
-    ENTRY(r)->reported_ms = 0; /* it waits a while before it asks again */
+    ENTRY(r)->reported_ms = 0; /* skips the wait before it asks again to leave the ISR */
     mutex_unlock(&r->lock);
     gate_await(&gate.failed_calls, 2);
     assert_false(has_stray());
@@ -395,7 +397,7 @@ static void one_that_cannot_be_mended_leaves_and_begins_anew(void **state)
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &out, &config), ERR_NONE);
     assert_int_equal(end_of(r), 0);
     assert_true(has_stray());
-    /* What was asked for before the change is of no use to it. */
+    /* The response to a fetch from before the change is of no use to the replica. */
     bool pending;
     buffer_clear(&other);
     build_batch(&other, (struct batch_spec){.records = 1, .base_offset = 61, .epoch = 1});
@@ -428,7 +430,7 @@ static void a_damaged_log_without_another_copy_is_kept_and_served(void **state)
     await_damaged(r, true);
     assert_int_equal(produce(rs, r), 61);
     assert_int_equal(gate_count(&gate.failed_calls), 0);
-    /* Others came into the ISR: now it may go. */
+    /* Other replicas have joined the ISR, so this one may leave. */
     struct partition_state together = led_by(ME, 1, 2, 3);
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &together, &config), ERR_NONE);
     gate_await(&gate.failed_calls, 1);
@@ -457,7 +459,7 @@ static void a_topic_can_be_deleted_while_it_is_scrubbed(void **state)
 
 /* --- The first read after a start --- */
 
-/* A leader of 30 records that were there before it started. */
+/* Restarts the node. *r becomes a leader with 30 records from before the restart. */
 static struct replicas *start_again(struct replica **r)
 {
     struct replicas *rs = replicas_start();
@@ -485,7 +487,7 @@ static void a_log_that_was_cut_before_its_first_check_is_not_damaged(void **stat
     (void)state;
     struct partition_read read;
     struct replica *r;
-    for (int again = 0; again <= 1; again++) { /* it may be as long as before by then */
+    for (int again = 0; again <= 1; again++) { /* again: the log grows back to its old size */
         struct replicas *rs = start_again(&r);
         int64_t end = end_of(r);
         read_first(r, 0, &read);
@@ -550,8 +552,8 @@ static void put_back(struct replica *r, const struct buffer *good)
     mutex_unlock(&r->lock);
 }
 
-/* The second batch is damaged, that is known, and the leader's records are here. The segment's file
- * is not open. */
+/* Damages the second batch, marks the replica as damaged, and hands it the leader's records. The
+ * segment's file is closed. */
 static void damage(struct replicas *rs, struct replica *r, struct buffer *good)
 {
     struct batch_header h;
@@ -596,7 +598,7 @@ static void damage_is_known_until_it_is_mended_on_disk(void **state)
     }
     struct buffer good = {0};
     damage(rs, r, &good);
-    gate_fail(-EIO); /* of the sync */
+    gate_fail(-EIO); /* the sync fails */
     replica_mend(r);
     gate_fail(0);
     assert_true(is_damaged(r));

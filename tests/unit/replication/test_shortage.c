@@ -1,4 +1,4 @@
-/* The process has no descriptor left for a while: that is no broken disk. */
+/* The process runs out of descriptors for a while. That must not count as a failed disk. */
 #include "replicas_fixture.h"
 
 #include "replication/replicas_internal.h"
@@ -7,7 +7,7 @@
 
 static atomic_bool none_left;
 static atomic_int refused;
-static bool only_segments; /* other files can be opened still */
+static bool only_segments; /* other files can still be opened */
 
 static int short_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
@@ -47,12 +47,12 @@ static void without_descriptors_appends_are_refused_and_nothing_goes_offline(voi
         could_not += err != ERR_NONE;
     }
     assert_true(could_not > 0);
-    dirs_suspect(rs, 0, -EIO); /* as after an error of which nobody knows the kind */
+    dirs_suspect(rs, 0, -EIO); /* as after an error with an unknown cause */
     while (atomic_load(&rs->dirs[0].suspect))
         usleep(1000);
     assert_false(replicas_dir_failed(rs, 0));
     int before = atomic_load(&refused);
-    while (atomic_load(&refused) < before + 3) /* the flush threads and the checkpoints, too */
+    while (atomic_load(&refused) < before + 3) /* flushes and checkpoints are refused too */
         usleep(1000);
 
     atomic_store(&none_left, false);
@@ -68,7 +68,7 @@ static void without_descriptors_appends_are_refused_and_nothing_goes_offline(voi
     replicas_close(rs);
 }
 
-/* Its folder is known, but no file in it can be opened. */
+/* The log's folder is found, but its segment cannot be opened. */
 static void a_log_that_found_no_descriptor_at_the_start_is_opened_later(void **state)
 {
     (void)state;

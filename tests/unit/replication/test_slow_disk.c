@@ -1,4 +1,4 @@
-/* A disk that stands still for a while: who does not need it goes on. */
+/* A disk stalls for a while. Work that does not need the disk goes on. */
 #include "replicas_fixture.h"
 
 static void produce_and_wait(struct replicas *rs, struct replica *r)
@@ -35,7 +35,7 @@ static void deleting_records_waits_for_the_disk_and_holds_nothing_up(void **stat
     assert_true(park(&deleted, a, WAIT_LOW_WATERMARK, 2));
     gate_await(&gate.waiting, 1);
     produce_and_wait(rs, b);
-    (void)produce(rs, a); /* its lock is free */
+    (void)produce(rs, a); /* the replica's lock is free */
     assert_false(is_woken(&deleted));
     gate_set(false);
     assert_int_equal(unpark(&deleted), ERR_NONE);
@@ -50,7 +50,7 @@ static void deleting_records_waits_for_the_disk_and_holds_nothing_up(void **stat
     replicas_close(rs);
 }
 
-/* A flush is under way that will take as long as the disk does. */
+/* Returns a leader whose flush is blocked until the gate opens. */
 static struct replica *lead_with_a_flush_that_hangs(struct replicas *rs)
 {
     struct partition_config config = config_alone();
@@ -110,7 +110,7 @@ static void a_new_topic_of_the_same_name_waits_for_nothing(void **state)
     replicas_close(rs);
 }
 
-static atomic_int refusals; /* so many renames of folders are refused */
+static atomic_int refusals; /* how many more renames of folders fail */
 
 static int refusing_rename(void *arg, const char *from, const char *to)
 {
@@ -133,7 +133,7 @@ static void a_folder_that_cannot_be_renamed_is_tried_again(void **state)
     struct partition_state s = led_by(ME, 1, 1, 1);
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &s, &config),
                      ERR_REPLICA_NOT_AVAILABLE);
-    while ((r = replicas_find(rs, topic_t, 0)) != NULL) { /* the background thread has it done */
+    while ((r = replicas_find(rs, topic_t, 0)) != NULL) { /* the background thread removes it */
         replica_unref(r);
         usleep(1000);
     }

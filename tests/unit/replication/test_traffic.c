@@ -22,7 +22,7 @@ static uint64_t records_of_all(struct traffics *all)
     return sums[TRAFFIC_RECORDS_IN];
 }
 
-/* Prometheus takes a smaller value for a restart, and adds all of it to the rate. */
+/* Prometheus takes a smaller value for a counter reset, and adds all of it to the rate. */
 static void sums_do_not_fall_when_replicas_leave(void **state)
 {
     (void)state;

@@ -1,6 +1,6 @@
 /*
- * For the tests of the log's files: a temporary folder, batches, and a file table over the real one
- * that fails on demand and can forget what was never synced.
+ * Fixture for the tests of a log's files: a temporary folder, batches, and a `struct fs` over the
+ * real one that fails on demand and can lose data that was never synced.
  */
 #pragma once
 
@@ -19,14 +19,14 @@
 #include "replication/log/log_internal.h"
 
 #define FILES_MAX 256
-#define OPEN_MAX  3 /* so few that closing and opening again is the rule */
+#define OPEN_MAX  3 /* so few that files are closed and reopened all the time */
 
 struct fault_file {
     char path[512];
     int64_t size_synced;
 };
 
-/* What the next operations meet, and what would survive a power cut. */
+/* The errors that the next operations get, and what would survive a power cut. */
 struct faults {
     struct fs fs;
     int write_error; /* -errno; half of the bytes are written */
@@ -124,7 +124,7 @@ static int fault_rename(void *arg, const char *from, const char *to)
     return fs_real.rename(NULL, from, to);
 }
 
-/* The power goes: bytes behind the last sync of a file are gone. */
+/* Simulates a power cut: the file loses the bytes that were appended after its last sync. */
 static inline int lose_unsynced(void *arg, const char *name)
 {
     char path[512];
@@ -216,7 +216,7 @@ static inline enum error_code append_spec(struct log *log, struct batch_spec spe
     return err;
 }
 
-/* One batch of `records` small records; returns its base offset. */
+/* Appends one batch of `records` small records. Returns its base offset. */
 static inline int64_t append(struct log *log, int records, int32_t epoch)
 {
     int64_t offset;
@@ -258,8 +258,8 @@ static inline enum error_code flush(struct log *log)
     return log_flush_end(log, &f, err);
 }
 
-/* Read from every offset to the end by steps of bytes_max; every batch must follow the one
- * before. */
+/* Reads from `from` to the log end in steps of bytes_max. Each batch must follow the previous one
+ * without a gap. */
 static inline void read_all(struct log *log, int64_t from, int32_t bytes_max)
 {
     int64_t end = log_end_offset(log);

@@ -1,4 +1,4 @@
-/* A wall clock that jumps forward makes nothing old before an hour has passed. */
+/* A forward jump of the wall clock makes nothing older until an hour has passed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -39,7 +39,7 @@ static void a_jump_that_is_put_right_never_counts(void **state)
     assert_int_equal(age_clock_ms(&c, 0, WALL_MS), WALL_MS);
     assert_int_equal(age_clock_ms(&c, 10, WALL_MS + YEAR_MS), WALL_MS + 10);
     assert_int_equal(age_clock_ms(&c, 20, WALL_MS + 20), WALL_MS + 20);
-    int64_t now_ms = 2 * HOUR_MS; /* the next one has its own hour */
+    int64_t now_ms = 2 * HOUR_MS; /* the next jump waits its own hour */
     assert_int_equal(age_clock_ms(&c, now_ms, WALL_MS + YEAR_MS), WALL_MS + now_ms);
 }
 
@@ -51,7 +51,7 @@ static void a_stamp_waits_with_steps_back_too(void **state)
     assert_int_equal(stamp_clock_ms(&c, 10, WALL_MS - 30000), WALL_MS - 30000);
     assert_int_equal(stamp_clock_ms(&c, 20, WALL_MS - YEAR_MS), WALL_MS - 30000 + 10);
     assert_int_equal(stamp_clock_ms(&c, 30, WALL_MS + YEAR_MS), WALL_MS - 30000 + 20);
-    assert_int_equal(stamp_clock_ms(&c, 40, WALL_MS), WALL_MS); /* it was put right */
+    assert_int_equal(stamp_clock_ms(&c, 40, WALL_MS), WALL_MS); /* the clock was corrected */
     int64_t now_ms = HOUR_MS + 50;
     assert_int_equal(stamp_clock_ms(&c, 50, WALL_MS - YEAR_MS), WALL_MS + 10);
     assert_int_equal(stamp_clock_ms(&c, now_ms, WALL_MS - YEAR_MS), WALL_MS - YEAR_MS);

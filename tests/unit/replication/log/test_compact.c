@@ -52,7 +52,7 @@ static void take_records(struct slice batch, const struct batch_header *h, struc
     buffer_deinit(&scratch);
 }
 
-/* All records, read as a consumer reads them. */
+/* Reads all records as a consumer does. */
 static struct content read_content(struct log *log)
 {
     struct content out = {0};
@@ -89,7 +89,8 @@ static bool same(const struct content *a, const struct content *b)
 
 static struct compact_options options = {.map_bytes_max = 1 << 20, .map_load_max = 0.9};
 
-/* 0, or the first error; the log is clean up to its active segment then. */
+/* Runs one round. Returns 0 if the log is now compacted up to its active segment, -ENOENT if there
+ * was nothing to do, or the first error. */
 static int compact(struct log *log, int64_t now_ms)
 {
     struct compact_stats stats;
@@ -176,7 +177,7 @@ static void young_segments_wait(void **state)
     assert_true(log_dirty_ratio(log, 1601, 100) < 0);
     config.max_compaction_lag_ms = 1000;
     log_configure(log, &config);
-    assert_true(log_dirty_ratio(log, 2001, 100) > 0); /* too old to wait for more */
+    assert_true(log_dirty_ratio(log, 2001, 100) > 0); /* the maximum lag overrides the ratio */
     log_close(log);
 }
 
@@ -194,7 +195,7 @@ static void tombstones_stay_for_a_while(void **state)
     struct content content = read_content(log);
     assert_int_equal(content.offsets[0], tombstone);
 
-    for (int pass = 0; pass < 2; pass++) { /* the second is behind the horizon of 6000 */
+    for (int pass = 0; pass < 2; pass++) { /* the second pass reaches the delete horizon, 6000 */
         for (int i = 0; i < 60; i++)
             append_key(log, 3, "a value that takes some room");
         flush_all(log);
@@ -310,7 +311,7 @@ static int count_left_over(void *arg, const char *name)
     return 0;
 }
 
-/* Several segments that compaction makes one of, over files that can fail. */
+/* Returns a new log with several segments that compaction merges. Its file operations can fail. */
 static struct log *filled_anew(struct log_config *config)
 {
     fail_once_begin();
@@ -322,7 +323,8 @@ static struct log *filled_anew(struct log_config *config)
     return log;
 }
 
-/* true: it is as before; else all but the newest of each key is gone. */
+/* Returns true if the log is unchanged. Otherwise only the newest record of each key may be left
+ * below `active`. */
 static bool is_old_or_new(struct log *log, const struct content *before, int64_t active)
 {
     struct content now = read_content(log);
@@ -333,7 +335,8 @@ static bool is_old_or_new(struct log *log, const struct content *before, int64_t
     return false;
 }
 
-/* A round in which operation `at` fails, and a restart. true: none was left to fail. */
+/* Runs a round in which operation `at` fails, then reopens the log. Returns true if the round ended
+ * before that operation. */
 static bool fails_at(int at, int error, int *old)
 {
     struct log_config config = compacted();
@@ -369,7 +372,7 @@ static void each_step_fails(const int *errors, int count, bool lasting)
         int at = 0, old = 0;
         while (!fails_at(at, errors[i], &old))
             at++;
-        assert_in_range(old, 3, at - 1); /* some rounds came to nothing, some were finished */
+        assert_in_range(old, 3, at - 1); /* some rounds left the old log, some the new one */
     }
 }
 
@@ -385,8 +388,8 @@ static void one_failed_operation_leaves_the_old_or_the_new(void **state)
     each_step_fails(FAIL_ERRORS, ARRAY_COUNT(FAIL_ERRORS), false);
 }
 
-/* The process dies once the note is there and nothing else is done. Returns after how many
- * operations that is; the log is closed. */
+/* Simulates a crash right after the swap file is written, and closes the log. Returns after how
+ * many operations that happens. */
 static int die_behind_the_note(struct log_config *config, int at, struct content *before)
 {
     char path[FS_PATH_MAX];
@@ -431,7 +434,8 @@ static void a_swap_is_finished_though_an_opening_fails(void **state)
     }
 }
 
-/* Earlier versions removed the new files after a failure, and left the note. */
+/* Writes a swap file. An earlier version can leave one whose new files were removed after a
+ * failure. */
 static void put_note(const struct log *log, const char *without)
 {
     char path[FS_PATH_MAX], text[64];
@@ -448,7 +452,7 @@ static void a_note_whose_new_segment_is_gone_removes_nothing(void **state)
     struct log_config config = compacted();
     struct log *log = filled(&config);
     struct content before = read_content(log);
-    config.cleaned_offset = log_active(log)->base_offset; /* gaps below it are no damage */
+    config.cleaned_offset = log_active(log)->base_offset; /* gaps below it are not damage */
     put_note(log, NULL);
     log_close(log);
     log = reopen(&config, true, 100);

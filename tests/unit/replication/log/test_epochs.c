@@ -83,7 +83,7 @@ static void truncates_at_both_ends(void **state)
     begin(2, 10);
     begin(3, 20);
     epochs_truncate_start(&e, 15);
-    assert_file("0\n3\n1 0\n2 10\n3 20\n"); /* it has older ones, too, until it is written */
+    assert_file("0\n3\n1 0\n2 10\n3 20\n"); /* the file keeps old entries until it is stored */
     epochs_truncate_start(&e, 12);
     assert_int_equal(epochs_store(&e), 0);
     assert_file("0\n2\n2 15\n3 20\n");

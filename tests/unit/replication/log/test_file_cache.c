@@ -64,7 +64,7 @@ static void files_in_use_stay_open(void **state)
         assert_true(is_open(i));
     for (int i = 0; i < 5; i++)
         file_cache_release(faults.fs.files, &files[i]);
-    assert_true(is_open(0)); /* once more in use */
+    assert_true(is_open(0)); /* it was acquired twice */
     assert_int_equal(file_cache_open_count(faults.fs.files), OPEN_MAX);
     file_cache_release(faults.fs.files, &files[0]);
 }
@@ -75,7 +75,7 @@ static void unsynced_bytes_are_synced_before_the_file_is_closed(void **state)
     acquire(0);
     file_cache_wrote(faults.fs.files, &files[0]);
     file_cache_release(faults.fs.files, &files[0]);
-    use(1), use(2), use(3); /* closes 1: clean */
+    use(1), use(2), use(3); /* closes file 1, which has no unsynced bytes */
     assert_true(is_open(0) && !is_open(1));
     assert_int_equal(faults.syncs, 0);
     for (int i = 2; i < 4; i++) {
@@ -118,7 +118,7 @@ static void a_missing_file_leaves_nothing_behind(void **state)
 
 #define CACHE_TEST(name) cmocka_unit_test_setup_teardown(name, cache_setup, cache_teardown)
 
-/* --- While another thread syncs file 0, in order to close it --- */
+/* --- While another thread syncs file 0 in order to close it --- */
 
 static struct rest began, goes_on;
 static _Atomic bool fails_once, ended;
@@ -127,9 +127,9 @@ static int slow_sync(void *arg, struct fs_file file)
 {
     (void)arg, (void)file;
     if (!atomic_exchange(&fails_once, false))
-        return 0; /* the kernel tells of an error once */
+        return 0; /* the kernel reports an error only once */
     rest_end(&began);
-    (void)rest_for(&goes_on, 100); /* cut short only if the test's thread did not wait */
+    (void)rest_for(&goes_on, 100); /* ends early only if the test's thread did not wait */
     ended = true;
     return -EIO;
 }

@@ -1,4 +1,5 @@
-/* Zeros ahead of a busy log's end: when they come, and that no start takes them for damage. */
+/* Zeros ahead of a busy log's end: when they are written, and that recovery does not take them for
+ * damage. */
 #include "log_fixture.h"
 
 #include <sys/stat.h>
@@ -13,7 +14,7 @@ static int64_t zeros(const struct log *log)
     return st.st_size - log->segments.items[0]->size;
 }
 
-/* A log after nine flushes of so many records, with this time between them. */
+/* Returns a log after nine flushes of `records` records each, `pause_ms` apart. */
 static struct log *flushed(int records, int64_t pause_ms)
 {
     config = log_config_default();
@@ -35,7 +36,7 @@ static struct log *busy(void)
     return log;
 }
 
-/* The first file is again as long as at its last sync. All flushed records must be there. */
+/* Resets the first file to its size at the last sync. All flushed records must still be there. */
 static void survives_a_power_cut(struct log *log, bool clean)
 {
     int64_t end = log_flushed_end_offset(log), size = synced_file(first)->size_synced;

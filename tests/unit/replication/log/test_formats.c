@@ -1,5 +1,5 @@
-/* Every file of a partition's folder, byte by byte as Apache Kafka writes it. Batches: the fixtures
- * of tests/unit/proto/test_records.c; the text files: test_epochs.c, test_checkpoints.c. */
+/* Every file of a partition's folder, byte by byte as Apache Kafka writes it. For batches see
+ * tests/unit/proto/test_records.c; for the text files see test_epochs.c and test_checkpoints.c. */
 #include "log_fixture.h"
 
 #include "replication/log/partition_metadata.h"
@@ -57,11 +57,11 @@ static void an_index_of(int key_size, struct slice bytes, const struct index_ent
 static void offset_and_time_index(void **state)
 {
     (void)state;
-    /* Offset less the base, position. */
+    /* Relative offset, position. */
     an_index_of(INDEX_OFFSET_KEY_SIZE,
                 BYTES("\x00\x00\x00\x09\x00\x00\x10\x04\x00\x00\x01\x13\x00\x01\x20\x08"),
                 (struct index_entry[]){{9, 0x1004}, {0x113, 0x12008}});
-    /* Timestamp, offset less the base. */
+    /* Timestamp, relative offset. */
     an_index_of(INDEX_TIME_KEY_SIZE,
                 BYTES("\x00\x00\x01\x8b\xcf\xe5\x68\x00\x00\x00\x00\x04"
                       "\x00\x00\x01\x8b\xcf\xe5\x68\x05\x00\x00\x01\x02"),
@@ -97,8 +97,8 @@ static void transaction_index(void **state)
 static void producer_snapshot(void **state)
 {
     (void)state;
-    /* Version, CRC, count; id, epoch, last sequence, last offset, records less one, timestamp,
-     * coordinator's epoch, first offset of the open transaction. */
+    /* Version, CRC, count; producer id, epoch, last sequence, last offset, offset delta, timestamp,
+     * coordinator epoch, first offset of the open transaction. */
     struct slice bytes = BYTES("\x00\x01\x43\x48\x3d\x85\x00\x00\x00\x01"
                                "\x00\x00\x00\x00\x00\x00\x03\xe8"
                                "\x00\x02"
@@ -140,7 +140,8 @@ static void partition_metadata(void **state)
     assert_int_equal(partition_metadata_put(&fs_real, test_folder, wanted, 0), 0);
     check("partition.metadata", bytes);
 
-    /* Apache Kafka reads two lines, an earlier version the id behind its name. */
+    /* The third line is safe: Apache Kafka reads only two lines, and an earlier Millrace version
+     * reads only the id after "topic_id: ". */
     struct slice ours =
         BYTES("version: 0\ntopic_id: AQIDBAUGBwgJCgsMDQ4PEA\nmade: 1766404183297\n");
     assert_int_equal(partition_metadata_put(&fs_real, test_folder, wanted, 1766404183297), 0);

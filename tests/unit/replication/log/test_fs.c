@@ -3,8 +3,8 @@
 
 #include "log_fixture.h"
 
-/* In the place of the C library's: errno is left as an allocation between two calls may leave
- * it. */
+/* Replaces the C library's readdir(). It leaves errno set, as an allocation between two calls may
+ * do. */
 struct dirent *readdir(DIR *dir)
 {
     struct dirent *(*real)(DIR *) = (struct dirent * (*)(DIR *)) dlsym(RTLD_NEXT, "readdir");

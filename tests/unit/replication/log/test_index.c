@@ -86,7 +86,7 @@ static void disorder_is_not_added_and_not_loaded(void **state)
     assert_int_equal(truncate(ix.path, 23), 0);
     assert_int_equal(index_load(&ix, false), -EBADMSG);
     assert_int_equal(truncate(ix.path, 0), 0);
-    assert_int_equal(truncate(ix.path, 4096), 0); /* zeros, as a preallocated file */
+    assert_int_equal(truncate(ix.path, 4096), 0); /* zeros, as in a preallocated file */
     assert_int_equal(index_load(&ix, false), -EBADMSG);
     index_deinit(&ix);
 }

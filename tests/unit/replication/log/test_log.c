@@ -287,7 +287,7 @@ static void an_epoch_is_durable_with_its_first_record(void **state)
     assert_int_equal(faults.syncs + faults.dir_syncs, syncs + dir_syncs);
     log_close(log);
     log = reopen(&config, false, 5);
-    assert_int_equal(log_latest_epoch(log, NULL), 3); /* it was without one */
+    assert_int_equal(log_latest_epoch(log, NULL), 3); /* epoch 6 had no record */
     append(log, 1, 7);
     assert_int_equal(flush(log), ERR_NONE);
     log_close(log);
@@ -324,7 +324,7 @@ static void follower_takes_batches_with_gaps_epochs_and_a_partial_tail(void **st
     log = reopen(&config, false, 0);
     assert_int_equal(log_end_offset(log), offset - 2);
 
-    struct log_read out; /* into the gap: the next batch */
+    struct log_read out; /* a read in the gap returns the next batch */
     struct log_read_limits limits = {.end_offset = offset, .bytes_max = 1, .at_least_one = true};
     assert_int_equal(log_read(log, 86, &limits, &out), ERR_NONE);
     assert_int_equal(out.first_offset, 92);
@@ -459,15 +459,15 @@ static void retention_by_time_spares_what_is_above_the_high_watermark(void **sta
     assert_true(log_apply_retention(log, 2000, 100) > 0);
     assert_true(log_start_offset(log) <= 100 && log_start_offset(log) > 60);
     log_apply_retention(log, 2000, 200);
-    assert_int_equal(log_start_offset(log), 200); /* the active one was rolled and went, too */
+    assert_int_equal(log_start_offset(log), 200); /* the active segment was deleted too */
     assert_int_equal(log_end_offset(log), 200);
     append(log, 1, 0);
     read_all(log, 200, 500);
     log_close(log);
 }
 
-/* A node may have thousands of logs that were made and never written. More than may be open are
- * closed, and whoever has unsynced bytes is synced first. */
+/* A node may have thousands of logs that were created and never written. Files beyond the limit of
+ * open files are closed, and a file with unsynced bytes is synced first. */
 static void a_log_without_records_has_nothing_to_sync(void **state)
 {
     (void)state;
@@ -479,7 +479,8 @@ static void a_log_without_records_has_nothing_to_sync(void **state)
     }
 }
 
-/* Old clients may send records without a time. They must not keep what comes behind them. */
+/* Old clients may send records without a timestamp. These must not block the retention of later
+ * segments. */
 static void a_segment_without_times_is_as_old_as_its_file(void **state)
 {
     (void)state;

@@ -1,4 +1,5 @@
-/* A log is copied while its owner changes it. The change comes at each read of the copy in turn. */
+/* A log is copied while its owner changes it. The change happens at each read of the copy in
+ * turn. */
 #include "log_fixture.h"
 
 #include "replication/copy/log_copy.h"
@@ -43,7 +44,7 @@ static void begin(int change_at)
     fill(1);
 }
 
-/* A copy that succeeds is opened as a log. One that fails leaves nothing. */
+/* Copies the log. A successful copy must open as a log. A failed copy must leave no files. */
 static int copy(struct log_copied *out)
 {
     struct fs fs = faults.fs;

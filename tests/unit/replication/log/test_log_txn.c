@@ -1,4 +1,4 @@
-/* What a leader asks before it appends transactional batches and markers. */
+/* The checks that a leader makes before it appends transactional batches and markers. */
 #include "log_fixture.h"
 
 #include "replication/log/log_txn.h"
@@ -70,13 +70,13 @@ static void markers_of_the_past_are_refused(void **state)
     (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
-    assert_int_equal(check_marker(log, 0, 3, true), ERR_NONE); /* it is not known here */
+    assert_int_equal(check_marker(log, 0, 3, true), ERR_NONE); /* the producer is unknown here */
     append_txn(log, 1);
     append_marker(log, 1, 3);
     assert_int_equal(check_marker(log, 0, 3, false), ERR_INVALID_PRODUCER_EPOCH);
     assert_int_equal(check_marker(log, 1, 2, false), ERR_TRANSACTION_COORDINATOR_FENCED);
     assert_int_equal(check_marker(log, 1, 3, false), ERR_NONE);
-    assert_int_equal(check_marker(log, 1, 3, true), ERR_NONE); /* a repeat, nothing is open */
+    assert_int_equal(check_marker(log, 1, 3, true), ERR_NONE); /* a repeat; none is open */
     log_close(log);
 }
 

@@ -1,9 +1,9 @@
 /*
- * A log's files after one failed operation. Each line of the table below is a protocol: steps that
- * change them. Every operation of the steps in the middle fails once, while the next one works
- * again. A step that reports the error is done again, as clients and leaders do; a log that failed
- * is opened anew before that. In the end the log must be the same as without a failure, also after
- * it was opened again.
+ * A log's files after one failed operation. Each row of the table below is a protocol: a list of
+ * steps that change the files. Each operation of the `tried` steps fails once, and the next one
+ * works again. A step that reports the error is retried, as clients and leaders do. A log that has
+ * failed is reopened before the retry. In the end the log must be the same as without a failure,
+ * also after it is reopened.
  */
 #include "tests/unit/replication/fail_once.h"
 
@@ -16,12 +16,12 @@
 struct world {
     struct log *log;
     struct log_config config;
-    int64_t recovery_point; /* as the checkpoint has it */
-    int history;            /* of two, what the leader has */
+    int64_t recovery_point; /* the value in the checkpoint */
+    int history;            /* which of two histories the leader has */
     struct buffer batches;
 };
 
-/* 0; else it is to be done again. */
+/* Returns 0, or nonzero if the step must be retried. */
 typedef int step_run(struct world *w, int64_t arg);
 
 struct step {
@@ -36,7 +36,7 @@ struct protocol {
     struct step after[STEPS_MAX]; /* nothing fails */
 };
 
-/* --- Batches: one record each, all of it a function of the offset and the history --- */
+/* --- Batches: one record each, determined by the offset and the history --- */
 
 #define PRODUCER     7
 #define TXN_PRODUCER 8
@@ -46,8 +46,8 @@ static int32_t epoch_at(const struct world *w, int64_t offset)
     return (int32_t)(100 * w->history + offset / 12);
 }
 
-/* In every eight: five of a producer, one in a transaction, another one, the transaction's end. The
- * other history has its transactions one offset earlier, and shorter records. */
+/* Every eight offsets hold five batches of PRODUCER, a transactional batch, another of PRODUCER,
+ * and the marker. History 1 has its transactions one offset earlier, and shorter records. */
 static void build(struct world *w, int64_t offset)
 {
     int64_t turn = (offset + w->history) / 8, place = (offset + w->history) % 8;
@@ -75,7 +75,7 @@ static void build(struct world *w, int64_t offset)
 
 /* --- Steps --- */
 
-/* As the leader, one batch after the other, until the log ends at `end`. */
+/* Appends as the leader, one batch at a time, until the log ends at `end`. */
 static int lead(struct world *w, int64_t end)
 {
     enum error_code err = ERR_NONE;
@@ -88,7 +88,7 @@ static int lead(struct world *w, int64_t end)
     return err;
 }
 
-/* As a follower, a few batches at once. */
+/* Appends as a follower, several batches at a time. */
 static int follow(struct world *w, int64_t end)
 {
     enum error_code err = ERR_NONE;
@@ -138,7 +138,7 @@ static int raise_start(struct world *w, int64_t offset)
     return err == ERR_NONE ? flush_all(w, 0) : (int)err;
 }
 
-/* Until nothing below the log start is left. */
+/* Applies retention. Asks for a retry while a segment below the log start is left. */
 static int delete_old(struct world *w, int64_t now_ms)
 {
     int64_t end = log_end_offset(w->log);
@@ -177,7 +177,7 @@ static int lose_indexes(struct world *w, int64_t unused)
     return fs_real.list(NULL, test_folder, lose_index, NULL);
 }
 
-/* The process died while it wrote a batch. */
+/* Simulates a crash in the middle of writing a batch. */
 static int tear(struct world *w, int64_t unused)
 {
     struct segment *seg = log_active(w->log);
@@ -190,7 +190,7 @@ static int tear(struct world *w, int64_t unused)
     return err;
 }
 
-/* --- What a log is --- */
+/* --- Describing a log --- */
 
 struct printing {
     struct buffer *out;
@@ -210,7 +210,8 @@ static void print_aborted(void *arg, int64_t producer_id, int64_t first_offset)
     buffer_printf(arg, "aborted %" PRId64 " from %" PRId64 "\n", producer_id, first_offset);
 }
 
-/* Everything that clients and replicas can learn of it, each batch found by offset and by time. */
+/* Describes all that clients and replicas can learn from the log. Each batch is looked up by offset
+ * and by timestamp. */
 static char *describe(struct log *log)
 {
     struct buffer out = {0};
@@ -294,10 +295,10 @@ static void run(struct world *w, const struct step *step)
     int err;
     for (int tries = 0; (err = step->run(w, step->arg)) != 0; tries++) {
         assert_true(tries < 3);
-        assert_int_not_equal(err, ERR_CORRUPT_MESSAGE); /* a replica would be fetched anew */
+        assert_int_not_equal(err, ERR_CORRUPT_MESSAGE); /* the replica would be fetched again */
         if (w->log == NULL || !log_is_failed(w->log))
             continue;
-        w->recovery_point = log_tell_recovery_point(w->log); /* a checkpoint comes before that */
+        w->recovery_point = log_tell_recovery_point(w->log); /* a checkpoint is written first */
         assert_int_equal(open_log(w, 0), ERR_NONE);
     }
     if (w->log != NULL)
@@ -318,7 +319,7 @@ static void check(struct log *log, const char *expected, const char *when)
     free(found);
 }
 
-/* true: an operation failed. *expected: set by the first run, in which none does. */
+/* Returns true if an operation failed. The first run has no failure and sets *expected. */
 static bool try(const struct protocol *p, int at, int error, char **expected)
 {
     struct world w = {.config = small_segments()};

@@ -1,11 +1,11 @@
-/* A log whose opening is canceled, at every point where it reads, is found as it was. */
+/* Opening a log is canceled at each of its reads in turn. The log must stay as it was. */
 #include "log_fixture.h"
 
 #define SEGMENTS 6
 
 static struct {
     atomic_bool now;
-    int reads_left; /* until it is set */
+    int reads_left; /* reads until `now` is set */
 } cancel;
 
 static int64_t canceling_read(void *arg, struct fs_file file, void *out, size_t size,
@@ -53,7 +53,7 @@ static void append_aborted(struct log *log, int64_t producer_id, int32_t epoch)
     buffer_deinit(&bytes);
 }
 
-/* Each segment has aborted transactions; returns how many there are. */
+/* Creates a log with aborted transactions in each segment. Returns their number. */
 static int make_log(int64_t *end_offset)
 {
     struct log_config config = small_segments();
@@ -100,12 +100,12 @@ static void opening_ends_between_two_batches_when_canceled(void **state)
     int64_t end;
     int aborted = make_log(&end), reads = 0;
     while (open_canceled(reads, false, 0) == ERR_OPERATION_NOT_ATTEMPTED) {
-        /* So a stop waits for one batch, not for the rest of the log. */
+        /* A shutdown waits for one batch, not for the rest of the log. */
         assert_true(cancel.reads_left > -10);
         assert_whole(false, 0, end, aborted);
         reads++;
     }
-    assert_true(reads > 3 * aborted); /* every batch was the last one once */
+    assert_true(reads > 3 * aborted); /* the opening was canceled at every batch */
 }
 
 static int remove_indexes(void *arg, const char *name)

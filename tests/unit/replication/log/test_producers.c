@@ -31,7 +31,7 @@ static void add(int16_t epoch, int32_t sequence, int32_t records, int64_t offset
     producers_update(&ps, &h, 1000);
 }
 
-/* The offset of the duplicate, -100 for OK, else -1 - code. */
+/* Returns the base offset of the duplicate, -100 for OK, or -1 - error code. */
 static int64_t check(int16_t epoch, int32_t sequence, int32_t records)
 {
     struct batch_header h = batch(epoch, sequence, records, 0);
@@ -77,7 +77,7 @@ static void the_last_five_are_duplicates_older_ones_known_and_gaps_refused(void 
 static void what_was_never_seen_is_not_called_a_duplicate(void **state)
 {
     (void)state;
-    add(0, 50, 10, 100); /* state was lost before: 40 to 49 may be in flight, not in the log */
+    add(0, 50, 10, 100); /* earlier state is lost: 40 to 49 may be in flight, not in the log */
     add(0, 60, 10, 110);
     assert_int_equal(check(0, 40, 10), OUT_OF_ORDER);
     assert_int_equal(check(0, 50, 5), DUPLICATE);
@@ -88,7 +88,7 @@ static void sequences_wrap_at_two_to_the_31(void **state)
     (void)state;
     add(0, INT32_MAX - 4, 3, 100);
     assert_int_equal(check(0, INT32_MAX - 1, 2), OK);
-    add(0, INT32_MAX - 1, 4, 103); /* …6, …7, 0, 1 */
+    add(0, INT32_MAX - 1, 4, 103); /* INT32_MAX - 1, INT32_MAX, 0, 1 */
     assert_int_equal(check(0, INT32_MAX - 1, 4), 103);
     assert_int_equal(check(0, 0, 1), DUPLICATE);
     assert_int_equal(check(0, 2, 1), OK);
@@ -134,7 +134,7 @@ static void snapshots_keep_the_newest_batch(void **state)
     assert_int_equal(check(3, 30, 10), OLD_EPOCH);
     assert_int_equal(check(4, 10, 10), OUT_OF_ORDER);
 
-    for (int64_t size = 0; size < 56; size++) { /* 10 + one entry of 46 */
+    for (int64_t size = 0; size < 56; size++) { /* a header of 10 bytes and one entry of 46 */
         assert_int_equal(producers_store(&ps, &faults.fs, path), 0);
         assert_int_equal(truncate(path, size), 0);
         struct producers torn = {0};
@@ -160,7 +160,7 @@ static void a_clock_that_was_wrong_makes_no_producer_forgotten(void **state)
     (void)state;
     const int64_t day_ms = 86400000, years_ms = 1000 * day_ms;
     producers_expire(&ps, years_ms, day_ms);
-    add(0, 0, 1, 0); /* at 1000 */
+    add(0, 0, 1, 0); /* at time 1000 */
     producers_expire(&ps, 1500, day_ms);
     producers_expire(&ps, years_ms + 1000, day_ms);
     assert_int_equal(ps.by_id.count, 1);

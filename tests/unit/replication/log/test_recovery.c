@@ -73,7 +73,7 @@ static void every_torn_length_is_cut_to_the_last_whole_batch(void **state)
             log = reopen(&config, false, 0);
             assert_int_equal(log_end_offset(log), 5);
             assert_int_equal(log_size_bytes(log), whole);
-            assert_int_equal(log_flushed_end_offset(log), 0); /* as far as is known */
+            assert_int_equal(log_flushed_end_offset(log), 0); /* nothing is known to be on disk */
             read_all(log, 0, 100);
             assert_int_equal(append(log, 1, 0), 5);
             assert_int_equal(flush(log), ERR_NONE);
@@ -97,11 +97,12 @@ static void damage_above_the_recovery_point_is_cut_below_it_refused(void **state
     int64_t batch_bytes = log_size_bytes(log) / 60;
     log_close(log);
 
-    /* A value in the last batch: its CRC is looked at where the recovery point lies in the
+    /* Damage a value in the last batch. The CRC is checked if the recovery point lies in that
      * segment. */
     put_bytes(name, "X", 1, get_size(name) - 5);
     assert_int_equal(try_open(&config, false, third - 1), ERR_CORRUPT_MESSAGE);
-    /* Its header: seen even where the whole segment was flushed; and nothing is cut off. */
+    /* Damage its header. This is found even in a fully flushed segment, and nothing is
+     * truncated. */
     put_bytes(name, "X", 1, get_size(name) - batch_bytes + 16);
     assert_int_equal(try_open(&config, false, third), ERR_CORRUPT_MESSAGE);
     assert_int_equal(try_open(&config, true, 120), ERR_CORRUPT_MESSAGE);
@@ -182,7 +183,7 @@ static struct log_config large_segments(void)
     return config;
 }
 
-/* How much an open reads of such a log. */
+/* Returns how many bytes are read to open the log. */
 static int64_t bytes_to_open(bool clean, int64_t recovery_point, int64_t end)
 {
     struct log_config config = large_segments();
@@ -210,9 +211,9 @@ static void c16_what_lay_below_the_recovery_point_is_not_read_again(void **state
     assert_int_equal(log_checkpoint(log), ERR_NONE);
     log_close(log);
     int64_t clean = bytes_to_open(true, end, end);
-    assert_true(clean < size / 50); /* some headers of each */
+    assert_true(clean < size / 50); /* only a few headers of each segment */
     assert_true(bytes_to_open(false, last_two, end) < clean + 2 * LARGE_SEGMENT);
-    assert_true(bytes_to_open(false, 0, end) >= size); /* or the others prove nothing */
+    assert_true(bytes_to_open(false, 0, end) >= size); /* shows that reads are counted */
 }
 
 static void clean_open_finds_the_same(void **state)
@@ -279,7 +280,7 @@ static void producer_state_is_rebuilt_without_or_with_torn_snapshots(void **stat
         }
         log_close(log);
         log = reopen(&config, false, 0);
-        for (int i = 45; i < 60; i++) { /* the last five of each */
+        for (int i = 45; i < 60; i++) { /* the last five batches of each producer */
             struct batch_header h = {
                 .producer_id = 5 + i % 3, .base_sequence = i / 3 * 2, .last_offset_delta = 1};
             enum error_code err;
@@ -322,7 +323,7 @@ static void lost_or_broken_epoch_checkpoint_is_rebuilt_from_the_log(void **state
     }
 }
 
-/* Else a replica with other records in the gap would take them for what the leader had there. */
+/* Otherwise a replica with other records in the gap would take them for the leader's records. */
 static void an_epoch_whose_first_records_were_compacted_begins_where_the_batch_before_ends(
     void **state)
 {
@@ -336,7 +337,7 @@ static void an_epoch_whose_first_records_were_compacted_begins_where_the_batch_b
                 (struct batch_spec){.records = 1, .timestamp = 1000, .base_offset = 9, .epoch = 2});
     assert_int_equal(log_append_as_follower(log, buffer_slice(&bytes), 0), ERR_NONE);
     buffer_deinit(&bytes);
-    for (int i = 0; i < 3; i++) { /* as appended, read again, made anew from the log */
+    for (int i = 0; i < 3; i++) { /* as appended, reloaded, and rebuilt from the log */
         int32_t epoch;
         int64_t end_offset;
         log_epoch_end(log, 1, &epoch, &end_offset);
@@ -368,7 +369,8 @@ static void a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end(void **state
     log_close(log);
 }
 
-/* The records below the log start are still there; their epochs are not, and that is no news. */
+/* The records below the log start are still there, but their epochs are not. Recovery must accept
+ * that. */
 static void a_raised_start_keeps_the_epochs_above_it(void **state)
 {
     (void)state;

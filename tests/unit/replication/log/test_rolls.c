@@ -1,10 +1,10 @@
-/* When a segment ends: its bytes, its age, its indexes, the reach of its offsets. */
+/* When a segment rolls: by size, by age, by a full index, or by the range of its offsets. */
 #include "log_fixture.h"
 
 static struct log_config roomy(void)
 {
     struct log_config config = log_config_default();
-    config.index_interval_bytes = 0; /* an entry a batch */
+    config.index_interval_bytes = 0; /* one entry per batch */
     config.retention_ms = -1;
     return config;
 }
@@ -30,7 +30,7 @@ static void by_bytes(void **state)
         append_at(log, 1000);
     assert_int_equal(log->segments.count, 3);
     assert_int_equal(log->segments.items[1]->base_offset, 3);
-    assert_int_equal(log->segments.items[0]->size, 3 * batch); /* full, and not more */
+    assert_int_equal(log->segments.items[0]->size, 3 * batch); /* exactly full */
     log_close(log);
 }
 
@@ -53,7 +53,7 @@ static void by_a_full_index(void **state)
 {
     (void)state;
     struct log_config config = roomy();
-    config.index_bytes_max = 60; /* seven offsets of 8 bytes, or five times of 12 */
+    config.index_bytes_max = 60; /* seven offset entries of 8 bytes, or five time entries of 12 */
     struct log *log = open_new(&config);
     for (int i = 0; i < 30; i++)
         append_at(log, 1000 + i);

@@ -1,7 +1,7 @@
-/* What a start finds when the checkpoint is older than a truncation. */
+/* What recovery finds when the checkpoint is older than a truncation. */
 #include "tests/unit/replication/log/log_fixture.h"
 
-/* What the next checkpoint says. */
+/* Returns the recovery point that the next checkpoint would have. */
 static int64_t recovery_point(const struct log *log)
 {
     return MIN(log_flushed_end_offset(log), log_end_offset(log));
@@ -14,7 +14,7 @@ static void a_truncation_after_another_one_outlives_the_checkpoint_between_them(
     struct log *log = open_new(&config);
     for (int i = 0; i < 10; i++)
         append(log, 1, 0);
-    assert_int_equal(log_truncate(log, 8, 0), ERR_NONE); /* this puts them on disk */
+    assert_int_equal(log_truncate(log, 8, 0), ERR_NONE); /* this also syncs the records */
     int64_t checkpoint = recovery_point(log);
     assert_int_equal(checkpoint, 8);
     assert_int_equal(log_truncate(log, 5, 0), ERR_NONE);
@@ -44,7 +44,7 @@ static void a_log_that_begins_anew_twice_outlives_the_checkpoint_between(void **
     log_close(log);
 }
 
-/* The folder has no segment then, or an empty one. */
+/* After such a crash the folder has no segment, or an empty one. */
 static void a_log_that_dies_while_it_begins_anew_has_lost_nothing(void **state)
 {
     (void)state;
@@ -70,7 +70,7 @@ static struct log *five_records(const struct log_config *config)
     return log;
 }
 
-/* `checkpointed` is the start that the log folder's checkpoint still has. */
+/* `checkpointed` is the log start offset that the log folder's checkpoint still has. */
 static void assert_new_records_stay(struct log *log, int64_t checkpointed)
 {
     struct log_config config = log->config;

@@ -45,7 +45,7 @@ static const char *aborted(struct log *log, int64_t from, int64_t to)
     return text;
 }
 
-/* 7: 0-3, 8: 4-7, 9: 8-11, abort 8 at 12, 9 again: 13-16, commit 7 at 17, abort 9 at 18. */
+/* Offsets by producer. 7: 0-3, commit at 17. 8: 4-7, abort at 12. 9: 8-11, 13-16, abort at 18. */
 static void three_transactions(struct log *log)
 {
     append_txn(log, 7, 0);
@@ -128,7 +128,7 @@ static void a_broken_index_is_read_anew_from_the_log(void **state)
     log_close(log);
     char path[512];
     snprintf(path, sizeof(path), "%s/00000000000000000000.txnindex", test_folder);
-    for (int size = 1; size <= 35; size += 34) { /* torn, and an entry that makes no sense */
+    for (int size = 1; size <= 35; size += 34) { /* a torn entry, then an invalid one */
         struct fs_file file;
         uint8_t junk[35] = {0xff};
         assert_int_equal(fs_real.open(NULL, path, FS_WRITE, &file), 0);
@@ -158,7 +158,7 @@ static void truncation_reopens_what_a_cut_marker_decided(void **state)
     log_close(log);
 }
 
-/* A log that is cut while a flush syncs its indexes; -1: no more. */
+/* A log that is truncated to `offset` while a flush syncs its indexes. -1: no truncation. */
 static struct {
     struct log *log;
     int64_t offset;
@@ -192,7 +192,7 @@ static void an_index_that_was_cut_while_it_was_synced_is_synced_again(void **sta
 
     append_txn(log, 8, 0);
     end_txn(log, 8, CONTROL_ABORT);
-    assert_int_equal(flush(log), ERR_NONE); /* all of it is on disk when the segment ends */
+    assert_int_equal(flush(log), ERR_NONE); /* all is on disk before the segment rolls */
     assert_int_equal(log_roll(log, 9, 1000), ERR_NONE);
     append(log, 1, 0);
     assert_int_equal(flush(log), ERR_NONE);
