@@ -7,8 +7,8 @@
 #include "broker/config/config.h"
 #include "proto/base/arena.h"
 
-/* Connects to the inter-broker listener of the node with this configuration. Returns the
- * descriptor, or -errno after printing the reason to standard error. */
+/* Connects to the inter-broker or CONTROLLER listener of the node with this configuration. Returns
+ * the descriptor, or -errno after printing the reason to standard error. */
 int ask_connect(const struct config *c) MUST_CHECK;
 /* `in` and `out` are the structs of the API's newest version. The data of `out` is in the arena.
  * Returns 0, or -errno after printing the reason to standard error. */

@@ -208,7 +208,8 @@ static int run_voters(struct config *c, int count, char **words)
 
 /* --- status, restart-check --- */
 
-/* Returns -EAGAIN if not all is well. `text` is to be freed if the result is 0 or -EAGAIN. */
+/* Returns -EAGAIN if the node reports a problem. The caller frees `text` if the result is 0 or
+ * -EAGAIN. */
 static int status_ask(const struct config *c, int32_t restart_of, char **text)
 {
     struct cluster_status_request in;
@@ -250,8 +251,8 @@ static void news_print(char **said, bool ok, char *text)
     *said = text;
 }
 
-/* Without an id it is this node. With --wait it goes on while the node that it asks is restarted
- * itself. */
+/* Without an id, it checks this node. With --wait it keeps asking, also while the node that it asks
+ * restarts. */
 static int run_restart_check(struct config *c, int count, char **words)
 {
     struct timespec pause = {.tv_nsec = ASK_EVERY_MS * 1000000};

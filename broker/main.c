@@ -180,7 +180,7 @@ static const char *announce_take(int *argc, char **argv)
     return NULL;
 }
 
-/* Tells that the node serves: the service manager, and who reads standard output. */
+/* Reports that the node serves: to the service manager, and with `announce` on standard output. */
 static void tell_serving(const char *announce)
 {
     service_tell("READY=1\nSTATUS=serving");

@@ -193,8 +193,8 @@ static bool knows_the_cluster(struct node *n)
     return knows;
 }
 
-/* Whether this node does all that it is there for. Clients that came before the topics of
- * `create.topics` exist would create them with other settings. */
+/* Returns true once this node serves. That includes a limited wait for the topics of
+ * `create.topics`: clients that came earlier would create them with other settings. */
 static bool is_serving(struct node *n, int64_t *unfenced_ms)
 {
     struct image *img = quorum_image(n->quorum);

@@ -119,8 +119,8 @@ static int voters_parse(const char *list, struct quorum_voter *out, int max, int
 }
 
 /*
- * With bootstrap servers only, a cluster must exist already, because nobody knows which of them
- * shall vote. The one exception is Apache Kafka's own server.properties: its only bootstrap server
+ * With bootstrap servers only, a cluster must exist already, because the list does not say which
+ * nodes vote. The one exception is Apache Kafka's own server.properties: its only bootstrap server
  * is the node itself. Then no other node can form the cluster, and this one does, alone. Further
  * nodes with the same list find that it means another machine, and join.
  */
@@ -171,8 +171,8 @@ void node_data_warn_overruled(const struct node *n)
 
 typedef int quorum_action(struct node *n, const struct quorum_options *options);
 
-/* Starts it with the users in create.users and in bootstrap.users, which count if this node forms
- * the cluster. */
+/* Starts the quorum. The users in create.users and in bootstrap.users are created if this node
+ * forms the cluster. */
 static int quorum_run(struct node *n, const struct quorum_options *options)
 {
     struct slice text = slice_from_text(config_text(&n->config, CONFIG_CREATE_USERS));

@@ -22,7 +22,7 @@ void service_tell(const char *news)
     if (size < 2 || size >= sizeof(to.sun_path))
         return;
     memcpy(to.sun_path, path, size);
-    if (*path == '@') /* a name without a file */
+    if (*path == '@') /* an abstract socket */
         to.sun_path[0] = '\0';
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)

@@ -10,7 +10,7 @@
 
 void service_tell(const char *news);
 
-/* A start that takes its time. All zero at first. */
+/* The state of a slow start. All zero at first. */
 struct service_start {
     int64_t began_ms;
     int64_t told_ms;

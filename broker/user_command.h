@@ -1,5 +1,5 @@
-/* `millrace cluster user`: gives a user a password, also when nobody can log in any more. Who can
- * read the node's configuration and key may do that. */
+/* `millrace cluster user`: gives a user a password, also when nobody can log in any more. Anyone
+ * who can read the node's configuration and key may do that. */
 #pragma once
 
 #include "broker/config/config.h"

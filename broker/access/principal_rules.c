@@ -21,7 +21,7 @@ struct rule {
 struct principal_rules {
     VEC(struct rule) items;
     pcre2_match_context *context;
-    pcre2_code *all; /* matches any text; changes its case */
+    pcre2_code *all; /* matches any text; used to change the letter case */
 };
 
 static pcre2_code *compile(struct slice pattern)
@@ -136,8 +136,8 @@ void principal_rules_free(struct principal_rules *rules)
 
 /* --- Applying --- */
 
-/* "$12" is group 12 if there are so many, and else group 1 and a "2". If there is no such group, it
- * is text. */
+/* Reads a group's number and returns its length. "$12" is group 12 if the pattern has that many
+ * groups, else group 1 and a "2". If there is no such group, it is plain text. */
 static size_t group_read(const char *digits, uint32_t groups, uint32_t *group)
 {
     size_t used = 0;

@@ -10,7 +10,7 @@
 
 #define NAME_SIZE   300 /* two names and a change fit into one log line */
 #define CHANGE_SIZE 900
-#define REFUSED_MAX 100 /* lines for one request, which any client can send */
+#define REFUSED_MAX 100 /* logged refusals of one request; any client can cause them */
 
 void audit_add(struct buffer *text, const char *fmt, ...)
 {
@@ -33,7 +33,8 @@ void audit_part(struct audit *a, int16_t err)
         a->err = err;
 }
 
-/* Copies a client's text for a place between quotes, which it must not be able to leave. */
+/* Copies a client's text for use between quotes. Characters that could end the quotes or the line
+ * are replaced. */
 static const char *quotable(struct slice text, char *out, size_t size)
 {
     size_t used = MIN(text.size, size - 4);

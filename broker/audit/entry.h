@@ -9,7 +9,7 @@ struct audit {
     const char *kind;
     bool unanswered; /* the client left before the result was known */
     int refused;     /* entries so far */
-    /* Of the next entry. The texts are pairs of keys and values. */
+    /* These fields are for the next entry. The texts are pairs of keys and values. */
     struct buffer change, before;
     int16_t err;
     bool done; /* at least one part of it succeeded */
@@ -31,6 +31,7 @@ struct audit {
 void audit_add(struct buffer *text, const char *fmt, ...) PRINTF(2, 3);
 /* Notes the result of one part of the next entry, such as a partition. Add its pair before. */
 void audit_part(struct audit *a, int16_t err);
-/* Writes the entry. If `err` is ERR_NONE, the parts decide. `details` is for the event. */
+/* Writes the entry. If `err` is ERR_NONE, the result comes from the parts. `details` is for the
+ * event. */
 void audit_entry(struct audit *a, int16_t err, const char *resource, struct slice name,
                  const char *details);

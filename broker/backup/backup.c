@@ -1,5 +1,5 @@
-/* The metadata is taken first, so the logs have all that it speaks of. Its file gets its name last,
- * so a backup that was interrupted is never taken for a whole one. */
+/* The metadata is copied first, so the logs have all records that it refers to. Its file gets its
+ * final name last, so an interrupted backup is never taken for a complete one. */
 #include "broker/backup/backup.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 
 struct backup {
     const char *dir, *earlier;
-    char unfinished[FS_PATH_MAX]; /* the metadata's file until the end */
+    char unfinished[FS_PATH_MAX]; /* temporary name of the metadata's file */
     struct places places;
     VEC(struct live_dir *) sources; /* one for each log folder */
     struct backup_file file;
@@ -74,7 +74,7 @@ static int take_log(struct backup *b, struct backup_log *log)
         place_of_log(b->earlier, log, earlier);
         copy.earlier = earlier;
     }
-    /* Each folder is asked twice, because the replica may move to one that was asked before. */
+    /* Each log folder is tried twice, because the replica may move to one that was tried before. */
     for (size_t i = 0; err == -ENOENT && i < 2 * b->sources.count; i++) {
         log->disk = (int)(i % b->sources.count);
         place_of_log(b->places.log_dirs.items[log->disk], log, from);

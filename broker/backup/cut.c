@@ -1,5 +1,5 @@
-/* The log may end wherever all open transactions are open in the metadata, too. That was so at the
- * moment of the metadata, so the last such place is never before that moment. */
+/* The log may end at any offset where all its open transactions are open in the metadata, too. That
+ * was true when the metadata was taken, so the last such offset is never before that moment. */
 #include "broker/backup/cut.h"
 
 #define CLOCKS_APART_MS 60000 /* the metadata may be from another machine than the log */
@@ -54,7 +54,8 @@ void cut_see(struct cut *cut, const struct batch_header *h)
 
 bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied)
 {
-    /* The checkpoint learns of a round only after its end. A round may use all closed segments. */
+    /* The checkpoint shows a round of compaction only after the round has ended. A round may use
+     * all closed segments. */
     bool ran_meanwhile = copied->compacted_ms > 0 &&
                          copied->compacted_ms + CLOCKS_APART_MS >= cut->metadata->taken_ms;
     int64_t used_end = MAX(cut->log->cleaned_offset, ran_meanwhile ? copied->closed_end : 0);

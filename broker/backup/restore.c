@@ -1,5 +1,5 @@
-/* From the first byte to the last, each log folder has the file FOLDER_RESTORING, with which a node
- * does not start. */
+/* During the whole restore, each log folder has the file FOLDER_RESTORING. A node does not start
+ * while that file exists. */
 #include "broker/backup/restore.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@ struct restoring {
     struct places places;
     struct backup_file own, first;
     char own_path[FS_PATH_MAX], first_path[FS_PATH_MAX];
-    char joined_path[FS_PATH_MAX]; /* a changed copy of the first one; empty: there is none */
+    char joined_path[FS_PATH_MAX]; /* a copy of first_path joined with the others; "": none */
 };
 
 /* --- Before anything is written --- */

@@ -19,8 +19,8 @@
 
 struct controller_host {
     struct controller_host_parts parts; /* constant */
-    /* For parts.thread only, like the next three. It is pending while this node is the active
-     * controller. NULL: stopped. */
+    /* This field and the next three are for parts.thread only. The timer is pending while this node
+     * is the active controller. NULL: stopped. */
     struct event *tick;
     struct list probes; /* those without an answer */
     bool asks_sizes;    /* a survey of sizes is under way */

@@ -45,7 +45,7 @@ struct fetchers {
 
 struct assignment {
     struct fetcher_key key;
-    bool follows; /* false: not any more */
+    bool follows; /* false: this node stops following the partition */
 };
 
 /* New assignments for a peer, or the end of a flush. */

@@ -17,7 +17,7 @@
 #define KEY_SUBMIT_COMMANDS 20000
 #define KEY_BROKER_HELLO    20001
 #define RETRY_MS            50
-#define RESETS_MAX          10 /* then the controller probably refuses this node */
+#define RESETS_MAX          10 /* this many resets suggest that the controller refuses this node */
 #define REFUSED_MS          500
 #define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
 #define FORWARD_TIMEOUT_MS  2000

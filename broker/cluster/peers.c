@@ -150,7 +150,7 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
 
 struct survey {
     struct peers_question question; /* without its message, which was sent */
-    int open;                       /* answers that will still come, and one for peers_ask() */
+    int open;                       /* pending answers, plus one during peers_ask() */
 };
 
 struct survey_call {

@@ -416,7 +416,7 @@ static void image_apply(struct wiring *w, struct image *img)
     w->applied = img;
     mutex_unlock(&w->lock);
     image_unref(before);
-    /* After this the disk does not count as new any more. While a replica is lost, it has to. */
+    /* After this the disk no longer counts as new. It must stay new while a replica is lost. */
     if (!w->cluster_noted && w->lost.count == 0) {
         w->cluster_noted = true;
         replicas_note_cluster(w->parts.replicas, img->cluster_id);

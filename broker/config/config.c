@@ -112,7 +112,8 @@ struct slice config_set_text(const struct config *c, const char *name)
     const struct config_name *wanted = config_name_find(name);
     const struct config_given *g = config_given_find(c, name);
     int64_t unit = 0;
-    /* A value that was given as log.dir is that of log.dirs. One in another unit is not. */
+    /* log.dirs also returns a value that was given as log.dir. Values in another unit are not
+     * returned. */
     if (g == NULL && wanted != NULL && strcmp(config_name(wanted->key), name) == 0)
         g = config_given_for(c, wanted->key, &unit);
     return g != NULL && unit <= 1 ? slice_from_text(g->value) : SLICE_NULL;

@@ -35,7 +35,8 @@ static bool is_one_user(struct slice entry)
            memmem(entry.data, entry.size, ", User:", 7) == NULL;
 }
 
-/* Looks for a super user. With a null name, it returns true if an entry is none. */
+/* Returns true if super.users has this name. With a null name, it returns true if an entry is
+ * malformed. */
 static bool super_users_have(const struct config *c, struct slice name)
 {
     struct slice rest = slice_from_text(config_text(c, CONFIG_SUPER_USERS)), entry;
@@ -119,7 +120,7 @@ static bool is_harmless(const char *key)
     return !begins_with(key, "sasl.") && config_foreign_has(slice_from_text(key));
 }
 
-/* Returns NULL, or what would be right. */
+/* For a security setting without effect, returns what to write instead. Otherwise NULL. */
 static const char *without_effect(const struct config_given *g)
 {
     struct config_override override;

@@ -173,7 +173,8 @@ bool config_foreign_has(struct slice name)
 bool config_foreign_is_static(struct slice name)
 {
     /* Keys and passwords for connections must not be stored in the metadata, so these settings are
-     * refused. Two kinds of sasl.… hold none, and scripts set them. */
+     * refused. Two groups of sasl.… settings are accepted: they hold no secrets, and scripts set
+     * them. */
     static const char *const PREFIXES[] = {"ssl.", "sasl.", "listener.name."};
     if (begins_with(name, "sasl.kerberos.") || begins_with(name, "sasl.login.refresh."))
         return false;

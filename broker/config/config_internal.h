@@ -11,7 +11,7 @@ struct config_name {
     int64_t unit; /* how many of the setting's units are one of this name's; 1: the same */
 };
 
-/* All names, the strongest of each setting first. */
+/* All names. Those of one setting are in their order of precedence. */
 extern const struct config_name config_names[];
 extern const int config_names_count;
 /* Returns NULL if the server has no setting with this name. */
@@ -28,8 +28,8 @@ char *config_value_usual(const struct topic_config *rule, const char *value) MUS
 /* Writes what would be allowed. */
 void config_value_right(const struct topic_config *rule, char *out, size_t size);
 
-/* Finds a listener's own setting, listener.name.NAME.ssl.… Returns false if it is none that a
- * connection would use. */
+/* Finds a listener's own setting, listener.name.NAME.ssl.… Returns false if no connection would use
+ * it. */
 bool config_override_parse(const char *name, struct config_override *out);
 
 /* Gives all keys their defaults. */
@@ -37,8 +37,8 @@ void config_reset(struct config *c);
 /* Adds a setting. It replaces an earlier one with the same name. */
 void config_give(struct config *c, const char *name, const char *value, const char *where);
 const struct config_given *config_given_find(const struct config *c, const char *name);
-/* Returns the setting that counts for this key: the strongest of its names that was given. NULL:
- * none was. */
+/* Returns the given setting that decides this key: the one whose name has the highest precedence.
+ * NULL: none was given. */
 const struct config_given *config_given_for(const struct config *c, enum config_key key,
                                             int64_t *unit);
 

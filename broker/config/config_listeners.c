@@ -160,8 +160,9 @@ static bool is_any_address(const char *host)
     return *host == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
-/* "PLAINTEXT://:9092" is the name of the machine in Kafka. The address that each client used is
- * never worse, and that is what clients are told without an entry. */
+/* Drops advertised listeners without a host, such as "PLAINTEXT://:9092". Kafka advertises the
+ * machine's name for them. Here each client is then told the address that it connected to, which is
+ * never worse. */
 static int without_hosts_drop(const struct config *c, struct listener_address *all, int count)
 {
     int kept = 0;
@@ -215,7 +216,8 @@ static int count_of(const struct config *c, enum config_key key)
     return count;
 }
 
-/* Brokers show each other certificates. Without them, none gets in where clients need passwords. */
+/* Brokers authenticate by certificate only. Without certificates, a broker cannot use a listener
+ * that asks for passwords. */
 static int between_nodes_check(const struct config *c, const struct listener_address *l)
 {
     bool alone = c->is_controller && count_of(c, CONFIG_QUORUM_VOTERS) <= 1 &&
@@ -278,8 +280,8 @@ static int servers_check(const struct config *c, enum config_key key, bool with_
     return 0;
 }
 
-/* Certificates that are asked for at a listener that is not there would be missing at another
- * one. */
+/* Refuses ssl.client.auth for a listener that does not exist. The listener that was meant would not
+ * ask for certificates. */
 static int overrides_check(const struct config *c)
 {
     struct config_override o;

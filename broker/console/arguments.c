@@ -10,7 +10,7 @@
 #define PUBLIC_BODY_MAX 16384
 #define ARGUMENTS_MAX   64
 
-/* A name that ends with * stands for all that begin so. */
+/* A name that ends with * is a prefix. */
 static bool is_listed(const char *names, struct slice key)
 {
     struct slice rest = slice_from_text(names), name;

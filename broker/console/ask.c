@@ -19,7 +19,8 @@ struct line {
     struct client *client;
 };
 
-/* A client over its quota is not read from for a while. Here that is kept for the user. */
+/* A client over its quota is muted for a while. The console has no connection for a user, so it
+ * keeps that time for each user and API. */
 struct mute {
     char *user;
     int16_t api_key;

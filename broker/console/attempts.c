@@ -1,4 +1,4 @@
-/* Each attempt counts for a while. */
+/* Each attempt is counted for ATTEMPTS_EVERY_MS, after the earlier ones of its address. */
 #include "broker/console/attempts.h"
 
 #include "broker/access/users/scram_keys.h"

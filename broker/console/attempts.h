@@ -9,7 +9,7 @@
 #include "proto/base/slice.h"
 
 #define ATTEMPTS_AT_ONCE     32
-#define ATTEMPTS_EVERY_MS    1000 /* after them */
+#define ATTEMPTS_EVERY_MS    1000 /* one attempt in this time, once those are used up */
 #define ATTEMPTS_WAIT_MS_MAX 4000
 #define ATTEMPTS_SLOTS       4096
 

@@ -15,7 +15,7 @@
 #include "proto/codec.h"
 
 #define STREAMS_MAX      32
-#define SILENCE_MS       2000 /* a blank line then keeps proxies open, and finds lost clients */
+#define SILENCE_MS       2000 /* then a blank line keeps proxies open, and detects lost clients */
 #define PAUSE_MS_MAX     100
 #define REFUSAL_EVERY_MS 600000
 #define GZIP_BYTES_MIN   1024
@@ -109,7 +109,8 @@ bool call_may(struct call *c, enum acl_resource resource, struct slice name,
            (access_decide(&rules, permits_client(c->permits), resource, name) & ACCESS(operation));
 }
 
-/* It is the line that handlers log, so it gets into the audit. A page asks again and again. */
+/* Logs the same line as the handlers, so that the refusal gets into the audit. Pages repeat their
+ * calls, so the same refusal is logged about once in REFUSAL_EVERY_MS. */
 static void refusal_log(struct call *c, enum acl_resource resource, struct slice name,
                         enum acl_operation operation)
 {

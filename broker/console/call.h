@@ -90,7 +90,7 @@ bool call_needs_cluster(struct call *c, enum acl_operation operation);
 bool call_sees_cluster(struct call *c);
 
 #define CALL_ARRAY(c, type, count) ((type *)arena_need(&(c)->arena, sizeof(type) * (size_t)(count)))
-/* For loops: what is allocated between the two is freed by the second. */
+/* For loops: call_scratch_end() frees what was allocated since call_scratch(). */
 struct arena call_scratch(struct call *c);
 void call_scratch_end(struct call *c, struct arena kept);
 

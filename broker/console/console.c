@@ -48,8 +48,8 @@ static struct call *call_new(struct console *console, struct answer *a)
 
 /* --- Admission --- */
 
-/* What holds for pages and API alike. A proxy on this machine makes strangers come from
- * loopback. */
+/* The checks for both pages and API. Behind a proxy on this machine, remote clients seem to come
+ * from loopback. So a forwarded request does not count as local. */
 static bool is_welcome(struct call *c)
 {
     const struct answer *a = c->answer;
@@ -147,7 +147,7 @@ static void call_done(void *arg)
     thread_assert(&NET);
     struct call *c = arg;
     struct console *console = c->console;
-    pthread_join(c->thread, NULL); /* posting this was the last thing that it did */
+    pthread_join(c->thread, NULL); /* the thread ends right after posting this */
     call_finish(c);
     console->calls--;
 }

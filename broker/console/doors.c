@@ -12,7 +12,8 @@ static bool is_word(const char *text, const char *word)
     return text != NULL && strcasecmp(text, word) == 0;
 }
 
-/* Returns the setting that names a listener's authorities. If it is empty, the system's count. */
+/* Returns the setting that names a listener's certificate authorities. If it is empty, the system's
+ * authorities are used. */
 static struct slice trust_of(const struct config *config, const char *name, enum config_key *key)
 {
     const char *text = config_listener_text(config, name, CONFIG_SSL_TRUSTED);

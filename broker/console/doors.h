@@ -1,5 +1,5 @@
-/* The ways into the console. Each listener for clients gives one, and none is easier than its
- * listener. */
+/* The ways to log in to the console, called doors. Each listener for clients gives one door, which
+ * demands at least as much as that listener. */
 #pragma once
 
 #include "broker/console/call.h"

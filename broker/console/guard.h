@@ -5,7 +5,7 @@
 
 /* A foreign page can make its own name resolve to this machine (DNS rebinding). It cannot choose
  * the Host header. So that has to be an IP address, localhost, or in `names`, which has commas
- * between them. "*.example.com" stands for all names that end so. */
+ * between them. "*.example.com" stands for all names with that ending. */
 bool guard_host_is_ours(const char *host, const char *names);
 /* Returns true if a page of another origin made the browser send the request. */
 bool guard_is_cross_site(const char *sec_fetch_site, const char *origin, const char *host);

@@ -26,7 +26,7 @@
 struct logins {
     struct doors doors; /* constant */
     struct login_failures *failures;
-    _Atomic int waiters; /* for their turn, or for the keys of tokens */
+    _Atomic int waiters; /* calls that wait for their turn, or for the keys of tokens */
     struct mutex lock;
     struct sessions sessions; /* guarded by lock */
     struct attempts attempts; /* guarded by lock */
@@ -84,7 +84,7 @@ static uint64_t stamp_of(const struct image *img, struct slice user)
 
 static void user_set(struct call *c, struct slice user)
 {
-    /* Other brokers would read another name than this one. */
+    /* Such a name would not arrive unchanged at other brokers. */
     if (user.size == 0 || user.size > INT16_MAX || !utf8_is_valid(user) ||
         memchr(user.data, '\0', user.size) != NULL)
         return;
@@ -204,7 +204,7 @@ static void basic_check(struct call *c, const char *coded)
     buffer_deinit(&both);
 }
 
-/* A signature cannot be guessed, so tokens take no turns. */
+/* A signature cannot be guessed, so attempts with tokens are not slowed down. */
 static void bearer_check(struct call *c, const char *token)
 {
     doors_try(c, true, arena_printf(&c->arena, "n,,\1auth=Bearer %s\1\1", token));
@@ -221,7 +221,7 @@ static void cookie_name(const struct call *c, char name[48])
     snprintf(name, 48, "millrace-%d-%d", c->parts->self->id, c->parts->config->http.port);
 }
 
-/* It has no Path. So it counts below the API's folder, wherever a proxy puts that. */
+/* The cookie has no Path. So it is valid below the API's folder, wherever a proxy puts that. */
 static void cookie_set(struct call *c, const char *value, int seconds)
 {
     char name[48];

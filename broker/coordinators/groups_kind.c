@@ -118,7 +118,7 @@ static void classic_clear(struct hosted_group *g)
 
 /* --- Events --- */
 
-/* `host` is an address behind a slash. */
+/* `host` has the form "/127.0.0.1". */
 static int32_t show(const struct image *img, bool open, struct slice principal, struct slice host,
                     struct slice *topics, int32_t count)
 {

@@ -34,7 +34,7 @@ enum error_code offsets_asked_topic(struct request *req, const struct offsets_as
     return err == ERR_NONE && *topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
 }
 
-/* Counts as Java does: those beyond the basic plane are two. */
+/* Counts characters as Java does: one outside the Basic Multilingual Plane counts as two. */
 static int64_t characters(struct slice text)
 {
     int64_t count = 0;

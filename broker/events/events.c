@@ -15,7 +15,7 @@
 #define TEXT_BYTES_MAX 1000
 #define IMAGES_MAX     16
 #define QUEUE_BYTES    ((size_t)4 << 20)
-#define FREQUENT_BYTES ((size_t)1 << 20) /* the share of what any client can cause */
+#define FREQUENT_BYTES ((size_t)1 << 20) /* queue limit for events that any client can cause */
 
 /* A row, an image or a reader. */
 struct item {
@@ -47,7 +47,7 @@ struct events {
     /* events thread only */
     struct events_table *table;
     struct image *recorded;
-    int64_t lost; /* skipped events that no row tells of yet */
+    int64_t lost; /* skipped events that no row reports yet */
 };
 
 struct events *events_new(int32_t node_id)
@@ -261,7 +261,7 @@ static void queue_write(struct events *e, struct list *queue)
         lost_write(e, time_ms);
 }
 
-/* Writes the queue, then runs one reader. So many readers do not hold up the writes. */
+/* Writes the queue, then runs one reader. So even many readers do not delay the writes. */
 static void events_loop(void *arg)
 {
     struct events *e = arg;

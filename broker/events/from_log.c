@@ -11,7 +11,7 @@ struct rule {
     const char *kind, *resource;
     const char *subject; /* NULL: this node */
     const char *details, *reason;
-    const char *if_reason; /* NULL: the line may have any fact `reason` */
+    const char *if_reason; /* the rule fits only lines with this `reason`; NULL: any */
 };
 
 /* The first rule that fits counts. */

@@ -50,7 +50,7 @@ struct answer *answer_new(struct evhttp_request *req, struct answer_seat *seat)
 
 void answer_lose(struct answer *a)
 {
-    /* libevent frees the request with the connection, unless it has parted the two. */
+    /* libevent frees the request with the connection, unless it has detached the request. */
     if (evhttp_request_get_connection(a->req) == NULL)
         evhttp_request_free(a->req);
     a->req = NULL;

@@ -125,8 +125,8 @@ static struct bufferevent *on_accepted(struct event_base *base, void *arg)
     CHECK(c->stream != NULL);
     bufferevent_incref(c->stream);
     h->accepted = c;
-    /* One connection in each turn of the loop, so that a crowd does not push out one whose request
-     * is waiting to be read. */
+    /* One connection is accepted in each turn of the loop. Otherwise many new connections could
+     * push out one whose request is waiting to be read. */
     evconnlistener_disable(h->listener);
     event_active(h->adopt, EV_TIMEOUT, 0);
     return c->stream;

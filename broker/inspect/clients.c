@@ -13,7 +13,7 @@ struct census {
     struct buffer key;
 };
 
-/* Without certificates, other brokers can only be told by their client ids. */
+/* Without certificates, other brokers can only be recognized by their client ids. */
 static bool is_broker(const struct conn *c)
 {
     return c->principal->node >= 0 ||

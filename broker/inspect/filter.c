@@ -18,7 +18,7 @@ struct filter {
     pcre2_match_data *match;
 };
 
-/* The text is no pattern. PCRE2 is used because it knows the cases of all letters. */
+/* The text is matched literally. PCRE2 is used because it can ignore the case of all letters. */
 static pcre2_code *text_compile(struct slice text)
 {
     int error;

@@ -6,15 +6,15 @@
 
 #define STEP_MS   (SERIES_STEP_S * 1000)
 #define RINGS_MAX 4096 /* 6 MB */
-#define RATES     3    /* the first measures */
+#define RATES     3    /* the first three measures are rates */
 /* A large cluster is measured less often, so that it takes half a percent of one processor. */
 #define REST_FACTOR 200
 #define REST_MS_MAX 60000
 
 struct subject {
     struct series of[MEASURES];
-    uint64_t counted[RATES]; /* at the last measuring */
-    int32_t seen;            /* its step */
+    uint64_t counted[RATES]; /* at the last measurement */
+    int32_t seen;            /* the step of that measurement */
 };
 
 struct history {
@@ -28,8 +28,8 @@ struct history {
     /* for its thread only */
     int rings_left;
     int broker_rings_left; /* the broker always gets its rings */
-    int32_t step;          /* the first one that this measuring covers */
-    double seconds;        /* since the last measuring; 0: this is the first */
+    int32_t step;          /* the first step that this measurement covers */
+    double seconds;        /* since the last measurement; 0: this is the first */
 };
 
 static int32_t step_at(const struct history *h, int64_t now_ms)

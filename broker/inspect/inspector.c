@@ -10,7 +10,7 @@
 
 struct searcher {
     struct scans *thread;
-    _Atomic int rounds; /* that run or wait */
+    _Atomic int rounds; /* rounds that are running or waiting */
 };
 
 struct inspector {

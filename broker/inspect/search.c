@@ -225,7 +225,7 @@ static void move_to(const struct search *s, struct source *src, int64_t position
         at->state = PART_DONE;
 }
 
-/* Goes through s->batches. After the last one the partition stands at `behind`. */
+/* Searches s->batches. After the last one, the partition's position is `behind`. */
 static enum error_code piece_search(struct search *s, struct source *src, int64_t behind)
 {
     bool backwards = s->in->backwards;

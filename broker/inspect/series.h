@@ -19,7 +19,8 @@ struct series {
     int32_t since; /* 0: there is no value yet */
 };
 
-/* Sets the value from this step on. Steps begin at 1, and grow. *rings_left counts the rings. */
+/* Sets the value from this step on. Steps begin at 1, and grow. *rings_left is the number of rings
+ * that may still be allocated. */
 void series_set(struct series *s, int32_t step, float value, int *rings_left);
 /* `step` is one of the last SERIES_STEPS. */
 float series_at(const struct series *s, int32_t step);

@@ -1,7 +1,8 @@
 /* The text format of metrics. */
 #include "broker/metrics/exposition.h"
 
-/* Returns true if `name`, or with `longer` also a longer one, begins with an entry of the list. */
+/* Returns true if `name` begins with an entry of the list. With `longer`, an entry that begins with
+ * `name` matches, too. */
 static bool is_wanted(const char *collect, const char *name, bool longer)
 {
     for (const char *at = collect; at != NULL; at = strchr(at, ',')) {
@@ -25,7 +26,7 @@ bool metric_begin(struct exposition *e, const char *name, const char *type, cons
         return false;
     size_t size = strlen(name);
     if (e->openmetrics && strcmp(type, "counter") == 0)
-        size -= strlen("_total"); /* there the family has the shorter name */
+        size -= strlen("_total"); /* OpenMetrics names the family without it */
     buffer_printf(&e->text, "# HELP %.*s %s\n# TYPE %.*s %s\n", (int)size, name, help, (int)size,
                   name, type);
     return true;

@@ -13,14 +13,14 @@
 #include "proto/base/buffer.h"
 
 struct exposition {
-    struct buffer text; /* the holder may take away what is written */
+    struct buffer text; /* the owner may remove what was written */
     bool openmetrics;
     const char *collect; /* beginnings of names, separated by commas; NULL: every family */
     int64_t series;      /* number of rows written */
     bool labeled;        /* the current row has a label */
 };
 
-/* Returns true if a family whose name begins so may have been asked for. */
+/* Returns true if a family with this prefix may have been asked for. */
 bool exposition_wants(const struct exposition *e, const char *beginning);
 /* Begins a family. Returns false if it was not asked for: then it must have no rows. The name of a
  * counter ends with _total. */

@@ -49,7 +49,7 @@ struct survey {
     int open;                /* questions without an answer */
     void (*next)(void *arg); /* what follows the last answer */
     bool busy;               /* the scans thread has it, or `next` is about to run */
-    bool canceled;           /* whoever has it frees it */
+    bool canceled;           /* the step that is under way frees it */
 };
 
 /* --- On the scans thread --- */

@@ -40,7 +40,7 @@ struct instance {
 struct telemetry {
     size_t push_bytes_max;
     struct mutex lock;
-    struct map instances; /* guarded by lock; the key is the id, the last one was heard of last */
+    struct map instances; /* guarded by lock; by id, the most recently active one last */
     struct image_resources *resources; /* guarded by lock */
     int64_t version;                   /* guarded by lock; the version of `resources` */
     size_t kept_bytes;                 /* guarded by lock; in all instances */

@@ -17,14 +17,14 @@ static const enum config_key FILES[] = {CONFIG_SSL_KEYSTORE, CONFIG_SSL_TRUSTSTO
 
 struct tls {
     const struct config *config;
-    const char *listener; /* whose settings count */
-    const char *shows;    /* whose certificate is shown */
+    const char *listener; /* the listener whose settings apply */
+    const char *shows;    /* the listener whose certificate is shown */
     bool connects;        /* for connections to other nodes */
     bool nodes;           /* both sides are nodes, and prove it */
-    bool optional;        /* with `nodes`: unless they cannot yet */
+    bool optional;        /* with `nodes`: a peer without that proof is accepted, too */
     bool sasl;            /* clients need no certificate, unless this listener's own key says so */
-    bool meets_nodes;     /* nodes connect here, too, and show theirs */
-    bool asks;            /* for clients' certificates */
+    bool meets_nodes;     /* nodes connect here, too, and show their certificates */
+    bool asks;            /* clients are asked for certificates */
     bool check_host;
     struct mutex lock;
     SSL_CTX *context;                            /* guarded by lock */

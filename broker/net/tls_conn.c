@@ -116,7 +116,7 @@ int32_t tls_node_of(X509 *certificate)
     X509_NAME *subject = X509_get_subject_name(certificate);
     int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
     if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
-        return -1; /* with two names, each side could believe another one */
+        return -1; /* with two CNs, the two sides could use different ones */
     int size = X509_NAME_get_text_by_NID(subject, NID_commonName, text, sizeof(text));
     if (size < (int)sizeof(PREFIX) || strncmp(text, PREFIX, sizeof(PREFIX) - 1) != 0)
         return -1;

@@ -146,8 +146,8 @@ static const char *store_read(struct tls_pack *p, struct slice bytes, const char
     return old_store_read(p, bytes, password);
 }
 
-/* Makes lines of PEM as OpenSSL wants them. People paste it with blanks in front, and put files
- * together that do not end with a line. */
+/* Makes lines of PEM as OpenSSL wants them. People paste it with blanks in front, and concatenate
+ * files that lack a final newline. */
 static void pem_lines(struct slice text, struct buffer *out)
 {
     static const char BEGIN[] = "-----BEGIN ";
@@ -203,7 +203,7 @@ static const char *pack_read(struct tls_pack *p, struct slice bytes, const char 
         return "it is a JKS store: convert it with keytool -importkeystore -deststoretype pkcs12";
     if (bytes.size > 0 && bytes.data[0] == 0x30) /* DER, so it is PKCS12 */
         return store_read(p, bytes, store_password);
-    /* Editors put marks in front, which PEM does not have. */
+    /* Editors may add a byte order mark, which PEM does not allow. */
     struct buffer text, lines = {0};
     const char *error = text_decode(bytes, &text);
     if (error == NULL) {

@@ -22,7 +22,8 @@
     (ACCESS(ACL_CREATE) | ACCESS(ACL_ALTER) | ACCESS(ACL_DESCRIBE) | ACCESS(ACL_CLUSTER_ACTION) |  \
      ACCESS(ACL_DESCRIBE_CONFIGS) | ACCESS(ACL_ALTER_CONFIGS) | ACCESS(ACL_IDEMPOTENT_WRITE))
 
-/* Nodes may do everything. Without certificates, whoever reaches the CONTROLLER port is one. */
+/* Nodes may do everything. Without certificates, every connection to the CONTROLLER port counts as
+ * a node. */
 static bool is_node(const struct conn *c)
 {
     thread_assert(&NET);
@@ -38,7 +39,7 @@ static struct permits *permits_of(struct request *req)
     return c->permits;
 }
 
-/* Without an image nobody knows what is allowed, so nothing is. */
+/* Without an image the ACLs are unknown, so nothing is allowed. */
 static struct access_rules rules_of(const struct request *req, int64_t *version)
 {
     const struct image *img = req->image;
@@ -133,7 +134,8 @@ bool access_is_replica(struct request *req, int32_t node_id)
         return conn_is_node(c, node_id);
     if (access_is_checked(req))
         return access_allowed_cluster(req, ACL_CLUSTER_ACTION);
-    /* Brokers that use another listener while it is changed cannot prove anything there. */
+    /* While the inter-broker listener is being changed, brokers may use another listener. They
+     * cannot prove there that they are nodes. */
     return c->tls == NULL || config->controller.security_protocol != SECURITY_SSL ||
            config_number(config, CONFIG_QUORUM_PLAINTEXT) != 0 ||
            strcasecmp(listener_name(c->listener), config->inter_broker_listener) != 0;

@@ -29,7 +29,7 @@ static inline bool access_allowed(struct request *req, enum acl_resource resourc
     return !access_is_checked(req) || access_find(req, resource, name, operation, false);
 }
 
-/* The same, for what an answer leaves out without a word. Nothing is logged. */
+/* The same, for items that an answer leaves out without an error. Nothing is logged. */
 static inline bool access_shows(struct request *req, enum acl_resource resource, struct slice name,
                                 enum acl_operation operation) ON(NET)
 {
@@ -54,7 +54,7 @@ enum error_code access_check(struct request *req, enum acl_resource resource, st
 bool access_refuses(struct request *req, enum acl_resource resource, struct slice name,
                     enum acl_operation operation, int16_t *error_code) ON(NET) MUST_CHECK;
 
-/* For operations that are enough on the cluster, too: creating and deleting topics. */
+/* For operations that an ACL on the cluster also allows: creating and deleting topics. */
 enum error_code access_check_topic(struct request *req, struct slice name,
                                    enum acl_operation operation) ON(NET) MUST_CHECK;
 

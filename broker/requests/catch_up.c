@@ -12,7 +12,7 @@ static void submitted(struct request *req, void *arg, enum error_code err, struc
     thread_assert(&NET);
     (void)arg;
     (void)value;
-    if (err != ERR_UNKNOWN_TOPIC_ID) { /* which is the command's own result */
+    if (err != ERR_UNKNOWN_TOPIC_ID) { /* the command's expected result */
         request_refuse(req, "this node cannot get the newest metadata");
         return;
     }

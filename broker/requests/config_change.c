@@ -120,7 +120,7 @@ static enum error_code check_min_isr(const struct config_change *c,
     return ERR_NONE;
 }
 
-/* replica_throttle.c takes what is no number for "no limit". */
+/* Refuses a rate that is not a number, because replica_throttle.c would read it as "no limit". */
 static enum error_code check_rate(const struct command_config_op *op, char reason[200])
 {
     static const char *const RATES[] = {"leader.replication.throttled.rate",
@@ -144,7 +144,8 @@ static bool begins_with(struct slice name, const char *prefix)
     return name.size > size && memcmp(name.data, prefix, size) == 0;
 }
 
-/* Settings of Kafka that have no effect here, but must not be taken for more than they are. */
+/* Refuses some of Kafka's settings that have no effect here: classes for Java, and SASL settings
+ * that are not for one broker. */
 static enum error_code check_foreign(const struct config_change *c, struct slice name,
                                      char reason[200])
 {

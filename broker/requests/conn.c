@@ -602,7 +602,8 @@ void conn_mute(struct conn *c, int64_t ms)
     CHECK(c->unmute != NULL && event_add(c->unmute, &after) == 0);
 }
 
-/* Returns true if there are bytes that this node has not read yet: it is late, not the client. */
+/* Returns true if there are bytes that this node has not read yet. Then the delay is the node's
+ * fault, not the client's. */
 static bool has_sent_more(const struct conn *c)
 {
     uint8_t byte;
@@ -614,7 +615,8 @@ static bool is_late(const struct conn *c, int64_t now_ms)
 {
     thread_assert(&NET);
     int64_t most_ms = config_number(c->all->parts.config, CONFIG_LOGIN_TIMEOUT_MS);
-    bool greets = c->tls != NULL && !tls_is_open(c->tls); /* it was not active since it came */
+    /* During the TLS handshake, last_active_ms is the time when the client connected. */
+    bool greets = c->tls != NULL && !tls_is_open(c->tls);
     return (greets && now_ms - c->last_active_ms > most_ms) || login_is_late(c->login, now_ms);
 }
 

@@ -102,7 +102,7 @@ struct conn {
     int64_t muted_until_ms;
     struct principal *principal; /* owned; who the client is; ANONYMOUS until it is known */
     struct permits *permits;     /* owned; what the client may do (access.h); NULL: not asked yet */
-    bool stranger;               /* its listener counts it as one (strangers.h) */
+    bool stranger;               /* the handshake or the login is not finished (strangers.h) */
     bool identified;             /* its certificate was looked at */
     struct login *login;         /* owned; NULL: the listener has no SASL */
     bool refused; /* the address connects too often; the connection is closed when the mute ends */

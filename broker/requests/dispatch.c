@@ -80,7 +80,8 @@ int16_t handler_advertised_min(const struct api_info *api)
     return api->key == API_PRODUCE ? 0 : api->version_min;
 }
 
-/* Strangers may reach other listeners, and nodes change the metadata unasked. */
+/* Internal APIs are served to nodes only, because they change the metadata without further checks,
+ * and any client may reach the other listeners. */
 static bool is_served(const struct request *req)
 {
     thread_assert(&NET);

@@ -5,10 +5,10 @@
 #include "broker/requests/dispatch.h"
 #include "broker/self.h"
 
-#define WAIT_MS_MAX 10000 /* clients wait for longer */
+#define WAIT_MS_MAX 10000 /* shorter than the clients' timeouts */
 #define LOOK_MS     20
 
-/* Commits are not among them: they could overtake each other. */
+/* Offset commits do not wait, because they could overtake each other. */
 static bool waits(int16_t key)
 {
     static const int16_t KEYS[] = {API_JOIN_GROUP,

@@ -1,8 +1,8 @@
 /*
  * A broker that is short of processor time may lose its lease for a moment (self.h). It must not
- * answer for its groups meanwhile. Refused, most clients look for the coordinator and ask again;
- * for some requests others give up, and librdkafka's DeleteGroups is one of them. So such requests
- * wait until the broker has its lease again, or has lost it for good.
+ * answer for its groups meanwhile. After a refusal, most clients look for the coordinator and ask
+ * again. Some give up, for example librdkafka with DeleteGroups. So such requests wait until the
+ * broker has its lease again, or has lost it for good.
  */
 #pragma once
 

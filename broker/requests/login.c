@@ -23,8 +23,8 @@ struct login {
     const char *mechanism;          /* of the last login; NULL: there was none */
     bool delegated;                 /* it was by a delegation token */
     int64_t done_ms;                /* when that was (monotonic clock) */
-    int64_t session_ms;             /* how long it counts; 0: for as long as the connection */
-    int64_t begun_ms;               /* when the connection began; moves on while this node works */
+    int64_t session_ms;             /* how long it is valid; 0: no limit */
+    int64_t begun_ms;               /* time of connecting, plus this node's own working time */
     int64_t timeout_ms;
 };
 
@@ -154,7 +154,7 @@ void login_reply_versions(struct request *req, enum error_code err)
         request_reply(req);
 }
 
-/* Counts the failure. Returns how many a log line should tell, or 0 if there should be no line. */
+/* Counts the failure. Returns the number of failures to log, or 0 if there should be no line. */
 static int64_t failure_note(const struct request *req, struct slice user)
 {
     thread_assert(&NET);
@@ -206,7 +206,8 @@ static void reply_raw(struct request *req)
     request_reply_bytes(req, sasl_exchange_answer(req->conn->login->exchange));
 }
 
-/* Who logged in may log in again, but not become another one. */
+/* A client may log in again, but not as another user or by another mechanism. Returns the reason
+ * for a refusal, or NULL. */
 static const char *change_refused(const struct request *req)
 {
     thread_assert(&NET);

@@ -1,6 +1,6 @@
 /*
- * A client that logs in by SASL. sasl_state.h decides what it may send, and the mechanism whether
- * it is who it says. Here is the rest: answers, delays, the thread for long checks.
+ * A client that logs in by SASL. sasl_state.h decides what it may send, and the mechanism checks
+ * its identity. This module has the rest: answers, delays, the thread for long checks.
  *
  * All of it runs on the connection's NET thread.
  */

@@ -277,7 +277,7 @@ static void room_make(struct listener *l, int most)
 }
 
 /* Returns how many connections may be accepted now. Strangers get half of all connections at most.
- * Below that, brokers do not wait for room. */
+ * That is the only limit on the inter-broker listener, so that brokers need not wait for room. */
 static int64_t room_find(struct listener *l)
 {
     const struct config *config = l->server->conns.parts.config;

@@ -9,7 +9,8 @@
 #include "broker/requests/server.h"
 #include "proto/base/clock.h"
 
-/* While others wait, a client has this long for its first byte, and for all of its part. */
+/* While other clients wait for room, a client has this long to send its first byte, and to finish
+ * its handshake and login. */
 #define SILENT_MS 250
 #define SLOW_MS   5000
 
@@ -26,7 +27,7 @@ void strangers_count_end(const struct conn *c, enum stranger_end end)
         atomic_fetch_add(&listener_strangers(c->listener)->closed[end], 1);
 }
 
-/* Room is made for a quarter at a time. */
+/* Strangers are closed until a quarter of the limit is free. */
 static bool is_crowded(const struct strangers *s)
 {
     int most = atomic_load(&s->count_max);
@@ -65,7 +66,7 @@ static void make_room(void *arg)
     int64_t now_ms = clock_monotonic_ms();
     LIST_FOR_EACH (c, &thread->conns, struct conn, link) {
         if (c->stranger && c->login == NULL && tls_is_open(c->tls))
-            strangers_leave(c); /* it is known, and has not asked for anything yet */
+            strangers_leave(c); /* its handshake is done, and it needs no login */
         if (c->stranger && is_crowded(listener_strangers(c->listener)) && is_stuck(c, now_ms)) {
             strangers_count_end(c, STRANGER_NO_ROOM);
             strangers_leave(c);

@@ -7,7 +7,7 @@
 struct facts_parts {
     int32_t node_id;
     struct events *events;
-    struct peers *peers; /* not the shared ones */
+    struct peers *peers; /* connections of its own, not the node's shared ones */
     struct quorum *quorum;
     struct replicas *replicas;
     struct groups *groups;

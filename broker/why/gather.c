@@ -63,7 +63,7 @@ static void finish(void *arg, struct events_table *table)
         row->text = events_row_sentence(arena, row);
         g->events[g->events_count++] = *row;
     }
-    if (table != NULL) /* otherwise the node stops, and has closed the connection */
+    if (table != NULL) /* NULL: the node is stopping, and has closed the connection */
         g->fill(g);
     request_resume(g->req, reply, NULL);
 }

@@ -58,7 +58,7 @@ struct why_filter {
 int why_count(const struct why *w, struct why_filter filter);
 /* Adds the newest events that fit to the last sentence. */
 void why_cite(struct why *w, struct why_filter filter, int most);
-/* Says the sentence and cites events, if any fit that no sentence has yet. */
+/* Adds the sentence with its events, if some events fit that no other sentence has cited. */
 void why_history(struct why *w, const char *sentence, struct why_filter filter, int most);
 
 /* Returns NULL if the node did not report this replica. */
@@ -70,6 +70,7 @@ const char *why_number(struct why *w, int64_t number);
 const char *why_counted(struct why *w, int64_t count, const char *noun);
 const char *why_duration(struct why *w, int64_t ms);
 
-/* Say how far a partition has moved; that an old transaction holds up its readers, if so. */
+/* why_move() says how far a partition has moved. why_transaction() says if an old transaction holds
+ * up the partition's readers. */
 void why_move(struct why *w, const struct image_topic *topic, int32_t index);
 bool why_transaction(struct why *w, const struct image_topic *topic, int32_t index);

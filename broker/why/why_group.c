@@ -25,7 +25,7 @@ static void rebalances_tell(struct why *w)
         {"joined", "joined"},
     };
     int count = why_count(w, lately("rebalanced"));
-    /* A group that starts rebalances often, too, but its members stay. */
+    /* A group also rebalances often while it starts, but then its members stay. */
     int unrest = why_count(w, lately(NULL)) - count - why_count(w, lately("joined"));
     if (count > 0) {
         why_say(w, MIN(count, unrest) >= REBALANCES_MANY ? WHY_PROBLEM : WHY_FACT,

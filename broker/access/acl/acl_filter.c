@@ -40,8 +40,8 @@ bool acl_filter_matches(const struct acl_filter *f, const struct acl *acl)
            is(f->principal, acl->principal) && is(f->host, acl->host) && name_matches(f, acl);
 }
 
-/* The position of the first ACL that comes after all of this pattern, or else that does not come
- * before it. */
+/* Returns the position of the first ACL with the filter's resource, pattern and name, or where it
+ * would be. With `after`, it is the position after the last such ACL. */
 static int position(const struct acl_filter *f, const struct acl *acls, int count, bool after)
 {
     int low = 0, high = count;

@@ -74,8 +74,8 @@ bool access_host_valid(struct slice host)
 
 /* ---- finding ACLs -------------------------------------------------------------------------- */
 
-/* Compares an ACL with a place in their order. A place without a principal is equal to all ACLs
- * with its name. */
+/* Compares an ACL with a search key, `place`. A key without a principal is equal to all ACLs with
+ * its name. */
 static int compare(const struct acl *acl, const struct acl *place)
 {
     if (acl->resource != place->resource)
@@ -88,7 +88,7 @@ static int compare(const struct acl *acl, const struct acl *place)
                : slice_compare(acl->principal, place->principal);
 }
 
-/* Returns the first ACL that is at the place or behind it; with `behind`, the first behind it. */
+/* Returns the index of the first ACL that is >= `place`, or with `behind` > `place`. */
 static int find(const struct access_rules *rules, const struct acl *place, bool behind)
 {
     int low = 0;
@@ -104,7 +104,7 @@ static int find(const struct access_rules *rules, const struct acl *place, bool 
 }
 
 struct verdict {
-    bool found; /* there are ACLs, for whomever */
+    bool found; /* the resource has ACLs, for any principal */
     uint32_t allowed;
     uint32_t denied;
 };
@@ -152,8 +152,9 @@ static size_t common_size(struct slice a, struct slice b)
     return i;
 }
 
-/* Adds the ACLs for prefixes of the name. The longest one is the last that is not behind the name.
- * If the one found there is none, no prefix is longer than what both have in common. */
+/* Adds the ACLs for prefixes of the name, the longest first. The candidate is the last ACL that is
+ * not sorted after the name. If it is not a prefix, the search goes on with the beginning that both
+ * names share, because no prefix can be longer. */
 static void add_prefixes(const struct access_rules *rules, const struct access_client *client,
                          enum acl_resource resource, struct slice name, struct verdict *v)
 {
@@ -195,8 +196,8 @@ uint32_t access_decide(const struct access_rules *rules, const struct access_cli
     return v.allowed & ~v.denied;
 }
 
-/* Returns true if something is left of what this ACL allows. Other ACLs take it away as a whole if
- * they deny all names, a prefix of the ACL's name, or, for a literal name, that name. */
+/* Returns true if this ACL still allows the operation on some name. Other ACLs cancel it completely
+ * if they deny all names, a prefix of the ACL's name, or, for a literal name, that name. */
 static bool leaves_one(const struct access_rules *rules, const struct access_client *client,
                        const struct acl *acl, uint32_t operation)
 {

@@ -1,9 +1,9 @@
 /*
  * Decides by ACLs who may do what, as Apache Kafka's StandardAuthorizer does.
  *
- * A DENY wins over an ALLOW. Who may read, write, delete or alter something may also describe it,
- * and who may alter its settings may also describe them; a DENY implies nothing. If a resource has
- * no ACL for anybody, a setting decides.
+ * A DENY wins over an ALLOW. An ALLOW of READ, WRITE, DELETE or ALTER implies DESCRIBE, and one of
+ * ALTER_CONFIGS implies DESCRIBE_CONFIGS. A DENY implies nothing. If a resource has no ACL at all,
+ * allow.everyone.if.no.acl.found decides.
  */
 #pragma once
 

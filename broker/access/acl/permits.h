@@ -24,11 +24,11 @@ void permits_free(struct permits *p); /* NULL is allowed */
 bool permits_are_all(const struct permits *p);
 const struct access_client *permits_client(const struct permits *p);
 
-/* Returns the operations that the client may do on this resource. `version` is another number after
- * each change of the ACLs. */
+/* Returns the operations that the client may do on this resource. `version` changes whenever the
+ * ACLs change. */
 uint32_t permits_find(struct permits *p, const struct access_rules *rules, int64_t version,
                       enum acl_resource resource, struct slice name);
-/* Returns true if this refusal should be logged: the first time that it is asked about a decision,
- * and up to a bound. */
+/* Returns true if this refusal should be logged. Each refusal is logged once, and their number is
+ * limited. */
 bool permits_note_refusal(struct permits *p, enum acl_resource resource, struct slice name,
                           enum acl_operation operation);

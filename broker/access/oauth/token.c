@@ -11,7 +11,7 @@
 
 struct parts {
     struct slice header, body, signature;
-    struct slice signed_text; /* the first two */
+    struct slice signed_text; /* header and body */
 };
 
 static bool split(struct slice token, struct parts *p)
@@ -28,7 +28,7 @@ static bool split(struct slice token, struct parts *p)
     return true;
 }
 
-/* Returns NULL if it is no map. The result is in the arena. */
+/* Decodes a JSON object from base64, into the arena. Returns NULL if it is not one. */
 static const struct json *map_read(struct arena *arena, struct slice text)
 {
     struct buffer bytes = {0};
@@ -128,7 +128,8 @@ struct token_result token_check(const struct token_rules *rules, const struct to
     struct parts p;
     arena_init(&arena, 0);
     const struct json *header = split(token, &p) ? map_read(&arena, p.header) : NULL;
-    bool extended = header != NULL && json_get(header, "crit") != NULL; /* must be understood */
+    /* A token with critical extensions is refused, because none is supported. */
+    bool extended = header != NULL && json_get(header, "crit") != NULL;
     const struct json *body = header != NULL && !extended ? map_read(&arena, p.body) : NULL;
     if (body != NULL && base64_decode(p.signature, &signature)) {
         enum token_signed by =

@@ -18,7 +18,7 @@ void token_keys_free(struct token_keys *keys); /* NULL is allowed */
 
 enum token_signed {
     TOKEN_SIGNED,
-    TOKEN_FORGED,     /* or by an algorithm that is not allowed */
+    TOKEN_FORGED,     /* wrong signature, or an algorithm that is not allowed */
     TOKEN_KEY_UNKNOWN /* newer keys may have it */
 };
 

@@ -11,7 +11,7 @@
 #include "proto/base/thread.h"
 
 #define FETCH_S        5
-#define FETCH_EVERY_MS 10000 /* strangers' tokens cause no more */
+#define FETCH_EVERY_MS 10000 /* tokens with unknown keys cause at most one fetch in this time */
 #define RETRY_MS_MIN   100
 #define RETRY_MS_MAX   10000
 

@@ -62,5 +62,5 @@ const char *sasl_exchange_message(const struct sasl_exchange *x);
 const char *sasl_exchange_reason(const struct sasl_exchange *x);
 /* After SASL_DONE: when the client has to log in again. 0: never. */
 int64_t sasl_exchange_session_ms(const struct sasl_exchange *x);
-/* When it is cut off if it does not: at that time, or later. */
+/* When the connection is closed if the client does not log in again: at that time, or later. */
 int64_t sasl_exchange_end_ms(const struct sasl_exchange *x);

@@ -12,12 +12,12 @@
 
 #define SASL_MECHANISMS_MAX 4
 #define SASL_KEY_SIZE       32
-#define SASL_REMEMBERED_MAX 10000 /* good logins by PLAIN; one more forgets all of them */
+#define SASL_REMEMBERED_MAX 10000 /* successful PLAIN logins; a full cache is emptied */
 
 struct mechanism {
     const char *name;
     const char *module;  /* the class that sasl.jaas.config may name */
-    const char *message; /* what a client is told that is refused */
+    const char *message; /* the error text for a refused client */
     int scram;           /* enum scram_mechanism; 0: another one */
     enum sasl_progress (*take)(struct sasl_exchange *x, const struct image *img,
                                struct slice token);
@@ -39,7 +39,7 @@ struct sasl_user {
 struct sasl {
     VEC(struct sasl_enabled) enabled;
     struct slice names[SASL_MECHANISMS_MAX];        /* of the enabled mechanisms */
-    _Atomic int64_t logins[SASL_MECHANISMS_MAX][2]; /* refused ones, good ones */
+    _Atomic int64_t logins[SASL_MECHANISMS_MAX][2]; /* [0]: failed, [1]: successful */
     VEC(struct sasl_user) users;                    /* for PLAIN */
     struct token_source *tokens;                    /* for OAUTHBEARER; NULL: it is not enabled */
     struct token_rules token_rules;
@@ -53,7 +53,7 @@ struct sasl_exchange {
     struct sasl *sasl;
     const struct mechanism *mechanism;
     int64_t session_ms; /* what the client is told */
-    int64_t end_ms;     /* when it is cut off */
+    int64_t end_ms;     /* when its connection is closed */
     struct buffer answer;
     struct buffer user;
     const char *reason;
@@ -71,7 +71,8 @@ struct sasl_exchange {
 
 /* Sets the reason, which is for the log. */
 enum sasl_progress sasl_fail(struct sasl_exchange *x, const char *reason);
-/* The client's token counts for `left_ms` more. It is told so, and is cut off `grace_ms` later. */
+/* The client's token is valid for another `left_ms`, and the client is told so. Its connection is
+ * closed `grace_ms` later. */
 void sasl_limit_session(struct sasl_exchange *x, int64_t left_ms, int64_t grace_ms);
 /* Random bytes. */
 void sasl_random(uint8_t *out, size_t size);

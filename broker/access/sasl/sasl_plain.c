@@ -67,8 +67,8 @@ static struct slice stored_key(const struct sasl_exchange *x)
 
 /* --- Checking --- */
 
-/* Finds what the metadata keeps. For a user who is not there, or who is in the configuration, the
- * work is the same, and its result is wrong. */
+/* Finds the user's credential in the metadata. For an unknown user, or one from the configuration,
+ * the check takes the same work, and then fails. */
 static void credential_take(struct sasl_exchange *x, const struct image *img, bool is_configured)
 {
     struct scram_credential c = {0};

@@ -1,5 +1,5 @@
-/* Reads the settings of a listener with SASL. What Kafka would understand differently, or what
- * would leave a door open unasked, stops the start. */
+/* Reads the settings of a listener with SASL. The node does not start if Kafka would understand a
+ * setting differently, or if the setting would let clients in by accident. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

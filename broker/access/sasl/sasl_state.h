@@ -1,5 +1,5 @@
 /*
- * The course of a connection on a listener with SASL: which request may come next, and how it is
+ * The states of a connection on a listener with SASL: which request may come next, and how it is
  * answered. It has no socket and no clock.
  *
  *   START -> (ApiVersions) -> VERSIONS_KNOWN -> SaslHandshake -> TOKEN … -> READY
@@ -32,7 +32,7 @@ enum sasl_verdict {
     SASL_CLOSE        /* now, without an answer */
 };
 
-/* What counts of a session when a request comes. */
+/* The facts about a session that decide whether a request is admitted. */
 struct sasl_session {
     enum sasl_state state;
     bool again;     /* it was READY before: this is a re-authentication */

@@ -37,8 +37,8 @@ static bool is_printable(struct slice text)
     return text.size > 0;
 }
 
-/* Reads "n,a=alice,". Nobody may log in as somebody else. `own` is false if there is another
- * name. */
+/* Reads "n,a=alice," and writes the name, if there is one, to `authzid`. The caller checks that it
+ * is the user's own name. */
 static bool header_read(struct slice *rest, struct buffer *authzid)
 {
     struct slice name;

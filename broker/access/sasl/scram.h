@@ -17,11 +17,11 @@ struct image;
 struct scram_server {
     int mechanism;        /* enum scram_mechanism */
     struct buffer user;   /* without escapes */
-    struct buffer nonce;  /* the client's, then the whole */
-    size_t client_size;   /* how much of the whole nonce is the client's */
+    struct buffer nonce;  /* the client's nonce, later the combined one */
+    size_t client_size;   /* the size of the client's part of it */
     struct buffer course; /* all messages so far, which both sides sign */
     struct scram_keys keys;
-    bool known;     /* false: nobody has this name, and the login fails at its end */
+    bool known;     /* false: the user does not exist, and the login fails at its end */
     bool delegated; /* the user is the id of a delegation token */
 };
 

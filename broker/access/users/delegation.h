@@ -13,7 +13,7 @@
 
 struct delegation_rules {
     struct slice secret; /* empty: tokens are off */
-    int64_t expiry_ms;   /* how long a token counts without being renewed */
+    int64_t expiry_ms;   /* how long a token is valid without a renewal */
     int64_t life_ms;     /* how long it can be renewed */
 };
 
@@ -44,5 +44,5 @@ void delegation_set_times(struct image_token *token, const struct delegation_rul
                           int64_t life_ms, int64_t now_ms);
 /* Returns the period that a renewal gets. 0 or less asks for the longest one. */
 int64_t delegation_renewal_ms(const struct delegation_rules *rules, int64_t asked_ms);
-/* Returns when the token expires if it is to count for `period_ms` (0 or more) from now. */
+/* Returns when the token expires if it is to be valid for `period_ms` (0 or more) from now. */
 int64_t delegation_expiry_ms(const struct image_token *token, int64_t period_ms, int64_t now_ms);

@@ -31,7 +31,7 @@ static void refuse(struct user_change *c, enum error_code err, const char *reaso
     c->reason = reason;
 }
 
-/* Adds an item to the user's change. After his first error, the others do not count. */
+/* Adds an item to the user's change. After the user's first error, further items are ignored. */
 static void add(struct user_change *c, const struct image_user *user)
 {
     if (c->err != ERR_NONE)

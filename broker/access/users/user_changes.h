@@ -1,8 +1,8 @@
 /*
  * What AlterUserScramCredentials asks for, user by user.
  *
- * Kafka takes one change for each user. Here both of his mechanisms may change in one request, both
- * or neither: `kafka-configs --add-config 'SCRAM-SHA-256=[…],SCRAM-SHA-512=[…]'` sends that.
+ * Kafka takes one change for each user. Here one request may change both mechanisms of a user,
+ * atomically. `kafka-configs --add-config 'SCRAM-SHA-256=[…],SCRAM-SHA-512=[…]'` sends that.
  */
 #pragma once
 

@@ -47,7 +47,7 @@ void route_acls(struct call *c)
     page_close(&page);
 }
 
-/* Reads who, from where, and on what. */
+/* Reads an ACL's principal, host and resource. */
 static struct acl target_read(struct call *c)
 {
     struct acl a = {.principal = argument_needed(c, "principal"), .host = argument_text(c, "host")};

@@ -108,7 +108,7 @@ void route_drain(struct call *c)
     const struct drain_broker_response *out = ask_here(c, API_DRAIN_BROKER, &in);
     if (out == NULL || !call_check(c, out->error_code, out->error_message) || in.cancel)
         return;
-    /* The answer tells how it was before the request. */
+    /* The answer has the state from before the request, so the newest image is read. */
     struct image *img = quorum_image(c->parts->quorum);
     json_open(&c->out, '{');
     json_key_number(&c->out, "partitions_left", out->partitions_left);

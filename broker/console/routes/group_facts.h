@@ -14,7 +14,7 @@ struct offset_facts {
     const struct image_topic *topic;
     int32_t index;
     int64_t committed;
-    const struct member_facts *member; /* NULL: nobody has it */
+    const struct member_facts *member; /* NULL: it is not assigned */
     const struct topic_sizes *sizes;
     int64_t lag, lag_ms;
 };
@@ -31,7 +31,7 @@ struct group_facts {
 
 struct group_facts facts_of(const struct call *c, struct slice name);
 void facts_deinit(struct group_facts *groups, size_t count);
-/* Call them in this order. The first may be left out, and any number of the last ones. */
+/* Call these in this order. The caller may skip the first one, and may stop after any. */
 void facts_members(struct call *c, struct group_facts *groups, size_t count);
 void facts_offsets(struct call *c, struct group_facts *groups, size_t count);
 void facts_lag(struct call *c, struct group_facts *groups, size_t count);

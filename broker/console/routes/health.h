@@ -4,7 +4,8 @@
 #include "coord/image/image.h"
 #include "proto/json.h"
 
-enum health { HEALTH_GOOD, HEALTH_MOVING, HEALTH_BEHIND, HEALTH_OFFLINE, HEALTHS }; /* ever worse */
+/* The states, from best to worst. */
+enum health { HEALTH_GOOD, HEALTH_MOVING, HEALTH_BEHIND, HEALTH_OFFLINE, HEALTHS };
 
 bool health_is_moving(const struct image_partition *p);
 enum health health_of(const struct image_partition *p);

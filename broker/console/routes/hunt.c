@@ -8,7 +8,7 @@
 
 #define BYTES_MAX   ((int64_t)2 << 30)
 #define ROUND_MS    10000 /* a round may have to wait for those of other searches */
-#define PATIENCE_MS 15000 /* for a new leader */
+#define PATIENCE_MS 15000 /* the longest wait for a new leader */
 #define PAUSE_MS    250
 #define ROTATION    997
 #define HEADER      "header."

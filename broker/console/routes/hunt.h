@@ -29,9 +29,9 @@ void hunt_stop(struct hunt *h);
 /* Searches until `limit` hits are certain, or a bound is reached. Returns what stopped it: "limit",
  * "end", "time" or "bytes". */
 const char *hunt_run(struct hunt *h, int32_t limit, int64_t time_ms);
-/* Forgets the hits, to go on behind them. With `follow`, records and partitions that are new since
- * the start are searched, too. Returns false if all was read, or if the call has failed: a
- * partition that cannot be read for some time fails it, unless it follows. */
+/* Forgets the hits, so that the search goes on after them. With `follow`, records and partitions
+ * that are new since the start are searched, too. Returns false if all was read, or if the call has
+ * failed. Without `follow`, the call fails if a partition cannot be read for some time. */
 bool hunt_again(struct hunt *h, bool follow) MUST_CHECK;
 
 /* The cursor has the position of each partition. */

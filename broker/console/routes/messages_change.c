@@ -13,8 +13,8 @@
 #define KEYS_MS_MAX     30000
 #define BATCH_BYTES_MAX (512 << 10)
 
-/* Empties the builder. Returns the offset. It is not sent again after an error: it might be there
- * twice. */
+/* Sends the batch, empties the builder, and returns the offset. The batch is not sent again after
+ * an error, because that could write it twice. */
 static int64_t batch_send(struct call *c, const struct spot *to, struct batch_builder *builder)
 {
     struct buffer batch = {0};

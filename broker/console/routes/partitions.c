@@ -27,7 +27,8 @@ static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t
     json_close(b, '}');
 }
 
-/* Every client may know the brokers. Their totals tell of other people's topics. */
+/* Every client may see the brokers. Their totals need DESCRIBE on the cluster, because they include
+ * other users' topics. */
 static void columns_put(struct call *c)
 {
     const struct broker_health *all = health_brokers(c->img, &c->arena);

@@ -3,8 +3,8 @@
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/spots.h"
 
-/* Without a topic these are the partitions that the group has. A shift takes only those that have
- * an offset. */
+/* Chooses the partitions to reset. Without a topic these are the group's partitions. A shift takes
+ * only those that have a committed offset. */
 static struct spot *spots_choose(struct call *c, const struct group_facts *g, bool shifts,
                                  size_t *count)
 {

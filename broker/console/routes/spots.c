@@ -61,7 +61,7 @@ static int64_t offset_of(const struct spot *p, struct position position)
     case POSITION_STORED:
         return p->committed + MIN(position.value, p->end - p->committed);
     default:
-        return p->offset >= 0 ? p->offset : p->end; /* no record may be that new */
+        return p->offset >= 0 ? p->offset : p->end; /* the end, if no record is that new */
     }
 }
 

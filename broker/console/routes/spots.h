@@ -13,7 +13,7 @@ struct spot {
     int64_t committed; /* for POSITION_STORED */
     /* set by spots_locate() */
     int64_t start, end;
-    int64_t offset; /* between the two */
+    int64_t offset; /* between start and end */
 };
 
 /* Makes a spot for partition `only`, or with -1 for all. They are in the call's arena. */

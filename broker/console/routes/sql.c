@@ -3,8 +3,8 @@
 #include "broker/console/routes/routes.h"
 #include "coord/database/query.h"
 
-/* The tables have all topics, groups and settings, whatever their ACLs. Who may ALTER the cluster
- * could give those ACLs to himself. */
+/* The tables show all topics, groups and settings, whatever their ACLs. A user who may ALTER the
+ * cluster could create those ACLs anyway. */
 void route_sql(struct call *c)
 {
     struct slice query = argument_needed(c, "query");

@@ -54,7 +54,7 @@ static void topic_put(struct call *c, const struct topic_sizes *t)
     json_close(b, '}');
 }
 
-/* The rows' items are topics before, and their sizes afterwards. */
+/* Replaces each row's item, a topic, by that topic's sizes. */
 static void rows_measure(struct call *c, struct page_row *rows, size_t count)
 {
     struct map wanted = {0};

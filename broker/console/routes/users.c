@@ -47,8 +47,8 @@ static struct alter_user_scram_credentials_upsertion upsertion_of(struct call *c
     return u;
 }
 
-/* Afterwards the user has this password and no other. Null: none. `only` is a mechanism; 0:
- * both. */
+/* Replaces all credentials of the user. A null password deletes them. `only` is the mechanism to
+ * set; 0: both. */
 static void user_replace(struct call *c, struct slice password, int only)
 {
     struct slice name = argument_text(c, "user");

@@ -97,7 +97,7 @@ static void created(struct request *req, void *arg, enum error_code err, struct 
     }
 }
 
-/* What keeps this client from changing ACLs at all. */
+/* Returns an error if this client may not change ACLs at all. */
 static enum error_code check_client(struct request *req, struct slice *reason)
 {
     thread_assert(&NET);
@@ -153,7 +153,7 @@ HANDLER(create_acls)
 
 /* --- Delete --- */
 
-/* One answer for each filter, and the ACLs that go. */
+/* One answer for each filter, and the ACLs to delete. */
 struct deletion {
     struct delete_acls_response *out;
     const struct acl *acls; /* of the image */

@@ -181,7 +181,7 @@ static enum error_code find_renewable(struct request *req, struct slice hmac,
                                                       : ERR_DELEGATION_TOKEN_OWNER_MISMATCH;
 }
 
-/* Lets the token count for `period_ms` from now. Less than 0 removes it. */
+/* Makes the token expire `period_ms` from now. A negative period removes it. */
 static void expire_after(struct request *req, struct slice hmac, int64_t period_ms,
                          struct expiry answer)
 {

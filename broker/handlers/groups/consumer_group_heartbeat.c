@@ -113,7 +113,7 @@ static void owned_fill(const struct consumer_group_heartbeat_request *in,
     partition_set_sort(owned);
 }
 
-/* All topics that a member names must be its to see. */
+/* The member needs READ on the group, and DESCRIBE on all topics that it names. */
 static enum error_code may_join(struct request *req,
                                 const struct consumer_group_heartbeat_request *in)
 {

@@ -130,7 +130,7 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)groups_check_fetch(req->node->groups, in->group_id, in->member_id,
                                                     in->member_epoch);
-    /* What is pending is read first. Otherwise a transaction that ends between the two reads would
+    /* Pending offsets are read first. Otherwise a transaction that ends between the two reads would
      * be in neither, and the client would begin where the transaction had begun. */
     struct committed_offset *pending = NULL;
     int count = 0;

@@ -18,7 +18,7 @@ static enum error_code check_topic(struct request *req, const struct image_topic
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (is_internal(topic->name))
         return ERR_INVALID_TOPIC_EXCEPTION;
-    /* Where nothing cleans up at all, deleting is allowed. */
+    /* Deleting is allowed for a topic with an empty cleanup.policy. */
     if (topic_config_list_has(req->image, topic, "cleanup.policy", "compact", &node) &&
         !topic_config_list_has(req->image, topic, "cleanup.policy", "delete", &node))
         return ERR_POLICY_VIOLATION;

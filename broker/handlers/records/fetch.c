@@ -183,7 +183,7 @@ static struct replica_read read_wanted(const struct request *req, const struct f
     };
 }
 
-/* Counts an error. As in Kafka, errors do not count that clients meet while leaders change. */
+/* Counts an error. As in Kafka, errors that clients meet while leaders change are not counted. */
 static void failure_count(const struct replica *r, enum error_code err)
 {
     if (err != ERR_NONE && err != ERR_UNKNOWN_TOPIC_OR_PARTITION && err != ERR_UNKNOWN_TOPIC_ID &&

@@ -119,7 +119,8 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
     return ERR_NONE;
 }
 
-/* Counts a refusal. As in Kafka, errors do not count that producers meet while leaders change. */
+/* Counts a refusal. As in Kafka, errors that producers meet while leaders change are not
+ * counted. */
 static void failure_count(const struct replica *r, enum error_code err)
 {
     if (err != ERR_NONE && err != ERR_UNKNOWN_TOPIC_OR_PARTITION &&

@@ -62,7 +62,7 @@ static enum error_code may_delete(struct request *req, const struct asked *t,
     const struct image_topic *topic =
         slice_is_null(t->name) && req->image ? image_find_topic_by_id(req->image, t->id) : NULL;
     if (slice_is_null(t->name) && topic == NULL)
-        return ERR_NONE; /* unknown ids are the same for everybody */
+        return ERR_NONE; /* every client gets the same error for an unknown id */
     enum error_code err = access_check_topic(req, topic ? topic->name : t->name, ACL_DELETE);
     if (err != ERR_NONE && topic != NULL && access_shows(req, ACL_TOPIC, topic->name, ACL_DESCRIBE))
         o->name = topic->name;
@@ -107,7 +107,8 @@ static bool all_exist(const struct request *req, int32_t count)
     return true;
 }
 
-/* Others are refused in any case, so the controller need not work for them. */
+/* Returns true if the client may delete any topic. Other clients are refused in any case, so the
+ * controller need not work for them. */
 static bool may_delete_any(struct request *req)
 {
     thread_assert(&NET);

@@ -67,7 +67,8 @@ static void added(struct request *req, void *arg, enum error_code err, struct sl
     one_done(req, a->all);
 }
 
-/* Brokers ask for producers that have written already. */
+/* Batched versions come from brokers, for producers that have written already. So they need no
+ * WRITE on the topic. */
 static enum error_code may_write(struct request *req, struct slice topic)
 {
     thread_assert(&NET);

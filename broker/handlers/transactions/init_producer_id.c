@@ -88,7 +88,7 @@ static enum error_code may_produce(struct request *req, const struct init_produc
     thread_assert(&NET);
     if (!slice_is_null(in->transactional_id))
         return access_check(req, ACL_TRANSACTIONAL_ID, in->transactional_id, ACL_WRITE);
-    /* Who may write anywhere may also be idempotent (KIP-679). */
+    /* A client that may write to any topic may also be idempotent (KIP-679). */
     if (access_allowed_any_topic(req, ACL_WRITE))
         return ERR_NONE;
     return access_check(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_IDEMPOTENT_WRITE);
