@@ -69,7 +69,8 @@ static const struct option CONSUME[] = {
     {'q', "quiet", NULL, "for kcat's sake"},
     {0}};
 
-/* Only `acl remove` has the first one, and `acl test` lacks the second one, too. */
+/* `acl remove` has all these options. `acl test` skips the first two, and the other commands skip
+ * the first. */
 static const struct option ACL[] = {
     {'y', "yes", NULL, "do not ask"},
     {0, "prefix", NULL, "the names stand for all that begin like them"},

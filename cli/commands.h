@@ -30,7 +30,7 @@ int run_group_delete(struct cluster *c, const struct args *a);
 int run_consume(struct cluster *c, const struct args *a);
 /* produce.c */
 int run_produce(struct cluster *c, const struct args *a);
-/* Lets the first Ctrl-C or SIGTERM end waiting instead of the process. */
+/* After this, the first Ctrl-C or SIGTERM only interrupts a wait, and does not end the process. */
 void interrupts_catch(void);
 /* 0, or the exit status for the signal that came. */
 int interrupts_seen(void);

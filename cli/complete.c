@@ -9,7 +9,7 @@
 #include "cli/commands.h"
 #include "proto/events_row.h"
 
-#define TIME_US 500000 /* nobody waits longer for a list */
+#define TIME_US 500000 /* a user would not wait longer for a list */
 
 static const char BASH[] =
     "# eval \"$(millrace completion bash)\" in ~/.bashrc\n"
@@ -125,7 +125,8 @@ static void offer_users(struct cluster *c, const char *begun)
             offer(begun, it->user);
 }
 
-/* What stands in a command's usage at this place: "TOPIC ..." is a topic everywhere. */
+/* Returns the word at this position of a command's usage. In "TOPIC ..." every position is a
+ * topic. */
 static struct slice kind_of(const struct command *command, size_t at)
 {
     struct slice rest = slice_from_text(command->words), word, kind = SLICE_NULL;
@@ -165,7 +166,8 @@ static void offer_values(struct cluster *c, struct slice kind, const char *begun
             it->offer(c, begun);
 }
 
-/* The option before the begun word, if it wants a value. */
+/* Returns the option that `word` names, if it takes a value. `word` comes before the one that is
+ * being completed. */
 static const struct option *option_before(const struct args *a, const char *word)
 {
     const struct option *const LISTS[] = {a->command->options, GLOBAL_OPTIONS};

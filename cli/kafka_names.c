@@ -12,10 +12,10 @@ enum meaning {
     SWITCH,   /* `to` is an option without a value, or nothing is to be done */
     VALUE,    /* `to` is an option that takes the value */
     NAME,     /* the value is the name of a topic or group */
-    KIND,     /* the value says whose settings they are */
-    OWNER,    /* `to` says it, and the value is the name */
+    KIND,     /* the value is the entity type of the settings */
+    OWNER,    /* `to` is the entity type, and the value is the name */
     SETTINGS, /* the entries of the value, such as a=1,b=[2,3], follow the name */
-    COUNT,    /* the number of partitions: `to` is the option, but growing a topic takes a word */
+    COUNT,    /* the number of partitions: the option `to`, or an argument of `topic grow` */
     PROPERTY  /* key=value, one of PROPERTIES */
 };
 
@@ -27,7 +27,7 @@ struct flag {
 
 struct tool {
     const char *name;
-    const char *command; /* without an ACTION; NULL: one is needed; "": VERSIONS */
+    const char *command; /* the default; NULL: an ACTION is needed; "": VERSIONS */
     const struct flag *flags;
 };
 
@@ -237,7 +237,7 @@ static int word_read(struct found *f, const struct tool *tool, char **words, int
     const char *word = words[*i], *value = NULL;
     size_t size = strcspn(word, "=");
     const struct flag *flag = NULL;
-    size_t dashes = MIN(strspn(word, "-"), (size_t)2); /* Kafka's tools also take one */
+    size_t dashes = MIN(strspn(word, "-"), (size_t)2); /* Kafka's tools also accept one dash */
     if (dashes > 0)
         flag = flag_find(tool->flags, word + dashes, size - dashes);
     if (flag == NULL && dashes > 0)
@@ -257,7 +257,7 @@ static int word_read(struct found *f, const struct tool *tool, char **words, int
                          : say(STATUS_USAGE, "kafka-%s: %s needs a value", f->tool, word);
 }
 
-/* What Kafka's tool does where ours asks for more. */
+/* Adds the options that make our command behave like Kafka's tool. */
 static void habits_add(struct found *f)
 {
     const char *separator = f->key_separator != NULL ? f->key_separator : "\t";

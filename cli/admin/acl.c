@@ -81,7 +81,7 @@ static int create(struct cluster *c, struct acls *given, enum acl_permission per
     int status = cluster_ask(c, NULL, API_CREATE_ACLS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
-    given->list.count = 0; /* it keeps those that were made */
+    given->list.count = 0; /* from here on, it has the created ACLs only */
     for (int i = 0; i < MIN(out.results_count, in.creations_count); i++) {
         if (out.results[i].error_code == ERR_NONE)
             given->list.items[given->list.count++] = given->list.items[i];

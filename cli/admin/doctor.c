@@ -1,4 +1,4 @@
-/* Looks for what usually stands between people and a working cluster, from where the client is. */
+/* Looks for the usual problems of a cluster, as a client on this machine sees it. */
 #include "cli/admin/doctor.h"
 
 #include <errno.h>
@@ -11,7 +11,7 @@
 #include "proto/base/clock.h"
 #include "proto/json.h"
 
-#define CLOCKS_MS        10000 /* the clocks may be apart by so much */
+#define CLOCKS_MS        10000 /* the largest accepted difference between clocks */
 #define CERTIFICATE_DAYS 21
 #define NAMES_MAX        5
 #define DISK_PERCENT     10
@@ -167,8 +167,8 @@ static int bootstrap_check(struct doctor *d)
 
 /* --- machines --- */
 
-/* A broker says when each voter was last heard of: by its own clock, or by the controller's.
- * Returns the latest of these times; -1: it does not say. */
+/* A broker reports the last fetch time of each voter, by its own clock or by the controller's.
+ * *theirs_ms is the latest of these times; -1: the broker reports none. */
 static int clock_ask(struct doctor *d, struct channel *channel, int64_t *theirs_ms)
 {
     struct describe_quorum_partition partition = {0};

@@ -41,7 +41,8 @@ static int stuck_check(struct doctor *d)
         status = rebalancing(d->cluster, &now);
     }
     MAP_FOR_EACH (g, &now) {
-        /* A group of the consumer protocol needs some heartbeats for it, and reads on meanwhile. */
+        /* A group of the consumer protocol takes some heartbeats to rebalance, and keeps reading
+         * meanwhile. */
         bool reads = slice_equals_text(*(struct slice *)g->value, "Reconciling");
         if (map_find(&before, g->key) != NULL)
             doctor_names_add(reads ? &slow : &stuck, g->key);

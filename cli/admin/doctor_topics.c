@@ -33,7 +33,7 @@ static int minimums_ask(struct doctor *d, const struct metadata_response *m, int
 
 enum { OFFLINE, REFUSING, IMPOSSIBLE, BEHIND, TIGHT, ALONE, KINDS };
 
-/* Finds the worst that is true of a topic, or -1. */
+/* Returns the topic's worst problem, or KINDS if it has none. */
 static int kind_of(const struct metadata_topic_result *topic, int minimum, int32_t brokers)
 {
     int worst = KINDS;

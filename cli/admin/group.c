@@ -24,8 +24,8 @@ struct group_part *group_part(struct group *g, struct slice topic, int32_t parti
 
 /* --- members --- */
 
-/* Reads the partitions of a member of a classic group. Groups that are no consumers have bytes of
- * their own there, which are left out. */
+/* Reads the partitions of a member of a classic group. Groups of other protocol types have another
+ * format, which is skipped. */
 static void assignment_read(struct cluster *c, struct group *g, const struct group_member *member,
                             struct slice bytes)
 {

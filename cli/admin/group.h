@@ -13,7 +13,7 @@ struct group_part {
     int32_t partition;
     int64_t committed;                 /* -1: none */
     int64_t end;                       /* -1: not known */
-    const struct group_member *member; /* NULL: nobody has it */
+    const struct group_member *member; /* NULL: it is not assigned */
 };
 
 struct group {
@@ -25,8 +25,8 @@ struct group {
     VEC(struct group_part) parts; /* sorted by topic and partition */
 };
 
-/* The memory is the cluster's arena, but for the parts: vec_deinit(&g->parts), after errors,
- * too. */
+/* The result is in the cluster's arena, except for the parts. The caller frees those with
+ * vec_deinit(&g->parts), also after an error. */
 int group_read(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
 /* The same, but a group that does not exist is an empty one, with its error_code. */
 int group_look(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;

@@ -65,7 +65,7 @@ static void told(const struct cluster *c, struct slice topic, int64_t records, b
     buffer_deinit(&b);
 }
 
-/* Records that arrive after the question stay. */
+/* Records that arrive after the user was asked to confirm are kept. */
 int run_topic_empty(struct cluster *c, const struct args *a)
 {
     struct slice name = slice_from_text(a->words.items[0]);

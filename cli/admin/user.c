@@ -64,7 +64,7 @@ int run_user_list(struct cluster *c, const struct args *a)
     return STATUS_DONE;
 }
 
-/* Apache Kafka refuses a request that names a user twice. So each mechanism has its own. */
+/* Apache Kafka refuses a request that names a user twice. So each mechanism has its own request. */
 static int alter(struct cluster *c, struct alter_user_scram_credentials_request in)
 {
     struct alter_user_scram_credentials_response out;
@@ -75,7 +75,7 @@ static int alter(struct cluster *c, struct alter_user_scram_credentials_request 
     return status;
 }
 
-/* Fails unless the user exists, or with `exists` false, unless it does not. */
+/* Fails if the user is missing, or, with `exists` false, if the user exists. */
 static int expect(struct cluster *c, const char *name, bool exists,
                   struct describe_user_scram_credentials_response *out)
 {

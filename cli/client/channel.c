@@ -20,7 +20,7 @@
 
 /* --- bytes --- */
 
-/* Returns what a call of OpenSSL means: 0: later, or -errno. */
+/* Translates the result of an OpenSSL call. Returns 0 for "try again later", or -errno. */
 static int tls_result(struct channel *c, int returned)
 {
     int error = SSL_get_error(c->ssl, returned);

@@ -86,7 +86,8 @@ void cluster_stop(struct cluster *c)
     arena_deinit(&c->arena);
 }
 
-/* Connects without a word. It does not take long, since other brokers wait meanwhile. */
+/* Connects without printing errors. The timeout is short, because the other brokers are not served
+ * meanwhile. */
 static struct channel *connect_again(const struct cluster *c, const char *host, int32_t port)
 {
     struct channel *channel = NULL;

@@ -56,22 +56,22 @@ int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
 
 /* --- for commands that go on while brokers come and go --- */
 
-/* Everything that is allocated until the end goes with it. */
+/* cluster_scratch_end() frees everything that was allocated since cluster_scratch(). */
 struct arena cluster_scratch(struct cluster *c);
 void cluster_scratch_end(struct cluster *c, struct arena kept);
-/* These say nothing. They return false if it is not possible now. Another broker is asked if the
- * first one has gone. */
+/* These print no errors. They return false if it is not possible now. Another broker is asked if
+ * the first one has gone. */
 bool cluster_metadata_again(struct cluster *c, const struct slice *names, int32_t count,
                             struct metadata_response *out) MUST_CHECK;
 bool cluster_stream(struct cluster *c, struct cluster_node *node) MUST_CHECK;
 void cluster_stream_close(struct cluster_node *node);
-/* Waits until a stream, or input_fd (-1: none), has something to do, or for wait_ms. Returns what
- * poll() says of each node, in their order, and of input_fd behind them. The caller frees it. */
+/* Waits until a stream, or input_fd (-1: none), has something to do, or for wait_ms. Returns
+ * poll()'s results for the nodes in their order, then for input_fd. The caller frees them. */
 struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms);
 
-/* Waits before the same question is asked again. Returns false if the error is none that passes, or
- * if deadline_ms (clock_monotonic_ms) has come. */
+/* Waits before the same question is asked again. Returns false if the error is not a temporary one,
+ * or if deadline_ms (clock_monotonic_ms) has come. */
 bool cluster_again(int16_t error_code, int64_t deadline_ms);
 void pause_ms(int ms);
-/* Makes names of a command's words. */
+/* Turns a command's words into an array of names. */
 struct slice *cluster_names(struct cluster *c, char **words, int count);

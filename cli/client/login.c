@@ -21,7 +21,7 @@
 
 /* --- certificates --- */
 
-/* Reads what a broker is believed by. Returns NULL or what is wrong. */
+/* Loads the certificates that this client trusts. Returns NULL or what is wrong. */
 static const char *believe(const struct settings *s, SSL_CTX *tls)
 {
     const char *path = setting(s, "ssl.truststore.location");
@@ -41,8 +41,8 @@ static const char *believe(const struct settings *s, SSL_CTX *tls)
     return error;
 }
 
-/* Reads what this client shows, if anything. Java has key and certificate in one file, librdkafka
- * in two. */
+/* Loads this client's own certificate, if it has one. Java has key and certificate in one file,
+ * librdkafka in two. */
 static const char *show(const struct settings *s, SSL_CTX *tls)
 {
     const char *path = setting(s, "ssl.keystore.location"), *key = setting(s, "ssl.key.location");

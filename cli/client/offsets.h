@@ -1,4 +1,4 @@
-/* Asks the partitions' leaders for offsets: the first, the end, or the one at a time. */
+/* Asks the partitions' leaders for offsets: the first, the end, or the one for a timestamp. */
 #pragma once
 
 #include "cli/client/cluster.h"
@@ -26,8 +26,8 @@ void places_ask_for(struct place *places, size_t count, int64_t timestamp);
 int offsets_ask(struct cluster *c, struct place *places, size_t count, int8_t isolation,
                 int64_t wait_ms) MUST_CHECK;
 
-/* Sets each place's offset to where a position is in its partition. What no record has reached is
- * the end; offsets outside the partition become its first or its end. The places' errors remain as
+/* Turns a position into an offset for each place. A time that no record has reached gives the end.
+ * Offsets outside the partition become its first offset or its end. The places' errors remain as
  * offsets_ask() leaves them. */
 int offsets_resolve(struct cluster *c, struct place *places, size_t count, struct position position,
                     int8_t isolation) MUST_CHECK;

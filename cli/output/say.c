@@ -76,7 +76,7 @@ static enum status status_of(int16_t error_code)
     }
 }
 
-/* The way out, where the broker does not name one. */
+/* Returns a hint for an error that the broker sent without a message. */
 static struct slice way_out(int16_t error_code)
 {
     switch (error_code) {

@@ -1,5 +1,5 @@
 /*
- * What a command tells people: its exit status, messages on standard error, and text of others on a
+ * What a command tells people: its exit status, messages on standard error, and untrusted text on a
  * terminal.
  */
 #pragma once

@@ -53,7 +53,7 @@ static void flush(struct printer *p)
         done += n > 0 ? (size_t)n : 0;
     }
     buffer_clear(&p->out);
-    /* Who reads may have gone, as `head` does, while no records come. */
+    /* The reader of the output, such as `head`, may exit while no records come. */
     struct pollfd reader = {.fd = STDOUT_FILENO};
     if (p->error == 0 && poll(&reader, 1, 0) > 0 && (reader.revents & POLLERR) != 0)
         p->error = EPIPE;
@@ -298,7 +298,7 @@ int run_consume(struct cluster *c, const struct args *a)
     format_deinit(&p.format);
     buffer_deinit(&p.out);
     free(p.end);
-    if (p.error != 0 && p.error != EPIPE) /* who reads no more, as `head`, is no error */
+    if (p.error != 0 && p.error != EPIPE) /* EPIPE, as with `head`, is no error */
         return say(STATUS_REFUSED, "the output cannot be written: %s", strerror(p.error));
     return status;
 }

@@ -28,8 +28,8 @@ void member_start(struct member *m, struct cluster *c, struct reader *r, struct 
 
 /* --- the coordinator --- */
 
-/* Opens a connection of its own, because the one for records waits at the broker. Returns an error
- * of Kafka if there is no coordinator now, or if this user may not ask for it. */
+/* Opens a connection of its own, because the one for records is blocked by a waiting Fetch. Returns
+ * Kafka's error code if there is no coordinator now, or if this user may not ask for it. */
 static int16_t coordinator_find(struct member *m)
 {
     struct cluster *c = m->cluster;
@@ -127,7 +127,7 @@ static int16_t commit(struct member *m)
     return error;
 }
 
-/* Finds where to begin in one partition: behind the last commit, or where the user wants. */
+/* Finds where to begin in one partition: at the committed offset, or where the user wants. */
 static int begin(struct member *m, struct slice topic, int32_t partition)
 {
     struct cluster *c = m->cluster;
@@ -188,7 +188,7 @@ static bool is_read(const struct member *m, struct slice topic, int32_t partitio
     return false;
 }
 
-/* Gives up what others get, after committing it, and begins with what is new. */
+/* Commits and gives up the revoked partitions, and starts to read the new ones. */
 static int assignment_take(struct member *m, const struct consumer_group_heartbeat_assignment *a)
 {
     struct reader *r = m->reader;
@@ -209,7 +209,7 @@ static int assignment_take(struct member *m, const struct consumer_group_heartbe
                 if (status == STATUS_DONE && !is_read(m, m->topics[i], *partition))
                     status = begin(m, m->topics[i], *partition);
         }
-    m->beat_ms = 0; /* the coordinator waits to hear that it is so */
+    m->beat_ms = 0; /* the coordinator waits for the acknowledgment */
     return status;
 }
 
@@ -243,7 +243,7 @@ static struct consumer_group_heartbeat_request beat_request(struct member *m, in
     return in;
 }
 
-/* The coordinator has given this member up. Others read its partitions now. */
+/* The coordinator has removed this member. Other members read its partitions now. */
 static void rejoin(struct member *m)
 {
     vec_clear(&m->reader->parts);
@@ -298,7 +298,7 @@ int member_turn(struct member *m)
     if (now_ms >= m->beat_ms)
         status = beat(m);
     if (status == STATUS_DONE && m->epoch > 0 && now_ms >= m->commit_ms) {
-        commit(m); /* an error is no matter now: there is a next time */
+        commit(m); /* after an error, the next commit tries again */
         m->commit_ms = now_ms + COMMIT_EVERY_MS;
     }
     cluster_scratch_end(m->cluster, kept);

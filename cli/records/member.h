@@ -18,7 +18,7 @@ struct member {
     int32_t epoch; /* 0: it is not in the group */
     struct channel *coordinator;
     int64_t beat_ms, commit_ms; /* when to send the next heartbeat, and the next commit */
-    int64_t lost_ms;            /* since when no heartbeat has been answered; 0: they are */
+    int64_t lost_ms;            /* since when heartbeats get no answer; 0: the last one got one */
 };
 
 void member_start(struct member *m, struct cluster *c, struct reader *r, struct slice group,

@@ -230,7 +230,8 @@ int run_produce(struct cluster *c, const struct args *a)
         return status;
     interrupts_catch();
     status = input_read(&in, a);
-    /* What was read is sent also after wrong input. After a second Ctrl-C it is not. */
+    /* The records that were read are sent even after invalid input, but not after a second
+     * Ctrl-C. */
     int sent = STATUS_DONE;
     while (sent == STATUS_DONE && !producer_is_idle(p))
         sent = producer_turn(p, -1, WAIT_MS);

@@ -8,13 +8,13 @@
 #include "proto/partitioner.h"
 
 #define BATCH_BYTES     1000000 /* Kafka's default limit is 1,048,588 */
-#define STICKY_BYTES    100000  /* then other partitions get records without a key */
+#define STICKY_BYTES    100000  /* then records without a key go to another partition */
 #define REQUEST_BYTES   (16 << 20)
 #define PRODUCE_VERSION 12 /* later ones name topics by their ids */
 #define ACKS_MS         30000
 #define DELIVERY_MS     120000
 #define LOOK_EVERY_MS   100
-#define SILENT_MS       2000 /* then it is asked whether the leader is still the same */
+#define SILENT_MS       2000 /* without an answer for this long, leaders are looked up again */
 #define CREATED_MS      2000 /* a topic that the broker creates for us is there by then */
 
 /* --- start --- */
@@ -100,7 +100,7 @@ static int rules_read(struct producer *p, const struct settings *s)
                    codec);
     if (setting(s, "transactional.id") != NULL)
         return say(STATUS_USAGE, "millrace produce has no transactions");
-    /* With acks=0 nobody would know whether the records have arrived, so it counts as 1. */
+    /* With acks=0 there would be no proof that the records have arrived, so it counts as 1. */
     p->acks = acks != NULL && (strcmp(acks, "1") == 0 || strcmp(acks, "0") == 0) ? 1 : -1;
     p->by_crc = partitioner != NULL && strncmp(partitioner, "consistent", 10) == 0;
     p->delivery_ms = setting_number(s, "delivery.timeout.ms", DELIVERY_MS);
@@ -178,8 +178,8 @@ bool producer_is_idle(const struct producer *p)
 
 /* --- batches --- */
 
-/* Moves the records of a batch to the end of others. `bytes`: as long as the first batch is
- * smaller; the rest goes to the second one. */
+/* Appends the records of `from` to `to`, as long as `to` stays below `bytes`. The remaining ones go
+ * to `rest`. */
 static void records_move(const struct batch_builder *from, size_t bytes, struct batch_builder *to,
                          struct batch_builder *rest)
 {
@@ -193,7 +193,7 @@ static void records_move(const struct batch_builder *from, size_t bytes, struct 
     }
 }
 
-/* Finishes a batch of what is open, or of its beginning if that is too much for the topic. */
+/* Makes a batch of the open records, or of the first ones if all are too large for the topic. */
 static int batch_close(struct producer *p, struct producer_part *part)
 {
     struct batch_builder b, rest;
@@ -219,8 +219,8 @@ static int batch_close(struct producer *p, struct producer_part *part)
     return rc == 0 ? STATUS_DONE : say(STATUS_REFUSED, "compression failed: %s", strerror(-rc));
 }
 
-/* The batch was too large for the topic, and is no part of it. Its records go back in front of
- * those that wait, for smaller batches. */
+/* The batch was too large for the topic, and was not written. Its records go back in front of the
+ * waiting ones, to be sent in smaller batches. */
 static int batch_reopen(struct producer *p, struct producer_part *part)
 {
     struct buffer scratch = {0};
@@ -259,7 +259,7 @@ static int32_t sequence_after(int32_t sequence, int32_t records)
     return (int32_t)(((uint32_t)sequence + (uint32_t)records) & INT32_MAX);
 }
 
-/* Whether the broker means these records, and would take others. */
+/* Whether the error is about these records, so that the broker would accept others. */
 static bool is_about_records(int16_t error)
 {
     return error == ERR_MESSAGE_TOO_LARGE || error == ERR_INVALID_RECORD ||
@@ -363,7 +363,7 @@ static bool is_wanted(const struct producer *p, int32_t node_id)
     return false;
 }
 
-/* Gives up questions whose connection has gone, or whose broker leads no more. */
+/* Gives up requests whose connection is closed, or whose broker is no longer the leader. */
 static void questions_check(struct producer *p)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -395,7 +395,7 @@ static void leaders_look(struct producer *p)
     cluster_scratch_end(p->cluster, kept);
 }
 
-/* Ends when a record has waited for too long. */
+/* Fails if a record has waited for too long. */
 static int deadline_check(const struct producer *p)
 {
     int64_t now_ms = clock_monotonic_ms();

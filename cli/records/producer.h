@@ -16,8 +16,8 @@ struct producer_part {
     int32_t sent_records;
     int32_t sequence; /* of the finished batch, otherwise of the next one */
     int32_t asked;    /* the broker that has the batch in a request; -1: none */
-    int64_t since_ms; /* how long the oldest record has waited */
-    int64_t again_ms; /* not to be sent before */
+    int64_t since_ms; /* since when it has had records to send, without an acknowledgment */
+    int64_t again_ms; /* the earliest time of the next attempt */
 };
 
 struct producer {

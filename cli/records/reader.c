@@ -12,7 +12,7 @@
 #define BODY_BYTES_MAX  (1u << 30)
 #define LOOK_EVERY_MS   100
 #define SILENT_MS       5000
-#define SILENCE_MAX_MS  60000 /* without any broker for so long, reading ends */
+#define SILENCE_MAX_MS  60000 /* reading ends if no broker answers for this long */
 #define FETCH_VERSION   12    /* later ones name topics by their ids */
 
 void reader_start(struct reader *r, struct cluster *c, reader_deliver *deliver, void *arg)
@@ -108,7 +108,7 @@ static int leaders_look(struct reader *r)
 
 /* --- records --- */
 
-/* Producers whose transactions were aborted, as far as the reading has come. */
+/* The producers with an aborted transaction at the position that is being read. */
 struct aborted {
     const struct fetch_aborted_transaction *left;
     int32_t count;
@@ -194,7 +194,7 @@ static int records_deliver(struct reader *r, struct reader_part *part,
     return rc;
 }
 
-/* The offset is not there any more, or not yet: it goes on with the next one that is. */
+/* The position is out of range. Reading goes on at the nearest offset that exists. */
 static int position_mend(struct reader *r, struct reader_part *part)
 {
     struct arena kept = cluster_scratch(r->cluster);
@@ -301,7 +301,7 @@ static bool is_wanted(const struct reader *r, const struct cluster_node *node)
     return false;
 }
 
-/* Connects to each leader, and asks those that have no question yet. */
+/* Connects to each leader, and sends a Fetch to those that have none under way. */
 static void ask_all(struct reader *r)
 {
     FOR_EACH (node, r->cluster->nodes.items, r->cluster->nodes.count) {
@@ -331,7 +331,7 @@ int reader_turn(struct reader *r, int wait_ms)
     if (status != STATUS_DONE)
         return status;
     ask_all(r);
-    if (reader_is_done(r)) /* a group's member without partitions hears of nobody, and waits */
+    if (reader_is_done(r)) /* a member without partitions sends no Fetch, and must not time out */
         r->heard_ms = clock_monotonic_ms();
     struct pollfd *waits =
         cluster_wait(c, -1, r->leaders_unknown ? MIN(wait_ms, LOOK_EVERY_MS) : wait_ms);

@@ -11,16 +11,16 @@ struct reader_part {
     struct slice topic; /* owned by the caller */
     int32_t partition, leader;
     int64_t position;  /* the next record's offset */
-    int64_t asked;     /* the position in the last request; an answer to another one is void */
+    int64_t asked;     /* the position in the last request; answers to others are ignored */
     int64_t stop;      /* the first offset that is not wanted; INT64_MAX: none */
     int64_t stop_ms;   /* the same by time; INT64_MAX: none */
     int64_t committed; /* for the caller */
-    bool at_end;       /* there was nothing behind the position at the last answer */
+    bool at_end;       /* the last answer had no records after the position */
     bool lost;         /* the position is not in the partition any more */
     bool done;
 };
 
-/* Called for each record. Returns false to end the reading, behind this record. */
+/* Called for each record. Returns false to stop reading after this record. */
 typedef bool reader_deliver(void *arg, const struct shown *record);
 
 struct reader {
@@ -39,7 +39,7 @@ struct reader {
 void reader_start(struct reader *r, struct cluster *c, reader_deliver *deliver, void *arg);
 void reader_stop(struct reader *r);
 void reader_add(struct reader *r, struct slice topic, int32_t partition, int64_t position);
-/* Asks what can be asked, waits for answers for at most wait_ms, and delivers them. A signal ends
- * the waiting. Returns an exit status. */
+/* Sends the fetches that are due, waits for answers for at most wait_ms, and delivers them. A
+ * signal ends the waiting. Returns an exit status. */
 int reader_turn(struct reader *r, int wait_ms) MUST_CHECK;
 bool reader_is_done(const struct reader *r);
