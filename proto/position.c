@@ -10,7 +10,7 @@
 
 #define DAY_MS 86400000
 #define MILLISECONDS_FROM                                                                          \
-    100000000000 /* smaller numbers are seconds: as such, it is the year 5138 */
+    100000000000 /* smaller numbers are seconds; in seconds, this is the year 5138 */
 
 /* Reads exactly `size` digits. */
 static bool digits(const char **at, int size, int *out)

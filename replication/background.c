@@ -34,7 +34,8 @@ static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
 }
 
 /* With `checkpointed`, the checkpoints were written since retention last ran. Only then may the
- * files of its segments go: until then they show a start why the log begins later. */
+ * files of deleted segments be removed. Until then, the next start needs them to see why the log
+ * begins later. */
 static void tick_one(struct replica *r, int64_t age_ms, bool checkpointed)
 {
     struct replica_entry *e = ENTRY(r);

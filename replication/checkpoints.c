@@ -275,7 +275,7 @@ struct collected {
     struct lines log_starts;
     struct lines cleaned_offsets;
     struct lines ids;
-    VEC(struct replica_entry *) truncated; /* counted: each has a note about a truncation */
+    VEC(struct replica_entry *) truncated; /* with references; each has a truncation note */
 };
 
 static void line_add(struct lines *lines, const struct replica_entry *e, int64_t offset)

@@ -11,7 +11,7 @@
 #include "replication/replicas_internal.h"
 
 #define CLOSE_MS          20000
-#define THREADS_MAX       16 /* a file system serves syncs together that come together */
+#define THREADS_MAX       16 /* a file system combines syncs that come at the same time */
 #define REPLICAS_A_THREAD 64
 
 struct closing {

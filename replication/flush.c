@@ -12,7 +12,7 @@
 #include "replication/replicas_internal.h"
 
 /* Returns false if a flush is under way, after which the next one follows. Otherwise the caller
- * sees to it that a thread takes one entry from the queue. */
+ * makes sure that a thread takes one entry from the queue. */
 static bool push(struct replica_entry *e)
 {
     struct replicas *rs = e->owner;

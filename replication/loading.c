@@ -30,7 +30,7 @@
 #define THREADS_A_DIR_MAX 64
 #define PROGRESS_MS       5000
 #define PROGRESS_POLL_MS  20
-#define DELETE_MS         1000 /* a start leaves further deleted folders to the remover */
+#define DELETE_MS         1000 /* after this time, a start leaves deleted folders to the remover */
 #define DELETED_FOLDER    "-delete"
 
 struct loading {

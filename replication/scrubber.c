@@ -13,9 +13,10 @@
 #include "replication/replicas_internal.h"
 #include "replication/scrub.h"
 
-#define LOOK_MS       1000 /* pause between two searches for segments that are due */
-#define LOOK_REPLICAS 200  /* a search that finds nothing is followed by a pause for each so many */
-#define SLICE_MS      20   /* longest pause before `stopping` is checked again */
+#define LOOK_MS 1000 /* pause between two searches for segments that are due */
+/* After a search that finds nothing, one search is skipped for every LOOK_REPLICAS replicas. */
+#define LOOK_REPLICAS 200
+#define SLICE_MS      20 /* longest pause before `stopping` is checked again */
 
 struct scrubber {
     struct replicas *replicas; /* constant */

@@ -28,7 +28,7 @@ struct watch {
     void *owner;
     bool fired;
     _Atomic bool ended; /* may be read without the lock */
-    int64_t heard_ms;   /* the watcher's, when the watch ended */
+    int64_t heard_ms;   /* the watcher's heard_ms when the watch ended */
 };
 
 /* --- The session's side --- */

@@ -20,7 +20,7 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
 {
     const struct image_partition *p = &topic->partitions[index];
     if (!ids_contain(p->isr, p->isr_count, r->node_id))
-        return; /* nobody waits for this replica */
+        return; /* it is not in the ISR, so no write depends on it */
     int others = p->isr_count - 1, spare = p->replicas_count - 1;
     if (others < MIN(min_isr, spare)) {
         if (r->in_the_way++ < SHOWN_MAX)
@@ -52,8 +52,8 @@ static void topics_check(struct restart *r)
     more_say(r, r->pausing, "pause");
 }
 
-/* Returns false if the other voters that are up are no majority. One or two voters never have a
- * majority without one of them. */
+/* Returns false if the other live voters are not a majority. A quorum of one or two voters always
+ * loses its majority, so there all other voters being up is enough. */
 static bool quorum_check(struct restart *r, const struct quorum_member *members, int count)
 {
     int voters = 0, others = 0;

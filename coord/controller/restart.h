@@ -7,9 +7,9 @@
 #include "proto/base/buffer.h"
 
 /* Returns true if no partition loses more replicas in sync than it can spare, and the quorum keeps
- * its majority. What only this node has, by the topic's own settings, does not count: no waiting
- * would change that. Appends lines of text to `out` that name what is in the way, and what will be
- * missing. */
+ * its majority. If a topic's own settings make it depend on this node, that does not count, because
+ * waiting would not change it. Appends lines of text to `out` that name what is in the way, and
+ * what will be missing. */
 bool restart_check(const struct image *img, const struct quorum_status *status,
                    const struct quorum_member *members, int members_count, int32_t node_id,
                    struct buffer *out);

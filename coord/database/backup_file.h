@@ -36,7 +36,7 @@ int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms) MUST_
 /* Call backup_file_deinit() afterwards, also after an error. */
 int backup_file_read(const char *path, struct backup_file *out) MUST_CHECK;
 /* Notes the logs that were copied. Where a copy is in sync, it becomes the only replica in sync. So
- * it leads after a restore from this file, whatever the other nodes bring along. */
+ * it leads after a restore from this file, whatever records the other nodes have. */
 int backup_file_finish(const char *path, const struct backup_file *file) MUST_CHECK;
 int backup_file_copy(const char *from, const char *to) MUST_CHECK;
 /* Lets the copies of another node's backup lead as well, where `path` has that node in sync. */

@@ -81,7 +81,7 @@ static struct refusal join_static(struct group_consumer *g, struct slice id,
 static struct refusal find_static(struct group_consumer *g, const struct consumer_heartbeat *in,
                                   struct slice id, struct consumer_member **member)
 {
-    struct consumer_member *m = group_consumer_find(g, id); /* the quick way, which mostly does */
+    struct consumer_member *m = group_consumer_find(g, id); /* usually this is the member */
     if (m == NULL || slice_is_null(m->instance_id) || !slice_equal(m->instance_id, in->instance_id))
         m = consumer_member_find_instance(g, in->instance_id);
     if (in->epoch == 0)

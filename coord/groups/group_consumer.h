@@ -96,7 +96,7 @@ struct group_consumer {
     struct consumer_config config; /* as it was at the last event */
     int32_t epoch;                 /* 0: no member has ever joined */
     int32_t assignment_epoch;
-    uint64_t topics_hash; /* of what the members want, when the epoch began */
+    uint64_t topics_hash; /* of the subscribed topics, when the epoch began */
     struct list members;  /* struct consumer_member.link */
     int32_t members_count;
 

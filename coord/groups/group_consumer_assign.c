@@ -235,7 +235,8 @@ static bool has_targets(const struct group_consumer *g)
     return false;
 }
 
-/* Whoever joins a group in which nobody has anything, as after all have left, does not wait. */
+/* The interval between assignments does not apply while no member has a target assignment, for
+ * example after all members have left. */
 void consumer_assign(struct group_consumer *g, const struct consumer_event *event)
 {
     if (g->epoch <= g->assignment_epoch || (event->now_ms < g->assign_after_ms && has_targets(g)))

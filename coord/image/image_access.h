@@ -30,7 +30,7 @@ const struct image_user *image_users(const struct image *img, int *count);
 
 #define SCRAM_SECRET_SIZE 32
 /* Random bytes that are the same on all nodes and never change. With them, the server invents a
- * salt for a user who does not exist, so that he looks like one who does. A null slice: no
+ * salt for a user who does not exist, so that the answer does not reveal this. A null slice: no
  * credential was ever stored. */
 struct slice image_scram_secret(const struct image *img);
 
@@ -52,7 +52,7 @@ const struct image_token *image_find_token(const struct image *img, struct slice
 
 /* All ACLs, sorted by acl_compare(). */
 const struct acl *image_acls(const struct image *img, int *count);
-/* A number that is another one after each change of the ACLs. 0: there never were any. */
+/* A number that changes whenever the ACLs change. 0: there never were any. */
 int64_t image_acls_version(const struct image *img);
 bool image_has_acl(const struct image *img, const struct acl *acl);
 

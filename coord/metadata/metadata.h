@@ -45,7 +45,7 @@ enum change_kind {
 enum txn_offsets_end {
     TXN_OFFSETS_END_ABORT,
     TXN_OFFSETS_END_COMMIT, /* below LEVEL_NEWEST_OFFSETS */
-    TXN_OFFSETS_END_NEWEST  /* commit, but for those that are older than what is committed */
+    TXN_OFFSETS_END_NEWEST  /* commit, except offsets that are older than the committed ones */
 };
 
 struct change {

@@ -109,7 +109,7 @@ struct txn_init {
     int16_t epoch;
     int64_t now_ms;
     bool fences; /* from LEVEL_TXN_ATTEMPTS on: a former producer cannot end the transaction */
-    bool spares; /* from LEVEL_OWN_ABORTS on: who aborts its own transaction is not fenced */
+    bool spares; /* from LEVEL_OWN_ABORTS on: a producer's own abort does not fence it */
 };
 /* Answers an InitProducerId. Errors: ERR_CONCURRENT_TRANSACTIONS, ERR_PRODUCER_FENCED. */
 void txn_init_producer(struct txn *t, const struct txn_init *in, struct txn_ids ids,

@@ -19,7 +19,7 @@
 #include "proto/base/clock.h"
 
 #define PLACES_MAX 64
-#define LASTED_MS  2000 /* a connection that lasted so long had found its member */
+#define LASTED_MS  2000 /* a connection that lasted this long had the right address */
 
 static struct member_place *place_of(const struct quorum *q, raft_id id)
 {

@@ -157,8 +157,8 @@ static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
     raft_index changed = q->raft.configuration_uncommitted_index;
     if (changed != 0 && changed <= raft_last_applied(&q->raft))
         return RAFT_BUSY;
-    /* A follower applies entries before they are on its disk. If it replaces others, a snapshot
-     * of them could delete the old entries, and with them the proof that they were not cut off
+    /* A follower applies entries before they are on its disk. If the entries replace older ones, a
+     * snapshot could delete the old entries, and with them the proof that they were not cut off
      * (quorum_log.h). */
     if (q->log.cuts.count > 0)
         return RAFT_BUSY;

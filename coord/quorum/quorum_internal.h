@@ -171,7 +171,7 @@ struct peer {
 /* Where a member was reached, or may be. */
 struct member_place {
     raft_id id;
-    char named[TRANSPORT_TEXT_SIZE]; /* the member's own word for it, "": not heard yet */
+    char named[TRANSPORT_TEXT_SIZE]; /* the address that the member named; "": none yet */
     bool second;                     /* the last attempt was not at that address */
     int64_t tried_ms;                /* when the last attempt began */
 };

@@ -457,7 +457,7 @@ static void compared(struct quorum *q, const struct transport_answer *answer)
     if (answer != NULL && answer->node_id != q->options.node_id) {
         ours = strcmp(answer->cluster_id, q->marker.cluster_id) == 0;
         if (ours && answer->leader_id >= 0)
-            q->places.moved = false; /* only this node has, the others run */
+            q->places.moved = false; /* only this node has moved */
         if (!ours && answer->status == STATUS_FORMED)
             snprintf(j->cluster_id, sizeof(j->cluster_id), "%s", answer->cluster_id);
     }

@@ -100,8 +100,9 @@ static bool can_be_spared(const struct quorum *q, const struct raft_server *memb
     return true;
 }
 
-/* Whether the log needs the member's new address. The member is then removed and added again.
- * places.c finds one that the file names, or that has connected, without that. */
+/* Whether the log needs the member's new address. The member is then removed and added again. That
+ * is not needed for a member that the file names or that has connected, because places.c finds
+ * it. */
 static bool must_note_address(const struct quorum *q, const struct raft_server *s,
                               const char *address)
 {

@@ -225,7 +225,7 @@ static void set_low_water(int fd, int bytes)
     setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
 }
 
-/* Finds out who speaks, by the first bytes, which stay in the socket. */
+/* Detects the protocol by the first bytes, which stay in the socket. */
 static void look_at_start(struct incoming *in, int status)
 {
     struct transport *t = in->t;

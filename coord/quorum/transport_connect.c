@@ -200,7 +200,7 @@ static void proof_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
         return;
     }
     if (count < 0 && out->t->callbacks.plaintext)
-        out->without_tls = out->tried--; /* once more, because the peer may be older */
+        out->without_tls = out->tried--; /* retry without TLS: the peer may be older */
     stream_close(out);
 }
 

@@ -56,7 +56,7 @@ struct transport {
 
 void transport_sweep_start(struct transport *t);
 void transport_closed_maybe(struct transport *t);
-/* Returns true if a refusal may be logged now. Whoever is refused comes back again and again. */
+/* Returns true if a refusal may be logged now. A refused peer connects again and again. */
 bool transport_complains(struct transport *t);
 /* Hands the connection over for encryption. Returns the local socket with its plain bytes, or
  * -errno after closing it. */

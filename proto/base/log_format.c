@@ -95,7 +95,8 @@ static size_t fact_size(const char *fmt)
     return i;
 }
 
-/* How long the first `size` bytes of the format become. So a value cannot pretend to be a fact. */
+/* Returns the length of the first `size` bytes of the format once they are formatted. The facts are
+ * split by these lengths, so a value cannot pose as another fact. */
 static size_t length_of(const char *fmt, size_t size, va_list args)
 {
     char part[TEXT_MAX];

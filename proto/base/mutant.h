@@ -65,5 +65,5 @@ enum mutant {
     MUTANT_EPOCHS_OVERFLOW = 60,      /* a time-out uses up a producer's epochs permanently */
     MUTANT_FORMER_DECIDES = 61,       /* a replaced coordinator begins and ends transactions */
     MUTANT_TIMED_OUT_HAPPENS = 62,    /* a command that timed out is sent again, however late */
-    MUTANT_CUTS_TRUSTED = 63,         /* nobody looks whether replaced Raft entries are gone */
+    MUTANT_CUTS_TRUSTED = 63,         /* it is not checked that replaced Raft entries are gone */
 };

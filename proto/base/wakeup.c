@@ -3,7 +3,7 @@
 
 #include <stdbool.h>
 
-#define HELD_MAX 32 /* with more work than this, the others had better begin */
+#define HELD_MAX 32 /* with more wake-ups than this, other threads should not wait longer */
 
 static _Thread_local struct {
     bool on;

@@ -190,7 +190,7 @@ void file_cache_wrote(struct file_cache *cache, struct cached_file *f)
 int file_cache_sync(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);
-    eviction_await(cache, f); /* of two syncs, the kernel tells only one of an error */
+    eviction_await(cache, f); /* the kernel reports an error to only one of two syncs */
     f->dirty = false;
     int earlier = f->sync_error;
     mutex_unlock(&cache->lock);

@@ -215,8 +215,8 @@ int log_delete(struct log *log)
     const struct fs *fs = log->fs;
     char retired[FS_PATH_MAX];
     /* The new name is not synced. If a power cut brings the old name back, the id in
-     * partition.metadata is that of the old topic, and the next start removes the folder. A new log
-     * of the same name syncs the folder above it before any of its records count. */
+     * partition.metadata is that of the old topic, and the next start sets the folder aside. A new
+     * log of the same name syncs the folder above it before any of its records count. */
     int err = log_retire(log, retired);
     return err != 0 ? err : log_remove_folder(fs, retired);
 }

@@ -14,10 +14,10 @@
 #define SMALL_FLUSH_BYTES (40 << 10)
 #define FILL_BYTES_MAX    (1 << 20)
 
-/* Not larger: the page cache would make units of that size, which small writes pay for. */
+/* With a larger buffer, the page cache would use larger units, which slow down small writes. */
 static const uint8_t ZEROS[16 << 10];
 
-/* Decides how far to fill: as far as the last flushes came together. */
+/* Decides how far to fill: by as many bytes as the last flushes had in total. */
 static void count_write(struct log_fill *f, int32_t after_flushes, int64_t size, int64_t now_ms)
 {
     f->written_bytes += size;

@@ -28,8 +28,8 @@ int log_read_number(const struct fs *fs, const char *dir, const char *name, int6
 
 struct first {
     int64_t kept;
-    /* The last one that retention deleted, or -1. Its file is removed only after the checkpoints
-     * were written again. */
+    /* The last segment that retention deleted, or -1. Its file is removed only after the
+     * checkpoints were written again. */
     int64_t deleted;
 };
 
