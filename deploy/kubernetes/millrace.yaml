@@ -55,7 +55,7 @@ data:
     default.replication.factor=3
     min.insync.replicas=2
     num.partitions=6
-  # What differs. The pod millrace-0 is node 1.
+  # The settings that differ between the nodes. The pod millrace-0 is node 1.
   start: |
     set -eua
     domain=millrace-nodes.$NAMESPACE.svc

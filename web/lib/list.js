@@ -1,4 +1,4 @@
-// Long lists. Their filter, order and page stand in the address, so a link shows the same rows.
+// Long lists. Their filter, order and page are in the address, so a link shows the same rows.
 import { useLayoutEffect, useRef } from "../vendor/preact.js";
 import { href, hrefWith, route, useApi, withParams } from "./data.js";
 import { count, counted, html, loaded, muted, nothing, table } from "./view.js";

@@ -1,4 +1,4 @@
-// The first view: is the cluster well, what needs a hand, what happened last.
+// The first view: the cluster's health, its problems, and the latest events.
 import { useApi } from "../lib/data.js";
 import {
   badge,

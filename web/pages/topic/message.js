@@ -27,7 +27,7 @@ function preview(value, format) {
   if (!value) return muted(value === null ? "null" : "empty");
   const decoded = decode(beginning(value), format);
   const text = decoded.text.slice(0, PREVIEW_LENGTH);
-  return /^[{[]/.test(text) ? text.replace(/\s*\n\s*/g, " ") : text; // Indented JSON is one line.
+  return /^[{[]/.test(text) ? text.replace(/\s*\n\s*/g, " ") : text; // JSON gets a single line.
 }
 
 /** @param {string} title @param {Bytes} value @param {number} size @param {string} wanted */

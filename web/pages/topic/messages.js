@@ -1,4 +1,4 @@
-// A topic's messages: the search form and what it finds. The search stands in the address.
+// A topic's messages: the search form and what it finds. The search is in the address.
 import { href, hrefWith, pathOf, prefer, preference, withParams } from "../../lib/data.js";
 import { FORMATS } from "../../lib/decode.js";
 import {

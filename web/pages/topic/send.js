@@ -32,7 +32,7 @@ function encoded(text, encoding) {
 function BytesFields({ label, name, rows, value }) {
   const { text, encoding } = editable(value);
   /**
-   * Typing means that it is not null.
+   * Typing switches the encoding from "null" to "text".
    * @param {Event & {currentTarget: Element}} event
    */
   function typed(event) {
