@@ -1,5 +1,5 @@
-# replication/ and coord/ with the mutants of proto/base/mutant.h in them. Only files that have a
-# mutant, in themselves or in partition_internal.h, are compiled again.
+# replication/ and coord/ with the mutants of proto/base/mutant.h. Only files that have a mutant, or
+# include partition_internal.h (which has one), are compiled again.
 set(PLAIN "$<TARGET_OBJECTS:mr_replication>;$<TARGET_OBJECTS:mr_coord>")
 foreach(source ${REPLICATION_SOURCES} ${COORD_SOURCES})
   file(STRINGS ${source} found REGEX "MUTANT|partition_internal")
@@ -38,8 +38,8 @@ endforeach()
 target_compile_definitions(sim PRIVATE MILLRACE_MUTANTS SIM_TXN=false)
 target_compile_definitions(sim_txn PRIVATE MILLRACE_MUTANTS SIM_TXN=true)
 
-# The quorum: all of coord/ but its sockets and its files, over a loop, disk and network of the
-# simulation's own, which take the places of libuv's and of libraft's.
+# The quorum: all of coord/ except its sockets and its files. The simulation's own loop, disk and
+# network replace those of libuv and libraft.
 mutable_library(sim_quorum_mutable "coord/quorum/(quorum_marker|quorum_check|transport)")
 add_executable(sim_quorum cli.c journal.c quorum/run.c quorum/events.c quorum/loop.c
                quorum/disk.c quorum/raft_io.c quorum/peers.c quorum/members.c quorum/figure8.c
@@ -58,8 +58,8 @@ target_compile_definitions(sim_groups PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_groups PRIVATE sim_mutable mr_proto PkgConfig::PCRE2)
 add_dependencies(sim_groups generated)
 
-# A fixed set of seeds, so that a commit passes or fails by what it changes. Under a sanitizer there
-# are fewer, in the same time. `run` tries seeds that nobody ran before.
+# A fixed set of seeds, so that the result depends only on the commit. Sanitizer builds run fewer
+# seeds in the same time. tests/sim/run tries new seeds.
 if(ASAN OR TSAN)
   set(SIM_SEEDS 60)
 else()
@@ -74,14 +74,14 @@ endforeach()
 add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)
 set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 
-# Seeds that found a fault which few others find. What each shows:
+# Regression seeds: each found a bug that few other seeds find. What each shows:
 #   sim 1797499950043, 1797502297097   a replica that stopped cleanly keeps its place in the ELR
-#   sim 1797502237121                  a move of replicas takes the place of an unfinished one
+#   sim 1797502237121                  a reassignment replaces an unfinished one
 #   sim 1797509775501                  a follower asks for an epoch whose records are deleted
 #   sim_txn 1797510919494              no empty replica is in the ISR
 #   sim_txn 1798140619502              an offline replica keeps other disks from being harmed
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
-#   sim_quorum 100086                  entries come again that a node has only in its snapshot
+#   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
 #   sim_quorum 100187                  a message ends before the commit index
 #   sim_quorum 1797508981292           a refusal comes after the follower has the entries
 #   sim_quorum 1798143568346           no snapshot is made before a cut of the log is confirmed
@@ -105,8 +105,8 @@ if(NIGHTLY)
   set_tests_properties(sim_many_fresh_seeds PROPERTIES LABELS nightly TIMEOUT 3600)
 endif()
 
-# The simulation notices every broken rule: mutant-seed. The seed is tried first; a
-# change of the code may move it, so others are tried then (tests/sim/mutants finds the new ones).
+# The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
+# first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
 function(finds_mutants program)
   foreach(pair ${ARGN})
     string(REPLACE "-" ";" both ${pair})

@@ -1,4 +1,4 @@
-/* The invariants; names in brackets are those of the catalogue of faults. */
+/* The invariants. */
 #include <stdlib.h>
 
 #include "proto/records.h"
@@ -76,9 +76,9 @@ static void copy_free(struct copy *c)
     free(c->epochs);
 }
 
-/* --- What is true for ever --- */
+/* --- Records that were acknowledged or read --- */
 
-/* One record an offset, in all that was acknowledged or read. */
+/* An offset never has two different records, among all that were acknowledged or read. */
 static void learn(struct sim *s, int index, int64_t offset, int64_t id, const char *by)
 {
     struct promises *promises = &s->promises[index];
@@ -96,7 +96,8 @@ void check_acked(struct sim *s, int64_t id, int64_t offset)
     int64_t *at = &s->acked.items[id].offset;
     int index = s->acked.items[id].index;
     struct promises *promises = &s->promises[index];
-    /* Of a producer whose records were all deleted nothing is known: what it repeats is new. */
+    /* The leader forgets a producer whose records were all deleted. Its retry is then appended as a
+     * new record. */
     if (*at >= 0 && *at != offset && MIN(*at, offset) >= promises->delete_offset)
         fail(s, "record %lld acknowledged at %lld and at %lld", (long long)id, (long long)*at,
              (long long)offset);
@@ -137,7 +138,7 @@ void check_read(struct sim *s, const struct replica *r)
 
 /* --- Committed state --- */
 
-/* One leader an epoch. */
+/* Each leader epoch has one leader. */
 void check_leads(struct sim *s, const struct replica *r)
 {
     int32_t leader_epoch = partition_leader_epoch(r->partition);
@@ -162,7 +163,7 @@ static const struct image_partition *partition_in(const struct image *img, int i
     return t != NULL ? image_find_partition(t, index) : NULL;
 }
 
-/* Epochs only grow; the leader is in sync; the ISR is never empty. The last replica in sync
+/* Epochs only grow. The leader is in the ISR, and the ISR is never empty. The last in-sync replica
  * is remembered until there is a leader. */
 static void check_change(struct sim *s, int index, const struct image_partition *old)
 {
@@ -206,8 +207,8 @@ struct replica *leading_replica(struct sim *s, int index)
     return leads && partition_watermark_is_known(r->partition) ? r : NULL;
 }
 
-/* The leader of the committed epoch serves a high watermark that never goes back, and
- * nothing below it is missing. A deleted record does not come back, and no other goes. */
+/* The leader of the committed epoch serves a high watermark that never goes back. Deleted records
+ * do not come back, and the log start offset passes no other records. */
 void check_always(struct sim *s, int index)
 {
     const struct replica *r = leading_replica(s, index);
@@ -233,7 +234,7 @@ void check_always(struct sim *s, int index)
 
 /* --- All replicas --- */
 
-/* Equal records below the smaller high watermark. */
+/* Two replicas have the same records below the smaller of their high watermarks. */
 static void check_equal(struct sim *s, const struct copy *copies, int a, int b)
 {
     const struct copy *x = &copies[a], *y = &copies[b];
@@ -245,7 +246,7 @@ static void check_equal(struct sim *s, const struct copy *copies, int a, int b)
                  (long long)i, (long long)end);
 }
 
-/* Epochs in a log grow. */
+/* Leader epochs in a log never go back. */
 static void check_epochs(struct sim *s, const struct copy *c, int n)
 {
     int32_t last = -1;
@@ -257,7 +258,7 @@ static void check_epochs(struct sim *s, const struct copy *c, int n)
     }
 }
 
-/* Every member of ISR and ELR that runs has all that was acknowledged or read. */
+/* Every running member of the ISR or ELR has all records that were acknowledged or read. */
 static void check_complete(struct sim *s, int index, const struct copy *c, int n)
 {
     const struct image_partition *p = committed_partition(s, index);
@@ -282,7 +283,7 @@ void check_replicas(struct sim *s, int index)
 {
     struct copy copies[NODES_MAX] = {0};
     for (int n = 0; n < s->plan.nodes; n++) {
-        /* Who has a failed log reads nothing any more, and dies with its next turn. */
+        /* A failed log cannot be read. In its next step, the node dies or takes it offline. */
         const struct replica *r = &s->nodes[n].replicas[index];
         if (!s->nodes[n].up || r->offline || log_is_failed(partition_log(r->partition)))
             continue;

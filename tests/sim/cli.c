@@ -31,8 +31,8 @@ static void print_failed(uint64_t seed, const char *failure)
     fflush(stdout);
 }
 
-/* The real code stops the process when its state makes no sense, or dies: that is a finding, too.
- * So is a seed that takes this much of the processor. */
+/* A seed also fails if the real code aborts or crashes, or if it uses this many seconds of CPU
+ * time. */
 #define SEED_S 60
 
 static void aborted(int signal_number)
@@ -43,7 +43,7 @@ static void aborted(int signal_number)
     _exit(mutant_active ? 0 : 1);
 }
 
-/* Of AddressSanitizer, where it is: it reports first. */
+/* Exists only in builds with a sanitizer, which prints its own report first. */
 void __sanitizer_set_death_callback(void (*died)(void)) __attribute__((weak));
 
 static void sanitizer_died(void)
@@ -101,7 +101,7 @@ static int run(uint64_t first, uint64_t count)
     return report(counters, count >= 100) + failed > 0;
 }
 
-/* Until a seed notices the mutant. */
+/* Runs seeds until one finds the mutant. */
 static int hunt(uint64_t try_first, uint64_t first, uint64_t count)
 {
     int64_t counters[COUNTERS_MAX] = {0};
@@ -112,7 +112,7 @@ static int hunt(uint64_t try_first, uint64_t first, uint64_t count)
     return found ? 0 : 1;
 }
 
-/* Seeds that nobody ran before: later runs have larger ones. */
+/* The first seed comes from the current time, so that every run tries new seeds. */
 static uint64_t fresh_seed(void)
 {
     return (uint64_t)time(NULL) * 1000;

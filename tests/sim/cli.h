@@ -9,11 +9,11 @@
 #define COUNTERS_MAX 48
 
 struct simulation {
-    /* What a run counts. Of a hundred seeds and more everything has to happen: a run in which
-     * something never did proves less than it says. The last one is the simulated time. */
+    /* The names of the counters. A run of 100 seeds or more fails if a counter stays 0, because it
+     * did not test that case. One counter is the simulated time. */
     const char *const *names;
     int names_count;
-    /* false: an invariant broke, failure says which. Adds to the counters. */
+    /* Runs a seed and adds to the counters. false: an invariant broke; `failure` says which. */
     bool (*run)(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAILURE_SIZE]);
     void (*print_plan)(uint64_t seed);
 };

@@ -1,5 +1,5 @@
-/* Clients: idempotent producers with acks=all that retry, one with acks=1, and a consumer; and the
- * nodes' producer ids. */
+/* Clients: idempotent producers with acks=all that retry, one producer with acks=1, and a consumer.
+ * Also the nodes' side of handing out producer ids. */
 #include <stdlib.h>
 
 #include "proto/records.h"
@@ -62,7 +62,8 @@ static void producer_reset(struct producer *p)
                            .broken = true};
 }
 
-/* Sequences under way span less than the window: a leader remembers the last five. */
+/* Sequence numbers in flight must fit in the window, because a leader remembers only the last five
+ * batches. */
 static bool may_begin(const struct sim *s, const struct producer *p)
 {
     for (int i = 0; i < s->plan.window; i++)
@@ -81,7 +82,7 @@ static void sending_send(struct sim *s, int i, struct sending *w)
         p->broken = true;
 }
 
-/* Another connection: everything that is under way goes again, in order. */
+/* Opens a new connection and sends all requests in flight again, in order. */
 static void reconnect(struct sim *s, int i)
 {
     struct producer *p = &s->producers[i];
@@ -96,7 +97,7 @@ static void reconnect(struct sim *s, int i)
                 sending_send(s, i, &p->window[k]);
 }
 
-/* Where the high watermark stands still, what comes late may fit. */
+/* In a quiet period the high watermark does not move, so a late message may still match the log. */
 static bool is_quiet(const struct sim *s)
 {
     return !s->healing && s->plan.quiet_ms > 0 && s->now_ms / s->plan.quiet_ms % 2 != 0;
@@ -110,7 +111,7 @@ static void producer_step(struct sim *s, int i)
         return;
     }
     if (!s->healing && rng_below(&s->load, 4000) == 0) {
-        producer_reset(p); /* the fate of what is under way stays unknown */
+        producer_reset(p); /* the outcome of requests in flight stays unknown */
         return;
     }
     for (int k = 0; k < s->plan.window; k++)
@@ -147,7 +148,8 @@ static void produced_take(struct sim *s, const struct message *m)
         if (!w->busy || w->id != m->id)
             continue;
         if (m->err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && is_lowest(p, w)) {
-            /* A later one passed while nothing was known of us, as Kafka allows: begin anew. */
+            /* A later batch was accepted while the leader did not know this producer, as Kafka
+             * allows. The producer starts over. */
             producer_reset(p);
             return;
         }
@@ -159,7 +161,7 @@ static void produced_take(struct sim *s, const struct message *m)
         }
         w->busy = false;
         bool later = w->sequence > p->last_sequence;
-        /* Of a producer whose records were all deleted nothing is known any more. */
+        /* The leader forgets a producer whose records were all deleted. */
         if (later != (m->offset > p->last_offset) &&
             MIN(m->offset, p->last_offset) >= known->delete_offset)
             fail(s, "sequence %d is at %lld, but sequence %d at %lld", w->sequence,
@@ -205,7 +207,7 @@ static void got_producer_id(struct sim *s, const struct message *m)
         p->producer_id = m->offset;
 }
 
-/* --- Turn --- */
+/* --- Steps --- */
 
 void client_init(struct sim *s)
 {
@@ -232,7 +234,7 @@ void client_take(struct sim *s, const struct message *m)
         CHECK(false);
 }
 
-/* With acks=1. */
+/* Sends a record with acks=1. */
 static void produce_loose(struct sim *s)
 {
     int64_t id = LOOSE_ID + s->next_loose++;

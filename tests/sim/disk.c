@@ -13,16 +13,16 @@ struct file {
     bool folder;
     struct buffer now;
     struct buffer synced;
-    bool deaf; /* a sync failed: what is dirty stays so */
+    bool deaf; /* a sync failed: dirty data is not synced any more */
     int users;
 };
 
 struct disk {
     bool full, sync_fails, stopping, stopped;
-    int operations;         /* until it stops */
-    int error, error_after; /* 0: none is to come; and so many operations before it */
+    int operations;         /* operations left until the disk stops */
+    int error, error_after; /* the pending error (0: none); operations left before it */
     bool watched, has_failed;
-    VEC(struct file *) files; /* an index is a descriptor, until nobody has the file open */
+    VEC(struct file *) files; /* the index is the descriptor; not reused while the file is open */
 };
 
 static int find(struct disk *d, const char *path)
@@ -35,7 +35,7 @@ static int find(struct disk *d, const char *path)
     return -1;
 }
 
-/* A place whose file is gone; -1: none. */
+/* Returns a slot whose file is removed and closed, or -1. */
 static int find_free(const struct disk *d)
 {
     for (size_t i = 0; i < d->files.count; i++)
@@ -58,7 +58,7 @@ static int add(struct disk *d, const char *path, bool folder)
     return i;
 }
 
-/* Before every operation. 0 or the error that it fails with. */
+/* Called before every operation. Returns 0, or the error that the operation fails with. */
 static int meet_error(struct disk *d, bool needs_descriptor)
 {
     int err = d->error;
@@ -70,7 +70,7 @@ static int meet_error(struct disk *d, bool needs_descriptor)
     return err;
 }
 
-/* Before every operation that changes something. 0 or -EIO. */
+/* Called before every operation that changes something. Returns 0 or -EIO. */
 static int step(struct disk *d)
 {
     if (d->stopping && d->operations-- <= 0)
@@ -424,7 +424,7 @@ bool disk_is_faulty(const struct disk *d)
     return d->stopped || d->stopping || d->sync_fails || d->full || d->error != 0;
 }
 
-/* Of what was written over zeros, any sectors may have reached the disk, in any order. */
+/* Where data was written over zeros, any subset of its sectors may have reached the disk. */
 static void keep_some_sectors(struct file *f, struct rng *rng)
 {
     enum { SECTOR = 64 };

@@ -1,7 +1,7 @@
 /*
- * A simulated disk: struct fs in memory. What was written but not synced is lost at a crash, except
- * for a random part of the last write (a torn tail). Creations, renames and removals are durable at
- * once. It can be full, fail a sync or any one operation, or stand still in the middle of an event.
+ * A simulated disk: struct fs in memory. A crash loses data that was not synced, except for a
+ * random part of it (a torn write). Creations, renames and removals are durable at once. The disk
+ * can be full, fail a sync or any single operation, or stop in the middle of an event.
  */
 #pragma once
 
@@ -12,28 +12,28 @@ struct disk;
 
 struct disk *disk_new(void);
 void disk_free(struct disk *d);
-/* What is on it now, as on another disk. */
+/* Returns a new disk with the same content. */
 struct disk *disk_copy(const struct disk *d);
-/* A folder is as it was there. */
+/* Restores one folder from `copy`. */
 void disk_put_back(struct disk *d, const struct disk *copy, const char *folder);
 struct fs disk_fs(struct disk *d);
-/* Writes are refused, after a part of one went through. */
+/* On a full disk, a write stores a part of its data and then fails. */
 void disk_set_full(struct disk *d, bool full);
-/* The next sync fails. As the kernel does, later ones succeed, but what was dirty then is lost. */
+/* The next sync fails. As with the kernel, later syncs succeed, but the dirty data is lost. */
 void disk_fail_sync(struct disk *d);
-/* After so many more operations, also those that only read, one fails: with -EIO, or with -EMFILE
- * where it needs a descriptor. */
+/* After this many more operations, reads included, one fails with `err`: -EIO or -EMFILE. -EMFILE
+ * waits for an operation that needs a descriptor. */
 void disk_fail_after(struct disk *d, int operations, int err);
-/* No such failure while somebody who is not the node reads. */
+/* Suspends that failure while the simulation's own checks read the disk. */
 void disk_set_watched(struct disk *d, bool watched);
-/* Did one fail since this was forgotten last? */
+/* Whether an operation failed since the last disk_forget_failure(). */
 bool disk_has_failed(const struct disk *d);
 void disk_forget_failure(struct disk *d);
-/* After so many more operations that change something, nothing changes any more: every one answers
- * -EIO. The caller ends the node's life then. */
+/* After this many more changing operations, the disk stops: every further change returns -EIO. The
+ * caller then crashes the node. */
 void disk_stop_after(struct disk *d, int operations);
 bool disk_stopped(const struct disk *d);
-/* A failed sync is to come, or the disk stands still or is full. */
+/* Whether the disk is full or stopped, or a failure or a stop is pending. */
 bool disk_is_faulty(const struct disk *d);
-/* Power loss; the disk works again. Returns the bytes that were lost. */
+/* Simulates a power loss, after which the disk works again. Returns the number of lost bytes. */
 int64_t disk_crash(struct disk *d, struct rng *rng);

@@ -1,9 +1,9 @@
-/* Replication: what followers ask, what leaders answer. */
+/* Replication: the followers' fetch requests and the leaders' responses. */
 #include "tests/sim/node.h"
 
 #define FETCH_BYTES 2048
 #define FETCH_BYTES_HEALING                                                                        \
-    (8 * FETCH_BYTES) /* who is far behind catches up with quick producers */
+    (8 * FETCH_BYTES) /* lets a lagging follower catch up with fast producers */
 #define FETCH_TIMEOUT_MS 150
 
 void fetch_send(struct sim *s, struct replica *r)
@@ -35,7 +35,7 @@ static void copy_range(struct node *node, const struct file_range *range, struct
     range->release(range->owner);
 }
 
-/* Whether a server's session could leave this fetch out, with no tick to make up for it. */
+/* Whether a broker's fetch session could skip this fetch, with no tick to make up for it. */
 static bool is_idle(const struct replica *r, const struct follower_fetch *fetch)
 {
     struct partition_marks marks = partition_marks(r->partition);
@@ -80,7 +80,7 @@ void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
     post(s, answer);
 }
 
-/* One connection a leader: what was not answered in time is given up, and so is its answer. */
+/* A follower has one connection per leader. It ignores the response to a fetch that timed out. */
 void fetch_take(struct sim *s, struct replica *r, struct message *m)
 {
     if (m->id != r->fetch_id[m->from])
@@ -101,6 +101,6 @@ void fetch_take(struct sim *s, struct replica *r, struct message *m)
         provoke(s, r->node, m->from);
     }
     replica_react(s, r, &fx);
-    if (m->fetched.error_code == ERR_NONE) /* else it was the leader's disk */
+    if (m->fetched.error_code == ERR_NONE) /* otherwise the error is from the leader's disk */
         replica_storage(s, r, err, "what was fetched");
 }

@@ -1,5 +1,4 @@
-/* See folder.h. The linker puts the functions that begin with __wrap_ in the place of threads,
- * pauses and clocks. */
+/* See folder.h. The linker replaces threads, sleeps and clocks with the __wrap_ functions. */
 #include "tests/sim/folder.h"
 
 #include <stdlib.h>
@@ -53,7 +52,7 @@ int __wrap_pthread_join(pthread_t thread, void **result)
     return 0;
 }
 
-/* Whoever waits for threads lets them run. */
+/* The real code sleeps to wait for its threads, so a sleep runs them. */
 int __wrap_nanosleep(const struct timespec *pause, struct timespec *left)
 {
     (void)pause;
@@ -75,7 +74,7 @@ int64_t __wrap_clock_monotonic_ms(void)
     return now_ms;
 }
 
-/* Names of folders that are to be deleted. */
+/* These ids go into the names of folders that are to be deleted. */
 struct uuid __wrap_rng_system_uuid(void)
 {
     struct uuid id = {{0x5e}};
@@ -117,7 +116,7 @@ void folder_free(struct folder *f)
 {
     if (f == NULL)
         return;
-    f->replicas->dirs[0].clean = false; /* or its marker would be written again */
+    f->replicas->dirs[0].clean = false; /* otherwise the clean marker would be written again */
     replicas_close(f->replicas);
     free(f);
 }

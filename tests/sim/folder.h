@@ -1,7 +1,7 @@
 /*
- * A node's log folder: the real start with its checkpoints (loading.c, checkpoints.c) and the real
- * table of replicas, without their threads. A process that dies loses this, and the next one reads
- * the folder from the disk.
+ * A node's log folder. It uses the real startup code with its checkpoints (loading.c,
+ * checkpoints.c) and the real table of replicas, without their threads. This state is lost when the
+ * process dies, and the next process reads the folder from the disk.
  */
 #pragma once
 
@@ -11,14 +11,14 @@ struct folder;
 
 #define FOLDER_PATH "data"
 
-/* Before each run. */
+/* Call this before each run. */
 void folder_init(void);
-/* Open all logs. trust: take the last stop for a clean one, whatever the folder says. NULL: the
- * disk refuses. wall_ms, here and below: the node's wall clock. */
+/* Opens all logs. trust: treat the last stop as clean, whatever the folder says. Returns NULL on a
+ * disk error. Here and below, wall_ms is the node's wall clock. */
 struct folder *folder_open(const struct fs *fs, int32_t node_id, bool trust, int64_t wall_ms);
-/* What is in memory goes, and nothing is written. */
+/* Frees the state in memory, and writes nothing. */
 void folder_free(struct folder *f);
-/* Was the last stop clean? And under which broker epoch; -1: none. */
+/* Whether the last stop was clean, and under which broker epoch (-1: none). */
 bool folder_is_clean(const struct folder *f);
 int64_t folder_clean_epoch(const struct folder *f);
 
@@ -29,20 +29,21 @@ struct folder_replica {
     const struct partition_config *config;
 };
 
-/* Make this replica if there is none. *out: its partition, NULL: it is offline. */
+/* Creates the replica if it does not exist. *out is its partition, or NULL if it is offline. */
 enum error_code folder_get(struct folder *f, const struct folder_replica *which, int64_t wall_ms,
                            struct partition **out);
-/* As folder_get() for one that is offline, before it takes a role: it begins anew where it may. */
+/* Like folder_get(), for an offline replica before it takes a role. The replica starts over with an
+ * empty log if that is allowed. */
 enum error_code folder_retry(struct folder *f, const struct folder_replica *which,
                              const struct partition_state *state, int64_t wall_ms,
                              struct partition **out);
-/* Has a replica that is offline less than was on disk? Then another start does not help. */
+/* Whether an offline replica has lost data that was on disk. Then a restart does not help. */
 bool folder_is_damaged(const struct folder *f, const struct folder_replica *which);
-/* Its log failed: the partition is freed. */
+/* Frees the partition after its log failed. */
 void folder_take_offline(struct folder *f, const struct folder_replica *which);
-/* This node is no replica of it any more. false: the disk refuses. */
+/* Deletes a replica that this node no longer hosts. Returns false on a disk error. */
 bool folder_remove(struct folder *f, const struct folder_replica *which);
 
 void folder_checkpoint(struct folder *f);
-/* The node stops, and all logs are flushed. */
+/* Records a clean stop. All logs must be flushed. */
 void folder_note_clean(struct folder *f, int64_t broker_epoch);

@@ -1,5 +1,5 @@
-/* A group that commits growing offsets, and its coordinator, which lets old ones expire: none is
- * old here, whatever the wall clocks say. */
+/* A group that commits growing offsets, and its coordinator, which expires old offsets. No offset
+ * is old enough to expire here, whatever the wall clocks say. */
 #include "coord/groups/group_classic.h"
 #include "tests/sim/node.h"
 
@@ -22,8 +22,8 @@ void group_step(struct sim *s)
         return;
     if (s->commit_id == 0 && rng_below(&s->load, 20) != 0)
         return;
-    /* Given up: the connection is closed, so what it carried is not read any more. What the
-     * coordinator read before may still happen. */
+    /* The client closes the connection of a commit that timed out, so that request is not read any
+     * more. A commit that the coordinator has already read may still take effect. */
     s->commit_id = (int64_t)++s->order;
     s->commit_offset = MAX(s->commit_offset, s->commit_acked) + (int64_t)rng_below(&s->load, 3);
     s->commit_sent_ms = s->now_ms;
@@ -80,7 +80,7 @@ void group_committed(struct sim *s, const struct message *m)
         s->believed_coordinator = any_node(s);
         return;
     }
-    /* What was acknowledged is in the log. */
+    /* An acknowledged commit must be in the metadata log. */
     if (s->committed.offset < s->commit_offset)
         fail(s, "commit of offset %lld was acknowledged, but the log has %lld",
              (long long)s->commit_offset, (long long)s->committed.offset);

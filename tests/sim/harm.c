@@ -15,7 +15,7 @@
 #define ZEROS_MAX       600
 #define RECOVERY_POINTS "recovery-point-offset-checkpoint"
 
-/* A batch that was on disk. */
+/* The place of a batch that was synced. */
 struct spot {
     int64_t segment;
     int64_t position, size;
@@ -25,13 +25,14 @@ struct victim {
     const struct fs *fs;
     char path[64];
     int64_t recovery_point;
-    int64_t first_offset;  /* as noted with the checkpoints */
-    VEC(int64_t) segments; /* their first offsets */
+    int64_t first_offset;  /* as recorded with the checkpoints */
+    VEC(int64_t) segments; /* base offsets */
     VEC(struct spot) spots;
 };
 
-/* Above it, a start cannot tell what is missing from what was never there: it was not noted yet, or
- * it came after a truncation, and no checkpoint since. */
+/* Returns the offset above which a starting node cannot tell lost data from data that never
+ * existed. Such data was not checkpointed yet, or was written after a truncation with no checkpoint
+ * since. */
 static int64_t recovery_point(const struct victim *v, const char *line)
 {
     char path[96], *text = NULL;
@@ -43,7 +44,7 @@ static int64_t recovery_point(const struct victim *v, const char *line)
     return MIN(noted, truncated_to);
 }
 
-/* What stands behind "\n<topic> <index><ending> " in a checkpoint; NULL: no such line. */
+/* Returns the text after "\n<topic> <index><ending> " in a checkpoint; NULL: no such line. */
 static char *line_of(const struct fs *fs, const char *file, const char *topic, int index,
                      const char *ending)
 {
@@ -106,7 +107,7 @@ static void segment_look(struct victim *v, int64_t segment)
     file_close(v, file);
 }
 
-/* --- Kinds --- */
+/* --- Kinds of damage --- */
 
 static void segment_remove(const struct victim *v, int64_t segment)
 {

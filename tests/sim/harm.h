@@ -1,13 +1,13 @@
-/* What happens to a disk while its node is down: a part of what was on it is lost or damaged. The
- * same as tests/chaos/harm.py does to real nodes. */
+/* Loses or damages a part of a disk while its node is down. tests/chaos/harm.py does the same to
+ * real nodes. */
 #pragma once
 
 #include "proto/base/rng.h"
 #include "replication/log/fs.h"
 
-/* Harm the folder of a partition, below its recovery point, so that the next start can tell.
- * Returns what was done; NULL: there is nothing to lose yet. */
+/* Damages a partition's folder below its recovery point, so that the next start can detect it.
+ * Returns a description of the loss, or NULL if there is nothing to lose yet. */
 const char *harm(const struct fs *fs, const char *topic, int index, struct rng *rng);
-/* Delete the line with the partition's recovery point, as deploy/operations.md says: what is left
- * is served. */
+/* Deletes the line with the partition's recovery point, as deploy/operations.md describes. The node
+ * then serves what is left. */
 void harm_forget_checkpoint(const struct fs *fs, const char *topic, int index);

@@ -1,4 +1,4 @@
-/* What happened last in a seed, line by line, up to the first thing that was wrong. */
+/* The last events of a seed, one per line, up to the first failure. */
 #pragma once
 
 #include <stdarg.h>
@@ -7,11 +7,11 @@
 
 #define FAILURE_SIZE 300
 
-/* Every line goes to the output, too. */
+/* If set, every line is also printed at once. */
 extern bool trace_enabled;
 
 void journal_begin(void);
 void journal_line(int64_t now_ms, const char *fmt, va_list args);
-/* The first failure of a seed says most: it is kept, and ends the journal. */
+/* Keeps only the first failure of a seed, and ends the journal there. */
 void journal_fail(char failure[FAILURE_SIZE], int64_t now_ms, const char *fmt, va_list args);
 void journal_print(void);

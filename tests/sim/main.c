@@ -1,4 +1,4 @@
-/* The simulation of a partition; sim_txn is the same with transactions. See README.md. */
+/* The simulation of replication; sim_txn is the same with transactions. See README.md. */
 #include <stdlib.h>
 
 #include "tests/sim/cli.h"

@@ -1,10 +1,10 @@
-/* The network. A link has a direction. Between a node and the quorum, and inside a node, nothing
- * is lost for good (Raft sends again): it comes later, in order. */
+/* The network. A link has a direction. Entries of the metadata log (Raft sends them again) and
+ * messages inside a node are never lost, only delayed. Entries arrive in order. */
 #include <stdlib.h>
 
 #include "tests/sim/sim.h"
 
-#define SLOW_MS 120 /* at most, for each message and each write to disk */
+#define SLOW_MS 120 /* a slow node's maximum extra delay, for each message and each flush */
 
 struct message *message_new(enum message_kind kind, int from, int to)
 {
@@ -52,8 +52,7 @@ static int64_t delay(struct sim *s, const struct message *m)
     return ms;
 }
 
-/* A producer's requests come in the order in which they were sent, or not at all: one
- * connection. */
+/* A producer has one connection, so its requests arrive in order or not at all. */
 static struct producer *on_connection(struct sim *s, const struct message *m)
 {
     return m->kind == MSG_PRODUCE && m->producer >= 0 ? &s->producers[m->producer] : NULL;
@@ -84,7 +83,7 @@ void post(struct sim *s, struct message *m)
     vec_push(&s->messages, m);
 }
 
-/* Until when the link holds it back; 0: not at all. */
+/* Returns the time until which the link holds the message back; 0: it is not held. */
 static int64_t held_until(const struct sim *s, const struct message *m)
 {
     int64_t until = s->stalled_until[m->from + 2][m->to + 2];

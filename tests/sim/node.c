@@ -1,4 +1,4 @@
-/* A node's shell: what broker/ does around its replicas, without threads. */
+/* A simulated node: what broker/ does around its replicas, without threads. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,12 +16,12 @@ int64_t node_stamp_ms(struct sim *s, int n)
     return stamp_clock_ms(&s->nodes[n].stamps, s->now_ms, node_wall_ms(s, n));
 }
 
-/* --- Life --- */
+/* --- Start and stop --- */
 
 #define CHECKPOINT_MS 250
 
-/* Right, or (in sim_txn) wrong by hours, until it jumps. What was written long ago would be too old
- * at once if it were wrong by years then: that is believed. */
+/* The error of the wall clock at a start: none, or some hours in sim_txn. It is never years,
+ * because a node trusts its clock at the start and would expire stored data at once. */
 static int64_t wall_at_start(struct sim *s)
 {
     static const int64_t hours[] = {0, 0, 3, -3, 30, -30};
@@ -45,13 +45,13 @@ static void folder_close(struct node *node)
     node->folder = NULL;
 }
 
-/* It dies while it starts, or the disk refuses to say what is on it. */
+/* The node died during its start, or could not read its disk. */
 static void start_failed(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
     folder_close(node);
     s->seen.inside++;
-    node->lossy = true; /* if it had stopped cleanly, it no longer says so */
+    node->lossy = true; /* the mark of a clean stop, if there was one, is gone */
     (void)disk_crash(node->disk, &s->faults);
     node->start_ms = s->now_ms + 20;
 }
@@ -70,7 +70,7 @@ void node_start(struct sim *s, int n)
     if (node->folder == NULL && !excused)
         fail(s, "node %d cannot read its log folder", n);
     for (int i = 0; node->folder != NULL && i < s->plan.partitions; i++) {
-        node->replicas[i].hosts = true; /* as far as it knows */
+        node->replicas[i].hosts = true; /* assumed until it has metadata */
         memset(node->replicas[i].fetch_id, 0, sizeof(node->replicas[i].fetch_id));
         replica_open(s, &node->replicas[i]);
     }
@@ -89,19 +89,19 @@ void node_start(struct sim *s, int n)
     quorum_catch_up(s, n);
 }
 
-/* Now and then somebody keeps a copy of the disk of a node that is down… */
+/* Sometimes an operator keeps a copy of the disk of a node that is down. */
 static void image_keep(struct sim *s, struct node *node, bool clean)
 {
     if (rng_below(&s->txn, clean ? 2 : 8) != 0)
         return;
     FOR_EACH (r, node->replicas, PARTITIONS_MAX)
         if (r->before != NULL || r->renewed)
-            return; /* of a good one, that is */
+            return; /* only intact disks are copied */
     disk_free(node->image);
     node->image = disk_copy(node->disk);
 }
 
-/* What was lost of it came with another disk, or is of no interest any more. */
+/* The disk is replaced, so the copies from before its damage are not needed any more. */
 static void harm_forget(struct node *node)
 {
     FOR_EACH (r, node->replicas, PARTITIONS_MAX) {
@@ -110,7 +110,7 @@ static void harm_forget(struct node *node)
     }
 }
 
-/* …and puts it in the place of one that is lost, or of a good one. */
+/* Sometimes the operator restores that copy, in place of a lost disk or of a good one. */
 static bool image_restore(struct sim *s, struct node *node)
 {
     if (node->image == NULL || rng_below(&s->txn, 2) == 0)
@@ -124,8 +124,8 @@ static bool image_restore(struct sim *s, struct node *node)
     return true;
 }
 
-/* No other replica of this partition is harmed: one of them has all that was acknowledged, or this
- * one is put back in the end. */
+/* Only one replica of a partition is damaged at a time. Either another replica has all acknowledged
+ * records, or this one is restored in the end. */
 static bool may_harm(const struct sim *s, int n, int index)
 {
     for (int i = 0; i < s->plan.nodes; i++)
@@ -135,7 +135,7 @@ static bool may_harm(const struct sim *s, int n, int index)
     return !lossy || may_lose(s, n);
 }
 
-/* It is down, and its disk loses a part of one partition. */
+/* While the node is down, its disk may lose a part of one partition. */
 static void harm_step(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
@@ -166,7 +166,7 @@ void node_put_back(struct sim *s, struct replica *r)
     node_crash(s, r->node, false);
     s->seen.put_back++;
     trace(s, "node %d gets back what its disk lost of partition %d", r->node, r->index);
-    if (r->before == NULL) { /* it began anew, and its checkpoint tells of the log before */
+    if (r->before == NULL) { /* it started over, but its checkpoint describes the old log */
         harm_forget_checkpoint(&node->fs, TOPIC, r->index);
         return;
     }
@@ -176,7 +176,7 @@ void node_put_back(struct sim *s, struct replica *r)
     r->before = NULL;
 }
 
-/* What is in memory goes. */
+/* Drops the node's state in memory. */
 static void node_forget(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
@@ -233,7 +233,7 @@ void node_crash(struct sim *s, int n, bool wipe)
     node->new_disk = true;
 }
 
-/* Everything flushed, the marker written. */
+/* A clean stop: flushes all logs and writes the clean shutdown marker. */
 static void node_stop(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
@@ -248,7 +248,7 @@ static void node_stop(struct sim *s, int n)
     folder_note_clean(node->folder, node->stop_epoch);
     node_forget(s, n);
     s->seen.clean_stops++;
-    (void)disk_crash(node->disk, &s->faults); /* what it said is durable is so */
+    (void)disk_crash(node->disk, &s->faults); /* only synced data survives */
     if (s->plan.every_ms[FAULT_WIPE] > 0 && may_crash(s, n) && image_restore(s, node)) {
         harm_forget(node);
         node->lossy = true;
@@ -336,7 +336,7 @@ static void welcome_take(struct sim *s, int n, const struct message *m)
         node->stop_by_ms = s->now_ms;
 }
 
-/* --- Turn --- */
+/* --- Steps --- */
 
 static void take(struct sim *s, int n, struct message *m)
 {
@@ -390,7 +390,8 @@ static void take(struct sim *s, int n, struct message *m)
     }
 }
 
-/* Its disk stood still in the middle: it died there, and what it did afterwards did not happen. */
+/* If the disk stopped in the middle of an event, the node died at that point. The messages that it
+ * posted during the event are not sent. */
 static void die_inside(struct sim *s, int n, uint64_t order)
 {
     if (!s->nodes[n].up || !disk_stopped(s->nodes[n].disk))
@@ -416,13 +417,14 @@ static void node_down_step(struct sim *s, int n)
         return;
     if (!s->healing && s->plan.every_ms[FAULT_CRASH_INSIDE] > 0 && may_crash(s, n) &&
         rng_below(&s->faults, 5) == 0) {
-        node->lossy = true; /* though it had stopped cleanly */
+        node->lossy = true; /* even if its last stop was clean */
         disk_stop_after(node->disk, (int)rng_below(&s->faults, 12));
     }
     node_start(s, n);
 }
 
-/* Who never heard of its registration cannot name it when it stops: that is as good as a crash. */
+/* A node that never learned its broker epoch cannot record it when it stops. Such a stop counts as
+ * a crash. */
 static bool may_stop(struct sim *s, int n)
 {
     const struct image_broker *b = image_find_broker(s->img, n);

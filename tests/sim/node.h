@@ -1,30 +1,30 @@
 /*
- * What the files of a node's shell have of each other:
+ * Declarations shared by the files that simulate a node:
  *
- *   node.c     the process: disk, start and end, registration, its messages
+ *   node.c     the process: disk, start and stop, registration, messages
  *   replica.c  a replica: log, role, flush      fetch.c    replication
  *   produce.c  a leader's appends               submit.c   commands for the metadata log
- *   folder.c  its log folder: the start, checkpoints, the table of replicas
- *   group.c, txn/coordinator.c, txn/leader.c: what it does for groups and transactions
+ *   folder.c   the log folder: startup, checkpoints, the table of replicas
+ *   group.c, txn/coordinator.c, txn/leader.c: the node's part in groups and transactions
  */
 #pragma once
 
 #include "tests/sim/sim.h"
 
-#define WALL_MS (INT64_C(20000) * 24 * 3600 * 1000) /* the day of the simulation */
+#define WALL_MS (INT64_C(20000) * 24 * 3600 * 1000) /* the wall clock when the simulation begins */
 
 /* node.c */
 int64_t node_wall_ms(const struct sim *s, int n);
-/* The time that it writes into the metadata. */
+/* The timestamp that the node writes into the metadata. */
 int64_t node_stamp_ms(struct sim *s, int n);
 
-/* What the disk lost of this replica is back, as it was. */
+/* Crashes the node and restores what its disk lost of this replica. */
 void node_put_back(struct sim *s, struct replica *r);
 
 /* replica.c */
-/* Its log as it is on the disk, in a replica without role; or it is offline. */
+/* Opens the replica's log. Afterwards the replica has no role yet, or is offline. */
 void replica_open(struct sim *s, struct replica *r);
-/* Everything is flushed and noted. */
+/* Flushes the log and writes its checkpoint. */
 enum error_code replica_close(const struct sim *s, struct replica *r);
 /* The flush that is under way; NULL: none. */
 struct message *replica_flush(const struct sim *s, const struct replica *r);
@@ -33,7 +33,7 @@ void replica_react(struct sim *s, struct replica *r, const struct partition_effe
 void replica_storage(struct sim *s, struct replica *r, enum error_code err, const char *doing);
 void replica_flushed(struct sim *s, struct replica *r, struct message *m);
 void replica_step(struct sim *s, struct replica *r);
-/* The files of segments that retention deleted before the checkpoints were written. */
+/* Removes the files of segments that retention deleted before the checkpoints were written. */
 void replica_remove_deleted(struct sim *s, struct replica *r);
 
 /* fetch.c */
@@ -41,7 +41,7 @@ void fetch_send(struct sim *s, struct replica *r);
 void fetch_serve(struct sim *s, struct replica *r, const struct message *m);
 void fetch_take(struct sim *s, struct replica *r, struct message *m);
 
-/* produce.c: who waits for what was appended is answered when it is replicated, or cannot be. */
+/* produce.c: answers waiting requests once their records are replicated, or cannot be. */
 void produce_check(struct sim *s, struct replica *r);
 
 /* submit.c */

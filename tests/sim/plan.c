@@ -1,13 +1,13 @@
-/* What a seed is like. Every seed leaves some faults out and draws the rates of the others (swarm
- * testing): a fault that never stops hides what needs a quiet moment. */
+/* The parameters of a seed. Every seed leaves some faults out and draws the rates of the others
+ * (swarm testing), because a constant fault hides bugs that need a quiet moment. */
 #include <stdio.h>
 
 #include "tests/sim/sim.h"
 
 static const struct {
     const char *name;
-    int often_ms, seldom_ms; /* range of the mean time between two */
-    int percent;             /* of the seeds that have it */
+    int often_ms, seldom_ms; /* range of plan.every_ms */
+    int percent;             /* share of the seeds that have this fault */
 } faults[FAULT_KINDS] = {
     [FAULT_CRASH] = {"crash", 300, 2500, 70},
     [FAULT_CRASH_INSIDE] = {"crash_inside", 300, 2500, 60},
@@ -40,9 +40,10 @@ static bool percent(struct rng *r, int chance)
     return (int)rng_below(r, 100) < chance;
 }
 
-/* Where replicas lose what they had, what is promised is to survive min.insync.replicas - 1
- * restarts that were not clean, until that replica is in sync again: no faults that strike several
- * nodes, and no full disks, which end a process that has to truncate whoever else is away. */
+/* Where replicas can lose data, the guarantee covers only min.insync.replicas - 1 unclean restarts
+ * until those replicas are in sync again. So such seeds have no faults that hit several nodes. They
+ * have no full or failing disks either: a full disk ends a process that has to truncate, even while
+ * another node is down. */
 static void settle(struct plan *p)
 {
     bool lossy = p->write_caching || p->every_ms[FAULT_WIPE] > 0;
@@ -72,7 +73,8 @@ void plan_draw(struct plan *p, uint64_t seed, bool txns)
         if (percent(&r, faults[i].percent))
             p->every_ms[i] = between(&r, faults[i].often_ms, faults[i].seldom_ms);
     }
-    /* Who is out of the ISR for the time of one flush comes and goes for ever. */
+    /* If one flush were enough to drop out of the ISR, a follower would leave and rejoin
+     * forever. */
     p->lag_ms = MAX(p->lag_ms, 3 * p->flush_ms);
     p->txns = txns;
     p->partitions = percent(&r, txns ? 20 : 60) ? 1 : between(&r, 2, PARTITIONS_MAX);

@@ -1,8 +1,8 @@
 /*
- * The metadata log: batches of commands get one order, are applied to the state machine, and reach
- * every node with its results, each at its own pace. Beside it the active controller. Which node
- * that is on does not matter here: a new one begins without memory, and what the old one was told
- * but had not committed may be lost.
+ * The metadata log and the active controller. Batches of commands are put in one order and applied
+ * to the state machine. Each node receives the entries and their results at its own pace. It does
+ * not matter here on which node the controller runs. A new controller starts without state, and
+ * commands that the old one had not committed may be lost.
  */
 #include <stdlib.h>
 
@@ -53,7 +53,7 @@ static void encode_one(struct buffer *out, int32_t node_id, int64_t incarnation,
     command_batch_encode(out, &batch);
 }
 
-/* Takes the commands. */
+/* Takes ownership of the commands. */
 static void propose_effects(struct sim *s, struct controller_effects *fx)
 {
     for (size_t i = 0; i < fx->commands.count; i++) {

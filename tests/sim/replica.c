@@ -1,4 +1,4 @@
-/* A replica's shell: its log, its role, what it proposes, flushes and deletes. */
+/* A simulated replica: its log, its role, ISR proposals, flushes and deletions. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -6,10 +6,10 @@
 #include "coord/image/topic_config.h"
 #include "tests/sim/node.h"
 
-#define REPORT_MS   300  /* between two reports of one replica */
-#define RETRY_MS    100  /* between two tries to open a log */
-#define RESTART_MS  500  /* of a node, so long after its start */
-#define PUT_BACK_MS 2000 /* after the last fault */
+#define REPORT_MS   300  /* between two reports of the same replica */
+#define RETRY_MS    100  /* between two attempts to open a log */
+#define RESTART_MS  500  /* uptime after which a node with an offline replica is restarted */
+#define PUT_BACK_MS 2000 /* lost data is restored this long after the faults end */
 #define DAY_MS      (INT64_C(24) * 3600 * 1000)
 
 static void propose(struct sim *s, int n, const struct isr_proposal *isr)
@@ -35,7 +35,7 @@ static void propose(struct sim *s, int n, const struct isr_proposal *isr)
 static void flush_start(struct sim *s, struct replica *r)
 {
     const struct node *node = &s->nodes[r->node];
-    bool ends = node->stopping && s->now_ms >= node->stop_by_ms; /* it flushes all when it closes */
+    bool ends = node->stopping && s->now_ms >= node->stop_by_ms; /* a stop flushes everything */
     if (r->flushing || ends)
         return;
     struct message *m = message_new(MSG_FLUSH, r->node, r->node);
@@ -58,8 +58,8 @@ void replica_react(struct sim *s, struct replica *r, const struct partition_effe
         propose(s, r->node, &fx->proposal);
 }
 
-/* This ends the process, as where the disk has the metadata, too; or the replica is offline until
- * the process ends. */
+/* A failed log either ends the process, as it does when the same disk holds the metadata, or takes
+ * the replica offline until the process ends. */
 static void log_failed(struct sim *s, struct replica *r)
 {
     struct node *node = &s->nodes[r->node];
@@ -75,7 +75,7 @@ static void log_failed(struct sim *s, struct replica *r)
     trace(s, "node %d: partition %d is offline", r->node, r->index);
 }
 
-/* An error of the disk that was not asked for. */
+/* Handles a storage error. The seed fails if no injected fault explains it. */
 void replica_storage(struct sim *s, struct replica *r, enum error_code err, const char *doing)
 {
     struct node *node = &s->nodes[r->node];
@@ -128,7 +128,7 @@ static struct partition_config config_of(const struct sim *s, const struct image
     c.log.segment_bytes = 1024;
     c.log.fill_after_flushes = s->seed % 4 == 0 ? 3 : 0;
     c.log.file_delete_delay_ms = 200;
-    /* Time stamps are the records' numbers, so they seem to be of 1970. */
+    /* Timestamps are the records' numbers, so the records seem to be from 1970. */
     c.log.segment_ms = c.log.retention_ms = WALL_MS + 100 * DAY_MS;
     if (topic != NULL)
         c.min_insync_replicas =
@@ -141,8 +141,8 @@ static struct folder_replica place_of(const struct replica *r, const struct part
     return (struct folder_replica){SLICE(TOPIC), {{9}}, r->index, c};
 }
 
-/* What folder.c answered. Only a disk that lost something, or returned an error, keeps a replica
- * from its log. */
+/* Takes the result of opening a log. Opening may only fail if the disk lost data or returned an
+ * error. */
 static void take_partition(struct sim *s, struct replica *r, enum error_code err)
 {
     const struct node *node = &s->nodes[r->node];
@@ -174,7 +174,7 @@ void replica_open(struct sim *s, struct replica *r)
     node->lossy = node->lossy || r->offline;
 }
 
-/* It is offline, and gets a role. */
+/* Tries to open an offline replica before it gets a role. */
 static void open_again(struct sim *s, struct replica *r, const struct partition_config *config,
                        const struct partition_state *state)
 {
@@ -183,7 +183,7 @@ static void open_again(struct sim *s, struct replica *r, const struct partition_
     enum error_code err =
         folder_retry(node->folder, &place, state, node_wall_ms(s, r->node), &r->partition);
     r->tried_ms = s->now_ms;
-    /* Its folder may be aside, and the new one not made. */
+    /* After a disk error, the old folder may be set aside while the new one is missing. */
     r->renewed =
         r->renewed || node->full || disk_stopped(node->disk) || disk_has_failed(node->disk);
     if (r->partition == NULL)
@@ -277,7 +277,7 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
     replica_storage(s, r, err, "a role");
 }
 
-/* The partition went elsewhere: its log is deleted. It may come back, and begins anew. */
+/* Deletes the log of a partition that moved away. If it moves back, it starts with an empty log. */
 static void leave(struct sim *s, struct replica *r)
 {
     struct node *node = &s->nodes[r->node];
@@ -300,7 +300,7 @@ static void leave(struct sim *s, struct replica *r)
     replica_apply(s, r, node->wired);
 }
 
-/* --- Turn --- */
+/* --- Steps --- */
 
 static void tick(struct sim *s, struct replica *r)
 {
@@ -337,7 +337,7 @@ static const struct image_partition *wired_partition(const struct node *node, in
     return topic ? image_find_partition(topic, index) : NULL;
 }
 
-/* The controller is told that it is offline, or that it is back. */
+/* Tells the controller that the replica is offline, or that it is back. */
 static void report(struct sim *s, struct replica *r)
 {
     const struct node *node = &s->nodes[r->node];
@@ -359,8 +359,8 @@ static void report(struct sim *s, struct replica *r)
     node_submit(s, r->node, COMMAND_REPLICA_FAILED, &command);
 }
 
-/* Once there are no more faults, the node is started again; and where no replica can lead, the
- * operator finds what the disk lost. */
+/* After the faults end, the node of an offline replica is restarted. If the replica is damaged and
+ * no replica can lead, the operator restores what the disk lost. */
 static void offline_heal(struct sim *s, struct replica *r)
 {
     const struct image_partition *p = committed_partition(s, r->index);
@@ -387,7 +387,7 @@ static void offline_step(struct sim *s, struct replica *r)
         offline_heal(s, r);
 }
 
-/* It has again what its disk lost. */
+/* A damaged replica that is in the ISR again has all its data, so the saved copy is dropped. */
 static void harm_step(struct sim *s, struct replica *r)
 {
     const struct image_partition *p = committed_partition(s, r->index);
@@ -404,7 +404,7 @@ void replica_step(struct sim *s, struct replica *r)
 {
     struct node *node = &s->nodes[r->node];
     if (!r->offline && log_is_failed(partition_log(r->partition)) && !disk_stopped(node->disk))
-        log_failed(s, r); /* perhaps by an operation whose error nobody looks at */
+        log_failed(s, r); /* an operation whose error is ignored may have failed it */
     if (!node->up)
         return;
     if (r->leaving && !r->flushing) {

@@ -1,4 +1,4 @@
-/* Faults, and the turn of the clock. */
+/* Injects faults and advances the simulated time. */
 #include "tests/sim/sim.h"
 
 #include <errno.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEALTHY_MS      700 /* so long all is well, then the run is over */
+#define HEALTHY_MS      700 /* the run ends once the cluster was healthy for this long */
 #define AFTER_FAULTS_MS 1200
 
 void fail(struct sim *s, const char *fmt, ...)
@@ -58,7 +58,7 @@ static void crash_step(struct sim *s)
         node_crash(s, n, false);
     n = any_node(s);
     if (due(s, FAULT_CRASH_INSIDE) && s->nodes[n].up && may_crash(s, n)) {
-        s->nodes[n].lossy = true; /* from now on it is not another one's turn */
+        s->nodes[n].lossy = true; /* from now on no other node may lose data */
         disk_stop_after(s->nodes[n].disk, (int)rng_below(&s->faults, 12));
     }
     n = any_node(s);
@@ -76,7 +76,7 @@ static void crash_step(struct sim *s)
     }
 }
 
-/* By hours, days or years, to and fro. */
+/* A wall clock jumps forward or back, by hours, days or years. */
 static void clock_step(struct sim *s)
 {
     static const int64_t hours[] = {3, 30, 10 * 365 * 24};
@@ -171,7 +171,7 @@ static void reassign(struct sim *s, int index, const int32_t ids[REPLICAS])
     quorum_command(s, &move);
 }
 
-/* The replicas in another order, and an election of the preferred one. */
+/* Reorders the replicas, and elects the preferred leader. */
 static void operator_elect(struct sim *s)
 {
     int index = any_partition(s);
@@ -181,7 +181,7 @@ static void operator_elect(struct sim *s)
     struct elect_leaders elect = {.partitions = &which, .partitions_count = 1};
     int32_t ids[REPLICAS];
     int k = (int)rng_below(&s->faults, REPLICAS);
-    memcpy(ids, p->replicas, sizeof(ids)); /* where it moves to, if it moves */
+    memcpy(ids, p->replicas, sizeof(ids)); /* the target replicas, if a move is under way */
     ids[0] = p->replicas[k];
     ids[k] = p->replicas[0];
     reassign(s, index, ids);
@@ -189,7 +189,7 @@ static void operator_elect(struct sim *s)
     quorum_command(s, &command);
 }
 
-/* One node is drained, and another takes its replica, in any place. */
+/* Drains one node. Another node takes its replica, at a random position in the list. */
 static void operator_move(struct sim *s)
 {
     int32_t ids[REPLICAS];
@@ -217,7 +217,7 @@ void operator_undo(struct sim *s, const struct replica *r)
     ids[k] = r->node;
     trace(s, "partition %d moves back to %d,%d,%d", r->index, ids[0], ids[1], ids[2]);
     reassign(s, r->index, ids);
-    /* The last fetch of the old replica may come when there is a new one. */
+    /* The last fetch of the old replica may arrive after the new replica exists. */
     if (s->plan.every_ms[FAULT_STALL] > 0 && p->leader >= 0)
         stall(s, r->node, p->leader, s->now_ms + 30 + (int64_t)rng_below(&s->faults, 200));
 }
@@ -242,7 +242,7 @@ static void operator_delete(struct sim *s)
     int64_t start = log_start_offset(partition_log(r->partition)), now_start;
     int64_t watermark = partition_high_watermark(r->partition);
     int64_t offset = start + (int64_t)rng_below(&s->faults, (uint64_t)(watermark - start) + 1);
-    promises->delete_offset = MAX(promises->delete_offset, offset); /* an error leaves it open */
+    promises->delete_offset = MAX(promises->delete_offset, offset); /* even if the deletion fails */
     if (partition_delete_records(r->partition, offset, &now_start) == ERR_NONE) {
         s->seen.deletes++;
         trace(s, "partition %d: records below %lld are deleted", index, (long long)offset);
@@ -285,7 +285,7 @@ static void provoked_crash(struct sim *s, int victim, int other, bool wipe, int6
         stall(s, victim, other, until_ms);
 }
 
-/* One of the faults that this seed has, on one of the two, seldom on a third. */
+/* Injects one of this seed's faults on one of the two nodes, or sometimes on a random node. */
 static void provoked_fault(struct sim *s, int n, int other)
 {
     bool swap = rng_below(&s->faults, 3) == 0;
@@ -332,11 +332,11 @@ static void heal(struct sim *s)
     trace(s, "faults end");
 }
 
-/* --- Turn --- */
+/* --- Steps --- */
 
-/* In sync again: it has what it lost. Or its replica went elsewhere, and others have what it
- * lost. A replica that is offline has not, though it is in the ISR until the controller hears of
- * it. */
+/* Whether a replica's loss is repaired: it is in the ISR again, or it moved away and other replicas
+ * have the data. An offline replica is not repaired, although it stays in the ISR until the
+ * controller learns of it. */
 static bool is_whole(const struct image_partition *p, const struct replica *r)
 {
     int n = r->node;
@@ -351,7 +351,7 @@ static bool is_whole(const struct image_partition *p, const struct replica *r)
     return !replica && p->isr_count >= 2;
 }
 
-/* Whole in all partitions, under its new registration. */
+/* A node stops being lossy once all its replicas are repaired under its new registration. */
 static void lossy_step(struct sim *s)
 {
     for (int n = 0; committed_topic(s) != NULL && n < s->plan.nodes; n++) {

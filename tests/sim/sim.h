@@ -1,18 +1,18 @@
 /*
- * A cluster in one thread, from a seed: the real partition, ISR and log code and the real
- * controller and metadata state machine, over a simulated disk, network, clock and quorum.
+ * A cluster in one thread, driven by a seed. The real partition, ISR and log code, controller and
+ * metadata state machine run over a simulated disk, network, clock and quorum.
  *
- *   plan.c    what this seed is like: sizes, time-outs, which faults and how often
+ *   plan.c    the seed's parameters: sizes, timeouts, which faults happen and how often
  *   net.c     messages: lost, late, stalled and cut links
  *   quorum.c  the metadata log: one order of commands; every node applies it at its own pace
- *   node.c    a node's shell; node.h says which other files are part of it
+ *   node.c    a simulated node; node.h lists its other files
  *   harm.c    what disks lose while their nodes are down
  *   client.c  producers, a consumer; group.c: a group that commits offsets
  *   txn/      transactions, in sim_txn
  *   check.c   the invariants
- *   sim.c     faults, and the turn of the clock
+ *   sim.c     faults, and the main loop
  *
- * The seed is the whole input: no other randomness, no time, no addresses.
+ * The seed is the whole input: nothing depends on other randomness, real time or memory addresses.
  */
 #pragma once
 
@@ -40,50 +40,52 @@
 #define END_MS          30000
 #define TOPIC           "t"
 #define GROUP           "g"
-#define LOOSE_ID        1000000000 /* time stamps of acks=1 records begin here */
-#define TXN_RECORD_ID   2000000000 /* of those in transactions */
-#define MARKER_ID       3000000000 /* of markers */
+#define LOOSE_ID        1000000000 /* timestamps of acks=1 records begin here */
+#define TXN_RECORD_ID   2000000000 /* the same for transactional records */
+#define MARKER_ID       3000000000 /* the same for markers */
 #define RESULTS_MAX     16
 #define LEADER_EPOCHS   8192
 
 enum fault {
-    FAULT_CRASH,        /* a node, between two events */
-    FAULT_CRASH_INSIDE, /* a node, in the middle of an event: after some operations on its disk */
-    FAULT_POWER,        /* all nodes */
+    FAULT_CRASH,        /* a node crashes between two events */
+    FAULT_CRASH_INSIDE, /* a node crashes in the middle of an event, after some disk operations */
+    FAULT_POWER,        /* all nodes crash */
     FAULT_WIPE,         /* a node comes back with an empty disk */
-    FAULT_PAUSE,        /* a node */
+    FAULT_PAUSE,        /* a node pauses */
     FAULT_STOP,         /* a clean stop */
-    FAULT_CUT,          /* a link, one way or both: messages are lost */
-    FAULT_STALL,        /* a link, one way: messages wait, then all come */
-    FAULT_FULL,         /* a disk */
+    FAULT_CUT,          /* a link loses its messages, in one or both directions */
+    FAULT_STALL,        /* a link holds its messages in one direction, then delivers them all */
+    FAULT_FULL,         /* a disk is full */
     FAULT_SYNC,         /* a sync fails */
     FAULT_ERROR,        /* any one operation of a disk fails */
-    FAULT_HARM,         /* a disk loses a part of what was synced, while its node is down */
-    FAULT_CONTROLLER,   /* the active controller is replaced; what it was told may be lost */
-    FAULT_SLOW,         /* a node: its disk and its links */
-    FAULT_MOVE,         /* the partition goes to other nodes: one is drained, one is new */
-    FAULT_ELECT,        /* another preferred leader, and an election */
+    FAULT_HARM,         /* a disk loses a part of its synced data while its node is down */
+    FAULT_CONTROLLER,   /* the active controller is replaced; uncommitted commands may be lost */
+    FAULT_SLOW,         /* a node's disk and links are slow */
+    FAULT_MOVE,         /* a partition moves: one node is drained, another gets its replica */
+    FAULT_ELECT,        /* the preferred leader changes, and is elected */
     FAULT_MIN_ISR,      /* min.insync.replicas changes */
     FAULT_DELETE,       /* records are deleted */
-    FAULT_CLOCK,        /* a node's wall clock jumps; it is put right when the node starts anew */
+    FAULT_CLOCK,        /* a node's wall clock jumps; a restart resets it */
     FAULT_KINDS
 };
 
-/* What a seed is like; see plan.c. */
+/* The parameters of a seed; see plan.c. */
 struct plan {
     int nodes;
     int partitions;
     int min_isr;
     int window;         /* requests in flight of a producer */
-    int quiet_ms;       /* so long nobody produces, then so long all do; 0: all the time */
-    bool write_caching; /* a crash loses what was acknowledged there: one node at a time, then */
+    int quiet_ms;       /* producers pause and run in turns of this length; 0: they never pause */
+    bool write_caching; /* a crash loses acknowledged data, so only one node crashes at a time */
     int64_t session_ms, lag_ms, flush_ms;
     int loss_percent, late_percent, late_ms;
-    int provoke_percent;       /* of the moments that matter: a fault right then */
-    int every_ms[FAULT_KINDS]; /* mean time between two; 0: never */
+    int provoke_percent; /* chance of a fault at a critical moment; see provoke() */
+    /* The mean time between two faults; 0: never. For FAULT_HARM it is no time: one in this many
+     * crashes or stops damages the disk. */
+    int every_ms[FAULT_KINDS];
     bool txns;
     int32_t txn_timeout_ms;
-    int16_t txn_epoch; /* that producers begin with; 0: they are new */
+    int16_t txn_epoch; /* the producers' first epoch; 0: they are new */
 };
 
 enum message_kind {
@@ -100,7 +102,7 @@ enum message_kind {
     MSG_COMMIT,
     MSG_COMMITTED,
     MSG_PRODUCER_ID,
-    MSG_TXN_ASK, /* a client begins under a transactional id, or ends a transaction */
+    MSG_TXN_ASK, /* a client inits its producer, commits offsets or ends a transaction */
     MSG_TXN_TOLD,
     MSG_TXN_PRODUCE,
     MSG_TXN_PRODUCED,
@@ -124,7 +126,7 @@ struct committed {
 };
 
 struct batch_results {
-    int64_t sequence; /* -1: of another node */
+    int64_t sequence; /* -1: the batch is another node's */
     int count;
     enum error_code codes[RESULTS_MAX];
     int64_t values[RESULTS_MAX];
@@ -136,7 +138,7 @@ struct message {
     uint64_t order;
     enum message_kind kind;
     int from, to;        /* node, CONTROLLER, CLIENT */
-    int64_t incarnation; /* of the receiving node: dropped when that is gone */
+    int64_t incarnation; /* of the receiving node; the message is dropped if that one is gone */
     int64_t from_incarnation;
     int64_t id;
     int index; /* of the partition */
@@ -151,7 +153,7 @@ struct message {
     struct controller_hello hello;
     struct image_endpoint endpoint;
     struct controller_answer answer;
-    struct image *img; /* counted */
+    struct image *img; /* holds a reference */
     struct batch_results results;
     struct txn_request txn;
     int64_t taken_ms[RESULTS_MAX]; /* when the node took each command of a batch */
@@ -178,21 +180,21 @@ struct parked {
     int64_t id;
     int producer;
     enum message_kind answer;
-    int to; /* who waits */
+    int to; /* the endpoint that waits */
 };
 
 /* What a node has of a partition. */
 struct replica {
     int node, index;
-    bool hosts, leaving; /* has a replica; which is no longer its own */
+    bool hosts, leaving; /* the node hosts this replica; the replica has moved away */
     struct partition *partition;
     bool flushing;
-    bool settled;    /* a server would give it no more ticks */
-    bool offline;    /* its log failed, or could not be opened, and the process lives on */
-    int64_t told_ms; /* when it last reported that, or that it is back */
+    bool settled;    /* a broker would give it no more ticks */
+    bool offline;    /* its log failed or could not be opened, and the process still runs */
+    int64_t told_ms; /* when it last reported that it is offline or back */
     int64_t tried_ms;
-    bool renewed;        /* it was deleted or began anew, and no checkpoint says so yet */
-    struct disk *before; /* as its disk was before it was harmed; NULL: it has all that it should */
+    bool renewed;        /* it was deleted or started over, and no checkpoint records that yet */
+    struct disk *before; /* a copy of the disk from before the damage; NULL: not damaged */
     VEC(struct parked) parked;
     int64_t fetch_id[NODES_MAX], fetch_sent_ms[NODES_MAX]; /* by leader; 0: none under way */
 };
@@ -203,27 +205,27 @@ struct node {
     int64_t resume_ms, start_ms, up_ms, full_until_ms, stop_by_ms;
     int64_t incarnation;
     int64_t broker_epoch; /* -1: not registered */
-    int64_t former_epoch; /* of an incarnation before */
+    int64_t former_epoch; /* the broker epoch of an earlier incarnation */
     struct disk *disk;
     struct fs fs;
-    struct folder *folder; /* NULL: it is down */
+    struct folder *folder; /* NULL: the node is down */
     struct replica replicas[PARTITIONS_MAX];
     int64_t hello_ms;
-    bool lossy;    /* came back without what it had; until it is in sync again */
-    bool new_disk; /* it began with an empty one */
+    bool lossy;    /* it may have lost data, and is not in sync again yet */
+    bool new_disk; /* it started with an empty disk */
     int64_t wall_ahead_ms;
     struct age_clock age, stamps;
-    int64_t clean_epoch; /* what its data folder said at this start; -1: nothing */
-    int64_t stop_epoch;  /* what it will say at the next one, if it stops cleanly */
+    int64_t clean_epoch; /* broker epoch of the clean stop found at this start; -1: none */
+    int64_t stop_epoch;  /* broker epoch that it will record if it stops cleanly */
     struct disk *image;  /* a copy of its disk, made when it was down; NULL: none */
     /* quorum */
     VEC(struct queued) queue;
-    int batch_count; /* so many of the queue are under way; 0: none */
+    int batch_count; /* commands at the head of the queue that are in flight; 0: none */
     int64_t sequence, batch_sent_ms;
     int64_t applied_index;
-    struct image *applied; /* by its quorum */
-    struct image *wired;   /* by its partitions; NULL: none with its registration yet */
-    int64_t entry_at_ms;   /* of the last entry that is on its way */
+    struct image *applied; /* the image that its quorum has applied */
+    struct image *wired;   /* the image that its partitions use; NULL: not registered yet */
+    int64_t entry_at_ms;   /* arrival time of the last entry sent to it */
     int64_t next_producer_id, producer_ids_end;
     /* as coordinator */
     struct txn_view txns[TXN_IDS];
@@ -244,12 +246,12 @@ struct producer {
     int64_t asked_ms;
     int32_t next_sequence;
     struct sending window[WINDOW_MAX];
-    int leader;          /* whom its connection is to */
+    int leader;          /* the node that it is connected to */
     int64_t incarnation; /* of that node */
     bool broken;
-    int64_t retry_ms;      /* when to try another one */
-    int64_t arrival_ms;    /* of the last request on it */
-    int32_t last_sequence; /* the largest acknowledged, and where */
+    int64_t retry_ms;      /* when to reconnect */
+    int64_t arrival_ms;    /* of the last request on the connection */
+    int32_t last_sequence; /* the largest acknowledged sequence, and its offset */
     int64_t last_offset;
 };
 
@@ -258,7 +260,7 @@ struct proposed {
     int from;
     int64_t incarnation, sequence;
     int64_t commit_ms;
-    int64_t taken_ms[RESULTS_MAX]; /* of each command, by the node */
+    int64_t taken_ms[RESULTS_MAX]; /* when the node took each command */
 };
 
 struct counters {
@@ -268,19 +270,19 @@ struct counters {
         sync_failures, full_disks, controllers, deletes, slow_nodes, moved, clock_jumps, old_disks,
         offline, harmed, anew, put_back, errors, simulated_ms, committed_txns, aborted_txns,
         timed_out_txns, txn_offsets, wide_txns, copies, renewed_ids,
-        late_decisions; /* last: of sim_txn only */
+        late_decisions; /* the last eight counters belong to sim_txn only */
 };
 
-/* What was promised of a partition, and what clients know of it. */
+/* What clients were promised about a partition, and what they know of it. */
 struct promises {
     int believed_leader;
     int64_t read_offset;
-    int64_t delete_offset, deleted_to; /* asked for; promised */
+    int64_t delete_offset, deleted_to; /* deletion was requested up to here; confirmed up to here */
     VEC(int64_t) truth;                /* record at each offset, -1: not known */
     int64_t acked_ms;                  /* last acknowledgement */
     int64_t served_watermark;
     int64_t served_stable;          /* last stable offset */
-    int64_t seen_stable, stable_ms; /* of whichever leader; when it last grew */
+    int64_t seen_stable, stable_ms; /* last stable offset seen on any leader; when it last grew */
     int32_t leader_of_epoch[LEADER_EPOCHS];
 };
 
@@ -315,7 +317,7 @@ struct sim {
     struct producer producers[PRODUCERS];
     int64_t next_record; /* ids of the producers' records */
     int64_t next_loose;
-    int64_t commit_id, commit_offset, commit_sent_ms; /* under way */
+    int64_t commit_id, commit_offset, commit_sent_ms; /* the offset commit in flight */
     int64_t commit_acked;
     int believed_coordinator;
     struct txn_client txn_clients[TXN_IDS];
@@ -325,14 +327,14 @@ struct sim {
     VEC(struct txn_record) txn_records;
     VEC(struct decision) decisions;
     VEC(struct txn_commit) txn_commits;
-    int64_t decided_ms[TXN_IDS]; /* when a transaction ended last */
+    int64_t decided_ms[TXN_IDS]; /* when a transaction last ended */
     /* what was promised */
     struct promises promises[PARTITIONS_MAX];
     VEC(struct acked) acked; /* by record */
     int64_t commit_acked_ms;
     VEC(int64_t) producer_ids;
     int64_t healthy_since_ms;
-    const char *ill; /* what was not well last */
+    const char *ill; /* why the last health check failed */
     struct counters seen;
     char failure[FAILURE_SIZE];
 };
@@ -342,11 +344,11 @@ static inline int producers_count(const struct sim *s)
     return MAX(2, s->plan.partitions);
 }
 
-/* true: every invariant held. */
+/* Returns true if every invariant held. */
 bool sim_run(struct sim *s, uint64_t seed, bool txns);
 
 void fail(struct sim *s, const char *fmt, ...) PRINTF(2, 3);
-/* A line of the journal. */
+/* Adds a line to the journal. */
 void trace(const struct sim *s, const char *fmt, ...) PRINTF(2, 3);
 
 /* plan.c */
@@ -356,19 +358,19 @@ void plan_print(const struct plan *plan);
 /* net.c */
 struct message *message_new(enum message_kind kind, int from, int to);
 void message_free(struct message *m);
-void post(struct sim *s, struct message *m); /* takes m */
-/* The next one that arrives now; the caller frees it. NULL: none. */
+void post(struct sim *s, struct message *m); /* takes ownership of m */
+/* Returns the next message that is due, or NULL. The caller frees it. */
 struct message *next_message(struct sim *s);
 bool link_cut(const struct sim *s, int from, int to);
-/* Messages that `node` posted since `order` are not sent after all: it died before. */
+/* Drops the messages that `node` posted since `order`, because it died before it sent them. */
 void unsend(struct sim *s, int node, uint64_t order);
 
-/* sim.c: node n just changed its role, proposed an ISR, truncated, …, which concerns `other`: a
- * good moment for a fault. */
+/* sim.c: marks a good moment for a fault. Node n has just changed its role, proposed an ISR or
+ * truncated its log, and this concerns node `other`. */
 void provoke(struct sim *s, int n, int other);
-/* It has just deleted its replica, and gets it back at once: that was a mistake. Or it does not. */
+/* A node has just deleted its replica. Sometimes the operator moves the replica back at once. */
 void operator_undo(struct sim *s, const struct replica *r);
-/* Whether it may lose its memory now, and what is on its disk; see plan.c. */
+/* Whether the node may crash now, and whether it may lose its disk; see plan.c. */
 bool may_crash(const struct sim *s, int n);
 bool may_lose(const struct sim *s, int n);
 
@@ -380,12 +382,12 @@ void quorum_hello(struct sim *s, const struct message *m);
 void quorum_batch(struct sim *s, struct message *m);
 void quorum_node_died(struct sim *s, int n, uint64_t connection);
 void quorum_replace_controller(struct sim *s);
-/* A command of the operator, past every queue. */
+/* Proposes an operator's command directly, without a node's queue. */
 void quorum_command(struct sim *s, struct buffer *command);
 /* A partition in the committed state; NULL: not created yet. */
 const struct image_partition *committed_partition(const struct sim *s, int index);
 const struct image_topic *committed_topic(const struct sim *s);
-/* The latest image to a node that starts. */
+/* Sends the latest image to a node that starts. */
 void quorum_catch_up(struct sim *s, int n);
 
 /* node.c */
@@ -394,14 +396,14 @@ void node_crash(struct sim *s, int n, bool wipe);
 void node_step(struct sim *s, int n);
 void node_take(struct sim *s, int n, struct message *m);
 uint64_t node_connection(const struct sim *s, int n);
-/* Whether the image has this incarnation of it. */
+/* Whether the node's current incarnation is registered in the image. */
 bool node_registered(const struct sim *s, int n, const struct image *img);
 
-/* submit.c: a command for the log; takes its bytes. */
+/* submit.c: queues a command for the metadata log, and takes ownership of its bytes. */
 struct queued *node_submit(struct sim *s, int n, enum command_kind kind, struct buffer *command);
 
 /* produce.c */
-/* As leader; what was appended is answered with this kind of message once it is replicated. */
+/* Appends as the leader. With acks=all, a message of kind `answer` is sent after replication. */
 enum error_code node_append(struct sim *s, int n, struct message *m, enum message_kind answer);
 void produce_take(struct sim *s, int n, struct message *m);
 
@@ -420,11 +422,11 @@ void group_committed(struct sim *s, const struct message *m);
 void commit_take(struct sim *s, int n, const struct message *m);
 void commit_answer(struct sim *s, int n, int64_t id, enum error_code err);
 void group_expire(struct sim *s, int n);
-/* An offset that is stamped so neither expires early nor stays for ever. */
+/* Checks that an offset with this commit time neither expires early nor stays forever. */
 void group_check_stamp(struct sim *s, int64_t commit_time_ms);
 
 /* check.c */
-void check_always(struct sim *s, int index);   /* cheap: after every event */
+void check_always(struct sim *s, int index);   /* cheap: runs after every message */
 void check_replicas(struct sim *s, int index); /* reads every log of the partition */
 void check_image(struct sim *s, const struct image *before);
 void check_leads(struct sim *s, const struct replica *r);
@@ -432,8 +434,9 @@ void check_acked(struct sim *s, int64_t id, int64_t offset);
 void check_read(struct sim *s, const struct replica *r);
 void check_end(struct sim *s, int index);
 bool is_healthy(struct sim *s);
-/* Batches from `offset` on. */
+/* Reads batches from `offset` on. */
 bool read_from(struct sim *s, const struct replica *r, int64_t offset, int64_t end,
                struct buffer *bytes);
-/* Of the leader that is committed, if it leads already and knows its high watermark; or NULL. */
+/* Returns the committed leader's replica, or NULL unless it leads already and knows its high
+ * watermark. */
 struct replica *leading_replica(struct sim *s, int index);

@@ -1,4 +1,4 @@
-/* A node's commands on their way into the metadata log, in batches, and what comes of them. */
+/* Sends a node's commands to the metadata log in batches, and handles their results. */
 #include "tests/sim/node.h"
 
 #define BATCH_COMMANDS   8
@@ -73,7 +73,7 @@ static void command_done(struct sim *s, int n, struct queued *q, enum error_code
     case COMMAND_REPLICA_FAILED:
     case COMMAND_TIME_OUT_TXN:
     case COMMAND_DELETE_OFFSETS:
-        break; /* the coordinator looks again */
+        break; /* the node checks again later */
     default:
         CHECK(false);
     }
@@ -86,7 +86,7 @@ void submit_step(struct sim *s, int n)
         struct queued *q = &node->queue.items[i];
         if (q->timed_out || s->now_ms - q->since_ms < COMMAND_LIMIT_MS)
             continue;
-        q->timed_out = true; /* it may still happen */
+        q->timed_out = true; /* it may still take effect */
         command_done(s, n, q, ERR_REQUEST_TIMED_OUT, -1, -1);
     }
     if (node->batch_count == 0 && node->queue.count > 0) {
@@ -105,7 +105,8 @@ void submit_results(struct sim *s, int n, const struct batch_results *results)
         return;
     CHECK(results->count == node->batch_count);
     node->batch_count = 0;
-    /* A batch that was held may find a failed disk. Then the node dies, and its queue with it. */
+    /* Appending a held batch may hit a failed disk. Then the node dies, and its queue is
+     * cleared. */
     for (int i = 0; i < results->count && node->up; i++) {
         struct queued q = node->queue.items[0];
         vec_remove(&node->queue, 0);

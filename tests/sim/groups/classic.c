@@ -1,7 +1,7 @@
 /*
- * The classic protocol (JoinGroup, SyncGroup) in the place of the consumer protocol: what the
- * coordinator asks of group_classic.c, and a client that gives up all that it reads before it joins
- * again. Whoever leads the group gives each partition to one member.
+ * The classic protocol (JoinGroup, SyncGroup) instead of the consumer protocol. It has the
+ * coordinator's calls to group_classic.c, and a client that gives up all its partitions before it
+ * rejoins. The group's leader assigns each partition to one member.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,7 +161,7 @@ static void refused(struct world *w, const struct letter *l)
     else if (l->err == ERR_UNKNOWN_MEMBER_ID || l->err == ERR_ILLEGAL_GENERATION)
         join_anew(w, l->member, l->err == ERR_UNKNOWN_MEMBER_ID);
     else if (l->err == ERR_REBALANCE_IN_PROGRESS)
-        m->joining = true; /* once what it read is committed */
+        m->joining = true; /* it rejoins after it has committed its positions */
     else
         m->coordinator = (int)rng_below(&w->rng, NODES);
     if (l->kind == LETTER_COMMIT && l->err == ERR_REBALANCE_IN_PROGRESS)
@@ -200,7 +200,7 @@ void classic_take(struct world *w, const struct letter *l)
         m->committed[l->partition] = l->offset;
         w->seen.commits++;
     } else if (w->now_ms - m->heard_ms >= SESSION_MS) {
-        join_anew(w, l->member, false); /* others may read it already */
+        join_anew(w, l->member, false); /* another member may already read the partition */
     } else if (!m->joining && (m->wanted & 1U << l->partition) != 0) {
         m->position[l->partition] = m->committed[l->partition] = l->offset;
         member_reads(w, l->member, l->partition);

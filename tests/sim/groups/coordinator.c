@@ -1,7 +1,7 @@
 /*
- * One group on one node, as broker/coordinators/groups.c keeps it: it speaks for the group from the
- * moment when all others have heard so, writes the group's state before it answers, and reads it
- * again after a write that failed. Offsets are asked for only where no commit is on its way.
+ * One group on one node, as in broker/coordinators/groups.c. The node serves the group once all
+ * running nodes know that it is the coordinator. It writes the group's state before it answers, and
+ * reloads the state after a failed write. It refuses to fetch offsets while a commit is in flight.
  */
 #include <stdlib.h>
 
@@ -22,7 +22,7 @@ static void answer(struct world *w, struct letter *l, enum error_code err)
     letter_send(w, l);
 }
 
-/* --- What an event leads to --- */
+/* --- Effects of an event --- */
 
 static void effects(struct world *w, int n, struct group_effects *fx)
 {
@@ -97,7 +97,7 @@ static void load(struct world *w, int n)
         fail(w, "node %d cannot read the group's state", n);
 }
 
-/* --- Whose the group is --- */
+/* --- Which node coordinates the group --- */
 
 static bool all_heard(const struct world *w, int64_t index)
 {
@@ -145,7 +145,7 @@ void node_die(struct world *w, int n)
 {
     struct node *node = &w->nodes[n];
     trace(w, "node %d dies", n);
-    node->up = false; /* what is told now goes nowhere */
+    node->up = false;
     forget(w, n, ERR_NOT_COORDINATOR);
     node->start_ms = w->now_ms + 50 + (int64_t)rng_below(&w->rng, 1500);
     node->slot_epoch = -1;

@@ -1,4 +1,5 @@
-/* The metadata log: one order, the real state machine, and nodes that hear of it a little later. */
+/* The metadata log: one order of commands and the real state machine. Nodes apply it with a
+ * delay. */
 #include <stdlib.h>
 
 #include "tests/sim/groups/world.h"
@@ -128,7 +129,7 @@ void log_end(struct world *w)
 
 void log_submit(struct world *w, struct written what)
 {
-    /* In the order in which a node submits. */
+    /* A node's commands keep the order in which it submitted them. */
     what.at_ms = w->now_ms + 1 + (int64_t)rng_below(&w->rng, 10);
     FOR_EACH (before, w->writes.items, w->writes.count)
         if (before->node == what.node)
@@ -143,7 +144,7 @@ static void write_due(struct world *w, size_t i)
     enum error_code err = apply(w, buffer_slice(&what.command));
     struct node *node = &w->nodes[what.node];
     if (node->up && node->life == what.life) {
-        node->applied = (int64_t)w->log.count - 1; /* its answer comes with its own apply */
+        node->applied = (int64_t)w->log.count - 1; /* a node applies its write before it answers */
         node_written(w, &what, err);
     } else {
         free(what.waits);

@@ -1,7 +1,7 @@
 /*
- * A client of the consumer protocol. It commits what it read of a partition before it gives it up,
- * and begins where the group stands. Who was not heard for a session may have lost what it has
- * without knowing it.
+ * A client of the consumer protocol. It commits its position before it gives up a partition, and
+ * starts reading at the group's committed offset. A member whose heartbeats did not arrive for a
+ * session may have lost its partitions without knowing it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@ struct letter *letter_new(struct world *w, int i, enum letter_kind kind)
     return l;
 }
 
-/* Nobody else reads it who could still believe that it may. */
+/* Starts reading a partition. Fails if another member within its session still reads it. */
 void member_reads(struct world *w, int i, int partition)
 {
     struct member *m = &w->members[i];
@@ -51,7 +51,7 @@ static void lose_all(struct world *w, int i)
     trace(w, "member %d joins anew", i);
 }
 
-/* Who gives a request up closes the connection, and it is not read any more. */
+/* A member that gives up on a request closes the connection, so the request is never read. */
 static void give_up(struct world *w, int i, bool heartbeats)
 {
     for (size_t k = w->letters.count; k-- > 0;) {
@@ -70,7 +70,7 @@ void member_beats(struct world *w, int i)
     struct member *m = &w->members[i];
     struct letter *l = letter_new(w, i, LETTER_HEARTBEAT);
     l->owned = m->has;
-    /* What a lost answer said comes again. */
+    /* After a lost response or an error, a full heartbeat makes the coordinator answer in full. */
     l->whole = m->epoch == 0 || m->beat_id != 0 || m->failed;
     m->beat_id = l->id;
     m->beat_sent_ms = w->now_ms;
@@ -93,7 +93,7 @@ void member_asks(struct world *w, int i, enum letter_kind kind, int partition)
     letter_send(w, l);
 }
 
-/* First what is to be given up, then what is new, then what was read. */
+/* In this order: give up revoked partitions, take new ones, commit positions. */
 static void work(struct world *w, int i)
 {
     struct member *m = &w->members[i];
@@ -101,7 +101,7 @@ static void work(struct world *w, int i)
         bool has = (m->has & 1U << p) != 0, wanted = (m->wanted & 1U << p) != 0;
         if (has && !wanted && m->committed[p] == m->position[p]) {
             m->has &= ~(1U << p);
-            m->beat_ms = MIN(m->beat_ms, w->now_ms); /* the others wait for it */
+            m->beat_ms = MIN(m->beat_ms, w->now_ms); /* other members wait for the partition */
             w->seen.revoked++;
             trace(w, "member %d gives partition %d up", i, p);
             continue;
@@ -122,7 +122,7 @@ static void come_and_go(struct world *w, int i)
     if (m->up && !w->healing && strikes(w, w->plan.leave_ms)) {
         m->up = false;
         m->start_ms = w->now_ms + (int64_t)rng_below(&w->rng, 2000);
-        if (rng_below(&w->rng, 2) == 0) { /* says goodbye; else it is missed after a session */
+        if (rng_below(&w->rng, 2) == 0) { /* it sends a leave; otherwise its session expires */
             struct letter *l = letter_new(w, i, LETTER_HEARTBEAT);
             l->epoch = CONSUMER_EPOCH_LEAVE;
             letter_send(w, l);
@@ -185,7 +185,7 @@ static void beat_answered(struct world *w, const struct letter *l)
         m->beat_ms = w->now_ms + AGAIN_MS;
         elsewhere(w, m);
     } else {
-        lose_all(w, l->member); /* fenced, or not known any more */
+        lose_all(w, l->member); /* fenced, or an unknown member */
         m->beat_ms = w->now_ms + AGAIN_MS;
     }
 }
@@ -207,13 +207,14 @@ void member_take(struct world *w, const struct letter *l)
     if (l->err == ERR_NOT_COORDINATOR)
         elsewhere(w, m);
     if (l->err != ERR_NONE)
-        return; /* once more; a stale epoch is known after the next heartbeat */
+        return; /* it retries; the next heartbeat corrects a stale epoch */
     if (l->kind == LETTER_COMMIT) {
         m->committed[l->partition] = l->offset;
         w->seen.commits++;
     } else if ((m->wanted & 1U << l->partition) != 0 && m->beat_id == 0) {
-        /* Not while a heartbeat is on its way that does not name it: whoever coordinates, Apache
-         * Kafka too, takes it for given up then, and may give it to somebody else. */
+        /* The member does not take a partition while a heartbeat without it is in flight. The
+         * coordinator, also Apache Kafka's, would treat it as given up and may assign it to another
+         * member. */
         m->position[l->partition] = m->committed[l->partition] = l->offset;
         member_reads(w, l->member, l->partition);
     }

@@ -1,4 +1,4 @@
-/* A seed: its faults, its course, its end. */
+/* Runs one seed: its faults, its steps and the final check. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,7 +91,7 @@ static void nodes_step(struct world *w)
             node->applied = (int64_t)w->log.count - 1;
             log_fence(w, n, false);
         }
-        /* Fenced by mistake: it goes on until it hears of it. */
+        /* The node is fenced by mistake, and carries on until it learns of that. */
         if (node->up && !w->healing && strikes(w, w->plan.fence_ms)) {
             log_fence(w, n, true);
             log_fence(w, n, false);
@@ -128,7 +128,7 @@ static void print_plan(uint64_t seed)
            p.fence_ms, p.classic);
 }
 
-/* Every partition has its one reader. */
+/* Every partition has exactly one reader. */
 static bool is_well(const struct world *w)
 {
     uint32_t all = 0;

@@ -1,13 +1,13 @@
 /*
- * Consumer groups in one thread, from a seed: the real group_consumer.c with its assignor, and the
- * real metadata state machine that keeps the group's state and its offsets, over coordinators that
- * die and move, members that come, go and stand still, and a network that loses and delays.
+ * Consumer groups in one thread, driven by a seed. The real code is group_consumer.c with its
+ * assignor, and the metadata state machine that keeps the group's state and offsets. Coordinators
+ * die and move. Members join, leave and pause. The network loses and delays messages.
  *
- *   log.c          the metadata log, and how far each node has heard of it
+ *   log.c          the metadata log, and how far each node has applied it
  *   coordinator.c  what broker/coordinators/groups.c does around one group
- *   member.c       a client: it gives up before it takes, and commits what it has read
+ *   member.c       a client: it gives up partitions before it takes others, and commits offsets
  *   classic.c      both sides of the classic protocol, in half of the seeds
- *   run.c          a seed: its faults, its course, and what has to be true at the end
+ *   run.c          one seed: its faults, its steps and the final check
  *
  * The seed is the whole input.
  */
@@ -25,7 +25,7 @@
 #define NODES           3
 #define MEMBERS         5
 #define PARTITIONS      6
-#define OTHERS_MAX      (2 * MEMBERS) /* with those that went a moment ago */
+#define OTHERS_MAX      (2 * MEMBERS) /* includes members that have just left */
 #define NAME_SIZE       64
 #define GROUP           "g"
 #define TOPIC           "t"
@@ -44,16 +44,16 @@ struct letter {
     enum letter_kind kind;
     bool answer;
     int member, node;
-    char name[NAME_SIZE]; /* of the member as it was when it wrote this */
+    char name[NAME_SIZE]; /* the member id when the request was sent */
     int64_t life, node_life;
-    int64_t id; /* the member waits for this one */
+    int64_t id; /* matches the answer to its request */
     int32_t epoch;
-    uint32_t owned; /* partitions, a bit each */
-    bool whole;     /* a heartbeat with all that it may say */
-    bool told;      /* the answer says what to have: `owned` */
+    uint32_t owned; /* partitions, one bit each */
+    bool whole;     /* a full heartbeat, with all optional fields */
+    bool told;      /* the answer has an assignment, in `owned` */
     int partition;
     int64_t offset;
-    char others[OTHERS_MAX][NAME_SIZE]; /* classic: to whom the leader gives something */
+    char others[OTHERS_MAX][NAME_SIZE]; /* classic: the members that the leader assigns to */
     int others_count;
     enum error_code err;
 };
@@ -61,7 +61,7 @@ struct letter {
 /* The state after an entry of the log. */
 struct entry {
     struct image *img;
-    struct buffer group; /* its blob; empty: none */
+    struct buffer group; /* the group's encoded state; empty: none */
     int64_t offsets[PARTITIONS];
 };
 
@@ -73,13 +73,13 @@ struct written {
     int64_t life;
     int32_t slot_epoch;
     uint64_t number;      /* of the group's write */
-    struct letter *waits; /* a commit; owned */
+    struct letter *waits; /* the commit request that waits for it; owned */
 };
 
 struct node {
     bool up;
     int64_t life, start_ms, applied, applied_ms;
-    /* the group, while this node speaks for it */
+    /* the group, while this node coordinates it */
     int32_t slot_epoch;
     bool ours, settled, loaded;
     int64_t moved_index;
@@ -93,16 +93,16 @@ struct member {
     char name[NAME_SIZE];
     int64_t life, start_ms, still_until_ms;
     int32_t epoch;
-    uint32_t has, wanted; /* what it reads; what it was told to have */
+    uint32_t has, wanted; /* partitions that it reads; its assignment */
     int64_t position[PARTITIONS], committed[PARTITIONS];
     int64_t beat_id, beat_ms;
-    bool failed;                    /* the last heartbeat */
-    int64_t beat_sent_ms, heard_ms; /* of the last heartbeat; of the last one with a good answer */
-    bool joining;    /* classic: from the moment when it has to, until it is told what to read */
-    int32_t synced;  /* likewise: its last generation that began */
-    int64_t sent_ms; /* likewise: its last other request */
-    int64_t other_id, other_ms; /* a commit or a fetch under way */
-    int coordinator;            /* as it believes */
+    bool failed;                    /* the last heartbeat got an error */
+    int64_t beat_sent_ms, heard_ms; /* send times: last heartbeat; last successful one */
+    bool joining;                   /* classic: it must rejoin and has no new assignment yet */
+    int32_t synced;                 /* classic: the last generation that it synced */
+    int64_t sent_ms;                /* classic: when it sent its last JoinGroup or SyncGroup */
+    int64_t other_id, other_ms; /* the request in flight, other than a heartbeat; its deadline */
+    int coordinator;            /* the node that it believes to be the coordinator */
 };
 
 struct group_plan {
@@ -140,10 +140,10 @@ bool strikes(struct world *w, int every_ms);
 /* log.c */
 void log_begin(struct world *w);
 void log_end(struct world *w);
-/* Takes the command. */
+/* Takes ownership of the command. */
 void log_submit(struct world *w, struct written what);
 void log_step(struct world *w);
-/* What this node knows. */
+/* The last entry that this node has applied. */
 const struct entry *log_known(const struct world *w, int n);
 void log_fence(struct world *w, int n, bool fenced);
 /* NULL: not created yet. */
@@ -152,7 +152,7 @@ const struct image_topic *topic_of(const struct image *img);
 /* coordinator.c */
 void node_die(struct world *w, int n);
 void node_step(struct world *w, int n);
-void node_take(struct world *w, struct letter *l); /* takes it */
+void node_take(struct world *w, struct letter *l); /* takes ownership of l */
 /* The outcome of a write of this node. */
 void node_written(struct world *w, const struct written *what, enum error_code err);
 void letter_send(struct world *w, struct letter *l);

@@ -1,6 +1,6 @@
 /*
- * Users, ACLs and delegation tokens are made and removed. Once a change is acknowledged, every node
- * that has applied as much shows it: also after crashes, new leaders and snapshots.
+ * Creates and removes users, ACLs and delegation tokens. Once a change is acknowledged, every node
+ * that has applied the log that far must show it, also after crashes, leader changes and snapshots.
  */
 #include <stdio.h>
 
@@ -85,7 +85,7 @@ void access_step(struct member *m)
     buffer_deinit(&command);
 }
 
-/* Seeds that once found a fault keep their course, because none of them has these digits. */
+/* No regression seed has one of these digits, so those seeds still replay the same events. */
 bool access_is_planned(uint64_t seed)
 {
     uint64_t thousands = seed / 1000 % 10;

@@ -1,9 +1,9 @@
 /*
- * The voters change, and the leader dies at any step of it: the cluster wants another number of
- * voters, one of the changes that follow reaches some nodes only, and the leader is gone. Where a
- * majority of the voters is left, they have another leader in the usual time.
+ * The leader dies at a random step of a change of voters. The wanted number of voters is changed,
+ * one of the resulting configuration changes reaches only some nodes, and the leader dies. If a
+ * majority of the voters is left, they must elect a new leader in the usual time.
  *
- * Nothing else goes wrong here, so every delay is the quorum's own.
+ * There are no other faults here, so every delay is caused by the quorum itself.
  */
 #include <stdlib.h>
 
@@ -14,8 +14,8 @@
 #define ELECTION_MS 3000 /* twelve election timeouts: votes may be split */
 #define RESTED_MS   60000
 
-/* The message with the change that was drawn sets the leader's last moment, and which nodes are
- * told of the change until then. */
+/* The first message with the chosen change decides when the leader dies, and which nodes receive
+ * the change until then. */
 bool change_is_told(const struct member *m, int to, const struct raft_append_entries *a)
 {
     struct voter_change *c = &world->change;
@@ -35,12 +35,12 @@ bool change_is_told(const struct member *m, int to, const struct raft_append_ent
     return c->index == 0 || a->prev_log_index + a->n_entries < c->index || (c->told >> to & 1) != 0;
 }
 
-/* --- Whether the voters that are left can decide --- */
+/* --- Whether the remaining voters can elect a leader --- */
 
 struct judged {
     bool committed; /* a majority has the entry */
     bool lives;     /* a majority runs */
-    bool own;       /* the node that was asked votes in it */
+    bool own;       /* the node `asked` is a voter in this configuration */
 };
 
 static bool has(struct member *m, raft_index index, raft_term term)
@@ -73,8 +73,8 @@ static struct judged judge(const struct member *asked, const struct buffer *byte
 }
 
 /*
- * A majority of the last configuration that is committed. Where one of the living voters knows of a
- * later one, it needs a majority of that, too: so Raft has it.
+ * Whether a majority of the last committed configuration runs. If a running voter knows a later
+ * configuration, Raft requires a majority of that one, too.
  */
 static bool majority_lives(void)
 {

@@ -1,7 +1,7 @@
 /*
- * What has to be true of Raft: one leader a term; every node applies the same entries and
- * comes to the same state at each index; a batch of commands has its effect once, however often it
- * was proposed. At the end all databases are equal, row by row.
+ * The invariants of Raft. Each term has one leader. Every node applies the same entries and reaches
+ * the same state at each index. A batch of commands takes effect once, however often it was
+ * proposed. At the end all databases are equal, row by row.
  */
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -30,9 +30,9 @@ void check_leads(struct member *m)
         m->fuse = 1 + (int)rng_below(&world->faults, 30);
 }
 
-#define LATE_MS 3500 /* a batch that was given up may travel so long */
+#define LATE_MS 3500 /* how long an abandoned batch may still be in flight */
 
-/* --- The state machine: the linker puts this in the place of metadata_apply() --- */
+/* --- The state machine: the linker replaces metadata_apply() with this --- */
 
 void __real_metadata_apply(struct metadata *m, int64_t index, struct slice entry,
                            struct arena *arena, struct changes *changes,
@@ -41,7 +41,7 @@ void __wrap_metadata_apply(struct metadata *m, int64_t index, struct slice entry
                            struct arena *arena, struct changes *changes,
                            struct command_results *results);
 
-/* Whether this batch comes for the first time. */
+/* Whether this batch is seen for the first time. */
 static bool is_new(const struct command_batch *batch)
 {
     FOR_EACH (seen, world->batches.items, world->batches.count) {
@@ -56,7 +56,7 @@ static bool is_new(const struct command_batch *batch)
     return true;
 }
 
-/* When the command was submitted, as far as it tells; else 0. */
+/* Returns when the command was submitted, or 0 if the command has no time in it. */
 static int64_t submitted_ms(struct slice bytes, struct arena *arena)
 {
     struct command c;
@@ -64,7 +64,7 @@ static int64_t submitted_ms(struct slice bytes, struct arena *arena)
     return c.kind == COMMAND_COMMIT_OFFSETS ? c.commit_offsets.offsets[0].commit_time_ms : 0;
 }
 
-/* No command comes after others that were submitted long after it had timed out. */
+/* A command must not be applied after others that were submitted long after it timed out. */
 static void check_late(const struct command_batch *batch, int64_t before_ms, struct arena *arena)
 {
     FOR_EACH (command, batch->commands, batch->commands_count) {
@@ -96,7 +96,7 @@ static int64_t blocks_of(struct slice entry, struct arena *arena)
     return blocks;
 }
 
-/* What anybody applied, nobody passes over: its snapshot has it, or it comes. */
+/* A node never skips an entry that any node has applied, unless its snapshot contains it. */
 static void check_whole(struct member *m, int64_t index)
 {
     int64_t from = MAX(m->applied_index, (int64_t)m->q->raft.trail.snapshot.index) + 1;
@@ -160,7 +160,7 @@ bool is_well(void)
     return leaders == 1 || ill("no leader");
 }
 
-/* All have applied all that anybody has. */
+/* Whether no command waits, and all nodes have applied their whole log up to the same index. */
 bool have_caught_up(void)
 {
     FOR_EACH (m, world->members, world->plan.members)

@@ -1,7 +1,7 @@
 /*
- * What libraft wrote. The term and the vote are there at once; everything else takes a while, in
- * order, and a crash leaves the first part of it. A snapshot of the node's own is written beside,
- * and is there or not.
+ * What libraft wrote. The term and the vote are durable at once. Operations on the log take a while
+ * and finish in order, and a crash keeps a prefix of them. A node's own snapshot is written in
+ * parallel, and survives a crash whole or not at all.
  */
 #include <stdlib.h>
 
@@ -55,7 +55,7 @@ struct stored_entry *disk_entry_at(struct raft_disk *d, raft_index index)
     return there ? &d->entries.items[index - d->start_index] : NULL;
 }
 
-/* As is_shifted() in quorum_check.c sees it. */
+/* The same test as is_shifted() in coord/quorum/quorum_check.c. */
 bool disk_is_shifted(struct raft_disk *d)
 {
     bool shifted = false;
@@ -98,7 +98,7 @@ static void cut_head(struct raft_disk *d, raft_index index)
     }
 }
 
-/* What a snapshot makes dispensable, but nothing that a write under way still changes. */
+/* Drops entries that a snapshot covers, except those that a pending write still changes. */
 static void trim(struct raft_disk *d, raft_index index)
 {
     FOR_EACH (op, d->ops.items, d->ops.count)
@@ -107,7 +107,7 @@ static void trim(struct raft_disk *d, raft_index index)
     cut_head(d, index);
 }
 
-/* The first `count` entries of an append. */
+/* Applies an operation. Of an append, only the first `count` entries are applied. */
 static void apply(struct raft_disk *d, struct disk_op *op, size_t count)
 {
     switch (op->kind) {
@@ -170,7 +170,7 @@ void disk_crash(struct raft_disk *d, struct rng *r)
             if (log_goes_on || op->kind == OP_APPEND)
                 apply(d, op, log_goes_on ? count : rng_below(r, count + 1));
             if (d->uncut && op->kind == OP_APPEND)
-                log_goes_on = false; /* the process would have stopped then: quorum_log.h */
+                log_goes_on = false; /* the real process would stop here; see quorum_log.h */
         }
         op_free(op);
     }

@@ -1,4 +1,4 @@
-/* What happens when: a heap by time, then by order of posting. */
+/* The event queue: a heap ordered by time, then by order of posting. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -73,7 +73,7 @@ bool events_step(void)
     }
     m->paused = m->paused && m->resume_ms > world->now_ms;
     if (m->up && m->paused) {
-        e->at_ms = m->resume_ms; /* in the same order as before */
+        e->at_ms = m->resume_ms; /* the events keep their order */
         heap_push(e);
         return true;
     }

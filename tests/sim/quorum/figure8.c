@@ -1,16 +1,17 @@
 /*
- * Figure 8 of the Raft paper, which chance hardly ever draws: a majority has an entry of a former
- * term, and yet it goes. Where that was taken for committed, a command is lost.
+ * Figure 8 of the Raft paper, which random faults hardly ever produce: a majority has an entry of
+ * an earlier term, and the entry is still overwritten. If it was treated as committed, a command is
+ * lost.
  *
- *   voter 1   leads, and alone has its last command; dies
- *   voter 2   leads, and alone has its first entry; dies
+ *   voter 1   leads and is the only node with its last command; dies
+ *   voter 2   leads and is the only node with its first entry; dies
  *   voter 1   leads again; voter 3 gets the old command, and nothing new; dies
- *   voter 2   leads again: its entry takes the place of the command
+ *   voter 2   leads again: its entry replaces the command
  */
 #include "tests/sim/quorum/world.h"
 
 #define BEGIN_MS 2500
-#define STAGE_MS 3000 /* then another fault spoiled it */
+#define STAGE_MS 3000 /* a stage that takes longer was spoiled by another fault */
 
 enum stage { NOT_YET, FIRST_ALONE, SECOND_ALONE, OLD_ENTRY_SPREADS, OLD_ENTRY_HAS_MAJORITY, OVER };
 
@@ -21,7 +22,7 @@ static void go_on(enum stage stage, int64_t limit_ms)
     trace("figure 8: stage %d", (int)stage);
 }
 
-/* The last entry on its disk, if it is one of this term and no other voter has it. */
+/* Returns the last entry on the leader's disk, if it is of this term and no other voter has it. */
 static const struct stored_entry *own_entry(struct member *leader)
 {
     raft_index last = leader->disk.start_index + leader->disk.entries.count - 1;
@@ -54,7 +55,7 @@ bool figure_8_kills(struct member *m)
     switch ((enum stage)f->stage) {
     case NOT_YET:
         f->first = m->id;
-        f->index = m->disk.next_index; /* what is before was sent, perhaps */
+        f->index = m->disk.next_index; /* earlier entries may have been sent */
         if (world->now_ms >= BEGIN_MS && m->q->ready)
             go_on(FIRST_ALONE, STAGE_MS);
         return false;

@@ -1,4 +1,4 @@
-/* Commands from every node, and what their answers promise. */
+/* Submits commands on every node, and checks what their answers promise. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,7 +13,7 @@ struct request {
     enum command_kind kind;
     int64_t offset;
     int group;
-    int64_t id_before; /* the largest acknowledged one when this was submitted */
+    int64_t id_before; /* the largest acknowledged producer id when this was submitted */
     int64_t sent_ms;
 };
 
@@ -36,13 +36,13 @@ static void ids_given(const struct request *r, int64_t id)
     vec_push(&world->ids, id);
 }
 
-/* As many as there are nodes; whoever coordinates one commits for it. */
+/* There are as many groups as nodes. A group's coordinator commits its offsets. */
 static void group_name(int group, char name[8])
 {
     snprintf(name, 8, "g%d", group);
 }
 
-/* What was acknowledged is in this node's database. */
+/* An acknowledged offset must be in this node's database. */
 static void offset_committed(const struct request *r)
 {
     char group[8];
@@ -111,7 +111,7 @@ static void submit_change(struct member *m, enum command_kind kind)
     submit(m, kind, &command, 0, 0);
 }
 
-/* Refused from the second time on. */
+/* Only the first such command succeeds. */
 static void create_topic(struct member *m)
 {
     struct buffer command = {0};

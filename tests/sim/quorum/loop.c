@@ -1,7 +1,6 @@
 /*
- * libuv, the clocks and the system's random numbers, as coord/quorum*.c calls them: these
- * definitions take the place of the libraries'. A node's clock runs at its own speed, and its
- * timers with it.
+ * Replacements for libuv, the clocks and the system's random numbers, as far as coord/quorum/ uses
+ * them. Each node's clock runs at its own speed, and so do its timers.
  */
 #include <stdlib.h>
 
@@ -30,7 +29,7 @@ int64_t clock_wall_ms(void)
     return 1700000000000 + clock_monotonic_ms();
 }
 
-/* The linker puts these in the place of the originals. */
+/* The linker replaces the originals with these. */
 void __wrap_rng_system_bytes(void *out, size_t size);
 struct uuid __wrap_rng_system_uuid(void);
 
@@ -189,7 +188,7 @@ int uv_is_active(const uv_handle_t *handle)
     return ((const uv_timer_t *)handle)->timer_cb != NULL;
 }
 
-/* --- The pool: the work happens at the end of its time, when the process has gone on --- */
+/* --- The thread pool: work runs at the end of its delay, while the process has moved on --- */
 
 struct work_event {
     struct event event;
@@ -203,7 +202,7 @@ static void work_done(struct event *e, bool canceled)
     struct work_event *w = CONTAINER_OF(e, struct work_event, event);
     struct work_event work = *w;
     free(w);
-    (void)canceled; /* who ends waits for it */
+    (void)canceled; /* a process that ends waits for its work */
     work.run(work.work);
     work.done(work.work, 0);
 }

@@ -1,4 +1,4 @@
-/* Nodes start, die, stand still and stop; links break. */
+/* Nodes start, die, pause and stop. Links break. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -55,7 +55,7 @@ void member_start(struct member *m)
 void member_ended(struct member *m)
 {
     running = m;
-    m->dying = true; /* what is told now, nobody hears */
+    m->dying = true; /* answers from now on are dropped */
     quorum_loop_end(m->q);
     quorum_free(m->q);
     running = NULL;
@@ -65,7 +65,7 @@ void member_ended(struct member *m)
     disk_crash(&m->disk, &world->faults);
 }
 
-/* Others may notice that nobody listens there any more. */
+/* Tells another node that a node no longer accepts connections. */
 struct alarm {
     struct event event;
     int about;
@@ -102,7 +102,7 @@ void member_crash(struct member *m, bool wipe)
     if (!m->stop_asked)
         quorum_ask_stop(m->q, true);
     inbox_drain(&m->q->inbox);
-    m->q->close_wanted = true; /* a clean stop that was under way does not go on */
+    m->q->close_wanted = true; /* abandons a clean stop that was under way */
     while (!m->q->closing) {
         events_cancel(m, OWED_WORK); /* a snapshot that is being encoded */
         quorum_turn(m->q);
@@ -133,7 +133,7 @@ static struct member *any_member(void)
     return &world->members[rng_below(&world->faults, (uint64_t)world->plan.members)];
 }
 
-/* Half of the time the leader: it has more to lose. */
+/* Picks the leader half of the time, because it has more to lose. */
 static struct member *victim(void)
 {
     if (rng_below(&world->faults, 2) == 0) {
@@ -149,14 +149,15 @@ bool may_lose_log(const struct member *m)
     FOR_EACH (other, world->members, VOTERS) {
         if (other->lost_life > 0 && other->up && other->life > other->lost_life &&
             other->q->formed && raft_role(&other->q->raft) == RAFT_VOTER)
-            other->lost_life = 0; /* it was taken in again */
+            other->lost_life = 0; /* it is a voter again */
         if (other->lost_life > 0 || (other->up && !other->q->formed))
             return false;
     }
     return m->q->formed;
 }
 
-/* A voter that lost its log counts as one that is gone until it was taken in again. */
+/* Only a node that is not one of the first voters loses its disk, and only while all nodes are in
+ * the quorum and none lost its disk recently. */
 static bool may_wipe(const struct member *m)
 {
     if (!m->up || m->id < VOTERS)

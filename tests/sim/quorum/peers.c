@@ -1,6 +1,6 @@
 /*
- * What nodes say to each other beside Raft: the quorum's questions (transport.h), and batches of
- * commands on their way to the leader, which the broker carries. And the marker file.
+ * Messages between nodes other than Raft's: the quorum's questions (transport.h), and batches of
+ * commands that the broker forwards to the leader. Also the marker file.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -9,9 +9,9 @@
 
 #include "tests/sim/quorum/world.h"
 
-#define ANSWER_MS 400 /* then a connection counts as broken */
+#define ANSWER_MS 400 /* after this time a connection counts as broken */
 
-/* --- The marker: written at once or not at all --- */
+/* --- The marker: written atomically --- */
 
 int marker_read(const char *dir, struct quorum_marker *out)
 {
@@ -74,7 +74,7 @@ FILE *check_cuts_open(const char *dir)
 
 int check_cuts_write(const struct quorum_log *log, bool sync)
 {
-    if (!sync || running->dying) /* what is not synced may be lost, always the worse */
+    if (!sync || running->dying) /* assume the worst: unsynced data is lost */
         return 0;
     vec_clear(&running->disk.cuts);
     FOR_EACH (cut, log->cuts.items, log->cuts.count)
@@ -86,7 +86,7 @@ bool check_cut_done(const struct quorum *q, raft_index index)
 {
     (void)q, (void)index;
     if (running->disk.uncut)
-        running->dying = true; /* instead of abort(), which would end them all */
+        running->dying = true; /* instead of abort(), which would end all nodes */
     return true;
 }
 
@@ -116,7 +116,7 @@ struct transport {
 struct question {
     struct event event;
     int from, to;
-    int64_t life; /* of who asks */
+    int64_t life; /* of the node that asks */
     struct transport_hello hello;
     struct transport_answer answer;
     bool answered;
@@ -279,7 +279,7 @@ static void delivered(struct event *e, bool canceled)
     quorum_submit_batch(running->q, buffer_slice(&p->bytes), batch_done, p);
 }
 
-/* A batch whose sender was told that the connection broke, and which arrives all the same. */
+/* A batch that arrives although its sender was told that the connection broke. */
 static void stray_done(void *arg, enum error_code err, int64_t index,
                        const struct command_results *results)
 {

@@ -1,18 +1,18 @@
 /*
- * libraft's interface to disk and network. Every method of struct raft_io is here; memory changes
- * hands as with the one that libraft 0.22 has for libuv.
+ * libraft's interface to disk and network. Every method of struct raft_io is here. Ownership of
+ * memory is the same as in libraft 0.22's implementation for libuv.
  */
 #include <limits.h>
 #include <stdlib.h>
 
 #include "tests/sim/quorum/world.h"
 
-/* --- Something that libraft waits for --- */
+/* --- Operations that libraft waits for --- */
 
 struct done_event {
     struct event event;
     struct member *m;
-    uint64_t op; /* of the disk; 0: none */
+    uint64_t op; /* number of the disk operation; 0: none */
     void *req;
     raft_io_send_cb sent;
     raft_io_append_cb appended;
@@ -88,7 +88,7 @@ static struct raft_snapshot *snapshot_copy(const struct stored_snapshot *from)
     return s;
 }
 
-/* One piece of memory for all of their bytes, as libraft wants it. */
+/* The data of all entries is in one allocation, as libraft expects. */
 static struct raft_entry *entries_copy(const struct stored_entry *from, size_t count)
 {
     size_t size = 1;
@@ -120,7 +120,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote,
     *vote = d->vote;
     *snapshot = d->snapshot.index > 0 ? snapshot_copy(&d->snapshot) : NULL;
     if (d->start_index + d->entries.count <= d->snapshot.index) {
-        uint64_t op = disk_begin(d, (struct disk_op){.kind = OP_TRUNCATE}); /* all is older */
+        uint64_t op = disk_begin(d, (struct disk_op){.kind = OP_TRUNCATE}); /* drop old log */
         disk_finish(d, op);
         d->start_index = d->snapshot.index + 1;
     }
@@ -169,7 +169,7 @@ static int io_bootstrap(struct raft_io *io, const struct raft_configuration *con
 static int io_recover(struct raft_io *io, const struct raft_configuration *conf)
 {
     (void)io, (void)conf;
-    return RAFT_INVALID; /* nobody calls it */
+    return RAFT_INVALID; /* never called */
 }
 
 static int io_append(struct raft_io *io, struct raft_io_append *req,
@@ -188,7 +188,7 @@ static int io_append(struct raft_io *io, struct raft_io_append *req,
     return 0;
 }
 
-/* For want of room or of a descriptor. Nobody hears of it. */
+/* A truncation may fail for lack of space or of a descriptor. libraft does not report that. */
 static bool truncation_fails(struct member *m)
 {
     if (world->healing || world->plan.uncut_percent == 0 || !may_lose_log(m) ||
@@ -251,7 +251,7 @@ struct get_event {
     raft_io_snapshot_get_cb cb;
 };
 
-/* libraft's own does not break a read off, either. */
+/* libraft's own implementation does not cancel a read either. */
 static void snapshot_got(struct event *e, bool canceled)
 {
     struct get_event g = *CONTAINER_OF(e, struct get_event, event);
@@ -365,7 +365,7 @@ static int io_send(struct raft_io *io, struct raft_io_send *req, const struct ra
 
 /* --- A mutant of libraft itself --- */
 
-/* What a majority has is committed and applied, whatever its term is. */
+/* Commits and applies every entry that a majority has, even one of an earlier term. */
 void commit_by_counting(struct member *m)
 {
     struct raft *raft = &m->q->raft;
@@ -437,12 +437,12 @@ static void io_close(struct raft_io *io, raft_io_close_cb cb)
     m->tick = NULL;
     m->recv = NULL;
     while (events_cancel(m, OWED_IO) > 0)
-        continue; /* what ends may begin something */
+        continue; /* a callback may start a new operation */
     cb(io);
 }
 
-/* libraft leaves it to its disk and network to call back for requests that are done: before and
- * after every poll. Its list links them by their `queue`. */
+/* libraft expects its I/O implementation to run the callbacks of finished requests, before and
+ * after every poll. The requests are linked by their `queue` field. */
 void raft_requests_done(struct raft *raft)
 {
     void **list = raft->legacy.requests;

@@ -1,4 +1,4 @@
-/* A seed: what it is like, and its course. */
+/* Runs one seed: its plan and its steps. */
 #include <ftw.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,8 +8,8 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/quorum/world.h"
 
-#define WELL_MS 1000  /* so long, then commands end */
-#define REST_MS 15000 /* so long at most until all have applied them: a lost snapshot comes again */
+#define WELL_MS 1000  /* the load ends once the cluster was healthy for this long */
+#define REST_MS 15000 /* time for all nodes to catch up, even if a snapshot is sent again */
 
 struct world *world;
 struct member *running;

@@ -1,21 +1,22 @@
 /*
- * The quorum in one thread, from a seed: the real coord/quorum*.c with libraft, SQLite and
- * snapshots, on up to five nodes, over a simulated loop, clock, disk and network.
+ * The quorum in one thread, driven by a seed. The real coord/quorum/ runs with libraft, SQLite and
+ * snapshots on up to five nodes, over a simulated loop, clock, disk and network.
  *
- *   events.c   what happens when, and on which node
+ *   events.c   the queue of events of all nodes
  *   loop.c     libuv, the clocks and the system's randomness, as the quorum calls them
  *   disk.c     what libraft wrote, and what a crash leaves of it
- *   raft_io.c  libraft's way to disk and network
+ *   raft_io.c  libraft's interface to disk and network
  *   peers.c    the quorum's other connections: questions between nodes, forwarded commands
- *   members.c  nodes that start, die, stand still, stop
- *   figure8.c  a course of events that chance hardly ever draws
- *   changes.c  the voters change, and the leader dies meanwhile
+ *   members.c  nodes that start, die, pause and stop
+ *   figure8.c  a sequence of events that random faults hardly ever produce
+ *   changes.c  the leader dies while the voters change
  *   load.c     commands, and what their answers promise
  *   access.c   the same for users, ACLs and tokens
- *   check.c    what has to be true
- *   run.c      a seed: its faults and its course
+ *   check.c    the invariants
+ *   run.c      one seed: its plan and its steps
  *
- * The seed is the whole input. One world at a time: libuv's functions know no other context.
+ * The seed is the whole input. Only one world exists at a time, because libuv's functions have no
+ * argument for it.
  */
 #pragma once
 
@@ -34,7 +35,7 @@
 
 #define COMMAND_TIMEOUT_MS 1500
 
-/* What a process waits for, and is told at its end. */
+/* The kind of callback that a process waits for, and still gets when it ends. */
 enum owed { OWED_NOTHING, OWED_IO, OWED_WORK };
 
 /* Something that happens on a node at a time. */
@@ -42,13 +43,13 @@ struct event {
     int64_t at_ms;
     uint64_t order;
     int node;
-    int64_t life; /* the node's process that it is for; 0: whichever runs then */
+    int64_t life; /* which process of the node it is for; 0: the one that runs then */
     enum owed owed;
-    /* Frees the event. canceled: that process is not there, or ends. */
+    /* Also frees the event. canceled: that process is gone or is ending. */
     void (*run)(struct event *e, bool canceled);
 };
 
-/* --- disk.c: of one node's libraft --- */
+/* --- disk.c: the disk of one node's libraft --- */
 
 struct stored_entry {
     raft_term term;
@@ -67,9 +68,9 @@ struct stored_snapshot {
 struct disk_op {
     enum { OP_APPEND, OP_TRUNCATE, OP_INSTALL, OP_SNAPSHOT } kind;
     uint64_t number;
-    raft_index index; /* the first; the snapshot's */
+    raft_index index; /* of the first entry, or of the snapshot */
     unsigned trailing;
-    bool fails; /* a truncation, and nobody is told */
+    bool fails; /* a truncation that fails silently */
     VEC(struct stored_entry) entries;
     struct stored_snapshot snapshot;
 };
@@ -77,14 +78,14 @@ struct disk_op {
 struct raft_disk {
     raft_term term;
     raft_id vote;
-    raft_id synced_vote; /* another one with a mutant only */
+    raft_id synced_vote; /* differs from `vote` only with a mutant */
     raft_index start_index;
     VEC(struct stored_entry) entries;
     struct stored_snapshot snapshot;
-    VEC(struct disk_op) ops; /* under way, in order */
-    raft_index next_index;   /* once they are done */
-    bool uncut;              /* a truncation failed: what is appended goes behind the old entries */
-    VEC(struct log_cut) cuts; /* log.cuts */
+    VEC(struct disk_op) ops;  /* under way, in order */
+    raft_index next_index;    /* once `ops` are done */
+    bool uncut;               /* a truncation failed: appends go after the old entries */
+    VEC(struct log_cut) cuts; /* the file log.cuts */
     uint64_t number;
     int64_t busy_until_ms;
 };
@@ -92,14 +93,14 @@ struct raft_disk {
 void disk_init(struct raft_disk *d);
 void disk_deinit(struct raft_disk *d);
 bool disk_is_empty(const struct raft_disk *d);
-/* Takes what op owns. Its number. */
+/* Takes ownership of op's memory. Returns the operation's number. */
 uint64_t disk_begin(struct raft_disk *d, struct disk_op op);
 void disk_finish(struct raft_disk *d, uint64_t number);
-/* What was under way: some of it is there, some is not. */
+/* Keeps a random part of the pending operations, and drops the rest. */
 void disk_crash(struct raft_disk *d, struct rng *r);
 struct stored_entry disk_entry(const struct raft_entry *e);
 struct stored_entry *disk_entry_at(struct raft_disk *d, raft_index index); /* NULL: not there */
-/* New entries are behind those that they should have replaced. */
+/* Whether new entries follow the old entries that they should have replaced. */
 bool disk_is_shifted(struct raft_disk *d);
 
 /* --- Nodes --- */
@@ -109,20 +110,21 @@ struct member {
     bool up, paused, stop_asked;
     bool dying; /* nothing that it does has an effect any more */
     int64_t life;
-    int64_t resume_ms, start_ms, clock_ms; /* clock_ms: ahead of the others' */
+    int64_t resume_ms, start_ms, clock_ms; /* clock_ms: an offset of its clock */
     int drift;                             /* of its clock, in thousandths */
-    int fuse;                              /* it dies at this operation of disk or network; 0 */
+    /* Disk or network operations left until the node dies; 0: no limit. */
+    int fuse;
     struct quorum *q;
     raft_io_tick_cb tick;
     raft_io_recv_cb recv;
     uint64_t tick_ms;
-    int64_t applied_index; /* of its last command */
+    int64_t applied_index; /* of the last command that it applied */
     struct transport *transport;
-    /* survives */
+    /* state that survives a crash */
     struct raft_disk disk;
     struct quorum_marker marker;
     int64_t wiped_ms;
-    int64_t lost_life; /* whose end takes the log with it; 0: none since it votes */
+    int64_t lost_life; /* the process whose end loses the log; 0: none since it became a voter */
     /* load */
     int64_t broker_epoch, acked_ms;
     int waiting; /* commands without an answer */
@@ -131,11 +133,11 @@ struct member {
 struct quorum_plan {
     int members, snapshot_threshold, snapshot_trailing;
     int loss_percent, late_percent, late_ms, twice_percent, sync_ms;
-    bool reorder; /* else messages on a link come in order */
+    bool reorder; /* otherwise the messages on a link arrive in order */
     int drift;
     int crash_ms, inside_ms, power_ms, pause_ms, stop_ms, cut_ms, wipe_ms, alarm_ms;
-    int fresh_percent; /* of new leaders die at once */
-    int uncut_percent; /* of truncations fail */
+    int fresh_percent; /* share of new leaders that die at once */
+    int uncut_percent; /* share of truncations that fail */
     bool figure_8;
 };
 
@@ -145,24 +147,24 @@ struct quorum_counters {
         figures_8, changes, simulated_ms;
 };
 
-/* How far that goes; figure8.c. */
+/* The progress of the scenario in figure8.c. */
 struct figure_8 {
     int stage, first, second;
     raft_index index; /* of the old entry */
     int64_t until_ms;
 };
 
-/* One of the quorum's configuration; changes.c. */
+/* A change of the quorum's configuration; see changes.c. */
 struct voter_change {
     int leader;       /* -1: no node is to die */
-    int skip;         /* so many changes pass before the one that counts */
-    raft_index seen;  /* the last change */
-    raft_index index; /* the one that counts, 0: not yet */
-    unsigned told;    /* bits of the nodes that get it */
+    int skip;         /* changes to let pass before the chosen one */
+    raft_index seen;  /* the last change seen */
+    raft_index index; /* the chosen change; 0: not seen yet */
+    unsigned told;    /* the nodes that receive it, one bit each */
     int64_t kill_ms;
 };
 
-/* What every node has to come to at an index. */
+/* The entry and the state that every node must have at an index. */
 struct agreed {
     uint32_t crc; /* of the entry; with its size */
     size_t size;
@@ -200,17 +202,17 @@ struct world {
     struct member members[MEMBERS_MAX];
     struct figure_8 figure;
     struct voter_change change;
-    int voters; /* wanted */
+    int voters; /* the wanted number */
     int64_t cut_until[MEMBERS_MAX][MEMBERS_MAX], arrival[MEMBERS_MAX][MEMBERS_MAX];
     char folder[64];
-    /* what is known for ever */
+    /* history, for the checks */
     VEC(struct agreed) log;
     VEC(raft_id) leader_of_term;
-    VEC(struct batch_seen) batches; /* last one of each process */
-    int64_t submitted_ms;           /* the latest command in the log */
-    int64_t offset;                 /* of the groups' commits: it only grows */
-    int64_t blocks;                 /* of producer ids, that the log gave out */
-    VEC(int64_t) ids;               /* acknowledged */
+    VEC(struct batch_seen) batches; /* the last batch of each process */
+    int64_t submitted_ms;           /* the latest submit time of a command in the log */
+    int64_t offset;                 /* the last offset submitted by any group; it only grows */
+    int64_t blocks;                 /* blocks of producer ids that the log gave out */
+    VEC(int64_t) ids;               /* the first ids of the acknowledged blocks */
     int64_t healthy_since_ms;
     const char *ill;
     struct quorum_counters seen;
@@ -218,34 +220,35 @@ struct world {
 };
 
 extern struct world *world;
-/* Whose code runs; NULL: nobody's. */
+/* The node whose code is running; NULL: none. */
 extern struct member *running;
 
 void fail(const char *fmt, ...) PRINTF(1, 2);
 void trace(const char *fmt, ...) PRINTF(1, 2);
 
-/* run.c: everything up to `until_ms`; until the cluster was well for a while, and then until all
- * have what was committed. false: it failed. */
+/* run.c: pass() runs all events up to `until_ms`. come_to_rest() runs until the cluster was healthy
+ * for a while and all nodes have caught up. It returns false if the seed failed. */
 void pass(int64_t until_ms);
 bool come_to_rest(int64_t end_ms);
 
 /* events.c */
-/* In ms from now. */
+/* Schedules the event in `ms` from now. */
 void event_post(struct event *e, int node, int64_t ms);
-/* For the present process of this node. */
+/* The same, but only for the node's current process. */
 void event_post_life(struct event *e, struct member *m, int64_t ms);
-/* The next one is due: run it, and let its node do what follows. false: none is left. */
+/* Runs the next event, and then a turn of its node's loop. Returns false if no event is left. */
 bool events_step(void);
-/* What the node's process still waits for is canceled: how much that was. */
+/* Cancels the events of this kind that the node's process waits for. Returns their number. */
 int events_cancel(const struct member *m, enum owed what);
 void events_free(void);
-/* Until when a message takes, as event_post() wants it; -1: it is lost. */
+/* Returns a message's delay in ms, for event_post(); -1: the message is lost. */
 int64_t travel(int from, int to);
-int member_at(const char *address); /* -1: nobody */
-/* An operation of the running node that has an effect on disk or network; false: it died before. */
+int member_at(const char *address); /* -1: no such node */
+/* Call this before each disk or network operation of the running node. Returns false if the node
+ * has died, so that the operation must have no effect. */
 bool takes_effect(struct member *m);
 
-/* loop.c: what waits in the running node's loop runs. */
+/* loop.c: runs the pending work in the running node's loop. */
 void loop_turn(struct member *m);
 int64_t node_clock_ms(const struct member *m);
 
@@ -260,18 +263,19 @@ bool peers_admit(struct member *m, raft_id from, raft_id to);
 /* members.c */
 void member_start(struct member *m);
 void member_crash(struct member *m, bool wipe);
-void member_ended(struct member *m); /* by itself */
+void member_ended(struct member *m); /* its quorum has closed */
 void faults_step(void);
 void faults_heal(void);
-/* No voter has lost its log, but for those that were taken in again. */
+/* True if all voters have their logs, or became voters again after they lost them. */
 bool may_lose_log(const struct member *m);
 
-/* figure8.c: whether this node dies now, or does not start yet; what a leader sends of this. */
+/* figure8.c: whether this node dies now; whether its start is held back; which entries a leader may
+ * send. */
 bool figure_8_kills(struct member *m);
 bool figure_8_holds(const struct member *m);
 void figure_8_keeps(const struct member *m, struct raft_append_entries *a);
 
-/* changes.c: whether a leader's message reaches this node; the rounds. */
+/* changes.c: whether a leader's message reaches this node; runs the rounds of changes. */
 bool change_is_told(const struct member *m, int to, const struct raft_append_entries *a);
 void changes_run(void);
 

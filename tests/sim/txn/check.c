@@ -1,9 +1,9 @@
 /*
- * A transaction is seen whole, in all its partitions and offsets, or not at all. A read_committed
- * consumer skips what the leader calls aborted, as Kafka's clients do, and then has every record of
- * the transactions that were committed, and no other. When a coordinator calls a transaction
- * complete, it is open in no partition. What was copied in transactions, with the offsets in them,
- * was copied once.
+ * A transaction is visible as a whole, with all its partitions and offsets, or not at all. A
+ * read_committed consumer skips what the leader reports as aborted, as Kafka's clients do. It must
+ * then have every record of the committed transactions, and no other. A transaction that its
+ * coordinator completed is open in no partition. Each input that transactions copied, together with
+ * their offsets, was copied exactly once.
  */
 #include <stdlib.h>
 
@@ -20,7 +20,7 @@ struct consumer {
     int index; /* of the partition */
     VEC(struct aborted) aborted;
     VEC(int64_t) skipping;     /* producers whose transaction was aborted */
-    VEC(struct decision) last; /* batch of each producer */
+    VEC(struct decision) last; /* the last batch of each producer */
     bool *visible;             /* by record */
 };
 
@@ -81,7 +81,7 @@ static void record(struct consumer *c, const struct batch_header *h)
              d == NULL ? "is open" : "was aborted");
 }
 
-/* Once a later epoch wrote, nothing of an older one comes. */
+/* After a producer wrote with a later epoch, no batch of an older epoch follows. */
 static void check_epoch(struct consumer *c, const struct batch_header *h)
 {
     FOR_EACH (last, c->last.items, c->last.count) {
@@ -113,7 +113,7 @@ static void read_batches(struct consumer *c, struct slice bytes, int64_t *at)
     }
 }
 
-/* Every record of a committed transaction that was acknowledged below the end. */
+/* Every acknowledged record of a committed transaction from `start` to `end` must be visible. */
 static void check_whole(const struct consumer *c, int64_t start, int64_t end)
 {
     struct sim *s = c->s;
@@ -137,14 +137,15 @@ void check_txns(struct sim *s, int index)
     int64_t start = log_start_offset(log), at = start;
     int64_t end = log_last_stable_offset(log, partition_high_watermark(r->partition));
     if (end == start)
-        return; /* records were deleted, perhaps here only: there is nothing to read */
+        return; /* records were deleted, perhaps only on this replica: nothing to read */
     if (end < promises->served_stable)
         fail(s, "node %d serves last stable offset %lld of partition %d after %lld", r->node,
              (long long)end, index, (long long)promises->served_stable);
     if (end > promises->seen_stable)
         promises->stable_ms = s->now_ms;
     promises->seen_stable = end;
-    /* What is deleted here only hides open transactions here only. */
+    /* A deletion that only this replica has applied hides open transactions only here. So the
+     * offset is not a promise until all replicas have applied it. */
     if (partition_low_watermark(r->partition) >= start)
         promises->served_stable = end;
     struct consumer c = {.s = s, .index = index, .visible = mem_zalloc(s->txn_records.count + 1)};

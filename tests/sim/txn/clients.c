@@ -1,7 +1,7 @@
 /*
  * Clients with a transactional id. Each copies inputs (numbers) to all partitions at the same time,
- * and commits with them how far it came; some transactions write only. It commits, aborts, falls
- * silent, or begins anew as another process while its requests are on their way.
+ * and commits its position in the same transaction. Some transactions only write. A client commits,
+ * aborts, goes silent, or restarts as a new process while its requests are in flight.
  */
 #include "proto/records.h"
 #include "tests/sim/sim.h"
@@ -9,7 +9,7 @@
 #define RETRY_MS 300
 #define AGAIN_MS 20
 
-#define FORMER_PRODUCERS 1000000000 /* ids of producers that were there before */
+#define FORMER_PRODUCERS 1000000000 /* first id of the producers that exist from the start */
 
 enum phase { PHASE_INIT, PHASE_WRITING, PHASE_OFFSETS, PHASE_ENDING };
 
@@ -23,7 +23,7 @@ static int index_of(struct slice name)
     return slice_equal(name, txn_name(0)) ? 0 : 1;
 }
 
-/* --- What the metadata say --- */
+/* --- Transactions in the metadata --- */
 
 static void view_of(const struct txn *t, struct txn_view *out)
 {
@@ -87,7 +87,7 @@ static void begin(struct sim *s, struct txn_client *c)
             .left = (int)rng_below(&s->txn, 3), .record = -1, .sequence = w->sequence};
     }
     c->sendings[rng_below(&s->txn, (uint64_t)s->plan.partitions)].left++;
-    /* Some fall silent, and the coordinator has to end what they began. */
+    /* Some clients go silent, so that the coordinator has to time out their transactions. */
     if (!s->healing && rng_below(&s->txn, 12) == 0)
         c->at_ms += 3 * s->plan.txn_timeout_ms;
 }
@@ -158,7 +158,7 @@ static void client_turn(struct sim *s, int i)
 {
     struct txn_client *c = &s->txn_clients[i];
     if (!s->healing && rng_below(&s->txn, 900) == 0) {
-        c->phase = PHASE_INIT; /* another process under the same id: the former one's are late */
+        c->phase = PHASE_INIT; /* a new process with the same id; old requests arrive late */
         c->producer_id = -1;
         c->epoch = -1;
         c->at_ms = s->now_ms;
@@ -182,7 +182,7 @@ static void start_over(struct sim *s, struct txn_client *c)
     c->at_ms = s->now_ms + AGAIN_MS;
 }
 
-/* Its transaction is lost. Some end it before they go on, others begin anew. */
+/* The transaction cannot go on. The client either aborts it or starts over. */
 static void give_up(struct sim *s, struct txn_client *c)
 {
     if (rng_below(&s->txn, 2) == 0) {
@@ -199,7 +199,7 @@ static bool is_retriable(enum error_code err)
     return error_is_retriable((int16_t)err) || err == ERR_CONCURRENT_TRANSACTIONS;
 }
 
-/* It has a new epoch: a new producer, or the next transaction of the same one. */
+/* The client got a new epoch, as a new producer or for its next transaction. */
 static void given(struct sim *s, int i, const struct txn_request *producer)
 {
     struct txn_client *c = &s->txn_clients[i];
@@ -271,7 +271,7 @@ void txn_produced(struct sim *s, const struct message *m)
     }
 }
 
-/* --- Turn --- */
+/* --- Steps --- */
 
 void txn_load(struct sim *s)
 {

@@ -1,12 +1,12 @@
 /*
- * A node as coordinator of transactional ids. It decides with the real coord/metadata/txn.c, by
- * commands, and with coord/metadata/txn_ages.c when a transaction took too long; markers are sent
- * as in broker/coordinators/txn_markers.c.
+ * A node as transaction coordinator. It submits commands that the real coord/metadata/txn.c
+ * decides, and finds timed-out transactions with coord/metadata/txn_ages.c. Markers are sent as in
+ * broker/coordinators/txn_markers.c.
  */
 #include "tests/sim/node.h"
 
 #define AGAIN_MS  20
-#define MARKER_MS 400 /* then its fate is unknown, and it is sent again */
+#define MARKER_MS 400 /* a marker without an answer is sent again after this time */
 #define SCAN_MS   100
 
 /* --- Requests of clients --- */
@@ -90,7 +90,7 @@ void txn_marked(struct sim *s, int n, const struct message *m)
     trace(s, "marker of producer %lld epoch %d in partition %d: %s", (long long)e->txn.producer_id,
           e->txn.epoch, m->index, error_name(m->err));
     e->marker[m->index] = 0;
-    /* Where a later epoch is known, nothing of this one is open. */
+    /* If the partition knows a later epoch, nothing of this epoch is open there. */
     if (m->err == ERR_NONE || m->err == ERR_INVALID_PRODUCER_EPOCH)
         e->open &= ~(1U << m->index);
     else
@@ -119,8 +119,8 @@ void txn_completed(struct sim *s, int n, int i, enum error_code err)
         e->active = false;
 }
 
-/* A command that failed may have been applied all the same, and the next transaction may end with
- * the same epoch. */
+/* A command that failed may still have been applied, and the next transaction may end with the same
+ * epoch. So a retry is only sent if the stored transaction is unchanged. */
 static void complete_when_due(struct sim *s, int n, int i)
 {
     struct txn_ending *e = &s->nodes[n].txn_coordinator.endings[i];
@@ -149,9 +149,9 @@ static void end_step(struct sim *s, int n, int i)
         complete_when_due(s, n, i);
 }
 
-/* --- Turn --- */
+/* --- Steps --- */
 
-/* By how long this node has seen it, whatever the clocks say. */
+/* A transaction's age is how long this node has seen it, whatever the wall clocks say. */
 static void time_out(struct sim *s, int n, int i)
 {
     struct node *node = &s->nodes[n];
@@ -195,7 +195,7 @@ void txn_coordinate(struct sim *s, int n)
     struct node *node = &s->nodes[n];
     struct txn_coordinator *c = &node->txn_coordinator;
     for (int i = 0; i < TXN_IDS; i++) {
-        /* The slot went elsewhere, and perhaps came back: who has it now ends the transaction. */
+        /* The slot moved away, and perhaps came back. Its new owner ends the transaction. */
         struct txn_ending *e = &c->endings[i];
         bool deposed = node->wired->slots[image_slot_of(txn_name(i))].epoch != e->slot_epoch;
         if (e->active && deposed && !e->completing)

@@ -1,5 +1,6 @@
-/* A partition's leader: a transaction's first batch waits until the metadata know that the
- * partition belongs to it, as in broker/coordinators/txn_append.c; markers end what is open. */
+/* A partition's leader. A transaction's first batch waits until the partition is added to the
+ * transaction in the metadata, as in broker/coordinators/txn_append.c. Markers end open
+ * transactions. */
 #include "proto/records.h"
 #include "replication/log/log_txn.h"
 #include "tests/sim/node.h"
@@ -88,7 +89,7 @@ void txn_added(struct sim *s, int n, struct message *held, enum error_code err)
                      partition_leader_epoch(p) == held->fetch.leader_epoch &&
                      log_txn_marker(partition_log(p), h.producer_id) == held->offset;
     if (err == ERR_NONE && !unchanged)
-        err = ERR_NOT_LEADER_OR_FOLLOWER; /* the client asks again */
+        err = ERR_NOT_LEADER_OR_FOLLOWER; /* the client retries */
     if (err != ERR_NONE)
         refuse(s, n, held, err);
     else

@@ -1,7 +1,7 @@
 /*
- * Offsets that a group commits inside a transaction: each transactional id has its group, and every
- * transaction commits one offset, a number of its own. It takes effect if that transaction is
- * committed, and only then.
+ * Offsets that a group commits inside a transaction. Each transactional id has its own group. A
+ * transaction that copies inputs commits one offset, which is a unique number. The offset takes
+ * effect if and only if that transaction commits.
  */
 #include "tests/sim/node.h"
 

@@ -1,12 +1,12 @@
 /*
  * Transactions, in sim_txn; README.md says what happens.
  *
- *   clients.c      clients with a transactional id, and what became of their transactions
- *   coordinator.c  requests, time-outs and markers, as in broker/coordinators/txns.c and
- *   txn_markers.c
+ *   clients.c      clients with a transactional id, and the outcomes of their transactions
+ *   coordinator.c  requests, timeouts and markers, as in broker/coordinators/txns.c and
+ *                  txn_markers.c
  *   leader.c       a partition's leader, as in broker/coordinators/txn_append.c
- *   offsets.c      what groups commit in transactions
- *   check.c        what has to be true
+ *   offsets.c      offsets that groups commit in transactions
+ *   check.c        the invariants
  */
 #pragma once
 
@@ -29,7 +29,7 @@ struct buffer;
 struct command_txn_producer;
 struct image_slot;
 
-/* What a node's metadata say of a transactional id. */
+/* The state of a transactional id in a node's metadata. */
 struct txn_view {
     enum txn_state state;
     int64_t producer_id;
@@ -37,24 +37,24 @@ struct txn_view {
     int8_t version;
     int64_t start_ms, updated_ms;
     int32_t timeout_ms;
-    uint32_t partitions; /* a bit each */
+    uint32_t partitions; /* one bit each */
     struct txn_marker marker;
 };
 
-/* The transaction that an id began last. */
+/* The last transaction that a transactional id began. */
 struct txn_opened {
     int64_t producer_id;
     int16_t epoch;
     int64_t ms;
 };
 
-/* Where what was decided last of an id came from. */
+/* The node that made the last decision for a transactional id. */
 struct txn_decider {
     int node;
-    int64_t taken_ms; /* by the node, from the client */
+    int64_t taken_ms; /* when the node took the client's request */
 };
 
-/* A transaction that a coordinator ends, as it was stored then. */
+/* A transaction that a coordinator is ending, as it was stored when the ending began. */
 struct txn_ending {
     bool active, completing;
     struct txn_view txn;
@@ -65,7 +65,7 @@ struct txn_ending {
     int64_t complete_ms;
 };
 
-/* What a node has as coordinator. */
+/* A node's state as transaction coordinator. */
 struct txn_coordinator {
     struct txn_ending endings[TXN_IDS];
     struct txn_ages ages;
@@ -73,12 +73,12 @@ struct txn_coordinator {
     int64_t scan_ms;
 };
 
-/* A client's records for one partition, one after the other. */
+/* A client's records for one partition, which are sent one at a time. */
 struct txn_sending {
     int left;
-    int64_t record; /* under way, -1: none */
+    int64_t record; /* the record in flight; -1: none */
     int64_t request;
-    int64_t at_ms; /* when it goes on */
+    int64_t at_ms; /* when to send next */
     int32_t sequence;
 };
 
@@ -87,11 +87,11 @@ struct txn_client {
     int phase;
     int64_t producer_id;
     int16_t epoch;
-    int64_t request; /* whose answer it waits for */
-    int64_t at_ms;   /* when it goes on */
+    int64_t request; /* the request whose answer it waits for */
+    int64_t at_ms;   /* when it acts next */
     struct txn_sending sendings[TXN_PARTITIONS_MAX];
-    int64_t offset; /* that this transaction commits, -1: none yet */
-    int64_t input;  /* the next one to copy */
+    int64_t offset; /* the offset that this transaction commits; -1: none yet */
+    int64_t input;  /* the next input to copy */
     bool copies, commit;
 };
 
@@ -99,29 +99,29 @@ struct txn_record {
     int64_t producer_id;
     int16_t epoch;
     int client, index;
-    int64_t input;  /* of which it is a copy, -1: of none */
+    int64_t input;  /* the input that it copies; -1: none */
     int64_t offset; /* -1: not acknowledged */
 };
 
-/* What became of the transaction of a producer and epoch. */
+/* The outcome of the transaction of a producer id and epoch. */
 struct decision {
     int64_t producer_id;
     int16_t epoch;
     bool committed;
 };
 
-/* An offset that a transaction commits, by its number. */
+/* An offset that a transaction commits. The offset is the index in sim.txn_commits. */
 struct txn_commit {
     int client;
     int64_t producer_id;
     int16_t epoch;
-    int64_t input; /* the first one that was not copied yet */
+    int64_t input; /* the first input that was not copied yet */
     bool acked, waits, in_effect;
 };
 
 /* clients.c */
 void txn_init(struct sim *s);
-/* The ids that there are before the first client comes. */
+/* Loads the transactional ids that exist before the first client starts. */
 void txn_load(struct sim *s);
 void txn_step(struct sim *s);
 struct slice txn_name(int i);
@@ -132,7 +132,7 @@ void txn_produced(struct sim *s, const struct message *m);
 /* coordinator.c */
 void txn_coordinate(struct sim *s, int n);
 void txn_coordinator_clear(struct node *node);
-/* Of the i-th id, as this node knows it; NULL: it knows nothing yet. */
+/* The slot of the i-th id, as this node knows it; NULL: the node has no image yet. */
 const struct image_slot *txn_slot(const struct sim *s, int n, int i);
 void txn_ask_take(struct sim *s, int n, const struct message *m);
 void txn_asked(struct sim *s, int n, const struct queued *q, enum error_code err, int64_t value,
@@ -150,7 +150,8 @@ int txn_offset_coordinator(const struct sim *s, int i);
 /* false: this node does not coordinate the group. */
 bool txn_offset_command(struct sim *s, int n, const struct message *m,
                         const struct command_txn_producer *producer, struct buffer *command);
-/* In the metadata: an offset waits for its producer's transaction, which ends. */
+/* Changes in the metadata: an offset waits for its producer's transaction; that transaction
+ * ends. */
 void txn_offset_waits(struct sim *s, int64_t producer_id, int64_t offset);
 void txn_offsets_end(struct sim *s, int64_t producer_id, bool take_effect);
 /* The first input that the client's group has not committed. */
@@ -158,12 +159,12 @@ int64_t txn_offset_committed(const struct sim *s, int i);
 
 /* check.c */
 const struct decision *txn_decision(const struct sim *s, int64_t producer_id, int16_t epoch);
-/* What a read_committed consumer of the partition sees. */
+/* Checks what a read_committed consumer of the partition sees. */
 void check_txns(struct sim *s, int index);
-/* All markers of the transaction are said to be written. */
+/* Checks that a completed transaction is open in no partition. */
 void check_txn_over(struct sim *s, int64_t producer_id, int16_t epoch);
-/* Coordinators that follow each other decide in this order. */
+/* Checks that a replaced coordinator's decision is never applied after its successor's. */
 void check_txn_deciders(struct sim *s, const struct proposed *p, const struct changes *changes,
                         const struct batch_results *results);
-/* Every input was copied once. */
+/* Checks that every input was copied exactly once. */
 void check_txn_copies(struct sim *s);
