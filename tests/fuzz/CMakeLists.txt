@@ -1,5 +1,5 @@
-# Fuzz targets: fuzz_<name>.c, each with its libraries. FUZZ=ON (clang): libFuzzer; else a replay
-# driver. What is in corpus/<name>/ runs first.
+# Fuzz targets: fuzz_<name>.c, each with its libraries. With FUZZ=ON (clang) they use libFuzzer,
+# otherwise the replay driver. The inputs in corpus/<name>/ run first.
 add_custom_target(fuzz_targets)
 function(fuzz_target name)
   if(FUZZ)
@@ -9,7 +9,7 @@ function(fuzz_target name)
     file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/corpus/${name})
     set(arguments -seed=1 -max_total_time=10 -timeout=10 -print_final_stats=1
                   ${CMAKE_CURRENT_BINARY_DIR}/corpus/${name})
-    if(name STREQUAL login) # what strangers send must stay cheap
+    if(name STREQUAL login) # input from unauthenticated clients must stay cheap
       list(APPEND arguments -max_len=65536 -malloc_limit_mb=32)
     endif()
   else()

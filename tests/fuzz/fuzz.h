@@ -1,6 +1,6 @@
 /*
- * What a fuzz target gives: a function that takes any bytes, and one that makes a good input to
- * mutate. With clang and FUZZ=ON libFuzzer drives them (libfuzzer.c); else replay.c does.
+ * A fuzz target provides two functions: one takes any bytes, and one generates a valid input to
+ * mutate. With clang and FUZZ=ON, libFuzzer drives them (libfuzzer.c). Otherwise replay.c does.
  */
 #pragma once
 

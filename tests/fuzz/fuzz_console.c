@@ -1,5 +1,5 @@
-/* What the console reads of a request. The input has lines: a path, a query, a host, a time, a JSON
- * filter, a text to search for, and a record's value, which is also taken as a body. */
+/* Fuzzes the console's parsing of requests. The input has these lines: a path, a query, a host, a
+ * time, a JSON filter, a text to search for, and a record's value, which is also used as a body. */
 #include "broker/console/guard.h"
 #include "broker/console/url.h"
 #include "broker/inspect/filter.h"

@@ -1,10 +1,12 @@
 /*
- * What a log folder holds after a crash, or after a disk made it up: indexes, checkpoints, producer
- * snapshots, and whole logs. The first byte chooses which; the files live in the simulation's disk.
+ * Fuzzes the files of a log folder, as a crash or a corrupt disk may leave them: indexes,
+ * checkpoints, producer snapshots and whole logs. The first byte chooses the kind. The files are on
+ * the simulation's disk.
  *
- * What loads must be what its readers count on: entries in order, offsets inside their segment. A
- * log that opens after an unclean stop holds whole batches with right CRCs only, takes more, and is
- * the same when it is opened again.
+ * A file that loads must meet its readers' assumptions: entries are in order, and offsets are
+ * inside their segment. A log that opens after an unclean stop holds only whole batches with
+ * correct CRCs. If it accepts an append, that goes to its end. It has the same end when it is
+ * opened again.
  */
 #include <stdio.h>
 
@@ -122,7 +124,7 @@ static void check_metadata(const struct fs *fs, struct slice bytes)
 
 /* --- A log --- */
 
-/* The next file's bytes: two bytes of size, then they. */
+/* Takes the next file from the input: a size of two bytes, then the content. */
 static struct slice take(struct slice *rest)
 {
     if (rest->size < 2)
@@ -177,7 +179,7 @@ static void check_log(const struct fs *fs, struct slice rest, bool clean)
     put(fs, "00000000000000000005.snapshot", take(&rest));
     if (log_open(DIR, fs, &config, (struct uuid){{1}}, clean, 0, NOW_MS, &log) != ERR_NONE)
         return;
-    if (!clean) { /* a clean stop is believed: only headers behind the last entry are read */
+    if (!clean) { /* a clean stop is trusted: only headers after the last index entry are read */
         struct walk walk = {.log = log};
         CHECK(log_each_header(log, 0, check_found, &walk) == 0);
         CHECK(walk.expected == log_end_offset(log));
@@ -231,7 +233,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* --- Good ones, to be damaged --- */
+/* --- Valid inputs to mutate --- */
 
 static void store(struct buffer *out, int64_t value, int size)
 {

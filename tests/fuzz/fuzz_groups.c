@@ -1,7 +1,7 @@
 /*
- * What is stored of groups and what their clients put into them: the durable states of both
- * protocols, the consumers' own metadata and assignments, and expressions for topics. The first
- * byte chooses. What can be read of a state is written, and read again, the same.
+ * Fuzzes the stored state of groups of both protocols, and the data that clients supply: consumers'
+ * subscriptions and assignments, and regular expressions for topics. The first byte chooses the
+ * kind. A state that decodes must stay the same when it is encoded and decoded again.
  */
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /*
- * What strangers send before they are let in, and what others wrote for the configuration. The
- * first byte chooses the kind. Nobody here knows a password, or has a key that signs tokens.
+ * Fuzzes what clients send before they are authenticated, and configuration data from outside. The
+ * first byte chooses the kind. The fuzzer knows no password and has no key that signs tokens.
  */
 #include <openssl/x509.h>
 
@@ -25,7 +25,7 @@ static bool has_nul(struct slice s)
     return s.size > 0 && memchr(s.data, '\0', s.size) != NULL;
 }
 
-/* The two messages stand behind each other, with a zero between them. */
+/* The input has the client's two messages, separated by a zero byte. */
 static void check_scram(struct slice input)
 {
     struct scram_server s = {0};
@@ -85,7 +85,7 @@ static void check_text(enum kind kind, struct slice input)
     free(text);
 }
 
-/* Returns false if the connection is closed. No mechanism ever says that it is complete. */
+/* Returns false if the connection is closed. Authentication never completes here. */
 static bool frame_take(struct sasl_session *s, struct slice frame, enum error_code answer)
 {
     struct request_header header = {.api_key = API_SASL_AUTHENTICATE};
@@ -96,7 +96,7 @@ static bool frame_take(struct sasl_session *s, struct slice frame, enum error_co
     struct sasl_request asked = {header.api_key, header.api_version,
                                  api_find(header.api_key) != NULL};
     enum sasl_verdict verdict = sasl_admit(s, &asked);
-    CHECK(verdict != SASL_REFUSE); /* a stranger does not get a second try at other requests */
+    CHECK(verdict != SASL_REFUSE); /* an unauthenticated client is disconnected instead */
     if (verdict != SASL_SERVE)
         return false;
     CHECK(asked.key == API_API_VERSIONS || asked.key == API_SASL_HANDSHAKE ||
@@ -109,7 +109,7 @@ static bool frame_take(struct sasl_session *s, struct slice frame, enum error_co
     return !outcome.close;
 }
 
-/* One byte stands before each frame: its size, and in the highest bit whether it is refused. */
+/* One byte precedes each frame: its size, and in the highest bit whether it is refused. */
 static void check_frames(struct slice input)
 {
     struct sasl_session session = {0};

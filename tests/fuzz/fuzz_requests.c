@@ -1,8 +1,8 @@
 /*
- * A frame, as the server takes it from a connection: header, then the request's decoder; and the
- * rest of it as an answer, as the peer client takes it. The first four bytes, key and version, are
- * mapped to one that exists. What was decoded must survive being encoded and decoded again, and
- * must not have cost more memory than promised.
+ * Fuzzes a frame as the server reads it: the header, then the request. The same bytes, without the
+ * first four, are also decoded as a response, as the peer client does. The first four bytes are
+ * mapped to an API key and version that exist. A decoded message must survive being encoded and
+ * decoded again, and must stay within its memory limit.
  */
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 #include "proto/messages.h"
 #include "tests/fuzz/fuzz.h"
 
-/* A message that is refused for its memory must be malformed as well. */
+/* A message that exceeds the memory limit must also be malformed. */
 static int decode_again_without_limit(const struct api_message *kind, int16_t version,
                                       struct slice bytes, void *message)
 {

@@ -1,4 +1,4 @@
-/* libFuzzer's mutator with a source of valid inputs: one in sixteen starts afresh. */
+/* libFuzzer's mutator, except that one input in sixteen is a newly generated valid one. */
 #include "tests/fuzz/fuzz.h"
 
 size_t LLVMFuzzerMutate(uint8_t *data, size_t size, size_t size_max);

@@ -20,8 +20,8 @@ from valid import TOPICS, Visitor
 
 SEEDS = (1, 2)
 VISITORS = 12
-PIPELINE = 12  # requests behind each other, at most
-ANSWER_S = 15 * SLOWER  # no request may wait for longer; the longest that asks to wait has 3 s
+PIPELINE = 12  # the most requests that are pipelined
+ANSWER_S = 15 * SLOWER  # limit for any response; the longest timeout of a request is 3 s
 TXN_TIMEOUT_MS = 2000
 REQUEST_BYTES = 1 << 20
 SETTINGS = {
@@ -35,7 +35,7 @@ PR_SET_CHILD_SUBREAPER = 36  # of prctl(2)
 
 
 class Load:
-    """Visitors in threads of their own, each with its own stream of chance."""
+    """Runs each Visitor in its own thread, with its own random number generator."""
 
     def __init__(self, cluster, seed):
         self.cluster, self.seed = cluster, seed
@@ -59,12 +59,12 @@ class Load:
     def guarded(self, work, number):
         try:
             work(number)
-        except Exception as error:  # whatever it is, the run has failed
+        except Exception as error:  # any exception fails the run
             self.faults.append(f"client {number}: {type(error).__name__}: {error}")
             self.over.set()
 
     def witness(self, _):
-        """A usual client with one connection: it is answered, whatever the others do."""
+        """A normal client with one connection. It must be served whatever the others do."""
         with self.cluster.connect(1, client_id="witness", timeout_s=ANSWER_S) as conn:
             while not self.over.is_set():
                 begin = time.monotonic()
@@ -82,7 +82,7 @@ class Load:
                     pass
 
     def talk(self, rng, visitor, conn):
-        """Some requests behind each other; False when the connection is over."""
+        """Sends some pipelined requests. Returns False when the connection has ended."""
         sent, data = [], b""
         for _ in range(rng.choice((1, 1, 1, 2, 3, PIPELINE))):
             name, version, values, body = visitor.request()
@@ -101,15 +101,15 @@ class Load:
                 conn.sock.shutdown(socket.SHUT_WR)
         if ending in ("close", "reset"):
             return False
-        # Half closed, it gets the answers that need no waiting.
+        # A half-closed connection still gets the responses that need no waiting.
         return self.read(visitor, conn, sent, ending == "half") and ending == "stay"
 
     def read(self, visitor, conn, sent, may_end):
-        """All answers, each whole and in its order; False when the connection is over."""
+        """Reads all responses, whole and in order. Returns False when the connection has ended."""
         silent = False
         for name, version, values, number in sent:
             if name == "Produce" and values["acks"] == 0:
-                may_end = silent = True  # an error of this one can be told by hanging up only
+                may_end = silent = True  # with acks=0, an error closes the connection
                 continue
             try:
                 answer = conn.receive(APIS[name].key, version, number)
@@ -137,7 +137,7 @@ def await_empty_groups(cluster):
 
 
 def await_ended_transactions(cluster):
-    """The last stable offset of every partition becomes its end."""
+    """Waits until the last stable offset of every partition is its end offset."""
     def ends(conn, isolation):
         partitions = [(topic.name, number) for topic in api.metadata(conn, None).topics
                       for number in topic.partitions]
@@ -151,7 +151,7 @@ def await_ended_transactions(cluster):
 
 
 def check_request_memory(cluster):
-    """A request that is larger than all of it is read only when nothing else is held."""
+    """A request above queued.max.request.bytes is read only if no other request holds memory."""
     with cluster.connect(1, timeout_s=ANSWER_S) as conn:
         try:
             api.produce(conn, "witness", batch([bytes(REQUEST_BYTES)]))
@@ -160,14 +160,14 @@ def check_request_memory(cluster):
 
 
 def stop(cluster):
-    """By SIGTERM; its status, for which this process became the parent of orphans."""
+    """Stops the node with SIGTERM. Returns its exit status, which we get as a child subreaper."""
     pid = cluster.pid(1)
     cluster.stop(1)
     return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 
 def check_afterwards(cluster):
-    """What went wrong once the clients are gone."""
+    """Returns the failures found after the clients are gone."""
     try:
         await_empty_groups(cluster)
         await_ended_transactions(cluster)
@@ -179,7 +179,7 @@ def check_afterwards(cluster):
 
 
 def run_seed(seed, seconds, folder):
-    """What went wrong."""
+    """Returns the failures of this seed."""
     with Cluster(folder, **SETTINGS) as cluster:
         cluster.up(1)
         for name in ("witness", *TOPICS):
@@ -189,7 +189,7 @@ def run_seed(seed, seconds, folder):
         faults = load.faults or check_afterwards(cluster)
         print(f"seed {seed}: {load.answers} answers, the witness waited {load.slowest:.2f} s",
               flush=True)
-        inside = cluster.faults()  # then what the clients saw is its consequence
+        inside = cluster.faults()  # a fault in the node explains what the clients saw
         if faults and not inside:
             print(f"---- the end of the node's log\n{cluster.log(1)[-4000:]}")
         return inside or faults

@@ -1,8 +1,9 @@
 /*
  * Drives a fuzz target without libFuzzer:   fuzz_x [--seconds N] [--seed S] [FILE | FOLDER]…
  *
- * First every file, then until the time is over generated inputs with some damage. The seed of an
- * input is printed when the target stops the process; --seed S --seconds 0 runs that one again.
+ * It runs every file first, then slightly damaged generated inputs until the time is over. If the
+ * target aborts or crashes, the input's seed is printed. --seed S --seconds 0 runs that input
+ * again.
  */
 #include <dirent.h>
 #include <signal.h>

@@ -1,8 +1,8 @@
-"""Random requests that a node takes for real: names and ids that exist, numbers in their ranges.
+"""Random requests that a node accepts: names and ids that exist, and numbers in their ranges.
 
-The messages come from proto/schema (tests/clients/messages.py); here is only what each field may
-hold. A Visitor is a client with a memory: what an answer told it (its member id, its producer id
-and epoch) goes into its next requests, so that it joins groups and ends transactions.
+The messages come from proto/schema (tests/clients/messages.py). This file only says what each field
+may hold. A Visitor is a client that remembers responses: its member id, producer id and epoch go
+into its next requests, so that it can join groups and end transactions.
 """
 import struct
 import uuid
@@ -10,7 +10,7 @@ import uuid
 from messages import APIS, ZERO_UUID, can_be_null, encode, has
 from raw.records import TRANSACTIONAL, batch
 
-# They would take the node out of its cluster, or its replicas from it.
+# These would remove the node from its cluster, or take its replicas away.
 EXCLUDED = {"AddRaftVoter", "RemoveRaftVoter", "UnregisterBroker", "UnregisterController",
             "AlterPartitionReassignments"}
 OFTEN = {"Produce": 30, "Fetch": 15, "InitProducerId": 2, "AddPartitionsToTxn": 15, "EndTxn": 8,
@@ -27,13 +27,13 @@ QUESTIONS = {"resource": ("", "topic", "group", "broker", "drain"),
              "subject": ("", "1", "1", "9" * 30, "'\0", *TOPICS[:3], *GROUPS[:3]),
              "kinds": ("", "", "group, topic,", "none"),
              "cursor": ("", "", "n0", "o5_1.20", "n0_1.", "o" + "9" * 30)}
-# What a usual client does before: (the request, what it learns by it).
+# What a normal client sends first: (the request, the field that it learns from the response).
 BEFORE = {**dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"),
                           ("InitProducerId", "producer_id")),
           **dict.fromkeys(("SyncGroup", "Heartbeat"), ("JoinGroup", "generation_id"))}
 LEARNED = ("member_id", "generation_id", "member_epoch", "producer_id", "producer_epoch",
            "session_id", "client_instance_id", "subscription_id")
-FORGOTTEN = (22, 23, 25, 47, 49, 82, 90, 110, 111)  # errors after which a client starts anew
+FORGOTTEN = (22, 23, 25, 47, 49, 82, 90, 110, 111)  # errors after which a client starts over
 MEMBER_ID_REQUIRED = 79
 SAME_AS = {"generation_id_or_member_epoch": "generation_id",
            "v3_and_below_producer_id": "producer_id", "producer_id_filters": "producer_id",
@@ -53,7 +53,7 @@ GROUP_SETTINGS = {"consumer.session.timeout.ms": ("500", "1500"),
                   "consumer.heartbeat.interval.ms": ("100", "300")}
 SETTINGS = {2: TOPIC_SETTINGS, 4: NODE_SETTINGS, 32: GROUP_SETTINGS}  # by type of resource
 
-# What a number may be, where that is not any small one.
+# Values for numeric fields. Fields that are not listed get any small number.
 PARTITIONS = (0, 0, 0, 0, 1, 1, 1, 2, 2, 9)
 RANGES = {
     **dict.fromkeys(("partition", "partitions", "partition_index", "partition_indexes", "index"),
@@ -96,7 +96,7 @@ class Visitor:
 
     def __init__(self, rng, topics, served, log_folder):
         self.rng, self.topics, self.log_folder = rng, topics, log_folder
-        # Millrace says Produce 0-2 for clients that look for them, and does not serve them.
+        # Millrace advertises Produce 0-2 for clients that look for them, but does not serve them.
         self.apis = {name: (max(served[api.key][0], api.versions[0]), served[api.key][1])
                      for name, api in APIS.items()
                      if api.key in served and name not in EXCLUDED}
@@ -104,9 +104,9 @@ class Visitor:
         self.begin()
 
     def begin(self):
-        """Forget all, as a client that starts anew."""
+        """Forgets everything, like a client that restarts."""
         pick = self.rng.choice
-        weights, groups, member = pick((  # some groups are both
+        weights, groups, member = pick((  # some groups get members of both protocols
             (CLASSIC, GROUPS[:4], ""),
             (CONSUMER, GROUPS[2:], f"member-{self.rng.getrandbits(32)}")))
         self.knows = {"group_id": pick(groups), "member_id": member,
@@ -116,7 +116,7 @@ class Visitor:
                       "producer_id": -1, "producer_epoch": -1, "session_id": 0,
                       "client_instance_id": ZERO_UUID, "subscription_id": 0}
         self.members, self.sequences, self.session_epoch = [], {}, 0
-        self.then = None  # what a usual client asks for next
+        self.then = None  # the request that a normal client sends next
         self.names = list(self.apis)
         self.weights = [(OFTEN | weights).get(name, 1) for name in self.names]
 
@@ -141,7 +141,7 @@ class Visitor:
         return self.rng.randrange(times) == 0
 
     def struct(self, struct_, above=None):
-        """`above`: the struct around it, as far as it is filled."""
+        """`above`: the enclosing struct, as far as it is filled."""
         out = {}
         for field in struct_.fields:
             if not has(field, self.version) or (field.tag is not None and self.one_in(3)):
@@ -234,13 +234,13 @@ class Visitor:
             return batch(values, keys=keys, codec=codec)
         place = (topic.get("name") or topic.get("topic_id"), partition)
         sequence = self.sequences.get(place, 0)
-        if not self.one_in(20):  # else the same again: a retry
+        if not self.one_in(20):  # otherwise the sequence is reused, as in a retry
             self.sequences[place] = sequence + len(values)
         attributes = 0 if self.knows["transactional_id"] is None else TRANSACTIONAL
         producer = (self.knows["producer_id"], self.knows["producer_epoch"], sequence)
         return batch(values, keys=keys, codec=codec, attributes=attributes, producer=producer)
 
-    # ---- what the answer told
+    # ---- learning from responses
 
     def learn(self, name, values, answer):
         if answer.get("error_code") in FORGOTTEN:
