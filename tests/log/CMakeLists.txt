@@ -1,4 +1,4 @@
-# The log's files beside Apache Kafka's own code (logtool, KafkaLog.java).
+# Compares the log's files with those of Apache Kafka's own code (logtool, KafkaLog.java).
 add_executable(logtool EXCLUDE_FROM_ALL logtool.c)
 target_link_libraries(logtool PRIVATE mr_replication)
 add_dependencies(logtool generated)

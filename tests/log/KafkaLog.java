@@ -44,8 +44,8 @@ import org.apache.kafka.storage.log.metrics.BrokerTopicStats;
 import org.apache.kafka.tools.DumpLogSegments;
 
 /**
- * Apache Kafka's own log code on a folder: prints the same lines as logtool, dumps segment files,
- * and fills topics through a running broker. Several commands may follow each other, parted by "+".
+ * Runs Apache Kafka's own log code on a folder: prints the same lines as logtool, dumps segment
+ * files, and fills topics through a running broker. Several commands may be separated by "+".
  */
 public class KafkaLog {
     static final int SEQUENCE_NONE = -1;
@@ -142,7 +142,7 @@ public class KafkaLog {
                 .timestampAndOffsetOpt().orElse(null);
     }
 
-    /** Rounds of Kafka's cleaner until nothing is left to clean. */
+    /** Runs Kafka's cleaner until nothing is left to clean. */
     static void compact(String path, String name, long now, String retention, int mapBytes)
             throws Exception {
         int dash = name.lastIndexOf('-');
@@ -165,7 +165,7 @@ public class KafkaLog {
         log.close();
     }
 
-    /** What stands beside the partitions in a data folder. */
+    /** Prints a data folder's checkpoints, clean shutdown marker and meta.properties. */
     static void facts(String path) throws Exception {
         File folder = new File(path);
         for (String name : List.of("recovery-point-offset-checkpoint",

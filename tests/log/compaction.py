@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """The same log compacted by us and by Apache Kafka's cleaner.   compaction.py LOGTOOL
 
-Keys, tombstones, idempotent producers, committed and aborted transactions, all codecs. Each pass
-gets more data and a later time, so that tombstones and markers get their horizon and go; one series
-has a map that holds few keys, so that a pass takes many rounds. After each pass both must have kept
-the same records in the same batches, the same producers and the same aborted transactions. Ours may
-have more batches without records: the last one of a segment stays, so that segments meet.
+The log has keys, tombstones, idempotent producers, committed and aborted transactions, and all
+codecs. Each pass gets more data and a later time, so that tombstones and markers get their delete
+horizon and are removed. One series has a map that holds few keys, so that a pass takes many rounds.
+After each pass both must have kept the same records in the same batches, the same producers and the
+same aborted transactions. Our log may have more empty batches: the last batch of a segment stays,
+so that there is no gap between segments.
 """
 import pathlib
 import re
@@ -19,9 +20,9 @@ import kafka_log
 START_MS = 1_700_000_000_000
 DAY_MS = 86_400_000
 PASSES = 3
-# Seed, kind, bytes of the map. With a full map and transactions Kafka's rounds are not the best
-# ones: the batch behind an aborted transaction that ended before the dirty part counts as aborted
-# there.
+# Seed, kind, bytes of the map. The series with the small map has no transactions. With a full map,
+# Kafka's rounds are not optimal: it treats a batch as aborted if it follows an aborted transaction
+# that ended before the dirty part.
 SERIES = ((1, "txns", 1 << 20), (2, "txns", 1 << 20), (3, "plain", 24 * 30))
 
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Our log folders read by Apache Kafka, and its read by us.   files.py LOGTOOL
+"""Apache Kafka reads our log folders, and we read Kafka's.   files.py LOGTOOL
 
 Both sides print every batch, record, epoch, producer, aborted transaction and timestamp look-up of
-a folder in the same lines. Folders that are compared: one that we wrote, dumped by Kafka's own
-DumpLogSegments with every check it has; one of a Kafka broker that was killed; the same after our
-recovery; one of a Kafka that stopped cleanly.
+a folder in the same lines. These folders are compared: one that we wrote, which Kafka's own
+DumpLogSegments also dumps with all its checks; one of a Kafka broker that was killed; the same
+after our recovery; one of a Kafka broker that stopped cleanly.
 """
 import pathlib
 import re
@@ -68,7 +68,7 @@ def dump_commands(folder):
 
 
 def check_dumps(answers):
-    # It compares the first offset of every segment with -1, also in Kafka's own logs.
+    # DumpLogSegments compares the first offset of every segment with -1, also in Kafka's own logs.
     accident = r"Non-consecutive offsets in .*\n( +-1 is followed by \d+\n)+"
     answers = [re.sub(accident, "", answer) for answer in answers]
     log, _, index_check, _, time_check, txns, snapshots = answers

@@ -24,7 +24,7 @@ def cluster(folder):
 
 
 def run(*commands):
-    """What each command printed."""
+    """Runs the commands, and returns the output of each."""
     words = []
     for command in commands:
         words += (["+"] if words else []) + [str(word) for word in command]

@@ -2,11 +2,11 @@
  * Writes a data folder as a broker would, and prints what a data folder holds, for comparison with
  * Apache Kafka.
  *
- *   logtool write FOLDER SEED      partition "ours-0", stopped cleanly
- *   logtool add FOLDER SEED KIND   as many batches more, every transaction ended, nothing deleted;
- *                                  KIND plain: no transactions
- *   logtool print FOLDER [TOPIC]   every partition in the folder, one line a fact (KafkaLog.java
- *                                  prints the same lines)
+ *   logtool write FOLDER SEED      writes partition "ours-0" and stops cleanly
+ *   logtool add FOLDER SEED KIND   adds as many batches again, ends every transaction and deletes
+ *                                  nothing; KIND plain: no transactions
+ *   logtool print FOLDER [TOPIC]   prints every partition in the folder, one fact per line
+ *                                  (KafkaLog.java prints the same lines)
  *   logtool compact FOLDER NOW_MS DELETE_RETENTION_MS MAP_BYTES
  */
 #include <inttypes.h>
@@ -110,7 +110,7 @@ static void write_batch(struct writer *w, struct buffer *bytes)
 {
     struct batch_builder b;
     int count = 1 + (int)rng_below(&w->rng, 20);
-    int producer = (int)rng_below(&w->rng, PRODUCERS + 1); /* the last: none */
+    int producer = (int)rng_below(&w->rng, PRODUCERS + 1); /* PRODUCERS: no producer id */
     batch_builder_init(&b);
     if (producer < PRODUCERS) {
         b.header.producer_id = 1000 + producer;
@@ -161,7 +161,7 @@ static int write_folder(const char *folder, uint64_t seed)
     replicas_note_cluster(w.rs, SLICE("cluster-of-logtool"));
     write_batches(&w, 0);
     int64_t start = 0;
-    while (start != 3) { /* what is deleted must be on disk */
+    while (start != 3) { /* retry until the records to delete are on disk */
         mutex_lock(&w.replica->lock);
         (void)!partition_delete_records(w.replica->partition, 3, &start);
         mutex_unlock(&w.replica->lock);
@@ -172,7 +172,7 @@ static int write_folder(const char *folder, uint64_t seed)
     return 0;
 }
 
-/* Go on where the folder ends: sequences and leader epochs are asked of its log. */
+/* Continues at the end of the folder's log, with the sequences and the leader epoch found there. */
 static int add_to_folder(const char *folder, uint64_t seed, bool plain)
 {
     struct writer w = {.rs = open_folder(folder), .time_ms = START_TIMESTAMP, .plain = plain};

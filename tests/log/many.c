@@ -1,6 +1,6 @@
 /*
- * 20,000 partitions under a limit of 4,096 descriptors: all take a record, all are read, and again
- * after a restart.   many [PARTITIONS]
+ * 20,000 partitions under a limit of 4,096 descriptors. Each gets a record and is read. The same is
+ * done again after a restart.   log_many [PARTITIONS]
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -71,7 +71,7 @@ static void give_back(struct log_read *read)
         read->range.release(read->range.owner);
 }
 
-/* Every partition is read to its end; the newest READS_HELD reads are kept, as by slow clients. */
+/* Reads every partition to its end. The last READS_HELD reads stay open, as with slow clients. */
 static void read_all(struct replicas *rs, int partitions, int64_t records)
 {
     static struct log_read held[READS_HELD];
@@ -108,7 +108,7 @@ int main(int argc, char **argv)
     struct rlimit limit = {DESCRIPTORS, DESCRIPTORS};
     CHECK(setrlimit(RLIMIT_NOFILE, &limit) == 0);
     log_set_level(LOG_LEVEL_WARN);
-    /* In memory where there is such a folder: 20,000 new logs are 60,000 syncs. */
+    /* Use a folder in memory if there is one, because 20,000 new logs need 60,000 syncs. */
     snprintf(folder, sizeof(folder), "%s/millrace-many-XXXXXX",
              access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
     CHECK(mkdtemp(folder) != NULL);
