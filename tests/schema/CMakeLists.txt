@@ -1,4 +1,4 @@
-# Random messages from the schemas, and two judges of our codecs that come from Kafka's client jar.
+# Random messages from the schemas, and two tests of our codecs against Kafka's client jar.
 set(FILL_DIR ${CMAKE_CURRENT_BINARY_DIR}/fill)
 add_custom_command(
   OUTPUT ${FILL_DIR}/fill.c ${FILL_DIR}/fill.h

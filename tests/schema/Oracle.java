@@ -10,9 +10,9 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
 
 /**
- * The Java client's codec as a judge of ours. Standard input: the lines of vectors.c, and
- * "error CODE NAME" for each of our error codes. Each message is read with Kafka's classes, must be
- * used up, and must come out byte for byte the same. Exit code 1 if one does not.
+ * Checks our codec against the Java client's. Standard input has the lines of vectors.c, and
+ * "error CODE NAME" for each of our error codes. Kafka's classes must read all bytes of each
+ * message, and write the same bytes again. The exit code is 1 if a check fails.
  */
 public class Oracle {
     public static void main(String[] args) throws Exception {

@@ -31,7 +31,7 @@ def definitions(jar):
 
 
 def cut(text, within):
-    """A range of Kafka's inside `within`; None for none or empty."""
+    """Limits one of Kafka's version ranges to `within`. Returns None if nothing is left."""
     if text in (None, "none"):
         return None
     try:
@@ -41,7 +41,7 @@ def cut(text, within):
 
 
 def default_value(field_type, text):
-    """Defaults in one form, those that are left out included."""
+    """Normalizes a default value, also one that the definition leaves out."""
     if text is None or str(text) == "":
         text = None
     base = field_type if not field_type.startswith("[]") else "array"

@@ -88,7 +88,7 @@ struct slice filler_string(struct filler *f, bool nullable)
     for (size_t i = 0; i < size; i++)
         text[i] = (uint8_t)letters[rng_below(&f->rng, sizeof(letters) - 1)];
     if (size >= 2 && filler_null(f))
-        memcpy(text, "\xc3\xa9", 2); /* a letter of two bytes */
+        memcpy(text, "\xc3\xa9", 2); /* a two-byte character */
     return slice_of(text, size);
 }
 

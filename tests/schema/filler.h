@@ -1,6 +1,6 @@
 /*
  * Random values for the fields of messages: often the extremes, strings that are valid UTF-8 (Java
- * would change others), arrays of a few elements. A seed is the whole input.
+ * would change others), arrays of a few elements. The seed is the whole input.
  */
 #pragma once
 

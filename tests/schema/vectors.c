@@ -1,5 +1,5 @@
 /*
- * Writes random messages of every API, kind and version as our encoders see them, one a line:
+ * Prints random messages of every API, kind and version, encoded by our encoders, one per line:
  *
  *   key kind version hex
  *
