@@ -10,7 +10,7 @@ BINARY = os.environ.get("MILLRACE") or ROOT / "build/gcc/millrace"
 
 
 def millrace(verb: str, cluster: Cluster, node: int, *words: object, status: int = 0) -> str:
-    """Runs it with the node's configuration, and returns all that it said."""
+    """Runs the command with the node's configuration. Returns stdout and stderr."""
     properties = cluster.dir / f"node-{node}" / "server.properties"
     done = subprocess.run([BINARY, verb, properties, *map(str, words)], capture_output=True,
                           text=True, timeout=120, check=False)
@@ -26,7 +26,7 @@ def lose_everything(cluster: Cluster) -> None:
 
 
 def restore(cluster: Cluster, backups: dict[int, pathlib.Path], *words: object) -> None:
-    """Does what the manual says. The backups are in the order in which they began."""
+    """Restores as the manual describes. `backups` is in the order in which they began."""
     first = next(iter(backups))
     lose_everything(cluster)
     for node, folder in backups.items():

@@ -1,4 +1,4 @@
-"""Certificates for a test: an authority of its own, and those that it signs, by openssl."""
+"""Test certificates, made with openssl: a private authority and the certificates that it signs."""
 import subprocess
 
 
@@ -15,7 +15,7 @@ class Authority:
                 "-keyout", self._key, "-out", self.file, "-subj", f"/CN={name}", "-days", 30)
 
     def sign(self, name, hosts="IP:127.0.0.1,DNS:localhost", days=30):
-        """A file with certificate and key, PEM, put there in one step."""
+        """Returns a PEM file with certificate and key. The file is replaced atomically."""
         asked, key, signed = (self.folder / f"{name}.{end}" for end in ("csr", "key", "crt"))
         openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                 "-keyout", key, "-out", asked, "-subj", f"/CN={name}",

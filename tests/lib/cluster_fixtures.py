@@ -1,4 +1,4 @@
-"""Clusters for tests; their nodes end with them, and what went wrong inside a node fails them."""
+"""Cluster fixtures. The nodes end with the test, and a fault inside a node fails the test."""
 import pytest
 
 from millrace_cluster import Cluster
@@ -18,7 +18,7 @@ FAILED = pytest.StashKey()
 
 
 def clusters(folder, has_failed):
-    """For a fixture: yields make(count, **settings), and fails for what went wrong inside."""
+    """The body of a fixture: yields make(count, **settings), then fails if a node had a fault."""
     made = []
 
     def make(count=3, **settings):
@@ -39,7 +39,7 @@ def clusters(folder, has_failed):
 
 @pytest.fixture
 def make_cluster(request, tmp_path):
-    """make_cluster(count, **settings): a running cluster; more than one may live in a test."""
+    """make_cluster(count, **settings) returns a running cluster. A test may make several."""
     yield from clusters(tmp_path, lambda: request.node.stash.get(FAILED, False))
 
 
@@ -50,7 +50,7 @@ def cluster(make_cluster):
 
 @pytest.fixture(scope="module")
 def settings():
-    """Of a file's shared nodes; a file that needs some has a fixture of this name."""
+    """Settings of a file's shared nodes. A file that needs some overrides this fixture."""
     return {}
 
 
@@ -64,8 +64,8 @@ def shared_nodes(request, settings, tmp_path_factory):
 
 @pytest.fixture
 def shared(shared_nodes):
-    """Three nodes for the tests of a file that leave them as they found them: all up. One that
-    failed may not have: then they are brought up first, so that the next one means something."""
+    """Three nodes that the tests of a file share. Each test must leave all of them running. A
+    failed test may not have, so the nodes are brought up again before the next one."""
     if any(shared_nodes.state(node) != "running" for node in shared_nodes.ids()):
         for node in shared_nodes.ids():
             if shared_nodes.state(node) == "paused":

@@ -1,4 +1,4 @@
-"""Large consumer groups of either protocol, and what processes write. One thread drives them."""
+"""Large consumer groups of either protocol, driven by one thread; bytes written by processes."""
 import contextlib
 import pathlib
 from collections.abc import Iterable
@@ -10,7 +10,7 @@ LONG_MS = 300_000
 
 
 def written_bytes(pids: Iterable[int]) -> int:
-    """All that the processes have passed to write() and the like, for files and sockets."""
+    """Returns the bytes passed to write() and similar calls, for files and sockets."""
     return sum(int(pathlib.Path(f"/proc/{pid}/io").read_text().split("wchar:")[1].split()[0])
                for pid in pids)
 
@@ -33,7 +33,8 @@ class ClassicGroup:
         self.name = name
         self.conns = [stack.enter_context(cluster.connect(node, timeout_s=120))
                       for _ in range(size)]
-        # The first generation would not wait for all. Later ones wait for each id that is out.
+        # The first generation would not wait for all members. Later ones wait for every member id
+        # that was handed out.
         first = until(lambda: groups.join_group(self.conns[0], name, session_ms=LONG_MS).member)
         groups.join_group(self.conns[0], name, first, session_ms=LONG_MS, rebalance_ms=LONG_MS)
         self.ids = [first, *(groups.join_group(conn, name, session_ms=LONG_MS).member
@@ -42,7 +43,7 @@ class ClassicGroup:
         self.rebalance()
 
     def rebalance(self) -> None:
-        """All join with a new subscription, and fetch their assignments."""
+        """All members rejoin with a new subscription and fetch their assignments."""
         self.rounds += 1
         protocols = [("range", b"%d" % self.rounds), ("roundrobin", b"")]
         sent = [conn.send(wire.JOIN_GROUP, 4, groups.join_body(

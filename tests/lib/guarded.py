@@ -50,7 +50,7 @@ class Guarded:
     """The CONTROLLER port has no certificates, so everything is allowed there."""
 
     def __init__(self, cluster: Cluster):
-        """Starts the cluster. The settings that it has already win."""
+        """Starts the cluster. Settings that it already has override those below."""
         self.cluster = cluster
         self.authority = Authority(cluster.dir / "authority")
         self.issuer = Issuer(cluster.dir / "issuer")
@@ -93,7 +93,7 @@ class Guarded:
 
 
 def guarded_node(request: pytest.FixtureRequest, **settings: object) -> Iterator[Guarded]:
-    """For a fixture."""
+    """The body of a fixture that yields a Guarded node."""
     folder = request.getfixturevalue("tmp_path_factory").mktemp("guarded")
     made = clusters(folder, lambda: request.session.testsfailed)
     try:

@@ -1,4 +1,4 @@
-"""Nodes as an operator runs them: each with a file of its own, and with `millrace secrets`."""
+"""Nodes as an operator runs them: each with its own properties file and `millrace secrets`."""
 import contextlib
 import os
 import pathlib
@@ -17,7 +17,7 @@ PORTS = {"PLAINTEXT": 0, "SSL": 10, "SASL_SSL": 20, "CONTROLLER": 1000}
 
 class Machines(Cluster):
     def __init__(self, folder: pathlib.Path, listener: str):
-        """`listener`: where the test connects, as an administrator."""
+        """The test connects to `listener`, as an administrator."""
         super().__init__(folder)
         self.listener, self.secrets = listener, self.dir / "secrets"
         self.processes: dict[int, subprocess.Popen] = {}
@@ -98,7 +98,7 @@ class Machines(Cluster):
         return conn
 
     def login(self, user: str, password: str) -> dict[str, str]:
-        """Settings of librdkafka."""
+        """Returns the librdkafka settings for this login."""
         return {"security_protocol": "SASL_SSL", "sasl_mechanism": "SCRAM-SHA-512",
                 "sasl_username": user, "sasl_password": password,
                 "ssl_ca_location": str(self.secrets / "authority.pem")}
@@ -106,7 +106,7 @@ class Machines(Cluster):
 
 @contextlib.contextmanager
 def machines(folder: pathlib.Path, listener: str) -> Iterator[Machines]:
-    """Ends the nodes, and fails for what went wrong inside them."""
+    """On exit, checks the nodes for faults and kills them."""
     cluster = Machines(folder, listener)
     Cluster.live_ones.append(cluster)
     try:

@@ -1,4 +1,4 @@
-"""A Millrace cluster of a test: deploy/cluster as a user runs it, and looks at what it serves."""
+"""A Millrace cluster for a test. Runs deploy/cluster as a user does, and queries the nodes."""
 import contextlib
 import os
 import pathlib
@@ -14,13 +14,13 @@ from raw.wire import Closed, Connection
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = str(ROOT / "deploy" / "cluster")
-SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # waits, times this (sanitizers)
+SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # multiplies timeouts (sanitizers)
 BROKEN = re.compile(r"Sanitizer:|runtime error:|broken invariant")
 
 
 def until(attempt, timeout_s=20, what="the expected state"):
-    """Call `attempt` until it answers something true; the answer. A node that does not answer is
-    asked again. When a node ends that should not, waiting for anything is over."""
+    """Calls `attempt` until it returns a true value, and returns that value. Connection errors are
+    retried. Fails at once if a node exits unexpectedly."""
     deadline = time.monotonic() + timeout_s * SLOWER
     while True:
         try:
@@ -36,7 +36,7 @@ def until(attempt, timeout_s=20, what="the expected state"):
 
 
 class ScriptFailed(Exception):
-    """deploy/cluster ended with an error; the text is what it said."""
+    """deploy/cluster failed. The message is its output."""
 
 
 class Cluster:
@@ -55,7 +55,7 @@ class Cluster:
         self.end()
 
     def run(self, *words, timeout_s=120, env=None):
-        """What a command of the script prints. `env`: more variables for nodes that it starts."""
+        """Runs the script and returns its output. `env` adds variables for nodes it starts."""
         sets = [w for k, v in self.settings.items() for w in ("--set", f"{k}={v}")]
         done = subprocess.run(
             [SCRIPT, "--dir", str(self.dir), "--port", str(self.port), *sets, *map(str, words)],
@@ -81,7 +81,7 @@ class Cluster:
         self.run("stop", node)
 
     def up_again(self):
-        """Start all that do not run."""
+        """Starts all nodes that are not running."""
         self.run("up")
         self.wanted_down.clear()
 
@@ -91,7 +91,7 @@ class Cluster:
 
     def start_only(self, node, env=None):
         """Start it without waiting until it serves."""
-        with contextlib.suppress(ScriptFailed):  # it is not ready
+        with contextlib.suppress(ScriptFailed):  # the script reports that the node is not ready
             self.run("--timeout", 0, "start", node, env=env)
         self.wanted_down.discard(node)
 
@@ -102,7 +102,7 @@ class Cluster:
         self.run("resume", node)
 
     def end(self):
-        """End all that runs, at once."""
+        """Kills all running nodes."""
         Cluster.live_ones = [c for c in Cluster.live_ones if c is not self]
         for node in self.ids():
             self.wanted_down.add(node)
@@ -113,7 +113,7 @@ class Cluster:
                 os.close(process)
 
     def _process(self, node):
-        """A handle of the node's own process, from the pid and start time that the script wrote."""
+        """Returns a pidfd of the node's process, or None. Checks the recorded start time."""
         try:
             pid, start = (self.dir / f"node-{node}" / "pid").read_text().split()
             handle = os.pidfd_open(int(pid))
@@ -152,7 +152,7 @@ class Cluster:
         return [n for n in self.ids() if n not in self.wanted_down and not self.pid(n)]
 
     def faults(self):
-        """What must not be: nodes that ended unasked, lines of sanitizers and broken checks."""
+        """Lists nodes that exited unexpectedly, sanitizer reports and failed checks."""
         out = [f"node {n} ended" for n in self.ended_unasked()]
         for node in self.ids():
             found = BROKEN.search(self.log(node))
@@ -160,7 +160,7 @@ class Cluster:
                 out.append(f"node {node} said: {self.log(node)[found.start() - 200:][:3000]}")
         return out
 
-    # ---- what it serves
+    # ---- queries
 
     def address(self, node):
         return f"127.0.0.1:{self.port + node - 1}"
@@ -176,8 +176,8 @@ class Cluster:
             return api.metadata(conn, topics, version)
 
     def active(self, node):
-        """The brokers that are not fenced, as this node sees it. (Metadata goes on to list those
-        that left a moment ago.)"""
+        """Returns the unfenced brokers as this node sees them. Metadata would also list brokers
+        that left a moment ago."""
         with self.connect(node, timeout_s=5) as conn:
             return set(api.describe_cluster(conn).brokers)
 
@@ -185,7 +185,7 @@ class Cluster:
         return [n for n in self.ids() if n not in self.wanted_down]
 
     def seen_by(self, node, topic):
-        """The topic's partitions by number as this node tells them; {} when it does not know."""
+        """Returns the topic's partitions by number as this node reports them; {} if unknown."""
         return self.metadata(node, [topic]).topics[0].partitions
 
     def partition(self, topic, partition=0, node=None):
@@ -205,7 +205,7 @@ class Cluster:
         return until(look, timeout_s, f"a leader of {topic}-{partition}").leader
 
     def await_isr(self, topic, size, timeout_s=30):
-        """Until every partition has this many in sync, and a leader, seen by every live node."""
+        """Waits until every live node reports a leader and an ISR of `size` for each partition."""
         for node in self.live():
             until(lambda: self._has_isr(node, topic, size), timeout_s,
                   f"{topic} with an ISR of {size} in the eyes of node {node}")
@@ -216,7 +216,7 @@ class Cluster:
                              for p in found.values())
 
     def controller(self):
-        """The active controller: a live one that agrees that it is."""
+        """Returns the active controller: a live node that also names itself as the controller."""
         def look():
             named = self.metadata(self.live()[0], []).controller
             if named not in self.live():
@@ -232,7 +232,7 @@ class Cluster:
         return until(look, what=f"a coordinator of {group}").node
 
     def create_topic(self, name, partitions=1, replicas=3, **configs):
-        """Create it, and wait until every node has its leaders with full ISRs."""
+        """Creates the topic, and waits until every node reports leaders and full ISRs."""
         configs = {key.replace("_", "."): value for key, value in configs.items()}
         spec = api.topic_spec(name, partitions, replicas, configs=configs)
         with self.connect(self.live()[0]) as conn:

@@ -1,4 +1,4 @@
-"""Ports for the servers of a test: free now, and no other test takes them while this one runs."""
+"""Ports for a test's servers. They are free now, and reserved until this process ends."""
 import os
 import socket
 
@@ -7,7 +7,7 @@ LOCKS = []  # held until the process ends
 
 
 def _reserve(base):
-    """An abstract socket's name is the lock: the kernel gives it up with the process."""
+    """The lock is an abstract socket name, which the kernel releases when the process ends."""
     lock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     try:
         lock.bind(f"\0millrace-test-ports-{base}")
@@ -29,7 +29,7 @@ def is_free(port):
 
 
 def port_block():
-    """The first port of a block; all below the ports that the kernel gives to clients."""
+    """Returns the first port of a free block. All blocks are below the ephemeral port range."""
     bases = [even + block for even in range(10000, 30000, 2000) for block in range(0, 500, BLOCK)]
     first = os.getpid() % len(bases)
     for base in bases[first:] + bases[:first]:

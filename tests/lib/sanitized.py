@@ -19,10 +19,10 @@ ENVIRONMENT = {
 
 
 WANTED = {"asan": ["unit", "sim_seeds"], "tsan": ["unit"], "clang": ["fuzz"]}
-# A node that sees that it is in the wrong cluster ends at once, whatever threads it has.
+# A node that finds itself in the wrong cluster exits at once, without joining its threads.
 NODES = {**ENVIRONMENT, "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
 FOLDERS = ("cluster", "txn", "power")
-# The log and replication first. Each has the machine to itself, so every one makes the run longer.
+# Log and replication tests have priority. Each test runs alone, so each makes the run longer.
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention",
                   "cluster/replaced", "cluster/scrub", "power/power"),
@@ -46,7 +46,7 @@ def is_nightly(build):
 
 
 def with_nodes(build, sanitizer):
-    """folder/name of the test files to be run, and their labels."""
+    """Returns (folder/name, labels) for each test file to run."""
     if not is_nightly(build):
         return [(test, sanitizer) for test in IN_CI[sanitizer]]
     return [(f"{folder}/{path.stem.removeprefix('test_')}", f"{sanitizer};nightly")
@@ -75,7 +75,7 @@ def main():
             print(f'add_test({name}_{test["name"]} {command})')
             print(f'set_tests_properties({name}_{test["name"]} PROPERTIES '
                   f'LABELS "{name}" TIMEOUT 300 ENVIRONMENT "{environment}")')
-    # These have the machine to themselves: three slowed-down nodes and their load fill it.
+    # These tests run alone: three slowed-down nodes and their load fill the machine.
     for name in IN_CI if everything else []:
         environment = ";".join((
             NODES[name], f"MILLRACE={build}/{name}/millrace",

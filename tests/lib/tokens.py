@@ -1,4 +1,4 @@
-"""Web tokens for a test: an issuer with a key of its own, by openssl."""
+"""JSON Web Tokens for a test: an issuer with its own key, made with openssl."""
 import base64
 import json
 import subprocess
@@ -23,19 +23,19 @@ class Issuer:
         self.renew("first")
 
     def renew(self, key):
-        """Sign with a new key from now on. Tokens that are signed by the former ones stay good."""
+        """Signs with a new key from now on. Tokens signed with earlier keys stay valid."""
         self.key = key
         file = self.folder / f"{key}.key"
         openssl("genpkey", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048", "-out", file)
         public = openssl("rsa", "-in", file, "-pubout", "-outform", "DER")
         made = self.folder / "keys.new"
-        modulus = public[-261:-5]  # it stands before the last five bytes
+        modulus = public[-261:-5]  # the last five bytes encode the exponent
         self.known.append({"kid": key, "kty": "RSA", "e": "AQAB", "n": encode(modulus).decode()})
         made.write_text(json.dumps({"keys": self.known}))
         made.rename(self.keys)
 
     def settings(self):
-        """Those of a node that believes this issuer."""
+        """Returns the settings that make a node trust this issuer."""
         return {"sasl.oauthbearer.jwks.endpoint.url": f"file://{self.keys}",
                 "sasl.oauthbearer.expected.issuer": "https://issuer.test",
                 "sasl.oauthbearer.expected.audience": "millrace"}

@@ -1,8 +1,8 @@
-"""A real Apache Kafka on loopback, from Maven Central's artifacts: the yardstick of our tests.
+"""A real Apache Kafka on loopback, from Maven Central's artifacts: the reference for our tests.
 
 One to three nodes in KRaft combined mode, started as plain processes with all their state under one
-folder. The command line beside this file (`cluster`) takes the words of `deploy/cluster`, so that a
-test or a benchmark can drive either.
+folder. The command line beside this file (`cluster`) takes the commands of `deploy/cluster`, so
+that a test or a benchmark can drive either.
 """
 import json
 import os
@@ -25,15 +25,15 @@ QUICK_START = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
 def build_dir():
-    """The folder for what is made once and kept: MILLRACE_BUILD_DIR, else build/ in the tree."""
+    """Returns the folder for cached artifacts: MILLRACE_BUILD_DIR, else build/ in the tree."""
     path = pathlib.Path(os.environ.get("MILLRACE_BUILD_DIR", ROOT / "build"))
     path.mkdir(parents=True, exist_ok=True)
     return path
 
 
 def class_path(pom=HERE / "pom.xml", name="kafka"):
-    """A project's class path (the server's), resolved by Maven once and kept in the build folder
-    under this name."""
+    """Returns a project's class path, by default the server's. Maven resolves it once, and it is
+    cached in the build folder under `name`."""
     cache = build_dir() / f"{name}-class-path.txt"
     if cache.exists() and cache.stat().st_mtime > pom.stat().st_mtime:
         text = cache.read_text().strip()
@@ -42,7 +42,7 @@ def class_path(pom=HERE / "pom.xml", name="kafka"):
     subprocess.run(["mvn", "-q", "-B", "-f", str(pom),
                     "dependency:build-classpath", f"-Dmdep.outputFile={cache}"],
                    check=True, stdout=subprocess.DEVNULL)
-    cache.touch()  # Maven leaves it as it was when nothing changed
+    cache.touch()  # Maven does not rewrite the file if nothing changed
     return cache.read_text().strip()
 
 
@@ -118,7 +118,7 @@ class KafkaCluster:
 
     @staticmethod
     def prefix(node):
-        """Words before its command."""
+        """Returns a prefix for the node's command line."""
         return []
 
     def address(self, node):
@@ -143,7 +143,7 @@ class KafkaCluster:
         return self.folder / f"node-{node}"
 
     def _format(self, count, port):
-        first = port or port_block()  # none that a client's connection may be given meanwhile
+        first = port or port_block()  # outside the kernel's range of ephemeral ports
         ports = list(range(first, first + 2 * count))
         self.state = {"count": count, "client_ports": ports[:count], "quorum_ports": ports[count:],
                       "class_path": class_path(), "plain_jvm": self.settings.pop("plain.jvm", None)}
@@ -215,7 +215,7 @@ class KafkaCluster:
 
 
 def metadata_broker_count(address):
-    """How many brokers the Metadata v1 answer of this node lists; 0 while nobody answers."""
+    """Returns the number of brokers in the node's Metadata v1 response, or 0 without one."""
     host, port = address.rsplit(":", 1)
     body = b"\x00\x03\x00\x01\x00\x00\x00\x01\x00\x01w\x00\x00\x00\x00"
     try:
