@@ -1,4 +1,4 @@
-# A short fixed run, and the checker's own test; hours are run by hand.
+# A short run with a fixed seed, and the checker's own test. Runs of hours are started by hand.
 add_test(NAME chaos_checker
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/selftest.py)
 set_tests_properties(chaos_checker PROPERTIES LABELS chaos TIMEOUT 60)

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Three or five nodes, clients that remember everything, and faults from a seed.
+"""Runs three or five nodes, clients that record everything, and faults drawn from a seed.
 
 usage: run [--hours N | --seconds N] [--seed S] [--with NAMES]
 
-A round: a cluster, topics, load, faults for a while, then all is mended, and what the clients saw
-is checked. Rounds follow each other, each with the next seed, which also says what it is like, if
---with does not. Ends with status 1 and the findings when something is wrong; then the folder with
-logs and data stays.
+A round starts a cluster, creates topics, applies load, injects faults for a while, repairs
+everything, and checks what the clients saw. Each round takes the next seed. The seed also chooses
+the surroundings, unless --with does. If a check fails, the run prints the findings, keeps the
+folder with logs and data, and exits with status 1.
 """
 import argparse
 import collections
@@ -38,10 +38,11 @@ from watch import LATEST, Ends, Tail
 from workloads import PARTITIONS, Newest, Short, Single, Written
 
 ROUND_S = 60
-START_S = 120  # a Java machine takes its time beside other things
-SLACK_S = 3  # on a machine that does other things, too
-RECOVERY_S = 5  # after a fault, an election may still choose who had not all yet
-# Segments end, logs are compacted and snapshots taken all the time; groups hear soon of a death.
+START_S = 120  # a JVM starts slowly on a busy machine
+SLACK_S = 3  # allowance for a busy machine
+RECOVERY_S = 5  # for this long after a fault, a replica that lacks records may be elected
+# Segments roll, logs are compacted and snapshots are taken all the time. Groups notice a dead
+# member quickly.
 BUSY = {"log_roll_ms": 2000, "log_cleaner_backoff_ms": 100, "log_segment_delete_delay_ms": 1000,
         "log_retention_check_interval_ms": 500, "controller_quorum_snapshot_entries": 64,
         "replica_selector_class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
@@ -49,11 +50,11 @@ BUSY = {"log_roll_ms": 2000, "log_cleaner_backoff_ms": 100, "log_segment_delete_
         "group_consumer_session_timeout_ms": 6000,
         "group_consumer_min_heartbeat_interval_ms": 500,
         "group_consumer_heartbeat_interval_ms": 500}
-CHANGING = ("newest", "short")  # records go, on each replica in its own time
+CHANGING = ("newest", "short")  # each replica removes records of these topics on its own schedule
 
 
 class Round:
-    """One history: topics, their load, a group, transactions, watchers, a nemesis."""
+    """One round: topics and their load, a group, transactions, watchers and a nemesis."""
 
     def __init__(self, cluster, surroundings, seed):
         self.cluster, self.seed = cluster, seed
@@ -102,7 +103,7 @@ class Round:
         return healed
 
     def _await_copies(self):
-        """A transaction that never ends is found here, too: it would hide what is behind it."""
+        """Also detects a transaction that never ends, because it would hide all later records."""
         seen = self.copied.seen
         try:
             until(lambda: len({(r.key, r.number) for r in seen}) >= self.load.sent, 60,
@@ -121,13 +122,13 @@ class Round:
                 f"read up to {dict(read)} of {ends}")
 
     def _ends_of_copy(self, partition):
-        """(of all records, of what is committed)"""
+        """Returns (high watermark, last stable offset)."""
         with self.cluster.connect(self.cluster.leader("copy", partition)) as conn:
             return tuple(api.list_offsets(conn, "copy", LATEST, partition=partition,
                                           isolation=isolation).offset for isolation in (0, 1))
 
     def _await_no_transaction(self):
-        """The last stable offset is the end, soon after the last client left."""
+        """Soon after the last client has left, the last stable offset must reach the log end."""
         until(lambda: all(len(set(self._ends_of_copy(p))) == 1 for p in range(PARTITIONS)),
               TIMEOUT_MS / 1000 + 10, "the end of all transactions")
 
@@ -186,15 +187,15 @@ class Round:
 
 
 def homes(cluster):
-    """{(topic, partition): the nodes that have it}"""
+    """Returns {(topic, partition): the nodes of its replicas}."""
     return {(t.name, number): p.replicas
             for t in cluster.metadata(cluster.ids()[0], None).topics
             for number, p in t.partitions.items()}
 
 
 def left_behind(cluster, nodes_of):
-    """Folders of partitions that are deleted, or have moved elsewhere. What a node set aside when
-    a log was damaged is for an operator."""
+    """Finds folders of partitions that were deleted or moved away. Folders that a node set aside
+    because of damage do not count: an operator handles them."""
     wanted = {cluster.folder_of(node, *partition)
               for partition, nodes in nodes_of.items() for node in nodes}
     return [f"{folder} is there, and should not be" for node in cluster.everyone()
@@ -204,8 +205,8 @@ def left_behind(cluster, nodes_of):
 
 
 def same_on_all_disks(cluster, nodes_of):
-    """After a stop of all, the logs are the same bytes, whichever segments they are cut into. Where
-    records go in time, what a replica still has is what the others have there, or had."""
+    """After all nodes have stopped, replicas must hold the same bytes, whatever their segment
+    boundaries. For the topics in CHANGING, they must agree on each offset that they share."""
     wrong = []
     for (topic, partition), nodes in nodes_of.items():
         logs = [b"".join(p.read_bytes() for p in sorted(
@@ -220,7 +221,7 @@ def same_on_all_disks(cluster, nodes_of):
 
 
 def one_round(args, seed, seconds, folder):
-    """(number of faults, what is wrong)"""
+    """Returns (number of faults, findings)."""
     around = Surroundings(seed, args.surroundings)
     network = Network(range(1, around.count() + 2))
     cluster = Nodes(folder, network, args.binary, around.command, around.count() + 1, **BUSY)
@@ -250,8 +251,8 @@ def one_round(args, seed, seconds, folder):
 
 
 def one_round_alone(*args):
-    """In a process of its own: a client that stands still in librdkafka cannot be ended, and would
-    go on with the next cluster, which has the same addresses."""
+    """Runs the round in its own process. A client that hangs in librdkafka cannot be stopped, and
+    would go on with the next cluster, which has the same addresses."""
     with concurrent.futures.ProcessPoolExecutor(1) as process:
         return process.submit(one_round, *args).result()
 

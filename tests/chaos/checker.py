@@ -1,17 +1,17 @@
-"""What must hold of a history; README.md has the list.
+"""The invariants of a history. README.md has the list.
 
-Each check answers with a list of what is wrong, a line a finding, so that one run tells all.
+Each check returns a list of findings, one line each, so that one run reports all of them.
 
-An acknowledgement may come without an offset: a batch that is sent again when five later ones are
-there already is told to be a duplicate, and not where the first one is.
+An acknowledgement may have no offset: if a batch is resent after five later ones were appended, the
+broker reports a duplicate but not the original offset.
 """
 import collections
 
-TAKEOVER_S = 3  # so far a replica in sync may be behind
+TAKEOVER_S = 3  # how far an in-sync replica may lag
 
 
 def placed(acks):
-    """Those whose offset is known."""
+    """Returns the acknowledgements whose offset is known."""
     return [a for a in acks if a.offset is not None]
 
 
@@ -27,8 +27,8 @@ def one_value_per_offset(*sightings):
 
 
 def all_still_there(seen, records):
-    """What a consumer once got is what the log has in the end. Consumers get replicated records
-    only, so none of these may be lost, whatever the producer's acks."""
+    """Every record that a consumer received is still in the log at the end. Consumers receive only
+    replicated records, so none of these may be lost, whatever the producer's acks."""
     final = {(r.partition, r.offset): (r.key, r.number) for r in records}
     return [f"a consumer had {(r.key, r.number)} at {r.partition}/{r.offset}, and there is "
             f"{final.get((r.partition, r.offset))} now" for r in seen
@@ -36,7 +36,7 @@ def all_still_there(seen, records):
 
 
 def acknowledged_kept(acks, records):
-    """Every acknowledged record is at the offset that was told."""
+    """Every acknowledged record is at the offset that its acknowledgement gave."""
     final = {(r.partition, r.offset): (r.key, r.number) for r in records}
     values = set(final.values())
     nowhere = [a for a in acks if a.offset is None and (a.key, a.number) not in values]
@@ -74,7 +74,7 @@ def producer_order(records):
 
 
 def real_time_order(acks):
-    """What was acknowledged before another record was sent has a lesser offset."""
+    """A record that was acknowledged before another one was sent has a lower offset."""
     wrong = []
     by_partition = collections.defaultdict(list)
     for a in placed(acks):
@@ -92,10 +92,10 @@ def real_time_order(acks):
 
 
 def lost_only_around_faults(acks, records, is_near_a_fault, takeovers=()):
-    """acks=1: (how many were lost, which must not have been). A record that its leader alone had
-    may go with it; one that had the time to be replicated may not. Leaders also change without a
-    fault. `takeovers` has (partition, offset) where a leader began: the records of the last moments
-    before it may be lost, from that offset on."""
+    """For acks=1. Returns (number of lost records, findings). A record that only the leader had may
+    be lost with the leader, but not one that had time to be replicated. Leaders also change without
+    a fault: `takeovers` holds each (partition, offset) at which a leader began. From that offset
+    on, records acknowledged just before the change may be lost."""
     there = {(r.key, r.number) for r in records}
     lost = [a for a in acks if (a.key, a.number) not in there]
     firsts = [a for a in lost if (a.partition, a.offset) in takeovers]
@@ -109,8 +109,8 @@ def lost_only_around_faults(acks, records, is_near_a_fault, takeovers=()):
 
 
 def copied_once(source, copy):
-    """Each record of the source is in the copy once, for a reader of what is committed. What an
-    aborted transaction wrote would be there twice, and of half a transaction a part would lack."""
+    """A read_committed consumer sees each source record in the copy exactly once. Visible aborted
+    records would show as duplicates, and a partial transaction as missing records."""
     wanted = {(r.partition, r.key, r.number) for r in source}
     found = collections.Counter((r.partition, r.key, r.number) for r in copy)
     return [*(f"{value} was not copied" for value in sorted(wanted - set(found))),
@@ -120,8 +120,8 @@ def copied_once(source, copy):
 
 
 def one_owner(owned, grace_s):
-    """A partition has one owner, but for the time that a member needs to hear that it is out.
-    `owned`: (partition, member, from, until)."""
+    """A partition has one owner, except for the time that a member needs to learn that it was
+    removed. `owned` holds (partition, member, from, until)."""
     wrong, by_partition = [], collections.defaultdict(list)
     for one in owned:
         by_partition[one[0]].append(one)
@@ -135,8 +135,8 @@ def one_owner(owned, grace_s):
 
 
 def of_this_topic(topic, partition, records, whole=False):
-    """A topic has no records of an earlier topic with its name: its own begin with its id.
-    `records`: {offset: value}; all that was acknowledged is there when it is `whole`."""
+    """A topic has no records of an earlier topic with the same name: its own values begin with its
+    id. `records` is {offset: value}. If `whole`, every acknowledged record must be there."""
     where = f"{topic.name}-{partition}"
     acks = {offset: value for (p, offset), value in topic.acks.items() if p == partition}
     wrong = [f"{where}/{offset} was acknowledged as {value}, and is {records.get(offset)}"
@@ -149,7 +149,7 @@ def of_this_topic(topic, partition, records, whole=False):
 
 
 def newest_kept(acks, records):
-    """A compacted topic has of each key the last record that was acknowledged, or a later one."""
+    """For each key, a compacted topic keeps the last acknowledged record or a later one."""
     newest = {}
     for r in records:
         newest[r.key] = max(r.number, newest.get(r.key, -1))
@@ -161,8 +161,8 @@ def newest_kept(acks, records):
 
 
 def oldest_gone(acks, records, ends):
-    """Where the oldest records are deleted, the others stay. `ends`: of each partition, which does
-    not begin again when nothing is left in it."""
+    """Retention deletes only the oldest records. `ends` has the end offset of each partition, which
+    must not fall back when the partition becomes empty."""
     starts = {}
     for r in records:
         starts[r.partition] = min(r.offset, starts.get(r.partition, r.offset))

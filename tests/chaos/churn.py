@@ -1,11 +1,11 @@
-"""Topics that come, grow and go, and come again under their old names, while nodes fail.
+"""Creates, grows, deletes and recreates topics under the same names while nodes fail.
 
-One client asks for one change after the other, so that it knows what there must be: what was
-acknowledged holds, and what went comes back neither as a topic nor as records in the next topic of
-its name. Records are written and read by the topic's id.
+One client makes one change at a time, so it knows the expected state. Acknowledged changes must
+last. A deleted topic must not return, and its records must not appear in the next topic with its
+name. Records are written and read by topic id.
 
-A request without an answer may still be on its way, in a node that stands still, and a name has no
-id: what such a one may change later is left alone from then on.
+An unanswered request may still be pending in a paused node, and it may identify the topic by name
+only. A name that such a request could still affect is not reused.
 """
 import collections
 import random
@@ -22,17 +22,17 @@ from raw.wire import Closed
 NAMES, PARTITIONS_MAX = 5, 6
 TIMED_OUT, NOT_AVAILABLE, EXISTS, INVALID_PARTITIONS, UNKNOWN_ID = 7, 8, 36, 37, 100
 NOBODY = uuid.UUID(int=0)
-# Brokers are away, or the controller; what was asked for did not happen.
+# Errors that mean that brokers or the controller are unavailable. The request had no effect.
 LATER = {5, 6, NOT_AVAILABLE, 13, 38, 41, 56}
 
 
 class Topic:
-    """One life of a name."""
+    """One topic, from its creation to its deletion."""
 
     def __init__(self, name, partitions):
         self.name, self.partitions, self.id = name, partitions, None
         self.sent, self.acks = 0, {}  # (partition, offset): value
-        self.sure = True  # nothing that names it is still on its way
+        self.sure = True  # no request with this name can still be pending
 
 
 class Churn(threading.Thread):
@@ -40,7 +40,7 @@ class Churn(threading.Thread):
         super().__init__(name="churn", daemon=True)
         self.cluster, self.random = cluster, random.Random(f"churn {seed}")
         self.topics = {f"churn-{i}": None for i in range(NAMES)}
-        self.names, self.former = NAMES, set()  # ids of what was deleted
+        self.names, self.former = NAMES, set()  # `former`: ids of deleted topics
         self.wrong, self.told, self.done = [], collections.Counter(), collections.Counter()
         self.stopping = threading.Event()
 
@@ -63,8 +63,8 @@ class Churn(threading.Thread):
     # ---- changes
 
     def _settle(self, what, ask, already):
-        """Until there is an answer that says how it is. `already`: what one is told whose former
-        question was heard, though its answer was lost. Was none lost?"""
+        """Retries until the response is definite. `already` is the error that a retry gets if an
+        earlier attempt succeeded but its response was lost. Returns True if none was lost."""
         verb, sure = what.split()[0], True
         while True:
             error = self._ask_anybody(ask)
@@ -104,7 +104,7 @@ class Churn(threading.Thread):
         self.topics[name] = topic
 
     def _id_of(self, name):
-        """Of its present life, not of one before."""
+        """Returns the id of the current topic with this name, never that of a deleted one."""
         node = self.random.choice(self.cluster.ids())
         found = self.cluster.metadata(node, [name], 12).topics[0]
         return found.id if found.error in (0, 5) and found.id not in self.former else None
@@ -131,7 +131,7 @@ class Churn(threading.Thread):
     # ---- records
 
     def _ask_leader(self, topic, partition, ask):
-        """None when there is none, or it does not answer."""
+        """Returns None if there is no leader or it does not respond."""
         try:
             node = self.random.choice(self.cluster.ids())
             found = self.cluster.metadata(node, [topic.id], 12).topics[0].partitions
@@ -153,7 +153,7 @@ class Churn(threading.Thread):
             self.done["write"] += 1
 
     def _read(self, topic):
-        """What is there may be less than all: a leader that is new knows of its end later."""
+        """The read may be incomplete: a new leader learns its high watermark with a delay."""
         partition = self.random.randrange(topic.partitions)
         found = self._records(topic, partition)
         if found is not None:
@@ -161,7 +161,7 @@ class Churn(threading.Thread):
             self.wrong += checker.of_this_topic(topic, partition, found)
 
     def _records(self, topic, partition):
-        """{offset: value}; None when somebody did not answer."""
+        """Returns {offset: value}, or None if a request failed."""
         found, end = {}, 0
         while True:
             done = self._ask_leader(topic, partition, lambda conn, at=end: api.fetch(
@@ -177,7 +177,8 @@ class Churn(threading.Thread):
     # ---- the end
 
     def finish(self):
-        """All is well: what is under way ends, and all nodes tell the same; what is wrong."""
+        """Call after recovery. Waits for the last change and for all nodes to report the same
+        topics. Returns the findings."""
         self.stopping.set()
         self.join(60)
         if self.is_alive():
@@ -189,7 +190,7 @@ class Churn(threading.Thread):
         return [f"churn: {w}" for w in self.wrong]
 
     def _misinformed(self):
-        """Nodes that tell something else than what was acknowledged."""
+        """Returns the nodes whose metadata differs from what was acknowledged."""
         wanted = {name: t and (t.id, t.partitions) for name, t in self.topics.items()}
         return [node for node in self.cluster.ids() if wanted != {**dict.fromkeys(wanted), **{
             t.name: (t.id, len(t.partitions)) for t in self.cluster.metadata(node, None, 12).topics

@@ -1,9 +1,9 @@
-"""Exactly once: members of a group copy what they are given into another topic, in transactions
-that hold the group's offsets, too. Some are aborted on purpose, some producers are replaced in the
-middle of one, and try to commit it afterwards.
+"""Exactly-once: members of a group copy their records to another topic, in transactions that
+include the group's offsets. Some transactions are aborted on purpose. Some producers are replaced
+in the middle of a transaction and then try to commit it.
 
-librdkafka may wait for ever in send_offsets_to_transaction() where the group's coordinator went
-away (its issues 5456 and 5511). Who stands still for long gets a successor of the same name."""
+librdkafka may hang in send_offsets_to_transaction() after the group coordinator has gone away. A
+copier that is stuck for long is replaced by one with the same transactional id."""
 import collections
 import random
 import threading
@@ -14,7 +14,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from members import CLASSIC, MODERN, stands_still
 from millrace_cluster import SLOWER
 
-TRANSACTION_S = 0.2  # so much is put into one
+TRANSACTION_S = 0.2  # how long records are collected for one transaction
 TIMEOUT_MS = 10000
 STUCK_S = 15
 ABORTED, REPLACED = 0.1, 0.05
@@ -37,7 +37,7 @@ class Copier(threading.Thread):
 
     def run(self):
         self._subscribe()
-        # One that has a successor leaves: the two would fence each other for ever.
+        # A copier that has been replaced exits. Otherwise the two would fence each other for ever.
         while not self.copy.stopping.is_set() and self.copy.members[self.number] is self:
             self.moved_s = time.monotonic()
             try:
@@ -73,7 +73,7 @@ class Copier(threading.Thread):
                     if stands_still(m.error()):
                         self.consumer.unsubscribe()
                         self._subscribe()
-        if self.disturbed:  # whoever has the partitions now begins where we began
+        if self.disturbed:  # the new owner of the partitions starts at the committed offsets
             self._rewind()
             return
         if not messages:
@@ -104,7 +104,7 @@ class Copier(threading.Thread):
                     raise
 
     def _replace(self):
-        """What the former producer had not committed may not come any more."""
+        """Replaces the producer. The old one must be fenced when it tries to commit."""
         former, self.producer = self.producer, None
         former.flush(5)
         self.producer = self._producer()
@@ -122,30 +122,30 @@ class Copier(threading.Thread):
                 self.producer.abort_transaction(10)
             except KafkaException:
                 self.producer = None
-        else:  # another one finds out what became of the transaction
+        else:  # a new producer resolves the transaction
             self.producer = None
         self._rewind()
 
     def _rewind(self):
-        """Back to what is committed, for everything that is ours."""
+        """Seeks all assigned partitions back to their committed offsets."""
         while not self.copy.stopping.is_set():
             try:
                 mine = self.consumer.assignment()
                 for p in self.consumer.committed(mine, 5) if mine else ():
-                    if p.error is not None:  # an open transaction holds it: no offset is none
+                    if p.error is not None:  # an open transaction holds the offset; do not use 0
                         raise KafkaException(p.error)
                     p.offset = max(p.offset, 0)
                     self.consumer.seek(p)
                 return
             except KafkaException as failed:
                 if failed.args[0].code() == KafkaError._STATE:
-                    return  # it was taken from us meanwhile: whoever has it begins there
+                    return  # the partition was revoked; its new owner starts at the commit
                 time.sleep(0.05)
 
 
 class Copy(threading.Thread):
     def __init__(self, bootstrap, source, target, seed, members=2, modern=False):
-        """modern: of the consumer protocol."""
+        """If `modern`, the group uses the consumer protocol (KIP-848)."""
         super().__init__(name="copy", daemon=True)
         self.source, self.target, self.seed, self.modern = source, target, seed, modern
         self.group = f"copiers-{source}"

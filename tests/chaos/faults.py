@@ -1,5 +1,5 @@
-"""What goes wrong, from a seed: which fault, on whom, for how long; often two at a time. What only
-some surroundings can do is in mishaps.py."""
+"""Draws faults from a seed: the kind, the target and the duration, often two at a time. Faults that
+need special surroundings are in mishaps.py."""
 import collections
 import pathlib
 import random
@@ -14,15 +14,15 @@ from network import HOME
 
 Fault = collections.namedtuple("Fault", "kind nodes begin_s end_s")
 
-LONG = 2.5  # of the session timeout: so long a fault may last
-PAIRED = 0.35  # how often a second one begins while the first lasts
+LONG = 2.5  # longest fault, in session timeouts
+PAIRED = 0.35  # probability that a second fault starts during the first
 REPLICAS = 3
-CALM = 0.5  # how often all must be well again before the next
-STUTTER_S, FLAP_S = 0.7, 0.5  # at most so long a node runs, or a cable holds
+CALM = 0.5  # probability of waiting for full recovery before the next fault
+STUTTER_S, FLAP_S = 0.7, 0.5  # longest uptime in `stutter`; longest phase in `flap`
 
 
 class Nemesis:
-    """One fault after the other, as a shuffled deck: none is left out for long."""
+    """Draws faults from a shuffled deck, so that no kind is left out for long."""
 
     def __init__(self, cluster, mishaps, topics, group, seed, say=print):
         self.cluster, self.network, self.topics, self.group = \
@@ -32,7 +32,7 @@ class Nemesis:
         self.session_s = int(cluster.settings["broker.session.timeout.ms"]) / 1000
         self.history, self.deck, self.wrong = [], [], []
         self.lock = threading.Lock()
-        self.quiet = threading.Lock()  # who has it may expect all to become well
+        self.quiet = threading.Lock()  # while it is held, operators change nothing
 
     KINDS = ("kill", "kill", "pause", "pause", "stop", "alone", "apart", "deaf", "mute", "pair",
              "half pair", "halves", "all", "rolling", "stutter", "flap", "ring", "replace", "harm",
@@ -40,7 +40,7 @@ class Nemesis:
     ALONE = ("all", "rolling", "dark", "replace", "harm")
 
     def run(self, seconds):
-        """Faults for this long; then all is mended and running, not yet well."""
+        """Injects faults for `seconds`. Afterwards all nodes run, but may still be recovering."""
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self._step()
@@ -68,7 +68,7 @@ class Nemesis:
                 self.cluster.spawn(node)
 
     def lasted(self, moment_s, before_s, after_s):
-        """Was there a fault within this time around that moment?"""
+        """Returns True if `moment_s` is during a fault, `before_s` before or `after_s` after."""
         return any(f.begin_s - before_s <= moment_s <= f.end_s + after_s for f in self.history)
 
     # ---- one step
@@ -97,7 +97,7 @@ class Nemesis:
         return self.deck.pop()
 
     def _victim(self):
-        """By role, as far as somebody has it now."""
+        """Picks a node by role, or at random if no node has the role now."""
         role = self.random.choice(("any", "leader", "controller", "coordinator"))
         partition, fallback = self.random.randrange(6), self.random.choice(self.cluster.ids())
         topic, found = self.random.choice(self.topics), None
@@ -110,7 +110,7 @@ class Nemesis:
                 found = self.cluster.coordinator(self.group)
         except AssertionError:
             pass
-        return found if found in self.cluster.ids() else fallback  # guests are the operators'
+        return found if found in self.cluster.ids() else fallback  # only operators touch a guest
 
     def _do(self, kind, victim, delay_s, length_s):
         time.sleep(delay_s)
@@ -133,7 +133,7 @@ class Nemesis:
         self.cluster.spawn(victim)
 
     def _stutter(self, victim, length_s):
-        """Killed again and again while it starts."""
+        """Kills the node repeatedly while it starts."""
         end = time.monotonic() + length_s
         while time.monotonic() < end:
             if self.cluster.pid(victim):
@@ -142,8 +142,8 @@ class Nemesis:
             time.sleep(self.random.uniform(0, STUTTER_S))
 
     def _replace(self, victim, length_s):
-        """An empty disk in place of its own. Only once all is well: the disk may have been the last
-        one with something, or its node one of two that still vote."""
+        """Gives the node an empty disk. The cluster must recover first: the disk may hold the last
+        copy of some records, or the node may be one of two remaining voters."""
         self.heal()
         self.await_well()
         await_voters(self.cluster, len(self.cluster.ids()))
@@ -157,8 +157,9 @@ class Nemesis:
         self.cluster.spawn(victim)
 
     def _harm(self, victim, length_s):
-        """Its disk loses or damages a part of one partition while the node is down. Only once all
-        is well: the others have everything then. It starts twice, as operators would try."""
+        """Deletes or damages part of one partition while the node is down. The cluster must recover
+        first, so that the other nodes have everything. The node is started twice, as an operator
+        would try."""
         self.heal()
         self.await_well()
         self.cluster.kill(victim)
@@ -170,7 +171,7 @@ class Nemesis:
         self.await_well()
 
     def _squeeze(self, victim, length_s):
-        """Hardly a file more may be opened for a while."""
+        """Lowers the node's limit of open files to about its current use, for a while."""
         pid = self.cluster.pid(victim)
         if not pid:
             return
@@ -206,7 +207,7 @@ class Nemesis:
             self.cluster.start(node)
             self.await_well()
 
-    # ---- cables
+    # ---- network
 
     def _cut(self, pairs, length_s):
         for sender, receiver in pairs:
@@ -219,7 +220,7 @@ class Nemesis:
         return [n for n in self.cluster.ids() if n != victim]
 
     def _apart(self, victim, length_s):
-        """From the other nodes; clients still reach it."""
+        """Cuts the node off from the other nodes. Clients still reach it."""
         self._cut([pair for n in self._others(victim) for pair in ((n, victim), (victim, n))],
                   length_s)
 
@@ -240,7 +241,7 @@ class Nemesis:
             time.sleep(self.random.uniform(0, FLAP_S))
 
     def _ring(self, victim, length_s):
-        """Each sees its neighbours only. Of five that is a majority, for each another one."""
+        """Each node reaches only its neighbours. Of five nodes, each sees a different majority."""
         nodes = self.cluster.ids()
         if len(nodes) < 5:
             self._pair(victim, length_s)
@@ -249,12 +250,12 @@ class Nemesis:
                    if (i - j) % len(nodes) not in (0, 1, len(nodes) - 1)], length_s)
 
     def _pair(self, victim, length_s):
-        """Two that do not see each other, and a third that sees both."""
+        """Two nodes cannot reach each other, but a third reaches both."""
         other = self._others(victim)[0]
         self._cut([(victim, other), (other, victim)], length_s)
 
     def _halves(self, victim, length_s):
-        """Two parts, of which the larger one may go on."""
+        """Splits the cluster in two. The larger part can continue."""
         others = self._others(victim)
         small, large = [victim, *others[:len(others) // 2 - 1]], others[len(others) // 2 - 1:]
         self._cut([pair for a in small for b in large for pair in ((a, b), (b, a))], length_s)

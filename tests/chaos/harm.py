@@ -1,16 +1,16 @@
-"""What happens to files while a node is down: a part of one partition's log is lost or damaged."""
+"""Deletes or damages part of one partition's log while its node is down."""
 import shutil
 
 ZEROS = 64 << 10
 
 
 def logs(folder):
-    """The segments that have something, the oldest first."""
+    """Returns the non-empty segments, oldest first."""
     return [path for path in sorted(folder.glob("*.log")) if path.stat().st_size > 0]
 
 
 def _segment(folder, _random):
-    """The oldest of several segments, with its indexes."""
+    """Deletes the oldest segment and its indexes, unless it is the only one."""
     oldest, *others = logs(folder)
     if others:
         for path in folder.glob(f"{oldest.stem}.*"):
@@ -45,7 +45,8 @@ KINDS = {"segment": _segment, "end": _end, "zeros": _zeros, "folder": _folder,
 
 
 def harm(data, topics, random):
-    """Harm one partition of these topics, in this node's data; what was done, None: it has none."""
+    """Damages one partition of `topics` in `data`. Returns a description, or None if the node has
+    no such partition with records."""
     folders = [f for topic in topics for f in sorted(data.glob(f"{topic}-*"))
                if f.name.removeprefix(f"{topic}-").isdigit() and logs(f)]
     if not folders:

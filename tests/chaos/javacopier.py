@@ -1,5 +1,5 @@
-"""The copiers of copier.py as Apache Kafka's own client does it: since version 4 its transactions
-go another way on the wire (KIP-890)."""
+"""The copiers of copier.py, with Apache Kafka's Java client. Since version 4 it uses a different
+transaction protocol (KIP-890)."""
 import collections
 import subprocess
 import threading

@@ -1,4 +1,4 @@
-"""Apache Kafka's own producer in the place of librdkafka's: the same calls, in a Java process."""
+"""Apache Kafka's Java producer, in its own process, behind the calls of librdkafka's producer."""
 import collections
 import queue
 import subprocess
@@ -13,11 +13,11 @@ SETTINGS = {
     "max.block.ms": 120000, "metadata.max.age.ms": 1000, "reconnect.backoff.ms": 20,
     "reconnect.backoff.max.ms": 200, "retry.backoff.ms": 20,
     "socket.connection.setup.timeout.ms": 1000, "socket.connection.setup.timeout.max.ms": 2000}
-END_S = 150  # longer than a record may take
+END_S = 150  # longer than delivery.timeout.ms
 
 
 def is_there():
-    """Did `run` build it?"""
+    """Returns True if `run` has built the Java clients."""
     return (jvm.build_dir() / "clients-java" / "done").exists()
 
 
@@ -41,7 +41,7 @@ class JavaProducer:
         self.process.stdin.write(f"{self.count} {partition} {key} {value}\n")
 
     def poll(self, timeout_s):
-        """Call back for what was answered meanwhile; wait for one answer at most so long."""
+        """Runs the callbacks of answered records. Waits at most `timeout_s` for the first."""
         try:
             self._deliver(self.answers.get(timeout=timeout_s))
             while True:
@@ -58,7 +58,7 @@ class JavaProducer:
             done(" ".join(words[1:]).strip(), None)
 
     def flush(self, _timeout_s):
-        """No more records; how many have no answer in the end."""
+        """Ends the producer. Returns the number of records that got no response."""
         if not self.process.stdin.closed:
             self.process.stdin.close()
         end = time.monotonic() + END_S

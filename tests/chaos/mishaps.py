@@ -1,14 +1,14 @@
-"""Faults of what the nodes stand on (surroundings.py): disks, wires, clocks."""
+"""Faults of the nodes' surroundings (surroundings.py): disks, wires and clocks."""
 import random
 import threading
 import time
 
 from disks import freeze
 
-SLOW_BYTES = 200 << 10  # a second
+SLOW_BYTES = 200 << 10  # per second
 LATE_S = (0.01, 0.15)
-# Back by less than message.timestamp.after.max.ms, an hour: further, and the records of clients
-# that go right are of the future, and refused, as by Kafka.
+# Backward jumps stay below message.timestamp.after.max.ms (one hour). Otherwise the node would
+# reject correct client timestamps as being in the future, as Kafka does.
 JUMPS_S = (-3000, -5, 5, 3600, 86400)
 
 
@@ -36,7 +36,7 @@ class Mishaps:
     # ---- disks
 
     def _cut_power(self, nodes, length_s):
-        """What was not synced is gone; the same disks again after a while."""
+        """Drops all unsynced data. After a while the nodes restart on the same disks."""
         with self.lock:
             for node in nodes:
                 self.cluster.wanted_down.add(node)
@@ -98,6 +98,6 @@ class Mishaps:
     # ---- clocks
 
     def _clock(self, victim, length_s):
-        """It stays wrong: the next fault of the kind may put it right."""
+        """The clock stays wrong until a later clock fault happens to reset it."""
         self.around.set_clock(victim, self.random.choice((0, *JUMPS_S)))
         time.sleep(length_s)

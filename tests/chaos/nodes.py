@@ -1,4 +1,4 @@
-"""Millrace nodes, each in a network namespace; what they serve is asked as in tests/cluster."""
+"""Millrace nodes, each in its own network namespace. Queries are inherited from Cluster."""
 import pathlib
 import re
 import signal
@@ -21,8 +21,8 @@ SETTINGS = {  # quicker than the defaults, so that more happens in a minute
 
 class Nodes(Cluster):
     def __init__(self, folder, network, binary, under=(), spare=None, **settings):
-        """under(node): words before the server's command. spare: the node in the network that is
-        there for a guest, a broker without a vote that comes and goes."""
+        """under(node) returns a prefix for the server's command line. `spare` is the network node
+        reserved for the guest: a broker that is not a voter, and that joins and leaves."""
         self.dir, self.network, self.binary = pathlib.Path(folder), network, binary
         self.under = under or (lambda node: [])
         self.settings = {**SETTINGS,
@@ -33,7 +33,7 @@ class Nodes(Cluster):
     # ---- processes
 
     def ids(self):
-        """Without a guest."""
+        """Returns the node ids, without the guest."""
         return [n for n in self.network.nodes if n != self.spare]
 
     def everyone(self):
@@ -93,7 +93,7 @@ class Nodes(Cluster):
         self.paused.discard(node)
 
     def stop(self, node):
-        """SIGTERM; how long it took. A node that does not end by itself is a fault."""
+        """Sends SIGTERM and returns the seconds until exit. Fails unless the node exits with 0."""
         until(lambda: self._hears(node), 60, f"node {node} to hear SIGTERM")
         self.wanted_down.add(node)
         begin = time.monotonic()
@@ -103,8 +103,8 @@ class Nodes(Cluster):
         return time.monotonic() - begin
 
     def _hears(self, node):
-        """Its threads block SIGTERM, and one waits for it; a process that has just begun would end
-        like any other."""
+        """Returns True once the node handles SIGTERM: its threads block the signal and one waits
+        for it. A process that has just started would be killed by the signal."""
         tasks = pathlib.Path(f"/proc/{self.processes[node].pid}/task").glob("*/status")
         masks = (re.search(r"^SigBlk:\s*(\w+)$", t.read_text(), re.M).group(1) for t in tasks)
         return any(int(mask, 16) >> signal.SIGTERM - 1 & 1 for mask in masks)
@@ -134,7 +134,7 @@ class Nodes(Cluster):
         return out
 
     def takeovers(self, topic):
-        """{(partition, the offset at which a leader began)}"""
+        """Returns {(partition, offset at which a leader began)}."""
         line = rf"became leader topic={topic} partition=(\d+) leader_epoch=\d+ start=(\d+)"
         return {(int(partition), int(start)) for node in self.processes
                 for partition, start in re.findall(line, self.log(node))}
@@ -143,7 +143,7 @@ class Nodes(Cluster):
         return [n for n in self.everyone() if n not in self.wanted_down and not self.pid(n)]
 
     def appetite(self):
-        """(MB of memory, open files) of the node that has most of it."""
+        """Returns (MB of memory, open files), each the maximum over all nodes."""
         kb, files = [0], [0]
         for pid in filter(None, map(self.pid, self.everyone())):
             status = pathlib.Path(f"/proc/{pid}/status").read_text()

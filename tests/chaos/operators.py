@@ -1,5 +1,5 @@
-"""What operators do while nodes fail: replicas and leaderships move, and a guest, a broker without
-a vote, comes with an empty disk, is filled, and is drained again."""
+"""Operator actions while nodes fail. Replicas and leaderships move. A guest (a broker that is not a
+voter) joins with an empty disk, receives replicas, and is drained again."""
 import collections
 import random
 import shutil
@@ -12,14 +12,14 @@ from raw import admin
 from raw.wire import Closed
 
 PAUSE_S = (0.5, 4)
-DRAIN_S = 15  # longer, and it is canceled
+DRAIN_S = 15  # a drain that takes longer is canceled
 MOVED_MAX = 3  # partitions at a time
 
 
 class Operators(threading.Thread):
     def __init__(self, cluster, partitions, seed, nemesis):
-        """A leader that is replaced may take records of acks=1 with it, like one that fails: what
-        is done here is in the history of the nemesis, too."""
+        """A planned leader change can lose acks=1 records, as a failure can. So these actions are
+        also recorded in the history of the nemesis."""
         super().__init__(name="operators", daemon=True)
         self.cluster, self.topics, self.partitions = cluster, nemesis.topics, partitions
         self.random, self.nemesis = random.Random(f"operators {seed}"), nemesis
@@ -35,7 +35,7 @@ class Operators(threading.Thread):
                 try:
                     what()
                 except (OSError, Closed):
-                    pass  # the answer is lost, not what was asked for
+                    pass  # the response is lost, but the request may have taken effect
                 self.nemesis.history.append(Fault(what.__name__, None, begin, time.monotonic()))
 
     def finish(self):
@@ -49,7 +49,7 @@ class Operators(threading.Thread):
         return self.cluster.connect(self.random.choice(self.cluster.ids()), timeout_s=5)
 
     def _move(self):
-        """Other replicas, or the same in another order: another one is preferred."""
+        """Reassigns partitions to other replicas, or reorders them to prefer another leader."""
         nodes = self.cluster.everyone()
         replicas = {p: self.random.sample(nodes, REPLICAS)
                     for p in self.random.sample(range(self.partitions), MOVED_MAX)}
@@ -77,14 +77,14 @@ class Operators(threading.Thread):
             self._count("drain", self._drain(self.cluster.guest))
 
     def _drain(self, guest):
-        """All that it has goes to the others, and it leaves; else it stays, and is filled again."""
+        """Moves the guest's replicas away and stops it. If the drain fails, the guest stays."""
         drained = self._say("drain", guest)
         if drained:
             self.cluster.stop(guest)
             self.cluster.guest = None
-        while not self._say("drain", guest, "--cancel"):  # its id is free again
+        while not self._say("drain", guest, "--cancel"):  # frees the broker id again
             time.sleep(0.2)
-        if not drained:  # it may have left after all, when nobody listened any more
+        if not drained:  # the drain may have finished after the command gave up
             self.cluster.kill(guest)
             self.cluster.spawn(guest)
         return drained

@@ -1,6 +1,6 @@
-"""What a round is like, drawn from its seed as far as this machine can do it: the number of nodes,
-disks that can fail, wires that can be bad, clocks that can jump, operators that move things, groups
-of the consumer protocol, Apache Kafka's own producer."""
+"""The setup of a round, drawn from its seed and limited to what this machine supports: the number
+of nodes, failing disks, bad connections, jumping clocks, operator actions, the consumer group
+protocol, and Apache Kafka's Java clients."""
 import os
 import pathlib
 import random
@@ -32,7 +32,7 @@ def nft(node, *words):
 
 class Surroundings:
     def __init__(self, seed, wanted=()):
-        """wanted: of NAMES; else the seed decides."""
+        """`wanted` is a subset of NAMES. If it is empty, the seed decides."""
         rng = random.Random(f"surroundings {seed}")
         drawn = {name for name in NAMES if rng.random() < 0.45}
         self.names = set(wanted) if wanted else drawn
@@ -71,7 +71,7 @@ class Surroundings:
             disk.unmount()
 
     def command(self, node):
-        """Before the server's own."""
+        """Returns the prefix for the server's command line."""
         if "clocks" not in self.names:
             return []
         return ["env", f"LD_PRELOAD={FAKETIME}", "FAKETIME_DONT_FAKE_MONOTONIC=1",
@@ -90,7 +90,7 @@ class Surroundings:
     # ---- wires
 
     def _wire(self, node):
-        """What this node connects to at others goes through a process of ours."""
+        """Routes this node's connections to other nodes through wire.py."""
         program = pathlib.Path(__file__).with_name("wire.py")
         self.wires[node] = subprocess.Popen(
             ["ip", "netns", "exec", f"node{node}", sys.executable, program],
@@ -107,6 +107,6 @@ class Surroundings:
     # ---- disks
 
     def throttle(self, node, bytes_a_second):
-        """0: not any more. Of this disk only."""
+        """Limits writes to this node's disk. 0 removes the limit."""
         device = os.stat(self.disks[node].mount_point).st_dev
         THROTTLE.write_text(f"{os.major(device)}:{os.minor(device)} {bytes_a_second}\n")

@@ -1,4 +1,4 @@
-"""Clients that look all the time: nothing that was once seen may change or go back."""
+"""Clients that watch continuously: nothing that they have seen may change or go back."""
 import collections
 import threading
 import time
@@ -13,10 +13,10 @@ LATEST = -1
 
 
 class Tail(threading.Thread):
-    """Reads along, from the beginning, as a consumer of no group: what it got was replicated."""
+    """Reads a topic from the beginning, without a group. All that it receives is replicated."""
 
     def __init__(self, bootstrap, topic, partitions, reset="error"):
-        """From the replica in a rack, where there is one: each topic's tail in another."""
+        """Fetches from the replica in its rack, if there is one. The topic name picks the rack."""
         super().__init__(name=f"tail of {topic}", daemon=True)
         self.seen, self.wrong = [], []
         self.stopping = threading.Event()
@@ -50,8 +50,8 @@ class Tail(threading.Thread):
 
 
 class Ends(threading.Thread):
-    """Asks the leaders for the ends of the partitions: no answer may be less than one before it,
-    or than what was acknowledged before the question (acks=all)."""
+    """Polls the leaders for end offsets. An offset must not be lower than an earlier one, or than
+    what was acknowledged (acks=all) before the request."""
 
     def __init__(self, cluster, topic, partitions, load):
         super().__init__(name="ends", daemon=True)
@@ -78,7 +78,7 @@ class Ends(threading.Thread):
                 highest[partition] = max(before, end)
 
     def _ask(self, partition, leaders):
-        """None when nobody answers just now."""
+        """Returns the end offset, or None if no leader answers now."""
         try:
             if partition not in leaders:
                 for node in self.cluster.ids():

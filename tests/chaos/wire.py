@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""A bad wire between one node and the others: TCP connections pass through, late or not at all.
+"""A faulty TCP proxy between one node and the others: data passes late or not at all.
 
-Runs at the node's end of the network, where nft sends what the node connects to through this port.
-Reads words from its standard input:
+It runs in the node's network namespace, where nft redirects outgoing connections to its port. It
+reads commands from standard input:
 
     flow                 everything passes at once
-    late SECONDS         each piece comes so much later, and up to as much again
-    hold out|in          connections stay open, and nothing comes through in that direction
-    break                every connection ends in the middle of what it carries, for one side only
+    late SECONDS         each chunk is delayed by one to two times SECONDS
+    hold out|in          connections stay open, but nothing passes in that direction
+    break                every connection is cut in the middle of its data, on one side only
 """
 import collections
 import contextlib
@@ -20,7 +20,7 @@ import sys
 import time
 
 PORT, MARK = 19000, 7
-ORIGINAL_DST = 80  # of netfilter
+ORIGINAL_DST = 80  # netfilter's SO_ORIGINAL_DST
 PIECE, QUEUED_MAX = 1 << 16, 1 << 20
 TICK_S = 0.005
 
@@ -31,7 +31,7 @@ class Way:
     def __init__(self, source, sink, name):
         self.source, self.sink, self.name = source, sink, name
         self.queue, self.queued = collections.deque(), 0  # of (due, bytes)
-        self.ended = False  # the source said its last word
+        self.ended = False  # the source reached end of file
 
 
 class Wires:
@@ -61,9 +61,9 @@ class Wires:
             self.selector.register(a, selectors.EVENT_READ, self.readable)
 
     def command(self, _):
-        words = sys.stdin.buffer.raw.readline().decode().split()  # a buffer would hide the next
+        words = sys.stdin.buffer.raw.readline().decode().split()  # buffering would hide a line
         if not words:
-            os._exit(0)  # whoever steers us is gone
+            os._exit(0)  # the controlling process is gone
         if words[0] == "break":
             self.break_all()
             return
@@ -115,8 +115,8 @@ class Wires:
                 s.close()
 
     def break_all(self):
-        """Half a piece more, then the near side is closed; the far side hears nothing of it for as
-        long as it does not speak itself."""
+        """Sends half of the next chunk, then shuts down the near side. The far side is not closed
+        until it sends something itself."""
         for way in list(self.ways.values()):
             if way.name == "in" and way.sink in self.ways:
                 if way.queue:

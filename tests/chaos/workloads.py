@@ -1,4 +1,4 @@
-"""Topics of several kinds, each with who writes it, who reads along, and what must hold of it."""
+"""Topics of several kinds, each with its producer, its tailing consumer and its invariants."""
 import checker
 from load import Load, read_all
 from raw import api
@@ -11,12 +11,12 @@ PATIENT = {"delivery_timeout_ms": 120000, "socket_timeout_ms": 3000,
 
 
 def padded(number):
-    """Up to a thousand digits; the number is the same."""
+    """Returns the number, padded with leading zeros to up to a thousand digits."""
     return str(number).zfill(number * 7919 % 1000)
 
 
 class Written:
-    """acks=all, idempotent: everything stays where it was acknowledged."""
+    """acks=all with idempotence: every record stays at its acknowledged offset."""
     topic, configs, settings, reset = "all", {}, {}, "error"
 
     def __init__(self, cluster, producer=None):
@@ -46,7 +46,7 @@ class Written:
 
 
 class Newest(Written):
-    """Compacted all the time: what was overwritten may be gone, or not yet."""
+    """A topic that is compacted continuously: overwritten records may or may not be gone."""
     topic, configs = "newest", {"cleanup_policy": "compact", "min_cleanable_dirty_ratio": "0"}
 
     def __init__(self, cluster):
@@ -58,8 +58,8 @@ class Newest(Written):
 
 
 class Short(Written):
-    """Kept for seconds only: the oldest go, and nothing else. What is there has the offsets that
-    it had, and so has what comes after a time in which there was nothing."""
+    """A topic with a retention of seconds: only the oldest records are deleted. The others keep
+    their offsets, and offsets continue after a partition has been empty."""
     topic, configs, reset = "short", {"retention_ms": "15000"}, "earliest"
 
     def check_kept(self, records):
@@ -72,7 +72,7 @@ class Short(Written):
 
 
 class Single(Written):
-    """acks=1, no idempotence, large batches: what its leader alone had may go with it."""
+    """acks=1, no idempotence, large batches: records that only the leader had may be lost."""
     topic, configs = "one", {"min_insync_replicas": "1"}
     settings = {"enable_idempotence": False, "acks": "1", "compression_type": "zstd",
                 "linger_ms": 20}
