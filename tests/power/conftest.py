@@ -15,7 +15,7 @@ DISK_MB = 192
 
 @pytest.fixture
 def powered(tmp_path):
-    """(cluster of three, its disks by node)"""
+    """Yields (cluster of three nodes, {node: disk})."""
     cluster = Cluster(tmp_path / "cluster")
     disks = {}
     try:

@@ -1,7 +1,7 @@
-"""Small ext4 disks of their own for the nodes of a cluster: they fill up, and their power fails.
+"""Small ext4 disks for the nodes of a cluster. They can fill up and lose power.
 
-FS_IOC_SHUTDOWN without a log flush is the power cut: what was not synced is gone for good, and
-every later write gets EIO. Needs root and loop devices.
+FS_IOC_SHUTDOWN without a log flush simulates the power cut: unsynced data is lost, and every later
+write gets EIO. Needs root and loop devices.
 """
 import contextlib
 import fcntl
@@ -24,7 +24,7 @@ def run(*words):
 
 
 def states_of(pid):
-    """Of its threads, as /proc names them."""
+    """Returns the states of the process's threads, as letters from /proc."""
     found = set()
     for task in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it ended meanwhile
@@ -33,9 +33,9 @@ def states_of(pid):
 
 
 def freeze(pid):
-    """No instruction of it runs any more; what the kernel does for it may still end. A power cut
-    takes the process with the disk. One that went on would acknowledge what the kernel tells it
-    then: fdatasync() that races with the cut may return 0 for data that is gone."""
+    """Stops the process; system calls in progress may still finish. A real power cut stops the
+    process together with the disk. A process that kept running could acknowledge lost data: an
+    fdatasync() that races with the cut may return 0."""
     os.kill(pid, signal.SIGSTOP)
     while not states_of(pid) <= set("TDZX"):
         continue
@@ -52,8 +52,8 @@ class Disk:
         self.mount()
 
     def mount(self):
-        """Again: from a copy. Where another process has a mount namespace made meanwhile, the file
-        system that was shut down lives on in there, and the same image would get it back."""
+        """Later mounts use a copy of the image. A mount namespace that another process created
+        meanwhile keeps the shut-down file system alive, and the same image would get it back."""
         self.mounts += 1
         if self.mounts > 1:
             copy = self.image.with_name(f"{self.mounts}-{self.image.name}")
@@ -69,14 +69,14 @@ class Disk:
         self.mounted = False
 
     def repair(self):
-        """As an operator does after the file system stopped itself; else it may be read-only again
-        when it is mounted."""
+        """Runs e2fsck, as an operator would after the file system aborted. Without it, the next
+        mount may be read-only again."""
         done = subprocess.run(["e2fsck", "-fy", str(self.image)], stdout=subprocess.DEVNULL,
                               stderr=subprocess.PIPE, check=False)
         assert done.returncode in (0, 1), done.stderr
 
     def cut_power(self):
-        """The disk dies. For a power cut freeze() its node first."""
+        """Makes the disk fail. To simulate a power cut, freeze() its node first."""
         folder = os.open(self.mount_point, os.O_RDONLY)
         try:
             fcntl.ioctl(folder, SHUTDOWN, NO_LOG_FLUSH)
@@ -84,8 +84,8 @@ class Disk:
             os.close(folder)
 
     def fill(self):
-        """Take all free space but for a little, at once: who went on until nothing is left would
-        take what the node gives up for itself, too."""
+        """Takes almost all free space in one allocation. Writing until the disk is full would also
+        take the space that the node frees for its own use."""
         with open(self.mount_point / "filler", "wb") as f:
             disk = os.statvfs(self.mount_point)
             os.posix_fallocate(f.fileno(), 0, disk.f_bavail * disk.f_frsize - LEFT_BYTES)
@@ -95,7 +95,7 @@ class Disk:
 
 
 def works(folder):
-    """Can this machine do it? Else why not."""
+    """Returns None if loop mounts work on this machine, else the reason."""
     if os.geteuid() != 0:
         return "not root"
     try:

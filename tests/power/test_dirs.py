@@ -1,5 +1,5 @@
-"""One of a node's two log folders dies: its replicas go, the others stay, the leaders move. Where
-the metadata lives in it, the node goes with it."""
+"""One of a node's two log folders fails: its replicas go offline, the others stay, and leaders
+move. If the folder holds the metadata, the node stops."""
 import subprocess
 import time
 
@@ -17,8 +17,8 @@ STORAGE_ERROR = 56
 
 @pytest.fixture
 def two_folders(tmp_path, request):
-    """(cluster whose nodes have two log folders each, the disk of the second one of VICTIM);
-    `request.param`: of which one, and more settings."""
+    """Yields (cluster with two log folders per node, the disk under one folder of VICTIM).
+    `request.param` is (name of that folder, more settings); the default is the second folder."""
     folder, settings = getattr(request, "param", ("second", {}))
     cluster = Cluster(tmp_path / "cluster", log_dirs="data,second", **settings)
     disk = Disk(tmp_path / "disk.img", cluster.dir / f"node-{VICTIM}" / folder, 96)
@@ -37,7 +37,7 @@ def replicas_in(cluster, topic, folder):
 
 
 def isr_members(cluster, topic):
-    """{partition: is VICTIM in sync}"""
+    """Returns {partition: whether VICTIM is in the ISR}."""
     return {i: VICTIM in p.isr for i, p in cluster.seen_by(1, topic).items()}
 
 
@@ -125,7 +125,7 @@ def test_with_its_metadata_elsewhere_a_node_lives_on_without_its_first_folder(tw
     dies(disk, "EIO")
     until(lambda: isr_members(cluster, topic) == wanted, 30, "the partitions without the dead")
     cluster.kill(VICTIM)
-    cluster.start(VICTIM)  # it comes up without it, too, and makes anew what was in there
+    cluster.start(VICTIM)  # it starts without the dead folder and recreates its replicas
     cluster.await_isr(topic, 3, 60)
     assert replicas_in(cluster, topic, "second") == set(range(PARTITIONS))
     comes_back(cluster, disk, [topic])

@@ -1,5 +1,5 @@
-"""The disk of one node fills up: it refuses what it cannot keep, everything else goes on, and with
-the room it all comes back by itself. That node is the active controller, too: its metadata lives on
+"""The disk of one node fills up. The node rejects writes, everything else keeps working, and the
+node recovers by itself once space is free. It is also the active controller, with its metadata on
 the same disk."""
 import os
 import subprocess
@@ -19,7 +19,7 @@ STORAGE_ERROR = 56
 
 
 def write(cluster, node, topic, size=100):
-    """The error code of one record with acks=1."""
+    """Produces one record with acks=1 and returns the error code."""
     with cluster.connect(node) as conn:
         return api.produce(conn, topic, records.batch([os.urandom(size)]), acks=1).error
 

@@ -1,4 +1,4 @@
-"""The power of all nodes fails under load: what was acknowledged is there afterwards."""
+"""All nodes lose power under load. Every acknowledged record must survive."""
 import os
 import random
 import struct
@@ -14,7 +14,7 @@ LOSSY_ROUNDS = 10
 
 
 def torn_write(last):
-    """What the next batch after this one may have left of itself when it was not synced."""
+    """Returns what a torn, unsynced write of the batch after `last` might leave on disk."""
     following = last.base_offset + last.last_offset_delta + 1
     data = struct.pack(">q", following) + last.data[8:]
     at = random.randrange(12, len(data))
@@ -24,7 +24,7 @@ def torn_write(last):
 
 
 def whole(data):
-    """Up to where the cut left no batch: zeros, mostly."""
+    """Returns `data` up to the end of its last whole batch. The rest is mostly zeros."""
     at = 0
     while True:
         size = int.from_bytes(data[at + 8:at + 12], "big")
@@ -34,7 +34,7 @@ def whole(data):
 
 
 def tear(cluster, topic):
-    """Behind what was synced a power cut may leave anything."""
+    """Appends garbage to every log: after the synced data, a power cut may leave anything."""
     for node in cluster.ids():
         for partition in range(PARTITIONS):
             newest = max(cluster.data(node).glob(f"{topic}-{partition}/*.log"))
@@ -44,7 +44,7 @@ def tear(cluster, topic):
 
 
 def power_cycle(cluster, disks, in_the_dark=lambda: None, again=lambda: None):
-    """All at once, with everything that was not synced lost; then up again."""
+    """Cuts the power of all nodes at once, which loses unsynced data, then restarts them."""
     cluster.wanted_down.update(disks)
     for node, disk in disks.items():
         freeze(cluster.pid(node))
@@ -76,7 +76,7 @@ def test_a_power_cut_of_all_nodes_loses_nothing_acknowledged(powered):
 
 
 def test_the_same_cut_shows_what_write_caching_can_lose(powered):
-    """That the test above can fail."""
+    """Proves that the test above can fail."""
     cluster, disks = powered
     for number in range(LOSSY_ROUNDS):
         topic = cluster.create_topic(f"cached-{number}", PARTITIONS, write_caching="true")

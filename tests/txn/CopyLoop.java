@@ -16,10 +16,9 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Copies one topic to another exactly once: records and the offsets they came from in one
- * transaction. What fails is aborted and done again from the last commit, with a new producer where
- * the old one is lost. Ends when as many records are copied as a line on standard input says, which
- * may come at any time.
+ * Copies one topic to another exactly once: records and their source offsets are in one
+ * transaction. After a failure, a new producer continues from the last commit. A line on standard
+ * input, which may come at any time, gives the number of records after which the program ends.
  *
  * <p>Arguments: bootstrap, source, target, group, transactional id.
  */
@@ -140,7 +139,7 @@ public final class CopyLoop {
         producer.commitTransaction();
     }
 
-    /** An outcome that is not known is known after a new producer has begun. */
+    /** Starting a new producer resolves a transaction whose outcome is unknown. */
     private void recover(KafkaConsumer<byte[], byte[]> consumer) throws InterruptedException {
         aborted++;
         while (true) {

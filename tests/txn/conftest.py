@@ -1,4 +1,4 @@
-"""One cluster for all tests; what went wrong inside a node fails them."""
+"""One cluster for all tests. A fault inside a node fails the run."""
 import itertools
 import os
 import uuid

@@ -1,4 +1,4 @@
-"""Transactions go on between the backups of the nodes."""
+"""Backup and restore, with transactions that continue between the backups of the nodes."""
 import contextlib
 import os
 import shutil
@@ -86,7 +86,7 @@ def test_cut_does_not_take_the_only_value_of_a_compacted_key(alone, tmp_path):
     oldest = min(cluster.data(1).glob("state-0/*.log"))
     until(lambda: b"1" * 100 not in oldest.read_bytes(), what="a compaction")
     millrace("backup", cluster, 1, late)
-    # A slow backup: the early metadata, and the late log.
+    # Simulates a slow backup: the metadata of the early one with the log of the late one.
     shutil.copy(early / "metadata.sqlite", late)
     segments = list(late.glob("state-0/*.log"))
 

@@ -1,6 +1,6 @@
-"""A node whose cable is cut still takes requests of clients, and cannot pass them on. What timed
-out there does not happen when the cable is whole again. ./run test_cut.py makes the namespaces that
-this needs."""
+"""A node that is cut off from the others still accepts client requests, but cannot forward them. A
+request that timed out there must not take effect when the network is back. `./run test_cut.py`
+creates the namespaces that this needs."""
 import itertools
 import os
 import subprocess
@@ -35,7 +35,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(autouse=True)
 def whole_cables(cluster):
-    """Whatever a test left."""
+    """Repairs any cuts that a test left."""
     yield
     for sender, receiver in list(cluster.network.cuts):
         cluster.network.mend(sender, receiver)
@@ -47,7 +47,7 @@ def others(cluster, node):
 
 
 def cut_off(cluster, node):
-    """From the other nodes, not from the clients."""
+    """Cuts the node off from the other nodes, but not from the clients."""
     for other in others(cluster, node):
         cluster.network.cut(node, other)
         cluster.network.cut(other, node)
@@ -77,8 +77,8 @@ def retention(cluster, node, topic):
 
 
 def left_to_send(cluster, node):
-    """Connections to another controller that are closed, and whose last bytes the kernel still
-    sends."""
+    """Returns closed connections to other controllers that still have unsent bytes in the
+    kernel."""
     table = subprocess.run(cluster.network.command(node, "cat", "/proc/net/tcp"),
                            capture_output=True, text=True, check=True).stdout
     rows = [line.split() for line in table.splitlines()[1:]]
@@ -103,19 +103,20 @@ def test_setting_and_deletion_that_timed_out_do_not_happen_later(cluster, contro
 
 
 def coordinated_by(cluster, node):
-    """A transactional id of this node's."""
+    """Returns a transactional id that this node coordinates."""
     return next(name for name in (f"txn-{n}" for n in range(1000))
                 if txn.coordinator(cluster, name) == node)
 
 
 def replaced(cluster, node, txn_id):
-    """The node is cut off: wait for the id's next coordinator, and ask the others only."""
+    """Stops querying the cut-off node, and waits until the id has another coordinator."""
     cluster.wanted_down.add(node)
     until(lambda: txn.coordinator(cluster, txn_id) != node, what="another coordinator")
 
 
 def mend_and_settle(cluster, node, name):
-    """What the node had to say is said once a later command of it was applied."""
+    """Repairs the network and sends a new command through the node. Once that is applied, no older
+    command of the node is pending."""
     mend(cluster, node)
     cluster.wanted_down.discard(node)
     with cluster.connect(node) as conn:
@@ -125,7 +126,8 @@ def mend_and_settle(cluster, node, name):
 
 @pytest.fixture
 def cut(cluster):
-    """A node that neither controls nor leads the topic's partition, cut off."""
+    """Returns (node to cut off, topic, partition). The node is neither the controller nor the
+    leader of the partition."""
     name = f"records-{next(NUMBERS)}"
     controller = cluster.controller()
     node = others(cluster, controller)[0]
@@ -150,7 +152,7 @@ def test_end_that_timed_out_does_not_end_the_next_transaction(cluster, cut):
         assert txn.read_all(cluster, topic, 3)[partition] == ["first"]
 
         def abort():
-            producer.move()  # the slot may have gone back
+            producer.move()  # the slot may have moved back
             return producer.end(commit=False) == 0
         until(abort, what="the second's end")
     until(lambda: txn.is_settled(cluster, topic, partition), what="the marker")

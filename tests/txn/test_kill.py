@@ -1,4 +1,4 @@
-"""Copies stay exact while the coordinators and leaders of their transactions are killed."""
+"""Copies stay exactly-once while the coordinators and leaders of their transactions are killed."""
 import pathlib
 import subprocess
 import sys
@@ -15,7 +15,7 @@ COPY_TIMEOUT_S = 60 * SLOWER
 
 
 class Feed(threading.Thread):
-    """Counts into the source at a steady rate, the partitions in turn, until it is told to end."""
+    """Writes a counter to the source topic at a steady rate, round robin, until finish()."""
 
     def __init__(self, cluster, topic):
         super().__init__(name="feed", daemon=True)
@@ -37,7 +37,7 @@ class Feed(threading.Thread):
             self.failures.append(err)
 
     def finish(self):
-        """How many records there are."""
+        """Stops the feed and returns the number of records."""
         self.stopping.set()
         self.join()
         assert self.producer.flush(30 * SLOWER) == 0 and not self.failures, self.failures
@@ -45,7 +45,7 @@ class Feed(threading.Thread):
 
 
 def kill_them(cluster, target, txn_id, group):
-    """Kill whoever matters most, one after the other, while records are copied."""
+    """During the copy, kills the nodes in the first KILLS roles, one after the other."""
     def seen():
         return sum(txn.state_of(cluster, target, p).stable for p in range(PARTITIONS))
 
@@ -74,17 +74,16 @@ def check(cluster, target, count):
 
 
 class Copy(threading.Thread):
-    """The loop of confluent-kafka: what fails is aborted and begun again behind what is committed.
-
-    It commits no offsets: librdkafka 2 keeps a request for a group's coordinator that was killed
-    until its timeout of a minute. The Java loop does.
+    """The copy loop with confluent-kafka. After a failure it restarts from the committed records.
+    Unlike the Java loop, it commits no offsets: librdkafka 2 holds a request for a killed group
+    coordinator until its timeout of one minute.
     """
 
     def __init__(self, cluster, source, target, txn_id):
         super().__init__(name="copy", daemon=True)
         self.cluster, self.source, self.target, self.txn_id = cluster, source, target, txn_id
         self.copied, self.aborts, self.error = 0, 0, None
-        self.count = None  # of all records, once it is known
+        self.count = None  # total number of records, once it is known
 
     def run(self):
         try:
@@ -108,7 +107,7 @@ class Copy(threading.Thread):
             except KafkaException as err:
                 print("again:", err, flush=True)
                 self.aborts += 1
-                made = None  # a new one aborts what this one left
+                made = None  # a new producer aborts the open transaction
         consumer.close()
 
     def _seek(self, consumer):

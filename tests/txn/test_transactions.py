@@ -1,4 +1,4 @@
-"""What transactions promise, with clients and with single requests."""
+"""The guarantees of transactions, tested with clients and with raw requests."""
 import time
 
 import pytest
@@ -181,8 +181,9 @@ def test_commit_is_visible_when_it_is_answered(cluster, topic, name):
 
 
 def test_next_transaction_begins_anywhere_as_soon_as_the_last_one_ended(cluster, name):
-    """The coordinator is not the controller, what comes next goes there: so it overtakes the word
-    that the last one is complete. Refused, clients would wait for their back-off."""
+    """The coordinator is not the controller, but the next request goes to the controller. So it can
+    overtake the command that completes the last transaction. A rejection would make clients wait
+    for their backoff."""
     cluster.create_topic(name, 6)
     controller = cluster.controller()
     partition = next(p for p in range(6) if cluster.leader(name, p) == controller)
@@ -201,8 +202,8 @@ def test_next_transaction_begins_anywhere_as_soon_as_the_last_one_ended(cluster,
 
 def test_a_transaction_that_ends_during_an_offset_fetch_is_pending_or_committed(
         cluster, topic, name):
-    """With the offset from before it, the client would copy records twice. The many partitions make
-    the request take so long that the commit falls into it."""
+    """With the offset from before the transaction, the client would copy records twice. The many
+    partitions make the request so slow that the commit happens during it."""
     unstable = (-1, 88)
     w = wire.Writer(True).string(name)
     w.array([topic], lambda t: w.string(t).array(range(30_000), w.i32).tags())

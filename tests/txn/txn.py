@@ -34,13 +34,13 @@ def send(made, topic, values, partition=0):
 
 
 def read_all(cluster, topic, partitions=2, isolation="read_committed"):
-    """The values of each partition, up to where this isolation ends now."""
+    """Returns the values of each partition, up to the current end for this isolation level."""
     found = read_messages(cluster, topic, partitions, isolation)
     return {p: [message.value().decode() for message in part] for p, part in found.items()}
 
 
 def read_messages(cluster, topic, partitions=2, isolation="read_committed"):
-    """The same with everything that comes with them."""
+    """Like read_all(), but returns whole messages."""
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "reader",
                          "isolation.level": isolation, "enable.auto.commit": False,
                          "enable.partition.eof": True, "auto.offset.reset": "earliest"})
@@ -56,7 +56,7 @@ def read_messages(cluster, topic, partitions=2, isolation="read_committed"):
                 open_ones.discard(message.partition())
             else:
                 found[message.partition()].append(message)
-                if message.offset() >= ends[message.partition()]:  # they go on and on
+                if message.offset() >= ends[message.partition()]:  # producers may still be writing
                     open_ones.discard(message.partition())
     consumer.close()
     return found
@@ -72,7 +72,7 @@ def coordinator(cluster, txn_id):
 
 
 class Raw:
-    """A producer made of single requests, each with the epoch it is told."""
+    """A transactional producer made of raw requests. The caller can override the epoch."""
 
     def __init__(self, cluster, txn_id, timeout_ms=60000):
         self.cluster, self.txn_id = cluster, txn_id
@@ -89,7 +89,7 @@ class Raw:
         self.conn.close()
 
     def move(self):
-        """To the present coordinator."""
+        """Reconnects to the current coordinator."""
         self.conn.close()
         self.conn = self.cluster.connect(coordinator(self.cluster, self.txn_id))
 
@@ -104,7 +104,7 @@ class Raw:
         return r.array(lambda: (r.string(), r.array(lambda: (r.i32(), r.i16()))))[0][1][0][1]
 
     def end(self, commit, epoch=None, version=1):
-        """From version 5 on, the next transaction has the epoch that the answer says."""
+        """From version 5 on, the response gives the epoch of the next transaction."""
         w = self._who(Writer(version >= 3), epoch).i8(commit).tags()
         r = self.conn.call(END_TXN, version, w.done())
         r.i32()
@@ -130,7 +130,7 @@ class Raw:
             return r.array(lambda: (r.string(), r.array(lambda: (r.i32(), r.i16()))))[0][1][0][1]
 
     def commit_offset_first(self, conn, group, topic, offset):
-        """In version 5, which begins a transaction by it. `conn`: to the group's coordinator."""
+        """Uses version 5, which also begins the transaction. `conn` is to the group coordinator."""
         w = Writer(True).string(self.txn_id).string(group).i64(self.id).i16(self.epoch)
         w.i32(-1).string("").string(None)
         w.array([topic], lambda t: w.string(t).array(
@@ -141,7 +141,7 @@ class Raw:
                                 r.tags()))[0][1][0][1]
 
     def produce(self, topic, value, partition=0, epoch=None, version=7, conn=None):
-        """`conn`: to the partition's leader, when there is one already."""
+        """`conn` is an optional open connection to the partition's leader."""
         epoch = self.epoch if epoch is None else epoch
         sequence = self.sequences.get((partition, epoch), 0)
         batch = records.batch([value], attributes=TRANSACTIONAL,
@@ -155,7 +155,7 @@ class Raw:
 
 
 def state_of(cluster, topic, partition=0):
-    """Where both isolations end."""
+    """Returns the high watermark (`end`) and the last stable offset (`stable`)."""
     with cluster.connect(cluster.leader(topic, partition)) as conn:
         return Answer(
             end=api.list_offsets(conn, topic, -1, partition=partition).offset,

@@ -1,5 +1,5 @@
-"""A cluster of the earlier version is upgraded and then closed, under load. The settings of each
-round come from the manual."""
+"""Upgrades a cluster of the earlier version, then turns on logins and ACLs, all under load. The
+settings for each round of restarts come from the manual."""
 import os
 import re
 import time
@@ -69,7 +69,7 @@ def test_an_open_cluster_is_upgraded_and_closed_without_a_failed_record(tmp_path
 
 @pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="nightly: many restarts")
 def test_a_cluster_that_asks_for_certificates_is_upgraded_and_gets_logins_and_acls(tmp_path):
-    """Certificates were all the security that the earlier version had."""
+    """The earlier version supports client certificates, but no logins or ACLs."""
     with machines(tmp_path, "SSL") as cluster:
         begin(cluster, "\n".join([*re.findall(r"ssl\..*", ROUNDS[0]), "ssl.client.auth=required"]))
         own = str(cluster.secrets / "node-1" / "node.pem")

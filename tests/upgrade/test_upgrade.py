@@ -1,5 +1,5 @@
-"""A cluster of the earlier version is upgraded node by node under load, put back, and upgraded for
-good. Whenever both versions ran together, they must have made the same metadata of the same log."""
+"""A cluster of the earlier version is upgraded node by node under load, rolled back, and upgraded
+again. While both versions run, they must derive the same metadata from the same log."""
 import os
 import time
 
@@ -22,7 +22,7 @@ UNSUPPORTED_VERSION, INVALID_UPDATE_VERSION = 35, 95
 
 
 class Admin:
-    """A bit of everything that becomes a command of the metadata, done again and again."""
+    """Each act() causes many kinds of metadata commands."""
 
     def __init__(self, cluster):
         self.cluster, self.count = cluster, 0
@@ -65,7 +65,7 @@ class Admin:
 
 
 def levels(cluster, node):
-    """(the highest that this node knows, what the cluster uses)"""
+    """Returns (the highest level that this node supports, the level that the cluster uses)."""
     with cluster.connect(node) as conn:
         tags = api.api_versions(conn, 4).tags
 
@@ -77,7 +77,7 @@ def levels(cluster, node):
 
 
 def raise_level(cluster, level):
-    """The error code."""
+    """Returns the error code."""
     w = Writer(flexible=True).i32(30000)
     w.array([level], lambda n: w.string(LEVEL).i16(n).i8(1).tags()).i8(0).tags()
     with cluster.connect(1) as conn:
@@ -86,7 +86,7 @@ def raise_level(cluster, level):
 
 
 def set_password(cluster):
-    """The error code: older software does not know users."""
+    """Returns the error code. Older software does not support users."""
     with cluster.connect(1) as conn:
         answer = ask(conn, "AlterUserScramCredentials", 0, upsertions=[
             {"name": "alice", "mechanism": 1, "iterations": 4096, "salt": b"salt",
@@ -95,7 +95,7 @@ def set_password(cluster):
 
 
 def check_events(cluster, new, old):
-    """A node of the earlier version is named, and gets no request that it does not know."""
+    """ListEvents reports a node of the earlier version as unavailable, and does not query it."""
     with cluster.connect(new) as conn:
         told = ask(conn, "ListEvents", 0)
     assert told["events"] and old in told["unavailable"]
@@ -103,14 +103,14 @@ def check_events(cluster, new, old):
 
 
 def check_console(cluster, new, old):
-    """The same for the console, which does without that node's figures."""
+    """The console also skips the old node and shows no figures for it."""
     sizes = {broker["id"]: broker["size_bytes"] for broker in Api(cluster, new).all("brokers")}
     assert sizes[new] > 0 and sizes[old] is None
     assert "key 20020" not in cluster.log(old)
 
 
 def go_over(cluster, topic, load, admin, env):
-    """One node after the other; while both versions are there, administration goes on."""
+    """Restarts the nodes one by one with `env`. Runs admin operations while versions are mixed."""
     for node in cluster.ids():
         cluster.stop(node)
         cluster.start(node, env=env)
@@ -148,7 +148,8 @@ def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster):
 
 
 def check_raise(cluster):
-    """To the new level, if there is one: no way back, and the old software says so."""
+    """Raises the level, if there is a higher one. It cannot be lowered again, and the old software
+    refuses to start."""
     known, used = levels(cluster, 1)
     if known == used:
         return
