@@ -1,5 +1,5 @@
-# Real processes: one ctest a file. The brokers of build/asan and build/tsan go through some of them
-# again, see tests/lib/sanitized.py.
+# Tests with real processes, one ctest per file. Some of them run again with the brokers of
+# build/asan and build/tsan; see tests/lib/sanitized.py.
 file(GLOB CLUSTER_TESTS CONFIGURE_DEPENDS test_*.py)
 list(FILTER CLUSTER_TESTS EXCLUDE REGEX "test_grow.py$") # nightly only
 foreach(file ${CLUSTER_TESTS})

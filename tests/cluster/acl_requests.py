@@ -17,7 +17,7 @@ PREFERRED = 0
 
 
 def codes(answer):
-    """All error codes in it."""
+    """Returns all error codes in the response."""
     if isinstance(answer, dict):
         here = {value for key, value in answer.items() if key.endswith("error_code")}
         return here.union(*map(codes, answer.values()))
@@ -33,9 +33,9 @@ class Case:
     values: typing.Callable  # topic (its name and id) -> the request's fields
     refused: typing.Callable = refusals  # answer -> what was refused
     versions: range = range(99)
-    alone: bool = False  # this need stands instead of those without a condition
+    alone: bool = False  # this need replaces the needs without a condition
     exists: typing.Optional[bool] = None  # only for a topic that exists, or that does not
-    errors: frozenset = frozenset()  # where they are not those of the resource
+    errors: frozenset = frozenset()  # expected errors, if they differ from the resource's
     anonymous: bool = True  # clients that did not log in may send it, too
 
 
@@ -48,7 +48,7 @@ def of_topic(make, **more):
 
 
 def unless(shown):
-    """For what is left out of an answer without a word."""
+    """For responses that silently omit what is not allowed: an omission counts as a refusal."""
     return lambda answer: set() if shown(answer) else {0}
 
 

@@ -1,5 +1,5 @@
-# promtool test rules FILE: each alert of deploy/alerts.yml fires for what it is about. The last
-# test has what a rolling restart looks like, a minute for each broker, and fires nothing.
+# Run with `promtool test rules FILE`. Each alert of deploy/alerts.yml must fire in its scenario.
+# The last test is a rolling restart, one minute per broker, and no alert may fire in it.
 rule_files: [../../deploy/alerts.yml]
 evaluation_interval: 1m
 tests:

@@ -20,7 +20,7 @@ def command(cluster, name, *words, through=1, timeout_s=120):
 
 
 def status(cluster, node=1):
-    """What the node says of the cluster; empty while it cannot."""
+    """Returns the node's view of the cluster status; empty while the node cannot answer."""
     return command(cluster, "status", through=node).stdout
 
 
@@ -31,7 +31,7 @@ def voters(cluster, node=1):
 
 
 def await_voters(cluster, wanted, timeout_s=30):
-    """Until the quorum has these voters, or so many."""
+    """Waits for the voters. `wanted` is a set of ids, or a count."""
     def look():
         found = voters(cluster, cluster.live()[0])
         return found == wanted if isinstance(wanted, set) else len(found) == wanted

@@ -94,7 +94,7 @@ class Api:
         return f"/api/v1/{path}?{urllib.parse.urlencode(given)}"
 
     def ask(self, method: str, path: str, body: Any = None, **query: Any) -> tuple[int, Any]:
-        """The status and the answer; None for a stream."""
+        """Returns (status, body). The body is None for a stream."""
         with self.open(method, self.target(path, query), body) as answer:
             if answer.headers["Content-Type"] == LINES:
                 return answer.status, None

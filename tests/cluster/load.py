@@ -1,4 +1,4 @@
-"""Load that remembers everything: what was sent, acknowledged when and where, and what is there."""
+"""A load generator that records what it sent and each acknowledgement, and checks of the result."""
 import collections
 import threading
 import time
@@ -12,17 +12,17 @@ Seen = collections.namedtuple("Seen", "partition offset key number")
 
 
 class Load(threading.Thread):
-    """An idempotent producer with acks=all: keys in turn, each with its own count, at a rate."""
-    text = str  # makes a value of the count
+    """An idempotent acks=all producer with a fixed rate. Keys take turns; each has a counter."""
+    text = str  # turns the counter into the record's value
 
     def __init__(self, bootstrap, topic, partitions, rate=500, producer=None, keys="key-",
                  **settings):
-        """producer: another one in the place of librdkafka's, with the same calls."""
+        """`producer` replaces librdkafka's producer and must offer the same calls."""
         super().__init__(name="load", daemon=True)
         self.topic, self.partitions, self.rate = topic, partitions, rate
         self.acks, self.failures, self.sent = [], [], 0
         self.fatal, self.numbers = None, collections.Counter()
-        self._keys = keys  # what the names of its keys begin with
+        self._keys = keys  # prefix of the keys
         self.stopping = threading.Event()
         self.producer = producer or Producer({
             "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all",
@@ -44,7 +44,7 @@ class Load(threading.Thread):
             self.producer.poll(0.002)
 
     def _send(self, index):
-        """Two keys to a partition; not by their hash, so that every partition has its share."""
+        """Each partition has two keys. Keys are not hashed, so that the load is even."""
         key = f"{self._keys}{index}"
         number, now_s = self.numbers[key], time.monotonic()
 
@@ -71,14 +71,14 @@ class Load(threading.Thread):
         self.finish()
 
     def finish(self):
-        """No more records; wait for the answers to those under way."""
+        """Stops sending, and waits for the responses to records in flight."""
         self.stopping.set()
         if self.is_alive():
             self.join()
         self.producer.flush(60 * SLOWER)
 
     def await_acks(self, after_s=0, timeout_s=30):
-        """Until every partition acknowledged a record that was sent after this moment."""
+        """Waits until every partition has acknowledged a record that was sent after `after_s`."""
         wanted, checked = set(range(self.partitions)), 0
 
         def look():
@@ -92,7 +92,7 @@ class Load(threading.Thread):
         until(look, timeout_s, f"an acknowledgement from each partition, still {wanted},")
 
     def longest_gap(self, begin_s, end_s):
-        """(the longest time without any acknowledgement, the longest of one partition)."""
+        """Returns the longest time without an acknowledgement: (overall, for one partition)."""
         times = collections.defaultdict(lambda: [begin_s])
         for ack in list(self.acks):
             if begin_s <= ack.acked_s <= end_s:
@@ -128,15 +128,15 @@ def read_messages(bootstrap, topic, partitions, timeout_s=60, reset="error", **s
 
 
 def read_all(bootstrap, topic, partitions, timeout_s=60, reset="error", **settings):
-    """What a Load has written, as the partitions have it."""
+    """Reads back the records that a Load has written."""
     return [Seen(m.partition(), m.offset(), m.key().decode(), int(m.value()))
             for m in read_messages(bootstrap, topic, partitions, timeout_s, reset, **settings)]
 
 
 def check_history(acks, records):
-    """Every acknowledged record is there once, where the acknowledgement said, and in its order.
+    """Checks that every acknowledged record is there once, at its acknowledged offset, in order.
 
-    One whose batch was sent again after five later ones is acknowledged without its offset.
+    A batch that is resent after five later ones is acknowledged without an offset.
     """
     at = {}
     for r in records:

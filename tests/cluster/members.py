@@ -1,4 +1,4 @@
-"""A consumer group that remembers what it was given and committed, and a watch on its offsets."""
+"""A consumer group that records what it received and committed, and a watcher of its offsets."""
 import collections
 import threading
 import time
@@ -12,13 +12,13 @@ from raw.wire import Closed, Connection
 
 COMMIT_EVERY_S = 0.2
 CLASSIC = {"session.timeout.ms": 6000 * SLOWER, "heartbeat.interval.ms": 500}
-MODERN = {"group.protocol": "consumer"}  # KIP-848: the broker says the times
-MOVED = (14, 15, 16)  # the coordinator loads, is not available, is another one
+MODERN = {"group.protocol": "consumer"}  # KIP-848: the broker sets the timeouts
+MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
 
 
 def stands_still(error):
-    """librdkafka does not ask again for its offsets if the coordinator has moved just then, and
-    never fetches those partitions (its issue 5586). Subscribing anew helps."""
+    """If the coordinator moves while librdkafka fetches committed offsets, it does not retry, and
+    never fetches those partitions. Subscribing again works around this."""
     return "Failed to fetch committed offsets" in error.str()
 
 
@@ -80,7 +80,7 @@ class Member(threading.Thread):
         self.positions[message.partition()] = message.offset() + 1
 
     def _commit(self):
-        """What is acknowledged counts; a commit that failed may still come, or be refused."""
+        """Only acknowledged commits are recorded. A failed one may or may not take effect."""
         if not self.positions:
             return
         try:
@@ -92,8 +92,8 @@ class Member(threading.Thread):
 
 
 class Watch(threading.Thread):
-    """Asks for the committed offsets all the time: none may go back, or be less than one that was
-    acknowledged before the question."""
+    """Polls the committed offsets. None may go back, or be lower than a commit that was
+    acknowledged before the request."""
 
     def __init__(self, group):
         super().__init__(name="watch", daemon=True)
@@ -112,7 +112,7 @@ class Watch(threading.Thread):
                 highest[partition] = max(highest[partition], offset)
 
     def ask(self):
-        """{partition: offset}, {} when nobody answers now."""
+        """Returns {partition: offset}, or {} if no coordinator answers now."""
         try:
             with self._coordinator() as conn:
                 found = groups.offset_fetch(conn, self.group.name, None)
@@ -137,7 +137,7 @@ class Watch(threading.Thread):
 
 class Group:
     def __init__(self, bootstrap, topic, name, members=2, modern=False):
-        """modern: of the consumer protocol."""
+        """If `modern`, the group uses the consumer protocol (KIP-848)."""
         self.bootstrap, self.topic, self.name, self.modern = bootstrap, topic, name, modern
         self.seen, self.failures, self.acknowledged = [], [], {}
         self.owned = []  # (partition, member, from, until)
@@ -161,7 +161,8 @@ class Group:
             thread.join()
 
     def await_records_after(self, moment_s, load, timeout_s=60):
-        """Until the group was given a record of every partition that was sent after this moment."""
+        """Waits until the group has received, from each partition, a record sent after
+        `moment_s`."""
         load.await_acks(moment_s)
         wanted = {}
         for ack in list(load.acks):
@@ -176,7 +177,7 @@ class Group:
         until(given, timeout_s, "a record of each partition for the group")
 
     def await_all(self, load, timeout_s=60):
-        """Until the committed offsets are behind the last acknowledged record of each partition."""
+        """Waits until the committed offsets are past each partition's last acknowledged record."""
         last = {}
         for a in load.acks:
             last[a.partition] = max(a.offset or 0, last.get(a.partition, 0))
@@ -189,7 +190,7 @@ class Group:
                                  f"{[(m.positions, dict(m.told)) for m in self.members]}") from late
 
     def check(self, load):
-        """Nothing went back, and every acknowledged record was given to the group."""
+        """Checks that no offset went back and that the group received every acknowledged record."""
         assert not self.watch.wrong, f"committed offsets went back: {self.watch.wrong[:5]}"
         given = {(r.key, r.number) for r in self.seen}
         missed = [a for a in load.acks if (a.key, a.number) not in given]

@@ -1,4 +1,4 @@
-"""What a broker tells on its HTTP port, read as Prometheus does."""
+"""Reads a broker's metrics from its HTTP port, as Prometheus does."""
 import re
 import urllib.request
 

@@ -1,5 +1,5 @@
-"""Members of a group made of single requests, so that they can vanish at any point; and the hall
-that they come to and leave."""
+"""Group members made of raw requests, so that they can vanish at any point. A Hall tracks which of
+them should be in the group."""
 import threading
 import time
 
@@ -11,7 +11,7 @@ GONE = (14, 15, 16, 22, 25, 27)  # look for the coordinator again, or join again
 
 
 class Member(threading.Thread):
-    """Joins, takes what it is given, says that it lives; until it leaves or is gone."""
+    """Joins, takes its assignment and sends heartbeats, until it leaves or vanishes."""
 
     def __init__(self, hall):
         super().__init__(name="raw member", daemon=True)
@@ -50,7 +50,7 @@ class Member(threading.Thread):
             self.leaving.wait(0.05)
 
     def _join(self, conn):
-        """False: this node is no coordinator."""
+        """Returns False if this node is not the coordinator."""
         joined = groups.join_group(conn, self.hall.group, self.member,
                                    session_ms=self.hall.session_ms, rebalance_ms=5000)
         if joined.error == 79:
@@ -70,7 +70,7 @@ class Member(threading.Thread):
 
 
 class Hall:
-    """Who should be in the group, and whether each partition has one owner among them."""
+    """Tracks the expected members, and checks that each partition has one owner among them."""
 
     def __init__(self, cluster, group, partitions, session_ms):
         self.cluster, self.group = cluster, group
@@ -91,7 +91,7 @@ class Hall:
         return self.cluster.connect(self.cluster.coordinator(self.group), timeout_s=30)
 
     def shares(self, members):
-        """Partitions by turns; an assignment is the numbers themselves."""
+        """Assigns partitions round robin. An assignment is one byte per partition number."""
         names = sorted(members)
         return {name: bytes(range(i, self.partitions, len(names)))
                 for i, name in enumerate(names)}

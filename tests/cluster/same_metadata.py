@@ -1,11 +1,11 @@
-"""Every node applies the metadata log by itself: are they of one mind?"""
+"""Every node applies the metadata log by itself. This checks that all get the same tables."""
 import sqlite3
 
 from millrace_cluster import until
 
 
 def tables_of(cluster, node):
-    """{table: (columns, rows)} of a node's metadata, and the log entry that it belongs to."""
+    """Returns (applied index, {table: (columns, rows)}) of a node's metadata."""
     path = cluster.data(node) / "quorum" / "metadata.db"
     with sqlite3.connect(f"file:{path}?mode=ro", uri=True) as db:
         db.execute("BEGIN")
@@ -25,7 +25,7 @@ def rows(tables, table, columns):
 
 
 def differences(one, other):
-    """In what both have a table and a column for: they may be of two versions."""
+    """Returns the tables that differ. Versions may differ, so only shared columns are compared."""
     out = []
     for table in set(one) & set(other):
         columns = [c for c in one[table][0] if c in other[table][0]]

@@ -1,4 +1,4 @@
-"""Whatever one connection does, the node lives on and nobody else's connection pays for it."""
+"""Whatever one connection does, the node survives and other connections are not affected."""
 import contextlib
 import pathlib
 import socket
@@ -21,7 +21,7 @@ REQUEST_MAX = 100 * 1024 * 1024  # socket.request.max.bytes
 
 @pytest.fixture(scope="module")
 def working(shared_nodes):
-    """A producer and a caller that work on all through this file, on connections of their own."""
+    """A producer and a Witness that run during all tests of this file, on their own connections."""
     topic = shared_nodes.create_topic("unharmed", PARTITIONS, min_insync_replicas="2")
     with Load(shared_nodes.bootstrap(), topic, PARTITIONS, rate=100) as load, \
             Witness(shared_nodes) as witness:
@@ -34,7 +34,7 @@ def working(shared_nodes):
 
 
 class Witness(threading.Thread):
-    """One connection that is asked all the time, and must never be lost or forgotten."""
+    """Sends requests on one connection all the time. Every request must be answered."""
 
     def __init__(self, cluster):
         super().__init__(name="witness", daemon=True)
@@ -65,7 +65,7 @@ class Witness(threading.Thread):
 
 @pytest.fixture
 def target(shared, working):
-    """The node under abuse; afterwards it is the same process, of a sane size, and serves."""
+    """After the test, node 1 must be the same process, be within its memory bound, and serve."""
     pid = shared.pid(1)
     yield shared
     assert shared.pid(1) == pid
@@ -86,7 +86,7 @@ def descriptors(pid):
 
 
 def closes(cluster, data, timeout_s=5):
-    """Whether the node hangs up on these bytes without an answer."""
+    """Returns True if the node closes the connection on these bytes without a response."""
     with cluster.connect(1, timeout_s=timeout_s * SLOWER) as conn:
         conn.send_bytes(data)
         return conn.is_closed()
@@ -190,7 +190,7 @@ def test_a_megabyte_of_empty_topics_is_answered_or_refused_without_growing(targe
 
 
 def test_as_many_empty_topics_as_a_request_can_hold_are_refused(target):
-    """Decoded they would take gigabytes, and the answer more."""
+    """Decoded, they would take gigabytes, and the response even more."""
     count = (REQUEST_MAX - 100) // 2
     with target.connect(1, timeout_s=20 * SLOWER) as conn:
         conn.send_bytes(metadata_frame(4, struct.pack(">i", count) + bytes(2 * count) + b"\x00"))
@@ -224,7 +224,7 @@ def test_five_hundred_connections_come_and_go(target):
     with target.connect(1) as conn:
         assert api.api_versions(conn, 3).error == 0
     for index, conn in enumerate(conns):
-        if index % 3 == 0:  # a reset instead of an end
+        if index % 3 == 0:  # RST instead of FIN
             conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         conn.close()
     deadline = time.monotonic() + 10 * SLOWER
@@ -246,7 +246,7 @@ def test_large_frames_that_never_end_take_no_memory_until_they_come(target):
 
 
 def test_requests_that_never_end_keep_the_memory_from_nobody_for_long(target):
-    """Together they are promised all of queued.max.request.bytes, and then send nothing more."""
+    """Together the connections reserve all of queued.max.request.bytes, then stop sending."""
     with target.connect(2) as conn:
         spec = api.topic_spec("starved", -1, -1, assignments=[(0, [1, 2, 3])])
         assert api.create_topics(conn, [spec])["starved"].error == 0
@@ -256,14 +256,15 @@ def test_requests_that_never_end_keep_the_memory_from_nobody_for_long(target):
         conn.send_bytes(struct.pack(">i", size) + bytes(100))
     begin = time.monotonic()
     with target.connect(1, timeout_s=20 * SLOWER) as conn:
-        while time.monotonic() < begin + 3:  # whenever they are read
+        while time.monotonic() < begin + 3:  # we cannot tell when the node reads them
             assert api.produce(conn, "starved", batch([bytes(100_000)])).error == 0
     for conn in conns:
         conn.close()
 
 
 def test_a_request_whose_client_left_gives_its_memory_back(make_cluster):
-    """Its topics are unknown, so the node first asks for newer metadata, and has no time for it."""
+    """The topics are unknown, so the node asks for newer metadata, but the request's timeout is
+    0."""
     cluster = make_cluster(1, queued_max_request_bytes=1 << 20)
     names = [f"missing-{number:0100}" for number in range(2000)]
     body = encode("DeleteTopics", 1, {"topic_names": names, "timeout_ms": 0})
@@ -287,7 +288,7 @@ def test_requests_without_end_whose_answers_nobody_reads_are_held_back(target):
 
 
 def test_broker_to_broker_calls_from_a_stranger_do_no_harm(target):
-    """The client port hears the internal keys, too: what they do not like they refuse."""
+    """Internal API keys can reach the client port, too. The node refuses invalid requests."""
     for key in range(20000, 20004):
         for body in (b"", bytes(40), b"\xff" * 40):
             with target.connect(1, timeout_s=2) as conn:
@@ -298,7 +299,7 @@ def test_broker_to_broker_calls_from_a_stranger_do_no_harm(target):
 
 
 def test_a_stranger_cannot_say_hello_in_the_place_of_a_broker(target):
-    """Node 1 again, as another process, without listeners: at the client port of every node."""
+    """Sends a hello for node 1, as another process without listeners, to every client port."""
     hello = struct.pack(">i16s4sqcqc", 1, b"another process!", b"\0\1\0\0", -1, b"\1", -1, b"\0")
     for node in target.ids():
         with target.connect(node) as conn:
@@ -309,7 +310,7 @@ def test_a_stranger_cannot_say_hello_in_the_place_of_a_broker(target):
 
 
 def test_quorum_port_hangs_up_on_strangers(target):
-    """HTTP, zeros, ones and a client's request to where the nodes talk among themselves."""
+    """Sends HTTP, zeros, ones and a client request to the CONTROLLER port."""
     for data in (b"GET / HTTP/1.1\r\n\r\n", bytes(4096), b"\xff" * 4096,
                  frame(wire.API_VERSIONS, 3), struct.pack(">i", (1 << 31) - 1) + bytes(64)):
         with socket.create_connection(("127.0.0.1", target.port + 1000), 5) as sock:

@@ -23,7 +23,7 @@ ANYTHING = {"resource_type_filter": 1, "resource_name_filter": None, "pattern_ty
 UNKNOWN_TOPIC_ID = 100
 CHANGING = {"metadata", "delete_topics", "delete_groups", "offset_delete"}
 TOPIC, MISSING = "mine", "mine-missing"
-# What needs a state of its own; the test with this name has it.
+# Needs that require special state, each with the test that covers it.
 ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_its_name_to_who_may",
              ("list_events", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("explain", "to see settings"): "test_hidden_settings_and_users_in_events",
@@ -49,7 +49,7 @@ class World:
             assert ask(conn, "CreateDelegationToken", 3, owner_principal_type="User",
                        owner_principal_name="job")["error_code"] == 0
         self.allowed = set()
-        self.admin = node.connect("CONTROLLER")  # which closes a connection that begins silent
+        self.admin = node.connect("CONTROLLER")  # this port closes a connection that stays silent
         found = ask(self.admin, "ApiVersions", 3, client_software_name="test",
                     client_software_version="1")["api_keys"]
         self.served = {key["api_key"]: range(key["min_version"], key["max_version"] + 1)
@@ -57,7 +57,7 @@ class World:
         self.restore()
 
     def versions(self, name):
-        first = APIS[name].versions[0]  # Produce tells more than it serves
+        first = APIS[name].versions[0]  # Produce advertises more versions than it serves
         return [v for v in self.served.get(APIS[name].key, [0]) if v >= first]
 
     def ask_as_admin(self, name, **values):
@@ -68,7 +68,7 @@ class World:
         return self.clients[CLIENTS[0]]
 
     def ask(self, name, version, who=CLIENTS[0], **values):
-        """"closed" where the node hangs up."""
+        """Returns the response, or "closed" if the node closes the connection."""
         try:
             return ask(self.clients[who], name, version, **values)
         except Closed:
@@ -76,7 +76,7 @@ class World:
             return "closed"
 
     def allow(self, *needs):
-        """Exactly these (operation, resource, name[, permission]) are the clients' ACLs."""
+        """Replaces the clients' ACLs with these (operation, resource, name[, permission])."""
         if set(needs) == self.allowed:
             return
         self.ask_as_admin("DeleteAcls", filters=[ANYTHING])
@@ -85,7 +85,7 @@ class World:
         self.allowed = set(needs)
 
     def restore(self):
-        """The topic, the group and the transactional id are there, the other topic is not."""
+        """Makes sure that TOPIC, the group and the transactional id exist, and MISSING does not."""
         self.ask_as_admin("DeleteTopics", timeout_ms=10000, topics=[{"name": MISSING}])
         self.ask_as_admin("CreateTopics", topics=[
             {"name": TOPIC, "num_partitions": 1, "replication_factor": 1}])
@@ -107,7 +107,7 @@ def world(request):
 
 
 def alternatives(needs, when, alone):
-    """Sets of needs; each is enough. A need is (operation, resource)."""
+    """Returns the sets of needs that are each sufficient. A need is (operation, resource)."""
     wanted, either = [], []
     for kind, operation, resource, condition in needs:
         either.append((operation, resource))
@@ -145,7 +145,7 @@ def topics_of(api, when):
 
 
 def expect(world, api, when, topic, served, clients=CLIENTS):
-    """Each of these clients is served, or is refused, in every version."""
+    """Asserts that each client is served, or refused, in every version."""
     case, name = REQUESTS[api][when], needs_table.name_of(api)
     errors = case.errors or {ERRORS[need[1]] for way in ways_of(api, when) for need in way}
     for who, version in itertools.product(clients, world.versions(name)):
@@ -154,7 +154,7 @@ def expect(world, api, when, topic, served, clients=CLIENTS):
         fields = case.values({"name": topic, "topic_id": world.ids[topic]})
         answer = world.ask(name, version, who, **fields)
         if topic == MISSING and UNKNOWN_TOPIC_ID in codes(answer):
-            continue  # everybody hears this
+            continue  # every client gets this error, whatever its ACLs
         refused = case.refused(answer)
         if api in CHANGING and not refused:
             world.restore()
@@ -347,7 +347,7 @@ def test_a_deny_wins(world):
 
 
 def filled(struct, number, topic_id):
-    """One of everything, and this number in the fields for types, states and the like."""
+    """Fills every field, each array with one item. int8 fields (types, states) get `number`."""
     known = {"string": "mine", "uuid": topic_id, "int8": number, "bytes": b"", "records": b""}
 
     def value(field):
@@ -361,7 +361,7 @@ def has_types(struct):
 
 
 def test_no_number_of_a_type_ends_the_node(make_cluster):
-    """A handler that asks for what is not in needs.def would end it."""
+    """A handler that checks a permission that is not in needs.def would abort the node."""
     cluster = make_cluster(0, client_telemetry_enable="true")
     world = World(Guarded(cluster))
     pid = cluster.pid(1)

@@ -1,7 +1,7 @@
 """Names with several addresses, listeners without a host, and the default ports.
 
-Each case is a function of its own name here, which runs in a network, with an /etc/hosts, of its
-own: python test_addresses.py CASE, below tests/lib/own_network.
+Each case is a function in this file and runs with its own network and /etc/hosts, as
+`python test_addresses.py CASE` under tests/lib/own_network.
 """
 import contextlib
 import os
@@ -67,7 +67,7 @@ def test_cluster_script_names_the_console_on_standard_error():
 
 
 def hosts(text):
-    """This text is /etc/hosts from now on."""
+    """Replaces /etc/hosts with this text, in this mount namespace."""
     with tempfile.NamedTemporaryFile("w", delete=False) as f:
         f.write(text)
     os.chmod(f.name, 0o644)
@@ -75,7 +75,7 @@ def hosts(text):
 
 
 def silent_address():
-    """Packets to it are lost. The system gives IPv4 addresses, too, where there is one."""
+    """Makes packets to SILENT vanish. Adds an IPv4 address, so that lookups also return IPv4."""
     for words in (("link", "add", "lost", "type", "veth", "peer", "name", "end"),
                   ("link", "set", "lost", "up"), ("link", "set", "end", "up"),
                   ("addr", "add", "fd77::1/64", "dev", "lost", "nodad"),
@@ -122,7 +122,8 @@ def broker_behind_a_silent_address(folder):
 
 
 def spaces(folder, count, **settings):
-    """Voters that listen on every address, each on a machine of its own; the first began alone."""
+    """Starts voters that listen on all addresses, each in its own namespace. Node 1 is the only
+    voter at first."""
     from network import Network
     from nodes import CLIENT_PORT, QUORUM_PORT, Nodes
 
@@ -154,7 +155,7 @@ def leader_without_a_host(folder):
 
 
 def connections(cluster, node, *which):
-    """Established ones that this node sees."""
+    """Counts the established connections that this node sees."""
     shown = subprocess.run(
         cluster.network.command(node, "ss", "-Htn", "state", "established", *which),
         capture_output=True, text=True, check=True).stdout
@@ -162,8 +163,8 @@ def connections(cluster, node, *which):
 
 
 def peers_that_vanish(folder):
-    """The new leader notices that node 1 does not answer, and connects again when it does. Node 1
-    is not told that the old connection ended. (Brokers share the port; theirs end when idle.)"""
+    """The new leader notices that node 1 does not answer, and reconnects when it does. Node 1 never
+    learns that the old connection ended. Broker connections share the port and end when idle."""
     with spaces(folder, 3, connections_max_idle_ms=3000) as cluster:
         def to_first():
             port = f"{cluster.network.address(1)}:10092"

@@ -1,4 +1,4 @@
-"""Answers have a bound, whatever is asked for: a client cannot end a node with a request."""
+"""Responses have a size limit, whatever is requested: a client cannot crash a node that way."""
 import concurrent.futures
 import struct
 
@@ -10,7 +10,7 @@ from raw.records import batch
 FETCH_BYTES_MAX = 57671680  # fetch.max.bytes
 RECORDS = 100_000_000
 LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE = 5, 78
-NAMED = 22  # times: what is there twice may be read twice, and 2 GiB is a frame's end
+NAMED = 22  # repeats of the partition in one Fetch: enough to exceed the 2 GiB limit of a frame
 
 
 def test_fetch_of_two_gigabytes_gets_what_fetch_max_bytes_allows(make_cluster):
@@ -38,8 +38,8 @@ def log_size(cluster, node, topic):
 
 
 def test_leader_that_does_not_know_its_end_yet_tells_old_clients_to_ask_again(make_cluster):
-    """Of three replicas one stands still, and the leader dies before the last record has reached
-    all of them."""
+    """One of three replicas is paused, and the leader dies before the last record has reached all
+    of them."""
     cluster = make_cluster(4, broker_session_timeout_ms=60000)
     spec = api.topic_spec("t", -1, -1, assignments=[(0, [1, 2, 4])])
     with cluster.connect(1) as conn:

@@ -15,7 +15,7 @@ sys.path.insert(0, str(ROOT / "tests" / "tidy"))
 import needs_table  # noqa: E402
 
 TOPIC, GROUP, SECRET = "orders", "billing", "a-secret-value"
-# What only reads, and the daily work of producers, consumers and nodes.
+# APIs that only read, and the routine requests of producers, consumers and nodes.
 NOT_ADMINISTRATIVE = re.compile(
     r"(describe|list|sasl)_.*|.*(_describe|heartbeat|fetch|telemetry.*|_txn|share_group_state.*)|"
     r"produce|find_coordinator|(join|sync)_group|api_versions|init_producer_id|explain|"
@@ -94,7 +94,7 @@ def log_lines(node):
 
 
 def logged(node, conn, name, component="audit", **values):
-    """The lines of one request. They are written before its answer."""
+    """Returns the log lines of one request. They are written before its response."""
     before = len(log_lines(node))
     call(conn, name, **values)
     return [line for line in log_lines(node)[before:] if line["component"] == component]

@@ -45,7 +45,7 @@ def settings():
 
 @pytest.fixture(scope="module")
 def saved(shared_nodes, tmp_path_factory):
-    """Backups of all nodes, made under load. That of node 2 began first."""
+    """Backups of all nodes, made under load. The backup of node 2 began first."""
     cluster, folder = shared_nodes, tmp_path_factory.mktemp("my backups")
     write(cluster, cluster.create_topic("trimmed"), [b"a", b"b", b"c", b"d"])
     with cluster.connect(cluster.leader("trimmed")) as conn:

@@ -79,7 +79,8 @@ def test_produce_fails_when_nobody_acknowledges(cluster):
 
 @pytest.fixture(name="secure", scope="module")
 def _secure(shared_nodes, tmp_path_factory):
-    """A function that runs a command against the TLS port of node 1, which wants certificates."""
+    """Gives node 1 a TLS port that requires certificates. Returns the Authority, with `port`
+    set."""
     authority = Authority(tmp_path_factory.mktemp("certificates"))
     port, tls_port = shared_nodes.port, shared_nodes.port + 10
     shared_nodes.stop(1)
@@ -147,7 +148,7 @@ def test_what_is_no_broker_is_said_to_be_none():
 
 @pytest.fixture(name="asks", scope="module")
 def _asks(tmp_path_factory, request):
-    """A node that wants a password: settings of librdkafka for who knows it."""
+    """Starts a node that requires a password. Yields librdkafka settings that log in to it."""
     made = clusters(tmp_path_factory.mktemp("sasl"), lambda: request.session.testsfailed)
     cluster = next(made)(0, **{
         "listener.security.protocol.map": "SSL:SASL_SSL,CONTROLLER:SSL",

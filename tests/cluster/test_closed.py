@@ -1,4 +1,4 @@
-"""A cluster of the files in deploy/config, and what deploy/security.md says to do with it."""
+"""A cluster configured from deploy/config, and the procedures of deploy/security.md."""
 import os
 import shutil
 import subprocess

@@ -1,4 +1,4 @@
-"""millrace on the command line: what it says of itself, and when it refuses to start."""
+"""The millrace command line: help and version output, and when the server refuses to start."""
 import contextlib
 import os
 import socket
@@ -24,7 +24,7 @@ def run(*words, **fields):
 
 
 class Setup:
-    """A node's properties in a folder of its own; ports that are free."""
+    """A node's properties, with its own folder and free ports."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -44,7 +44,7 @@ class Setup:
         return str(path)
 
     def refused(self, *words, environment=None, **changes):
-        """What it says when it does not start."""
+        """Asserts that the server does not start, and returns its stderr."""
         done = run("server", self.write(**changes), *words, environment=environment or {})
         assert done.returncode == 1, done.stderr
         return done.stderr
@@ -58,7 +58,7 @@ class Setup:
 
 @contextlib.contextmanager
 def running(command, folder, address, environment=None):
-    """A process that serves; yields a function that gives its log. It has to end on SIGTERM."""
+    """Runs a server and yields a function that returns its log. It must exit with 0 on SIGTERM."""
     path = folder / "log"
     with open(path, "w", encoding="utf-8") as out:
         process = subprocess.Popen(command, cwd=folder, stdout=out, stderr=out,
@@ -84,7 +84,7 @@ def setup(tmp_path):
     return Setup(tmp_path)
 
 
-# ---- what it says of itself
+# ---- help, version and usage
 
 
 def test_version():
@@ -144,7 +144,7 @@ def test_file_that_is_not_there_is_named(tmp_path):
 
 
 def test_dev_serves_without_any_configuration(tmp_path):
-    """On ports of ours here, since 9092 may be in use."""
+    """Uses reserved ports, because 9092 may be in use."""
     port = port_block()
     command = [BINARY, "dev",
                "--set", f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1}",
@@ -221,7 +221,7 @@ def test_c67_any_address_is_never_advertised(setup, host):
     assert "key=advertised.listeners" in said and "leave the key out" in said
 
 
-# ---- what is in use, or somebody else's
+# ---- folders and ports that are in use or belong to another node
 
 
 def test_data_folder_in_use_is_refused(setup, tmp_path):

@@ -15,7 +15,7 @@ SEGMENT = 1 << 20
 
 
 class Writer:
-    """Writes keys, and remembers what the topic must say in the end."""
+    """Writes keys, and records what the topic must contain in the end."""
 
     def __init__(self, cluster, topic):
         self.topic, self.newest, self.told = topic, {}, {}
@@ -25,7 +25,7 @@ class Writer:
     def write(self, key, value, timestamp=0):
         def delivered(error, message):
             assert error is None, error
-            if message.offset() >= 0:  # else it was sent again, after later ones
+            if message.offset() >= 0:  # a batch that was resent after later ones has no offset
                 self.told[message.offset()] = (key, value)
         self.newest[key] = value
         self.producer.produce(self.topic, value, key, partition=0, timestamp=timestamp,
@@ -37,7 +37,7 @@ class Writer:
 
 
 def closed_segments(cluster, node, topic):
-    """(key, value) of all records of a replica, but for the active segment."""
+    """Returns (key, value) of all records of a replica, except those in the active segment."""
     files = sorted(cluster.data(node).glob(f"{topic}-0/*.log"))
     return [(key, value) for file in files[:-1] for b in records.batches(file.read_bytes())
             for _, key, value, _ in b.records()]
@@ -54,7 +54,7 @@ def read(cluster, topic):
 
 
 def read_from(cluster, topic, offset):
-    """Where the first batch of an answer ends; None: the log does."""
+    """Returns the last offset of the first batch fetched at `offset`; None at the log end."""
     with cluster.connect(cluster.leader(topic)) as conn:
         part = api.fetch(conn, [(topic, 0, offset)], max_bytes=1).partitions[0]
     assert part.error == 0
@@ -83,7 +83,7 @@ def test_c25_newest_of_every_key_stays_and_tombstones_go_on_all_replicas(cluster
     cluster.await_isr(topic, 3)
 
     def dirty():
-        """The nodes that still have doubles or tombstones."""
+        """Returns the nodes that still have duplicate keys or tombstones."""
         writer.write(b"another", b"so that there is something to clean")
         writer.finish()
         return [node for node in cluster.ids() if not is_clean(cluster, node, topic)
@@ -97,7 +97,7 @@ def test_c25_newest_of_every_key_stays_and_tombstones_go_on_all_replicas(cluster
                for offset, key, value in found)
     assert {key: value for _, key, value in found if value} == {
         key: value for key, value in writer.newest.items() if value}
-    for offset in range(0, offsets[-1], 397):  # most of them are not there any more
+    for offset in range(0, offsets[-1], 397):  # most of these offsets were compacted away
         assert read_from(cluster, topic, offset) >= offset
 
 

@@ -1,11 +1,11 @@
-"""Groups of the consumer protocol whose coordinator dies (C57): what was told stays true."""
+"""Consumer protocol groups whose coordinator dies (C57): what members were told stays valid."""
 import pytest
 
 from millrace_cluster import until
 from raw import consumer_groups
 from raw.consumer_groups import Member
 
-MOVED = (14, 15, 16)  # the coordinator loads, is not available, is another one
+MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
 
 
 @pytest.fixture(scope="module")
@@ -23,7 +23,7 @@ def members_of(cluster, group, topic, count):
 
 
 def beat(member):
-    """The answer of a coordinator that is one."""
+    """Repeats the heartbeat until an active coordinator answers, and returns the response."""
     def ask():
         answer = member.beat()
         return None if answer.error in MOVED else answer
@@ -72,7 +72,7 @@ def test_c57_what_was_not_given_up_yet_is_nobody_elses_at_the_next_coordinator(s
     assert two.join().error == 0 and not two.partitions()
     had = one.owned
     answer = one.beat()
-    assert sum(len(p) for _, p in answer.assignment) == 3  # told, and not done
+    assert sum(len(p) for _, p in answer.assignment) == 3  # told to revoke; not confirmed yet
     shared.kill(shared.coordinator(group))
     assert beat(two).error == 0 and not two.partitions()
     kept, one.owned = one.owned, had

@@ -1,6 +1,6 @@
-"""Groups while their coordinator dies, leaves or stands still: what was committed is what is told.
+"""Groups whose coordinator dies, stops or is paused: OffsetFetch returns what was committed.
 
-MILLRACE_ROUNDS times more rounds of each; the nightly run has many.
+MILLRACE_ROUNDS multiplies the number of rounds. The nightly run has many.
 """
 import os
 import random
@@ -27,7 +27,7 @@ def settings():
 
 
 def commit(cluster, group, topic, offset):
-    """Committed and acknowledged, by a consumer without a group."""
+    """Commits as a consumer that is not a group member, and retries until it is acknowledged."""
     def attempt():
         with cluster.connect(cluster.coordinator(group), timeout_s=5) as conn:
             return groups.offset_commit(conn, group, topic, offset) == 0
@@ -35,7 +35,7 @@ def commit(cluster, group, topic, offset):
 
 
 def told(cluster, node, group, topic):
-    """What one node says now: an offset, or None when it does not speak for the group."""
+    """Returns the offset that this node reports, or None if it is not the active coordinator."""
     try:
         with cluster.connect(node, timeout_s=5) as conn:
             found = groups.fetch_committed(conn, group, {topic: [0]}, 7)
@@ -48,7 +48,7 @@ def told(cluster, node, group, topic):
 
 
 def ask_until_told(cluster, nodes, group, topic, expected):
-    """All of them, as fast as they answer: none may say anything but this offset."""
+    """Polls all nodes until one reports the offset. None may report a different one."""
     def look():
         answers = {n: told(cluster, n, group, topic) for n in nodes}
         assert set(answers.values()) <= {None, expected}, answers
@@ -85,9 +85,9 @@ def test_c13_offset_committed_before_all_were_killed_is_told_exactly(shared):
 
 
 def test_c13_former_coordinator_that_stands_still_tells_nothing_old(make_cluster):
-    """A broker joins and takes groups over from one that lives, is not fenced, and has not heard of
-    it: until it has, the new coordinator does not speak. Who asks for offsets is answered then,
-    and refused only after a while: librdkafka's consumers stand still after three refusals."""
+    """A new broker takes groups over from a paused one that is not fenced and does not know of the
+    move. Until it does, the new coordinator does not serve them. An OffsetFetch waits, and is
+    refused only after a while: librdkafka's consumers hang after three refusals."""
     cluster = make_cluster(3, broker_session_timeout_ms=20000 * SLOWER, **SETTINGS)
     topic = cluster.create_topic("handed-on", min_insync_replicas="2")
     former = next(n for n in cluster.ids() if n != cluster.controller())
@@ -140,8 +140,8 @@ def test_who_asks_a_coordinator_without_lease_is_answered_when_it_has_one_again(
 
 
 def test_who_leaves_or_deletes_a_group_need_not_ask_twice(make_cluster):
-    """librdkafka does not send LeaveGroup and DeleteGroups again. A member that could not leave
-    stays for its session timeout, and nobody can commit for the group meanwhile."""
+    """librdkafka does not retry LeaveGroup and DeleteGroups. A member that could not leave stays
+    until its session times out, and no client can commit for the group meanwhile."""
     cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=6000)
     topic = cluster.create_topic("unwanted", min_insync_replicas="2")
     commit(cluster, "unwanted", topic, 7)
@@ -183,7 +183,7 @@ def test_c12_no_partition_falls_silent_while_leaders_and_coordinators_move(share
 
 
 def advanced(group, load):
-    """Within 30 s every partition gives the group something new, and its commit follows."""
+    """Within 30 s the group receives a new record from every partition, and then commits it."""
     began = time.monotonic()
     before = dict(group.acknowledged)
     group.await_records_after(began, load, timeout_s=30)
@@ -192,7 +192,7 @@ def advanced(group, load):
 
 
 def test_c46_group_is_stable_soon_whatever_its_members_did(shared):
-    """Members come, leave, or are gone without a word, many at once."""
+    """Members join, leave, or vanish without LeaveGroup, many at once."""
     topic_partitions, session_ms = 7, 1000 * SLOWER
     rng = random.Random(46)
     with Hall(shared, "restless", topic_partitions, session_ms) as hall:
@@ -204,7 +204,7 @@ def test_c46_group_is_stable_soon_whatever_its_members_did(shared):
 
 
 def test_members_hear_once_that_their_coordinator_moved_and_go_on(shared):
-    """It leaves in order: no error but that one, and no rebalance."""
+    """After a controlled shutdown: one NOT_COORDINATOR, no other error, and no rebalance."""
     group = "goes-on"
     with shared.connect(shared.coordinator(group)) as conn:
         until(lambda: groups.describe_group(conn, group).error == 0)
@@ -269,8 +269,8 @@ def other(cluster, group, than):
 
 
 def test_group_that_is_larger_than_what_a_client_may_send_is_written(make_cluster):
-    """What its members said goes in one piece from the coordinator to the controller, who must not
-    take it for a client's."""
+    """The coordinator sends the group's state to the controller in one request. The size limit for
+    client requests must not apply to it."""
     most = 20000
     cluster = make_cluster(3, socket_request_max_bytes=most, **SETTINGS)
     group = next(name for name in map("large-{}".format, range(100))

@@ -1,4 +1,4 @@
-"""A node whose disk lost something of a partition does not lead it, and no copy is emptied."""
+"""A node that lost data of a partition does not become its leader, and no replica is emptied."""
 import shutil
 
 from confluent_kafka import Producer
@@ -12,7 +12,7 @@ RECORDS = 400
 
 
 def fill(cluster, topics, count=RECORDS):
-    """So many records in the only partition of each."""
+    """Writes `count` records to the only partition of each topic."""
     errors = []
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 5,
                          "batch.size": 16384})
@@ -38,7 +38,7 @@ def zeros_in_it(folder):
 
 
 def without_its_end(folder):
-    """What is left ends with a whole batch: the first one."""
+    """Truncates the log after its first batch."""
     with open(folder / FIRST, "r+b") as f:
         size = int.from_bytes(f.read(12)[8:], "big") + 12
         assert size < f.seek(0, 2)
@@ -54,7 +54,7 @@ HARM = {"zeros": zeros_in_it, "end": without_its_end, "name": without_its_name,
 
 
 def leave_one(cluster, topics):
-    """All nodes are down; node 1 was the last one in sync, with everything on disk."""
+    """Stops all nodes. Node 1 is the last one in the ISR and has flushed everything."""
     cluster.stop(2)
     cluster.stop(3)
     until(lambda: all(flushed(cluster, 1).get(t) == RECORDS for t in topics), what="the checkpoint")
@@ -72,7 +72,7 @@ def test_c01_last_replica_in_sync_that_lost_records_does_not_empty_the_others(ma
     said = len(cluster.log(1))
     cluster.start_only(1)
     until(lambda: "logs loaded" in cluster.log(1)[said:], what="its first look at them")
-    cluster.kill(1)  # somebody starts it again, which is the first thing that anybody does
+    cluster.kill(1)  # an operator's first reaction is another restart
     cluster.up_again()
 
     for topic in HARM:
@@ -86,11 +86,11 @@ def test_c01_last_replica_in_sync_that_lost_records_does_not_empty_the_others(ma
 
 
 def test_c01_records_that_a_leader_lost_unnoticed_are_set_aside_by_the_others(make_cluster):
-    """The notes of what it had are gone as well, as when somebody puts back half a backup."""
+    """The checkpoints are gone as well, as after an operator restored half a backup."""
     cluster = make_cluster(3, replica_high_watermark_checkpoint_interval_ms=200)
     topic = cluster.create_topic("half", min_insync_replicas="1")
     fill(cluster, [topic])
-    for node in 2, 3:  # they know that all of it was committed
+    for node in 2, 3:  # the followers know that all records are committed
         until(lambda n=node: flushed(cluster, n, "replication-offset-checkpoint").get(topic) ==
               RECORDS, what="the follower's watermark")
     leave_one(cluster, [topic])

@@ -1,4 +1,4 @@
-"""Delegation tokens: who gets, sees, renews and ends them, and who logs in with them."""
+"""Delegation tokens: which users can create, describe, renew and expire them; token logins."""
 import base64
 import hmac
 

@@ -1,4 +1,4 @@
-"""Connections leave the node the descriptors that its logs and its metadata need."""
+"""Connections must leave the node enough file descriptors for its logs and its metadata."""
 import contextlib
 import pathlib
 import resource
@@ -10,7 +10,7 @@ from raw.records import batch
 
 STORAGE_ERROR = 56
 LIMIT = 300
-LEFT_MIN = 50  # of them, however many clients come
+LEFT_MIN = 50  # descriptors that stay free, however many clients connect
 
 
 def test_clients_without_number_leave_descriptors_for_new_partitions(make_cluster):
@@ -30,7 +30,7 @@ def test_clients_without_number_leave_descriptors_for_new_partitions(make_cluste
 
 
 def test_a_log_that_finds_no_descriptor_refuses_and_goes_on_once_there_are_some(make_cluster):
-    """For a while the node may open nothing at all; small segments have it want to all the time."""
+    """For a while the node cannot open any file. With small segments it needs to all the time."""
     cluster = make_cluster(1)
     topic = cluster.create_topic("t", 5, 1, segment_bytes=str(1 << 20))
     pid = cluster.pid(1)

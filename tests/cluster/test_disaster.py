@@ -1,4 +1,4 @@
-"""What the quorum has on disk is damaged, or lost: on one node, on most, on all."""
+"""The quorum's data on disk is damaged or lost: on one node, on a majority, or on all."""
 import random
 import shutil
 import subprocess
@@ -14,11 +14,11 @@ from raw.records import batch
 from same_metadata import assert_same_metadata
 
 PARTITIONS = 6
-FEATURES_EPOCH = 1  # the tag in ApiVersions: how far the node's metadata goes
+FEATURES_EPOCH = 1  # ApiVersions tag that gives the node's position in the metadata log
 
 
 def loaded(cluster, name):
-    """A topic with a history, all of it on every node; (topic, acknowledgements)."""
+    """Creates a topic with records on every node. Returns (topic, acknowledgements)."""
     topic = cluster.create_topic(name, PARTITIONS, min_insync_replicas="2")
     with Load(cluster.bootstrap(), topic, PARTITIONS) as load:
         load.await_acks()
@@ -32,7 +32,7 @@ def raft(cluster, node):
 
 
 def lose_tail(folder):
-    """The file with the newest entries."""
+    """Deletes the file with the newest entries."""
     (sorted(folder.glob("open-*")) or sorted(folder.glob("0*")))[0].unlink()
 
 
@@ -62,7 +62,7 @@ def test_c05_damaged_metadata_log_of_one_node_heals_from_the_others(shared, dama
     with shared.connect(2) as conn:
         known = int.from_bytes(api.api_versions(conn, 3).tags[FEATURES_EPOCH], "big")
     until(lambda: noted.exists() and int(noted.read_text().split()[1]) >= known, what="a note")
-    time.sleep(1.2)  # it is brought up to date once a second
+    time.sleep(1.2)  # log.end is updated once a second
     shared.kill(2)
     damage(raft(shared, 2))
     shared.start(2)
@@ -108,10 +108,10 @@ def test_c68_majority_lost_for_good_one_node_goes_on_with_everything(make_cluste
     cluster.start(2)
     assert cluster.await_leader(topic, node=2) == 2
     assert voters(cluster, 2) == {2}
-    # One replica is less than min.insync.replicas: who wants to read and write at once says so.
+    # One replica is below min.insync.replicas. To use the topic at once, an operator lowers it.
     set_topic(cluster.address(2), topic, "min.insync.replicas", "1")
     check_history(acks, read_all(cluster.address(2), topic, PARTITIONS))
-    for node in (1, 3):  # other machines under the same ids
+    for node in (1, 3):  # new machines with the same ids
         cluster.start(node)
     cluster.await_isr(topic, 3)
     until(lambda: voters(cluster) == {1, 2, 3}, what="three voters")
@@ -120,7 +120,7 @@ def test_c68_majority_lost_for_good_one_node_goes_on_with_everything(make_cluste
 
 
 def kill_restore(cluster, node, words):
-    """It dies some time after its beginning; whether that was before its end."""
+    """Kills a restore shortly after it begins. Returns True if it had not finished."""
     marker = cluster.data(node) / "quorum" / "quorum.properties"
     before = marker.read_text()
     properties = cluster.dir / f"node-{node}" / "server.properties"
@@ -166,7 +166,7 @@ def test_c68_restore_that_was_killed_is_done_again(make_cluster, tmp_path, from_
 
 
 def test_c68_node_that_waits_for_others_does_not_replace_a_good_snapshot(make_cluster, tmp_path):
-    """Who saves every hour would do it that night, too."""
+    """An hourly snapshot job would also run during such an outage."""
     cluster = make_cluster(3)
     cluster.create_topic("precious")
     file, query = tmp_path / "metadata.sqlite", "SELECT name FROM topics"
@@ -191,7 +191,7 @@ def test_c68_node_that_waits_for_others_does_not_replace_a_good_snapshot(make_cl
 
 
 def test_c68_records_outlive_all_metadata_logs(make_cluster, tmp_path):
-    """Their topics would be unknown to a new cluster of the same name, and so deleted."""
+    """A new cluster with the same id would not know their topics, and would delete them."""
     cluster = make_cluster(3, cluster_id="bWlsbHJhY2UtdGVzdHMtMQ")
     topic, acks = loaded(cluster, "orphaned")
     file = tmp_path / "metadata.sqlite"

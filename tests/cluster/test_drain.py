@@ -1,4 +1,4 @@
-"""Brokers that go for good: drained first, then unregistered; and when that is refused."""
+"""Removing a broker permanently: it is drained, then unregistered. Also when that is refused."""
 import subprocess
 import time
 
@@ -29,14 +29,14 @@ def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):
         for node in (1, 2, 3):
             assert all(set(p.replicas) == {1, 2, 3} for p in cluster.seen_by(node, topic).values())
         until(lambda: "unregistered" in cluster.log(4), what="the broker's own word for it")
-        time.sleep(1)  # it says hello meanwhile
+        time.sleep(1)  # meanwhile the broker tries to register again
         assert cluster.active(1) == {1, 2, 3}, "it does not come back by itself"
         cluster.stop(4)
         load.await_acks(time.monotonic())
     cluster.await_isr(topic, 3)
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
-    # Its id is free again once somebody says so, and its own log tells how.
+    # The id is free again after `drain --cancel`. The broker's log explains this.
     cluster.start_only(4)
     until(lambda: cluster.log(4).count("drain FILE 4 --cancel") == 2, what="the way back")
     assert cluster.active(1) == {1, 2, 3}
@@ -52,7 +52,7 @@ def carried(cluster, topic, node):
 
 
 def begin_drain(cluster, topic, node):
-    """Its process, once the first of six replicas moved off the node."""
+    """Starts a drain. Returns its process once the first of six replicas has left the node."""
     assert carried(cluster, topic, node) == 6
     properties = cluster.dir / "node-1" / "server.properties"
     watcher = subprocess.Popen([BINARY, "cluster", "drain", properties, str(node)],
@@ -62,7 +62,7 @@ def begin_drain(cluster, topic, node):
 
 
 def test_c61_drain_outlives_that_the_settings_of_its_broker_are_set_anew(make_cluster):
-    """AlterConfigs takes away each setting that it does not name."""
+    """AlterConfigs removes every setting that it does not name."""
     cluster = make_cluster(4, auto_balance_concurrent_moves=1)
     topic = cluster.create_topic("leaves", 8)
     with begin_drain(cluster, topic, 4) as watcher, cluster.connect(4) as conn:

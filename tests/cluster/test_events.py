@@ -1,4 +1,4 @@
-"""millrace events and millrace why, on a cluster to which things happen."""
+"""`millrace events` and `millrace why`, on a cluster with changes and failures."""
 import json
 import re
 import signal
@@ -33,7 +33,7 @@ def events(cluster, *words, node=None):
 
 
 def says(cluster, words, *parts):
-    """Waits until `why` says all of it. Returns the exit status."""
+    """Waits until the output of `why` contains all `parts`. Returns the exit status."""
     seen = []
 
     def look():
@@ -175,7 +175,7 @@ def test_a_topic_tells_of_an_open_transaction_and_of_its_retention(shared):
     says(shared, "group waits", "cannot read held-0 beyond offset 0")
     producer.commit_transaction(30)
     until(lambda: "beyond" not in run(shared, "why", "topic", "held").stdout)
-    assert not events(shared, "-k", "transaction")  # a coordinator is no administrator
+    assert not events(shared, "-k", "transaction")  # a coordinator's markers are not admin actions
 
 
 def test_a_broker_tells_which_client_it_throttles(shared):

@@ -1,16 +1,16 @@
-"""Committed offsets that nobody wants any more go, and their groups with them."""
+"""Committed offsets expire, and their groups are removed with them."""
 import sqlite3
 import time
 
 from messages import ask
 from millrace_cluster import until
 
-LOOKS_S = 0.5  # several looks for what is expired
+LOOKS_S = 0.5  # several expiry checks
 NOT_COORDINATOR = 16
 
 
 def call(conn, name, version, **values):
-    """Once the coordinator has its slots."""
+    """Retries until the coordinator has its slots."""
     def attempt():
         answer = ask(conn, name, version, **values)
         return None if str(NOT_COORDINATOR) in str(answer) else answer
@@ -18,7 +18,7 @@ def call(conn, name, version, **values):
 
 
 def commit(conn, group, topic, retention_ms=1):
-    """With a time to live of its own, as old clients ask for."""
+    """Commits with its own retention time, as old clients do."""
     answer = call(conn, "OffsetCommit", 2, group_id=group, generation_id_or_member_epoch=-1,
                   retention_time_ms=retention_ms, topics=[{"name": topic, "partitions": [
                       {"partition_index": 0, "committed_offset": 7}]}])

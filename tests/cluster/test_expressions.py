@@ -1,4 +1,4 @@
-"""An expression that the cluster matches finds what the member may describe, and nothing else."""
+"""A subscription by regular expression matches only the topics that the member may describe."""
 import ssl
 
 import pytest
@@ -15,7 +15,7 @@ from raw.wire import Connection
 TOPIC, GROUP = 2, 3
 DESCRIBE, READ = 8, 3
 ALLOW = 3
-MOVED = (14, 15, 16)  # the coordinator loads, is not available, is another one
+MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
 
 
 class World:
@@ -56,7 +56,7 @@ class World:
             return consumer_groups.describe(conn, group)
 
     def create_topics(self, *names):
-        """Their ids."""
+        """Returns the topic ids."""
         made = self.ask("CreateTopics", 7, topics=[
             {"name": name, "num_partitions": 2, "replication_factor": 3} for name in names])
         assert [t["error_code"] for t in made["topics"]] == [0] * len(names)
@@ -128,7 +128,7 @@ def test_each_member_has_its_own_rights_at_the_next_coordinator_too(world):
                 client_topics, admin_topics]
 
     assert client.join().error == 0
-    assert {topic for topic, _ in client.partitions()} == {opened}  # and it is alone
+    assert {topic for topic, _ in client.partitions()} == {opened}  # even as the only member
     assert admin.join().error == 0
     until(lambda: have({opened}, {closed}), what="the closed topic at the administrator alone")
     before = world.describe(group)

@@ -1,4 +1,4 @@
-"""What clients may rely on while nodes die, stand still, come back, or come back with nothing."""
+"""Guarantees for clients while nodes die, pause, restart, or restart with an empty disk."""
 import shutil
 import threading
 import time
@@ -24,7 +24,7 @@ def produce(cluster, topic, *values, node=None, acks=-1, **fields):
 
 
 def values(cluster, topic, partition=0):
-    """The values in the log as the leader serves them, each batch with a right checksum."""
+    """Returns the values that the leader serves, and checks the checksum of each batch."""
     out, offset = [], 0
     with cluster.connect(cluster.leader(topic, partition)) as conn:
         while True:
@@ -45,7 +45,7 @@ def end_offset(cluster, topic):
         return api.list_offsets(conn, topic, -1).offset
 
 
-# ---- a leader that stands still
+# ---- a paused leader
 
 
 def led_by(cluster, name, leader):
@@ -61,8 +61,8 @@ def led_by(cluster, name, leader):
 
 @pytest.mark.parametrize("number", range(5))
 def test_c02_paused_leader_is_replaced_and_acknowledges_nothing_when_it_wakes(shared, number):
-    """What waits in its socket when it wakes was sent to one that leads no more. Mostly
-    it is the controller as well, which is tempted to give itself its lease back."""
+    """Requests wait in the socket of a paused leader, which is replaced meanwhile. In most rounds
+    it is also the controller, and must not renew its own lease when it resumes."""
     controller = shared.controller()
     old = controller if number else next(n for n in shared.ids() if n != controller)
     topic = led_by(shared, f"zombie-{number}", old)
@@ -89,8 +89,8 @@ def test_c02_paused_leader_is_replaced_and_acknowledges_nothing_when_it_wakes(sh
 
 
 def test_c02_tail_that_only_a_paused_leader_has_is_cut(make_cluster):
-    """It took records that no other has, with acks=1, and then stood still. Its lease has to last
-    for as long as that takes here, while it is the only one that runs."""
+    """The leader accepts acks=1 records that no other replica has, and is then paused. The long
+    session timeout keeps its lease valid while it is the only running node."""
     nodes = make_cluster(3, broker_session_timeout_ms="6000")
     topic = nodes.create_topic("tail", min_insync_replicas="1")
     old = nodes.leader(topic)
@@ -98,7 +98,7 @@ def test_c02_tail_that_only_a_paused_leader_has_is_cut(make_cluster):
     assert produce(nodes, topic, b"first").error == 0
     for node in followers:
         nodes.pause(node)
-    time.sleep(FETCH_WAIT_S)  # until no fetch of theirs waits there for an answer
+    time.sleep(FETCH_WAIT_S)  # until no follower fetch is still waiting on the leader
     assert produce(nodes, topic, b"lonely", node=old, acks=1).error == 0
     nodes.pause(old)
     for node in followers:
@@ -137,7 +137,7 @@ def test_pause_longer_than_a_session_loses_nothing(shared, role):
     check_history(load.acks, read_all(shared.bootstrap(), topic, PARTITIONS))
 
 
-# ---- fewer in sync than asked for
+# ---- ISR below min.insync.replicas
 
 
 def test_c09_fewer_in_sync_than_asked_for_is_19_at_once_and_acks_1_works(shared):
@@ -145,7 +145,7 @@ def test_c09_fewer_in_sync_than_asked_for_is_19_at_once_and_acks_1_works(shared)
     leader = shared.leader(topic)
     shared.kill(next(n for n in shared.ids() if n != leader))
     until(lambda: len(shared.seen_by(leader, topic)[0].isr) == 2)
-    shared.create_topic("later", replicas=1)  # by then the leader itself has taken that over
+    shared.create_topic("later", replicas=1)  # by then the leader has applied the new ISR
     begin = time.monotonic()
     answer = produce(shared, topic, b"all")
     assert answer.error == 19 and time.monotonic() - begin < 10, "it waited for the third"
@@ -183,12 +183,13 @@ def test_c07_last_replica_standing_loses_nothing_below_the_high_watermark(make_c
         acknowledged.append(value)
         cluster.kill(node)
         until(lambda n=left: set(cluster.seen_by(1, "elr")[0].isr) == n, what="a smaller ISR")
-    # Answered when every live broker has taken over all that came before: the leader knows its ISR.
+    # CreateTopics returns when every live broker has applied all earlier metadata. So afterwards
+    # the leader knows its ISR.
     cluster.create_topic("later", replicas=1)
     assert produce(cluster, "elr", b"refused").error == 19
     assert end_offset(cluster, "elr") == 2
     cluster.kill(4)
-    cluster.start(5)  # has not all of it, and must not lead, however long nobody else is there
+    cluster.start(5)  # it may lack records, so it must not lead, even as the only live replica
     time.sleep(1)
     assert cluster.seen_by(1, "elr")[0].leader == -1
     cluster.start(3)
@@ -199,7 +200,7 @@ def test_c07_last_replica_standing_loses_nothing_below_the_high_watermark(make_c
 
 
 def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_acknowledged(shared):
-    """As Apache Kafka does it: 2 led last, 3 was eligible, and lacks what 2 took alone."""
+    """As in Apache Kafka: node 2 led last; node 3 was eligible, but lacks node 2's last record."""
     spec = api.topic_spec("dark", -1, -1, assignments=[(0, [2, 3])],
                           configs={"min.insync.replicas": "2"})
     with shared.connect(1) as conn:
@@ -223,7 +224,7 @@ def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_ac
     assert values(shared, "dark") == [b"of both", b"of one"]
 
 
-# ---- idempotence over a change of leaders
+# ---- idempotence across a leader change
 
 
 def test_c34_answer_lost_with_the_leader_is_given_again_by_the_next_one(shared):
@@ -242,7 +243,8 @@ def test_c34_answer_lost_with_the_leader_is_given_again_by_the_next_one(shared):
             answer = api.produce(conn, topic, data)
             assert (answer.error, answer.base_offset) == (0, 2 * index)
         gap = batch([b"gap"], producer=(pid.id, pid.epoch, 12))
-        # For a moment what lies between may be on its way: librdkafka takes 45 for the end.
+        # At first the missing batch may still be in flight, so the error is retriable. librdkafka
+        # treats 45 (OUT_OF_ORDER_SEQUENCE_NUMBER) as fatal.
         assert api.produce(conn, topic, gap).error == 6
         until(lambda: api.produce(conn, topic, gap).error == 45, 10, "the truth")
         assert api.produce(conn, topic, sent[5]).base_offset == 10
@@ -260,7 +262,7 @@ def set_min_isr(cluster, topic, least):
 
 
 def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
-    """The reason of the refusal passes between two batches of one producer."""
+    """The cause of the refusal disappears between two batches of one producer."""
     topic = shared.create_topic("behind", min_insync_replicas="3")
     leader = shared.leader(topic)
     shared.kill(next(n for n in shared.ids() if n != leader))
@@ -269,7 +271,7 @@ def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
         pid = api.init_producer_id(conn)
         first, second, third = (batch([b"x"], producer=(pid.id, pid.epoch, n)) for n in range(3))
         assert api.produce(conn, topic, first, acks=1).error == 0
-        for _ in range(5):  # where the machine is too slow, it is a gap after all
+        for _ in range(5):  # on a slow machine it counts as a gap after all, so retry
             assert api.produce(conn, topic, second).error == 19
             begin = time.monotonic()
             set_min_isr(shared, topic, 2)
@@ -283,7 +285,7 @@ def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
     shared.up_again()
 
 
-# ---- all at once, and with nothing left
+# ---- all nodes at once, and empty disks
 
 
 def test_all_killed_at_once_come_back_with_everything(shared):
@@ -305,7 +307,7 @@ def test_all_killed_at_once_come_back_with_everything(shared):
 
 @pytest.mark.parametrize("role", ["follower", "controller"])
 def test_c06_node_that_lost_its_disk_heals_by_itself(shared, role):
-    """It comes back under its id with nothing; the two others lost nothing meanwhile."""
+    """The node returns with its id and an empty disk. The other two have lost nothing."""
     topic = shared.create_topic(f"wiped-{role}", PARTITIONS, min_insync_replicas="2")
     identity = shared.metadata(1).cluster_id
     with Load(shared.bootstrap(), topic, PARTITIONS) as load:
@@ -323,7 +325,7 @@ def test_c06_node_that_lost_its_disk_heals_by_itself(shared, role):
         load.await_acks(time.monotonic())
     assert load.fatal is None and not load.failures
     assert shared.metadata(victim).cluster_id == identity
-    # It votes again, and has all of it: the cluster lives on with it and one other.
+    # The node votes again and has all data: the cluster works with it and one other node.
     other = next(n for n in shared.ids() if n != victim)
     until(lambda: "this node votes" in shared.log(victim)[said:], what="its vote")
     shared.kill(other)
@@ -353,7 +355,7 @@ def test_c68_with_one_of_three_dead_all_admin_work_goes_on(shared):
 
 
 def test_java_is_not_told_of_a_dead_broker_once_it_is_fenced(shared):
-    """Its admin client would wait for that one: a minute, to list the groups."""
+    """Java's admin client would wait a minute for the dead broker when it lists groups."""
     with shared.connect(2) as conn:
         assert api.api_versions(conn, 3, name="apache-kafka-java").error == 0
         shared.kill(1)

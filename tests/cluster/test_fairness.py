@@ -12,21 +12,21 @@ from millrace_cluster import SLOWER
 from raw import api, wire
 from raw.records import batch
 
-ASKED = 40  # requests that are there at once, fewer than a connection may have under way
-TURN_MAX = 10  # of them go first on the quickest of machines: a turn is a millisecond
-FLOODS = 6  # as many keep the thread busy without a break
+ASKED = 40  # requests sent at once; below a connection's limit of requests in flight
+TURN_MAX = 10  # most that may be served first, on the fastest machine: a turn is one millisecond
+FLOODS = 6  # this many connections keep the thread busy all the time
 
 
 @pytest.fixture(scope="module")
 def settings():
-    """All connections share one thread. A pause is no reason to be fenced."""
+    """All connections share one thread. The session timeout outlasts the pauses."""
     return {"num.network.threads": 1, "broker.session.timeout.ms": 30000}
 
 
 def test_costly_requests_of_one_client_go_by_turns_with_those_of_another(make_cluster, settings):
     cluster = make_cluster(1, **settings)
     topic = cluster.create_topic("busy", 1, 1)
-    costly = batch([bytes(10_000)] * 100, codec=1)  # a megabyte, which takes two kilobytes
+    costly = batch([bytes(10_000)] * 100, codec=1)  # one megabyte, compressed to two kilobytes
     with cluster.connect(1) as busy, cluster.connect(1) as other:
         api.produce(busy, topic, costly)
         api.produce(other, topic, costly)
@@ -44,7 +44,7 @@ def test_costly_requests_of_one_client_go_by_turns_with_those_of_another(make_cl
 
 @contextlib.contextmanager
 def flooded(cluster):
-    """Connections that ask without a pause for as little as can be asked for."""
+    """Connections that send the cheapest possible request without a pause."""
     over = threading.Event()
 
     def flood():
@@ -80,7 +80,7 @@ def test_new_clients_are_answered_however_much_those_that_are_there_ask(make_clu
 
 
 def commit_groups(conn, count):
-    """So many groups that only commit, as of consumers that choose their partitions."""
+    """Creates `count` groups that only commit, like consumers with manual assignment."""
     def body(group):
         w = api.writer(wire.OFFSET_COMMIT, 2).string(group).i32(-1).string("").i64(-1)
         return w.array([0], lambda _: w.string("busy").array(
@@ -97,7 +97,7 @@ def test_list_of_all_groups_does_not_keep_others_waiting(make_cluster, settings)
     cluster.create_topic("busy", 1, 1)
 
     def other_is_answered_first():
-        """Both requests are there when the node looks; the list's came first."""
+        """Both requests are waiting when the node resumes. ListGroups was sent first."""
         os.kill(cluster.pid(1), signal.SIGSTOP)
         asked = listing.send(wire.LIST_GROUPS, 0, b"")
         versions = other.send(wire.API_VERSIONS, 0, b"")
@@ -109,5 +109,5 @@ def test_list_of_all_groups_does_not_keep_others_waiting(make_cluster, settings)
 
     with cluster.connect(1, timeout_s=60) as listing, cluster.connect(1, timeout_s=60) as other:
         commit_groups(listing, 5000)
-        # This process may be late to look, but not always.
+        # This process may check too late sometimes, but not every time.
         assert any(other_is_answered_first() for _ in range(20))

@@ -1,4 +1,4 @@
-"""A server with a file as people write it: what it says when it cannot work, and how it stops."""
+"""A server with typical configuration files: its messages when it cannot work, and how it stops."""
 import contextlib
 import json
 import os
@@ -16,8 +16,8 @@ from raw import api
 from raw.records import batch
 from raw.wire import Connection
 
-# What Apache Kafka 4 is delivered with, except for the ports, the folder, and that it listens on
-# loopback only.
+# The server.properties that ships with Apache Kafka 4, except for the ports, the folder, and
+# listening on loopback only.
 KAFKAS_OWN = """
 process.roles=broker,controller
 node.id=1
@@ -65,7 +65,7 @@ class Server:
         return Connection(f"127.0.0.1:{self.port}")
 
     def ends(self):
-        """Its status."""
+        """Waits for the process and returns its exit status."""
         return self.process.wait(timeout=60)
 
 
@@ -98,7 +98,7 @@ def test_log_for_programs_has_one_object_a_line(tmp_path):
 
 
 def test_new_disk_may_come_first(tmp_path):
-    """In log.dirs; the metadata is on the other one."""
+    """The new disk is first in log.dirs, and the metadata is on the second."""
     data = tmp_path / "1" / "data"
     with Server(tmp_path / "1", KAFKAS_OWN) as server:
         server.await_word(" started ")
@@ -178,7 +178,7 @@ def test_first_topics_are_there_for_the_first_client_and_do_not_come_back(tmp_pa
         with server.connect() as conn:
             events = api.describe_configs(conn, 2, "events").configs
             assert events["cleanup.policy"].value == "compact"
-            # The metadata remembers them a moment after they were created.
+            # The metadata records these topics shortly after they are created.
             until(lambda: api.describe_configs(conn, 4, "", ["create.topics.made"]).configs,
                   what="what was made")
             assert api.delete_topics(conn, ["orders"])["orders"] == 0

@@ -1,4 +1,4 @@
-"""What a follower is answered when its requests and the leader's news cross."""
+"""Responses to a follower whose fetches race with changes on the leader."""
 import os
 import pathlib
 import shutil
@@ -13,19 +13,19 @@ VERSION = 12
 
 
 def is_asleep(pid):
-    """All of its threads."""
+    """Returns True if all threads of the process sleep."""
     return all(stat.read_text().rpartition(")")[2].split()[0] == "S"
                for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
 
 
 def test_follower_keeps_its_session_when_news_and_its_next_request_meet(make_cluster):
-    """A follower sends its next fetch while the one before waits. Had the waiting one been woken a
-    moment ago, its answer was an error, and the follower paused for 50 ms: acks=all with it."""
+    """A follower sends its next fetch while the previous one waits and has just been woken. That
+    one must not fail: the follower would back off for 50 ms, and delay acks=all as well."""
     cluster = make_cluster(3, num_network_threads=1)
     topic = cluster.create_topic("following")
     leader = cluster.leader(topic)
     follower = next(n for n in cluster.ids() if n != leader)
-    cluster.stop(follower)  # this test speaks for it
+    cluster.stop(follower)  # this test acts as that follower
     cluster.await_isr(topic, 2)
 
     with cluster.connect(leader) as conn, cluster.connect(leader) as producer:
@@ -41,9 +41,9 @@ def test_follower_keeps_its_session_when_news_and_its_next_request_meet(make_clu
         session = answer(ask([(topic, 0, 0)], (0, 0), 0)).session
         assert session != 0
         waiting = ask([], (session, 1), 10000)
-        api.metadata(producer, [topic])  # there is one thread: the fetch waits by now
-        # Both are there when the leader looks again: first the record, then the next fetch. It
-        # looks first at who was busy last, so that its threads have to have gone to sleep.
+        api.metadata(producer, [topic])  # there is one thread, so the fetch is waiting by now
+        # When the leader resumes, it must see the record first and then the next fetch. It checks
+        # the most recently active connection first, so its threads must have gone to sleep.
         until(lambda: is_asleep(cluster.pid(leader)), what="a leader without work")
         os.kill(cluster.pid(leader), signal.SIGSTOP)
         produced = producer.send(wire.PRODUCE, 7, api.produce_body(topic, records.batch([b"a"]), 7,
@@ -57,8 +57,8 @@ def test_follower_keeps_its_session_when_news_and_its_next_request_meet(make_clu
 
 
 def test_empty_replica_begins_where_its_leader_does(make_cluster):
-    """The oldest records are deleted everywhere, and a node gets a new disk: what it asks for is
-    not there any more, and it has to hear what is."""
+    """The oldest records are deleted everywhere, and a node gets a new disk. The offset that it
+    fetches no longer exists, so it must learn the leader's log start offset."""
     cluster = make_cluster(3)
     topic = cluster.create_topic("shortened", min_insync_replicas="2")
     with cluster.connect(cluster.leader(topic)) as conn:
@@ -74,8 +74,8 @@ def test_empty_replica_begins_where_its_leader_does(make_cluster):
 
 
 def test_batches_that_fill_the_request_memory_are_not_in_the_followers_way(make_cluster):
-    """They wait for followers, whose next requests have to be read. The followers stand still until
-    queued.max.request.bytes are taken."""
+    """The batches wait for the followers, so the leader must still read their fetches. The
+    followers are paused until queued.max.request.bytes is used up."""
     cluster = make_cluster(3, queued_max_request_bytes=1 << 20)
     topic = cluster.create_topic("large", min_insync_replicas="2")
     leader = cluster.leader(topic)
@@ -90,7 +90,7 @@ def test_batches_that_fill_the_request_memory_are_not_in_the_followers_way(make_
     sizes = [150_000 - around] * 6 + [(1 << 20) - 6 * 150_000 - around - 10]
     conns = [cluster.connect(leader) for _ in sizes]
     sent = [conn.send(wire.PRODUCE, 7, body(size)) for conn, size in zip(conns, sizes)]
-    time.sleep(1)  # nothing tells when the last one was read
+    time.sleep(1)  # there is no signal for when the last batch was read
     for follower in followers:
         cluster.resume(follower)
     for conn, number in zip(conns, sent):

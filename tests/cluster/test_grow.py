@@ -1,7 +1,7 @@
-"""Nightly: three brokers become six while clients write, three voters five, and three again.
+"""Nightly: under load, three brokers become six, and three voters become five and three again.
 
-MILLRACE_GROW_MB: how much there is to move (60). The latencies that it prints mean something with
-hundreds, on a machine that does nothing else."""
+MILLRACE_GROW_MB is the amount of data to move (default 60). The printed latencies are meaningful
+only with hundreds of MB on an idle machine."""
 import collections
 import os
 import time
@@ -18,7 +18,7 @@ BULK_VALUE = os.urandom(100_000)
 
 
 def fill(cluster, topic, partitions, megabytes):
-    """Something to copy, spread over these partitions."""
+    """Writes data for the moves to copy, spread over these partitions."""
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "linger.ms": 5,
                          "queue.buffering.max.kbytes": 65536, "message.max.bytes": 1_000_000})
     for i in range(megabytes * 10):
@@ -54,7 +54,7 @@ def test_c60_three_brokers_become_six_under_load_and_carry_alike(make_cluster):
     with Load(cluster.bootstrap(), topic, PARTITIONS) as load:
         load.await_acks()
         began_s = time.monotonic()
-        time.sleep(3)  # what latencies are without a move
+        time.sleep(3)  # measures the latency without a move
         adding_s = time.monotonic()
         for _ in range(3):
             cluster.run("add")

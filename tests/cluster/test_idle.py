@@ -1,13 +1,13 @@
-"""What a cluster costs that has nothing to do."""
+"""What an idle cluster costs."""
 import pathlib
 import time
 
 WATCHED_S = 2
-WAKES_MAX = 100  # a second, three nodes together: heartbeats and hellos
+WAKES_MAX = 100  # per second, for three nodes together: heartbeats and hellos
 
 
 def wakes(cluster):
-    """How often the nodes' threads went to sleep, without those of a sanitizer."""
+    """Counts how often threads went to sleep. Skips unnamed ones, such as a sanitizer's."""
     total = 0
     for node in cluster.ids():
         for task in pathlib.Path(f"/proc/{cluster.pid(node)}/task").iterdir():
@@ -24,5 +24,5 @@ def rate(cluster):
 
 
 def test_nodes_with_nothing_to_do_sleep(cluster):
-    # The best of some: an election or a late hello is something to do.
+    # Takes the best of several samples, because an election or a late hello causes work.
     assert min(rate(cluster) for _ in range(4)) < WAKES_MAX

@@ -1,4 +1,4 @@
-"""Nodes are killed one after the other under load: nothing acknowledged is lost, and it goes on."""
+"""Nodes are killed in turn under load. No acknowledged record is lost, and clients continue."""
 import os
 import time
 
@@ -8,7 +8,7 @@ from members import Group
 PARTITIONS = 6
 ROUNDS = int(os.environ.get("MILLRACE_KILL_ROUNDS", "10"))
 GROUP = "killed-group"
-MODERN_GROUP = "killed-modern-group"  # of the consumer protocol
+MODERN_GROUP = "killed-modern-group"  # uses the consumer protocol
 
 
 def test_killed_nodes_lose_nothing_that_was_acknowledged(cluster, capsys):
@@ -45,7 +45,7 @@ def test_killed_nodes_lose_nothing_that_was_acknowledged(cluster, capsys):
 
 
 def one_kill(cluster, load, topic, victim):
-    """Kill it, wait until all goes on, bring it back; the longest gaps."""
+    """Kills the node, waits until writes resume, and restarts it. Returns the longest gaps."""
     begin = time.monotonic()
     cluster.kill(victim)
     killed = time.monotonic()

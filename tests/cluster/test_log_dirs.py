@@ -14,7 +14,7 @@ INVALID_REPLICATION_FACTOR = 38
 
 
 def found(cluster, node, topic):
-    """{partition: [the folders it is in]}, copies under way included."""
+    """Returns {partition: [its folders]}, including copies in progress."""
     with cluster.connect(node) as conn:
         folders = api.describe_log_dirs(conn)
     return {p: [folder for folder, f in folders.items() if (topic, p) in f.replicas]
@@ -22,7 +22,7 @@ def found(cluster, node, topic):
 
 
 def move(cluster, node, topic, partition):
-    """To the folder that it is not in; that folder."""
+    """Moves the replica to the folder that it is not in, and returns that folder."""
     with cluster.connect(node) as conn:
         folders = api.describe_log_dirs(conn)
         (to,) = [folder for folder, f in folders.items()
@@ -100,7 +100,7 @@ def test_c60_cordoned_folders_take_nothing_new(make_cluster):
     first = cluster.create_topic("first", PARTITIONS, 1)
     (data,) = {folder for folders in found(cluster, 1, first).values() for folder in folders}
     assert data.endswith("/data")
-    set_broker(cluster.bootstrap(), 1, "cordoned.log.dirs", data)  # counts before the file's
+    set_broker(cluster.bootstrap(), 1, "cordoned.log.dirs", data)  # overrides the file's value
     then = cluster.create_topic("then", PARTITIONS, 1)
     assert all(f[0].endswith("/second") for f in found(cluster, 1, then).values())
     set_broker(cluster.bootstrap(), 1, "cordoned.log.dirs", "*")

@@ -1,4 +1,4 @@
-"""What a broker tells on its HTTP port, and that nobody can hold the port up."""
+"""The metrics on a broker's HTTP port. Silent clients must not block the port."""
 import gzip
 import socket
 import time

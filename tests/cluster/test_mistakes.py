@@ -1,4 +1,4 @@
-"""Kinds of mistakes that have opened other brokers. Each kind is a test here, or in ELSEWHERE."""
+"""Kinds of security mistakes seen in other brokers. Each has a test here, or in ELSEWHERE."""
 import base64
 import hashlib
 import os
@@ -143,7 +143,7 @@ def test_no_secret_is_in_a_log_an_answer_or_a_file_of_data(node):
 
 
 def test_a_node_listens_only_on_the_ports_in_its_file(node):
-    """test_acls.py tries those for clients, and test_nodes.py the one for nodes."""
+    """test_acls.py tests the client ports, and test_nodes.py tests the CONTROLLER port."""
     process = pathlib.Path(f"/proc/{node.cluster.pid(1)}")
     own = {os.path.basename(os.path.realpath(fd)) for fd in (process / "fd").iterdir()}
     rows = [line.split() for table in (process / "net").glob("[tu][cd]p*")

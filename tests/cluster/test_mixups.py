@@ -1,5 +1,5 @@
-"""A folder that is somebody else's, an id that is taken: refused with a clear word, and nothing is
-changed in it."""
+"""A node refuses a folder of another node or cluster, and an id that is in use. It gives a clear
+message and changes nothing in the folder."""
 import os
 import re
 import shutil
@@ -18,7 +18,7 @@ BINARY = os.environ.get("MILLRACE", "millrace")
 
 
 def start_fails(cluster, node, timeout_s=30):
-    """What is said where a node does not come up."""
+    """Asserts that the node does not start, and returns the script's output."""
     cluster.wanted_down.add(node)
     with pytest.raises(ScriptFailed) as failed:
         cluster.run("--timeout", timeout_s, "start", node)
@@ -40,7 +40,7 @@ def contents(folder):
 
 
 def filled(cluster, topic):
-    """A topic with a record, on a cluster that stands still."""
+    """Creates a topic with one record, stops the node, and returns its data folder."""
     cluster.create_topic(topic, replicas=1)
     with cluster.connect(cluster.leader(topic)) as conn:
         assert api.produce(conn, topic, batch([b"kept"])).error == 0
@@ -62,7 +62,7 @@ def test_records_of_another_cluster_are_not_taken_for_deleted_topics(make_cluste
 
 
 def strays(folder, topic, count):
-    """The content of as many folders that were set aside."""
+    """Waits for `count` stray folders of the topic, and returns their first segments."""
     found = until(lambda: (f := list(folder.glob(f"{topic}-0.*-stray"))) and len(f) == count and f,
                   what=f"{count} folders of {topic} that are set aside")
     assert not (folder / f"{topic}-0").exists()
@@ -126,7 +126,7 @@ def test_folders_of_two_nodes_that_vote_alone_are_told_apart_while_one_runs(make
     one, other = make_cluster(1), make_cluster(1)
     here, there = filled(one, "here"), filled(other, "there")
     swap(here, there)
-    other.start(1)  # nobody is there to contradict
+    other.start(1)  # no node runs at the old address to contradict it
     assert "were two folders exchanged?" in start_fails(one, 1)
     with other.connect(1) as conn:
         cluster_id = api.describe_cluster(conn).cluster_id
@@ -139,7 +139,7 @@ def test_folders_of_two_nodes_that_vote_alone_are_told_apart_while_one_runs(make
 
 
 def test_node_that_votes_alone_may_move(make_cluster):
-    """The address where it was is its own under another name, then nobody's."""
+    """First its old address is its own under another host name; then nothing listens there."""
     cluster = make_cluster(1)
     filled(cluster, "moves")
     port = cluster.port + 1000
@@ -174,13 +174,13 @@ def stays_outside(cluster, node):
 
 
 def voters(*nodes):
-    """For the environment of a node: what its configuration says."""
+    """Returns the environment that sets controller.quorum.voters to these (cluster, node)."""
     return {"KAFKA_CONTROLLER_QUORUM_VOTERS": ",".join(
         f"{node}@127.0.0.1:{cluster.port + node - 1 + 1000}" for cluster, node in nodes)}
 
 
 def test_folder_of_another_cluster_stays_outside_both(shared, make_cluster):
-    """The other one runs, and would take it in; then it is gone."""
+    """First the folder's own cluster is running and would accept it; then it is stopped."""
     other = make_cluster(3)
     other.stop(3)
     shared.stop(3)
@@ -205,7 +205,7 @@ def test_rightful_folder_is_taken_when_other_clusters_have_the_machines_of_forme
     until(lambda: "a node of another cluster looks for its quorum here" in other.log(1),
           what="the other one's word for it")
     shared.stop(3)
-    shared.start(3, env=voters((other, 2), (shared, 3)))  # nobody is there
+    shared.start(3, env=voters((other, 2), (shared, 3)))  # nothing listens at that address
     shared.stop(3)
     only_others = voters((other, 1), (shared, 3))
     shared.start(3, env={**only_others, "KAFKA_CLUSTER_ID": cluster_id})
@@ -214,8 +214,7 @@ def test_rightful_folder_is_taken_when_other_clusters_have_the_machines_of_forme
 
 
 def other_process(cluster, node, folder):
-    """Properties of a process that takes itself for this node, with ports and a folder of its
-    own."""
+    """Writes properties for a second process with this node's id, but its own ports and folder."""
     text = (cluster.dir / f"node-{node}" / "server.properties").read_text()
     port = port_block()
     for key, value in {"listeners": f"PLAINTEXT://127.0.0.1:{port},"

@@ -28,7 +28,7 @@ def programs():
 
 
 class Prometheus:
-    """Scrapes a cluster each second and looks at the alerts as often."""
+    """Scrapes a cluster and evaluates the alerts once a second."""
 
     def __init__(self, programs, folder, cluster):
         self.port = port_block()
@@ -63,13 +63,13 @@ class Prometheus:
         return self.ask("query?" + urllib.parse.urlencode({"query": text}))["result"]
 
     def alerts(self):
-        """name -> state of those that are pending or firing; without this machine's full disk"""
+        """Returns {name: state} of pending and firing alerts. Ignores a full test machine disk."""
         return {a["labels"]["alertname"]: a["state"] for a in self.ask("alerts")["alerts"]
                 if a["labels"]["alertname"] != "MillraceDiskFull"}
 
 
 def questions():
-    """(panel, query) of the dashboard, with everything chosen in its menus."""
+    """Yields (panel, query) of the dashboard, with all values of its variables selected."""
     panels = json.loads(DASHBOARD.read_text())["panels"]
     for panel in panels:
         for target in panel.get("targets", []):
@@ -80,7 +80,7 @@ def questions():
 
 
 def use(cluster, topic, group):
-    """Write, read, and commit less than there is."""
+    """Produces, fetches, and commits an offset before the log end."""
     with cluster.connect(cluster.leader(topic)) as conn:
         for acks in (-1, 1):
             assert api.produce(conn, topic, batch([b"x"] * 10), acks=acks).error == 0
@@ -118,6 +118,6 @@ def test_every_panel_finds_series_and_a_rolling_restart_fires_nothing(make_clust
             cluster.start(node)
             cluster.await_isr(topic, 3)
             assert "firing" not in prometheus.alerts().values()
-        # What waits for its time must not go on waiting: then it would fire.
+        # Pending alerts must clear. Otherwise they would fire later.
         until(lambda: not prometheus.alerts(), timeout_s=60,
               what=f"no more {prometheus.alerts()}")

@@ -1,4 +1,4 @@
-"""Nodes among themselves: who may send what only nodes send."""
+"""Traffic between nodes: which connections may send the internal requests."""
 import contextlib
 import os
 import ssl
@@ -27,7 +27,7 @@ BODIES = {key: body.tags().done() for key, body in INTERNAL.items()}
 
 
 def restart(cluster, node, **env):
-    """With one more listener, OTHER."""
+    """Restarts the node with one more listener, OTHER."""
     cluster.stop(node)
     port = cluster.port + node - 1
     cluster.start(node, env={
@@ -82,7 +82,7 @@ def test_only_the_owner_of_a_node_reads_its_metadata(make_cluster):
 
 
 class Proven:
-    """Certificates for the nodes of a cluster, and its CONTROLLER port with them."""
+    """Certificates for the nodes of a cluster, and TLS connections to their CONTROLLER ports."""
 
     def __init__(self, cluster, folder):
         self.cluster, self.authority = cluster, Authority(folder)
@@ -101,7 +101,7 @@ class Proven:
         self.cluster.start(node, env=self.env(node, **more))
 
     def connect(self, node, name, authority=None):
-        """To its CONTROLLER port, with a certificate for this name."""
+        """Connects to the node's CONTROLLER port with a certificate for `name`."""
         context = ssl.create_default_context(cafile=self.authority.file)
         context.check_hostname = False
         context.load_cert_chain((authority or self.authority).sign(name))
@@ -109,7 +109,7 @@ class Proven:
 
 
 def ask(conn, node):
-    """The quorum's own question, as this node: who are you?"""
+    """Sends the quorum's identity query as `node`. Returns b"" if there is no reply."""
     body = struct.pack(">biqq?", 2, node, node + 1, 0, False) + bytes(4) + bytes(8)
     conn.send_bytes(b"MRQ1" + struct.pack(">H", len(body)) + body)
     with contextlib.suppress(ConnectionError):
@@ -124,7 +124,7 @@ def test_only_the_certificate_of_a_node_opens_the_controller_port(make_cluster, 
     status, hello = wire.CLUSTER_STATUS, wire.BROKER_HELLO
     with proven.connect(1, "node-9") as node:
         assert node.call(status, 0, BODIES[status]).data
-        assert node.call(hello, 0, BODIES[hello]).data  # it says that it is node 9
+        assert node.call(hello, 0, BODIES[hello]).data  # the hello claims to be node 9
     with proven.connect(1, "node-9") as node:
         assert ask(node, 9)
     for name in ("node-8", "client", "node-09", "node-9x", "node--9", "node-"):
@@ -201,6 +201,6 @@ def test_a_node_with_anothers_certificate_stays_out_until_it_gets_its_own(make_c
     until(lambda: "its certificate is another node's" in cluster.log(1) + cluster.log(2))
     assert "this broker is unfenced" not in cluster.log(3).rpartition("stopped node_id=3")[2]
     own.write_text(right)
-    cluster.run("up")  # until all serve
+    cluster.run("up")  # waits until all nodes serve
     assert "new certificates are in force listener=CONTROLLER" in cluster.log(3)
     assert len(cluster.log(1).splitlines()) < 300

@@ -1,4 +1,4 @@
-"""A replica that cannot be used while its broker lives: the controller knows of it, once."""
+"""A replica fails while its broker keeps running. It is reported to the controller only once."""
 import time
 
 from confluent_kafka import ElectionType, TopicPartition
@@ -20,13 +20,13 @@ def fill(cluster, node, topic):
 
 
 def is_checkpointed(cluster, node, topic):
-    """The node has noted that all of the topic is on its disk."""
+    """Returns True once the node's recovery point covers all records of the topic."""
     text = (cluster.data(node) / "recovery-point-offset-checkpoint").read_text()
     return f"{topic} 0 {RECORDS}" in text.splitlines()
 
 
 def damage(cluster, node, topic):
-    """Below what the node knows to be on its disk; it must not run."""
+    """Damages the log below the recovery point. The node must be stopped."""
     path = cluster.data(node) / f"{topic}-0" / "00000000000000000000.log"
     with open(path, "r+b") as f:
         f.seek(path.stat().st_size // 2)
@@ -39,14 +39,14 @@ def described(cluster, node, topic):
 
 
 def offline_replicas(cluster, node, topic):
-    """As Metadata and DescribeTopicPartitions have them."""
+    """Returns the offline replicas. Metadata and DescribeTopicPartitions must agree."""
     found = cluster.seen_by(node, topic)[0].offline, described(cluster, node, topic).offline
     assert found[0] == found[1]
     return found[0]
 
 
 def elect_uncleanly(cluster, topic):
-    """As kafka-leader-election does it. The error, or None."""
+    """Elects as kafka-leader-election does. Returns the error, or None."""
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
     partition = TopicPartition(topic, 0)
     return admin.elect_leaders(ElectionType.UNCLEAN, [partition]).result(20)[partition]
@@ -71,12 +71,12 @@ def test_a_failed_replica_is_reported_once_and_passed_over_by_hand(make_cluster)
     until(lambda: "could not take over a partition's role" in cluster.log(2), what="the failure")
     until(lambda: described(cluster, 1, "t").leader == -1, what="a partition without a leader")
     index, _ = tables_of(cluster, 1)
-    time.sleep(3)  # in which nothing may happen
+    time.sleep(3)  # nothing may happen in this time
     assert tables_of(cluster, 1)[0] - index < 10, "the metadata log grows"
     assert offline_replicas(cluster, 1, "t") == [2]
 
     assert elect_uncleanly(cluster, "t") is None
     assert cluster.await_leader("t", node=1) == 3
-    # Now that another one leads, the damaged replica begins anew, and says so.
+    # With another node as leader, the damaged replica starts over and is reported online again.
     cluster.await_isr("t", 2)
     until(lambda: offline_replicas(cluster, 1, "t") == [], what="no offline replica")

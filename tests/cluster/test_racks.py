@@ -9,7 +9,7 @@ from millrace_cluster import until
 from raw import api, records
 
 VERSION = 12
-POLL_S = 2  # so long a follower's fetch waits for records
+POLL_S = 2  # how long a follower's fetch waits for records
 
 
 @pytest.fixture
@@ -41,11 +41,11 @@ def test_leader_sends_a_consumer_to_the_follower_in_its_rack(racks):
     for rack in (f"rack-{leader}", "rack-none", ""):
         stays = fetch(racks, leader, topic, 0, rack=rack)
         assert (stays.error, stays.preferred) == (0, -1) and stays.records
-    # It is told at once, though it would wait for data.
+    # The redirect comes at once, although the fetch would wait for data.
     begin = time.monotonic()
     sent = fetch(racks, leader, topic, 1, rack=f"rack-{near}", max_wait_ms=10000)
     assert sent.preferred == near and time.monotonic() - begin < 10
-    # A follower that is gone is nobody's best.
+    # A dead follower is never the preferred read replica.
     racks.kill(near)
     racks.await_isr(topic, 2)
     stays = fetch(racks, racks.leader(topic), topic, 0, rack=f"rack-{near}")
@@ -53,8 +53,9 @@ def test_leader_sends_a_consumer_to_the_follower_in_its_rack(racks):
 
 
 def test_follower_that_is_behind_a_consumer_does_not_send_it_to_the_beginning(racks):
-    """After its disk was replaced a node has less than its consumers had from it. Out of range is
-    for the leader to say; KIP-392 has "not available" for this, and they go back to it."""
+    """After a disk replacement, a follower has less than its consumers have read. Only the leader
+    may answer OFFSET_OUT_OF_RANGE. A follower answers OFFSET_NOT_AVAILABLE (KIP-392), and consumers
+    go back to the leader."""
     topic = racks.create_topic("behind")
     leader = racks.leader(topic)
     found = {node: fetch(racks, node, topic, 1, rack=f"rack-{node}").error for node in racks.ids()}
@@ -62,7 +63,7 @@ def test_follower_that_is_behind_a_consumer_does_not_send_it_to_the_beginning(ra
 
 
 def test_follower_serves_new_records_without_waiting_for_its_next_poll(racks):
-    """A follower is told of a watermark that moved when consumers may read from it."""
+    """If consumers may read from a follower, it learns of a new high watermark at once."""
     topic = racks.create_topic("fresh")
     leader = racks.leader(topic)
     near = next(n for n in racks.ids() if n != leader)

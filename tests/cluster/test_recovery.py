@@ -1,7 +1,7 @@
-"""A node that is still loading its logs after a crash answers, and serves nothing from them.
+"""A node that is still loading its logs after a crash answers requests, but serves no records.
 
-One partition folder holds it up for as long as a test likes: its partition.metadata is a pipe into
-which nobody has written yet, as slow as a disk can be.
+One partition folder blocks the loading for as long as a test needs: its partition.metadata is a
+named pipe without a writer, which acts as an infinitely slow disk.
 """
 import contextlib
 import os
@@ -19,12 +19,12 @@ from raw.records import batch
 PARTITIONS = 8
 LEADER_NOT_AVAILABLE, NOT_LEADER, REPLICA_NOT_AVAILABLE = 5, 6, 9
 COORDINATOR_NOT_AVAILABLE = 15
-ANSWER_S = 2  # there are no logs that an answer could have to wait for
+ANSWER_S = 2  # no response has to wait for a log
 
 
 @contextlib.contextmanager
 def held_up(cluster, node):
-    """The node, which does not run, will be loading its logs until this ends."""
+    """Makes the stopped node block in log loading, from its next start until the context ends."""
     pipe = cluster.data(node) / "held-up-0" / "partition.metadata"
     pipe.parent.mkdir()
     os.mkfifo(pipe)
@@ -35,10 +35,10 @@ def held_up(cluster, node):
 
 
 def release(pipe):
-    """Whoever reads it finds its end."""
+    """Gives the pipe's reader an end of file. Returns False if there is no reader."""
     try:
         os.close(os.open(pipe, os.O_WRONLY | os.O_NONBLOCK))
-    except OSError:  # nobody reads it yet
+    except OSError:  # the pipe has no reader yet
         return False
     return True
 
@@ -56,7 +56,7 @@ def start_loading(cluster, node, **env):
 
 
 def deliver(bootstrap, topic, value):
-    """By a real client that knows this address only."""
+    """Produces with a real client. Returns a function that waits for the delivery."""
     told = []
     producer = Producer({"bootstrap.servers": bootstrap, "acks": "all"})
     producer.produce(topic, value, on_delivery=lambda error, _: told.append(error))
@@ -150,7 +150,7 @@ def test_stop_in_the_middle_of_a_recovery_leaves_it_to_the_next_start(make_clust
 
 
 def test_controller_that_recovers_does_its_work_for_the_others(make_cluster):
-    """All were killed; the third one is whole first, and the quorum is led by one that is not."""
+    """After all nodes were killed, node 3 recovers first. The quorum's leader is still loading."""
     cluster = make_cluster(3)
     with cluster.connect(1) as conn:
         spec = api.topic_spec("elsewhere", -1, -1, assignments=[(0, [3])])

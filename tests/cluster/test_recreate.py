@@ -1,4 +1,4 @@
-"""A topic is deleted and made anew: nothing of the old one comes back, nor is it in the way."""
+"""A topic is deleted and created again. The old one neither returns nor blocks the new one."""
 import shutil
 import threading
 
@@ -40,12 +40,12 @@ def test_a_node_that_was_away_takes_the_new_topic_and_sets_the_old_one_aside(mak
     cluster.start(2)
     cluster.await_isr(topic, 2)
     assert [r.key for r in read_all(cluster.bootstrap(), topic, 1)] == ["new"] * 7
-    # It cannot know that the old one was deleted on purpose.
+    # Node 3 cannot know that the old topic was deleted on purpose.
     assert [f.suffix[-6:] for f in cluster.data(3).glob(f"{topic}-0.*")] == ["-stray"]
 
 
 def test_a_topic_made_anew_in_the_moment_of_its_deletion_is_served(make_cluster):
-    """The node is busy with the end of many partitions, and finds both changes at once."""
+    """The node is busy deleting many partitions, and then sees both changes at once."""
     cluster = make_cluster(1)
     for number in range(2):
         many, topic = f"many-{number}", f"quick-{number}"
@@ -90,7 +90,7 @@ def create(conn, topic):
 
 
 def topic_is_gone(cluster, topic):
-    """As the newest metadata have it, whatever is in force."""
+    """Checks the newest metadata, even if the broker has not applied it yet."""
     with cluster.connect(1) as conn:
         spec = api.topic_spec(topic)
         return api.create_topics(conn, [spec], validate_only=True)[topic].error == 0

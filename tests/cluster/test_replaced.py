@@ -1,4 +1,4 @@
-"""A node comes back under its id with an empty disk: another one in its place."""
+"""A node returns with its id and an empty disk, as a replacement machine does."""
 import re
 import shutil
 import time
@@ -49,7 +49,7 @@ def test_c06_replaced_node_has_another_identity_and_is_filled_in_time(shared):
 
 @pytest.mark.parametrize("named", [{}, {"cluster_id": "bWlsbHJhY2UtdGVzdHMtMg"}])
 def test_c06_replaced_first_node_of_a_cluster_that_grew_begins_no_other_one(make_cluster, named):
-    """Its file names itself alone; under its former identity it would vote without its memory."""
+    """Its file lists it as the only voter. With its old identity it would vote without its log."""
     cluster = make_cluster(1, **named)
     for _ in range(2):
         cluster.run("add")
@@ -70,7 +70,7 @@ def test_c06_replaced_first_node_of_a_cluster_that_grew_begins_no_other_one(make
 
 
 def test_replaced_disk_of_the_last_in_sync_does_not_empty_the_others(make_cluster):
-    """Four nodes, so that the quorum outlives the partition: 4 leads, 1 stays behind."""
+    """Four nodes, so that the quorum outlives the partition: 4 leads, 1 falls behind."""
     cluster = make_cluster(4)
     spec = api.topic_spec("last", -1, -1, assignments=[(0, [4, 1])],
                           configs={"min.insync.replicas": "1"})
@@ -84,15 +84,15 @@ def test_replaced_disk_of_the_last_in_sync_does_not_empty_the_others(make_cluste
     cluster.kill(4)
     shutil.rmtree(cluster.data(4))
     cluster.start(1)
-    for _ in range(2):  # its second start finds a folder that it made itself
+    for _ in range(2):  # the second start finds the folder that the first one created
         cluster.start(4)
         until(lambda: "on a disk that is gone" in cluster.log(4), what="its word for it")
-        time.sleep(1)  # time to lead, if it did
+        time.sleep(1)  # enough time for a wrong election
         assert cluster.seen_by(2, "last")[0].leader == -1
         cluster.kill(4)
         (cluster.dir / "node-4" / "log").write_text("")
     cluster.start(4)
-    # The way out that it names: what only it had is lost, the rest is not.
+    # The remedy that its log names. Records that only node 4 had are lost; the others are kept.
     set_topic(cluster.address(2), "last", "unclean.leader.election.enable", "true")
     assert cluster.await_leader("last", node=2, other_than=4) == 1
     cluster.await_isr("last", 2)

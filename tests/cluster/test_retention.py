@@ -1,4 +1,4 @@
-"""Old records go, by age and by size, on every replica; what may not go stays."""
+"""Retention by age and by size deletes old records on every replica, and nothing else."""
 import os
 import time
 
@@ -47,7 +47,7 @@ def segments(cluster, node, topic, suffix=".log"):
 
 
 def all_replicas_begin_at(cluster, topic, offset):
-    """No replica keeps a whole segment below it."""
+    """Returns True if no replica has a segment that begins below `offset`."""
     return all(segments(cluster, n, topic)
                and int(segments(cluster, n, topic)[0].stem) >= offset for n in cluster.ids())
 
@@ -99,7 +99,7 @@ def test_retention_bytes_keeps_at_least_that_much(nodes):
         return [sum(p.stat().st_size for p in segments(nodes, n, topic)) for n in nodes.ids()]
 
     until(lambda: all(size < 4 * SEGMENT for size in sizes()), what="the oldest gone")
-    time.sleep(1)  # several looks more: nothing else may go
+    time.sleep(1)  # several more retention checks, which must delete nothing
     assert all(size >= 2 * SEGMENT for size in sizes())
     start, end = start_and_end(nodes, topic)
     assert 0 < start < end

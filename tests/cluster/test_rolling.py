@@ -1,6 +1,6 @@
-"""Nodes restarted in turn, and leaders that stand still for a moment, under producers that retry.
+"""Rolling restarts and briefly paused nodes, under producers that retry.
 
-MILLRACE_ROUNDS times more rounds and topics; the nightly run has many.
+MILLRACE_ROUNDS multiplies the number of rounds and topics. The nightly run has many.
 """
 import collections
 import contextlib
@@ -16,11 +16,11 @@ from raw import api
 ROUNDS = int(os.environ.get("MILLRACE_ROUNDS", "1"))
 TOPICS = min(100, 20 * ROUNDS)
 LEADERLESS_S = 5
-PATIENCE_MS = 200  # for how long a leader may wait for its followers before it says so
+PATIENCE_MS = 200  # how long a leader waits for its followers before the request times out
 
 
 class Leaders(threading.Thread):
-    """Looks at every partition all the time: how long was one without a leader?"""
+    """Polls all partitions, and records the longest time that one had no leader."""
 
     def __init__(self, cluster, topics):
         super().__init__(name="leaders", daemon=True)
@@ -75,7 +75,7 @@ def identities(cluster):
 
 
 def epochs(cluster, topics):
-    """The oldest that any node tells of each partition."""
+    """Returns, for each partition, the lowest leader epoch that any node reports."""
     out = {}
     for node in cluster.live():
         for topic in cluster.metadata(node).topics:
@@ -111,8 +111,8 @@ def test_b14_c10_c15_rolling_restart_leaves_no_partition_without_a_leader(shared
 
 
 def test_c32_c36_producers_that_must_retry_keep_their_order_without_gaps_or_doubles(shared):
-    """A follower stands still for longer than the producers give the leader: they send again what
-    it has in its log already, five batches in flight. And a leader dies and comes back."""
+    """A follower is paused for longer than the request timeout. The producers, with five batches in
+    flight, resend what the leader has already appended. Then a leader dies and returns."""
     topic = shared.create_topic("retried", 2, min_insync_replicas="2")
     rng = random.Random(32)
     loads = [Load(shared.bootstrap(), topic, 2, rate=200, request_timeout_ms=PATIENCE_MS,

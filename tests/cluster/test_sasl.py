@@ -57,13 +57,13 @@ def authority(cluster):
 
 
 def login(cluster, user, password, mechanism="PLAIN"):
-    """Settings of librdkafka."""
+    """Returns the librdkafka settings for this login."""
     return {"security_protocol": "SASL_SSL", "sasl_mechanism": mechanism, "sasl_username": user,
             "sasl_password": password, "ssl_ca_location": authority(cluster)}
 
 
 def refused(cluster, **settings):
-    """What librdkafka says when it is not let in."""
+    """Returns librdkafka's message for a failed login."""
     errors = []
     admin = AdminClient({"bootstrap.servers": cluster.address(1), "log_level": 0,
                          "error_cb": errors.append,
@@ -191,7 +191,7 @@ def test_keys_come_from_a_web_server_and_only_who_needs_them_waits(make_cluster,
             server.may_answer.set()
             assert waiting.receive(AUTHENTICATE, 1, waiting.next_id).i16() == 0
         server.shutdown()
-        assert comes_in("OAUTHBEARER", new)  # the last keys stay good
+        assert comes_in("OAUTHBEARER", new)  # the cached keys stay valid
 
 
 def is_answered(conn):
@@ -245,7 +245,7 @@ def test_each_step_of_a_login_has_its_place(port):
         assert handshake(conn)[0] == WRONG_STATE
         assert authenticate(conn, token())[0] == WRONG_STATE
         assert serves(conn)
-    with Connection(port) as conn:  # nothing but a login comes first
+    with Connection(port) as conn:  # a login must come first
         with pytest.raises(Closed):
             serves(conn)
     with Connection(port) as conn:
@@ -256,7 +256,7 @@ def test_each_step_of_a_login_has_its_place(port):
         assert handshake(conn)[0] == 0
         assert conn.call(wire.LIST_GROUPS, 0, b"").i16() == WRONG_STATE
         assert conn.is_closed()
-    with Connection(port) as conn:  # what nobody serves has no answer either
+    with Connection(port) as conn:  # an unknown API key gets no response either
         assert handshake(conn)[0] == 0
         with pytest.raises(Closed):
             conn.call(999, 0, b"")
@@ -274,7 +274,7 @@ def test_a_client_may_try_a_lower_version_and_another_mechanism(port):
 
 
 def test_asking_again_and_again_is_no_login(port):
-    """The deadline is also for a client that always has a request under way."""
+    """The login deadline also applies to a client that always has a request in flight."""
     with Connection(port) as conn, pytest.raises(Closed):
         for _ in range(300):
             assert handshake(conn, "GSSAPI")[0] == UNKNOWN_MECHANISM
@@ -348,7 +348,7 @@ def _session(port):
         answer = conn.call(AUTHENTICATE, 1, Writer().bytes(token()).done())
         assert (answer.i16(), answer.string(), answer.bytes()) == (0, None, b"")
         assert answer.i64() == SESSION_MS
-        assert handshake(conn)[0] == WRONG_STATE  # it is too early
+        assert handshake(conn)[0] == WRONG_STATE  # too early to log in again
         yield conn
 
 

@@ -1,4 +1,4 @@
-"""Work does not grow with what merely exists. These tests count; tests/bench/scale measures."""
+"""Idle partitions and members cause no work. These tests count; tests/bench/scale measures."""
 import contextlib
 import os
 import signal
@@ -20,7 +20,7 @@ READS = "kafka_server_brokertopicmetrics_totalfetchrequests_total"
 
 @pytest.fixture(scope="module")
 def settings():
-    """A follower whose wake-up is lost waits longer than any test."""
+    """If a follower's wake-up is lost, its fetch waits longer than any test."""
     return {"replica_fetch_wait_max_ms": 200_000, "replica_lag_time_max_ms": 300_000,
             "group_initial_rebalance_delay_ms": 0}
 

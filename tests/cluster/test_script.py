@@ -1,4 +1,4 @@
-"""deploy/cluster: every command does what its help says, waits no longer than told, and tells."""
+"""deploy/cluster: every command does what its help says, keeps its timeout, and reports errors."""
 import pathlib
 import re
 import subprocess
@@ -110,7 +110,7 @@ def test_kill_stop_and_start_do_it_to_that_node_alone(shared):
         shared.run("start", 1)
     shared.stop(2)
     assert not running(pids[2]) and "stopped node_id=2" in shared.log(2)
-    shared.run("stop", 2)  # stopped is stopped
+    shared.run("stop", 2)  # stopping a stopped node is no error
     with pytest.raises(ScriptFailed, match="no node 7"):
         shared.run("kill", 7)
     shared.start(2)
@@ -166,7 +166,7 @@ def test_added_broker_joins_and_takes_replicas_while_clients_work(cluster):
 def test_removed_node_gives_everything_away_and_is_gone(make_cluster):
     cluster = make_cluster(4)
     topic = cluster.create_topic("moves", 8)
-    cluster.wanted_down.add(2)  # it votes, too
+    cluster.wanted_down.add(2)  # it is also a voter
     assert "unregistered" in cluster.run("remove", 2)
     assert cluster.ids() == [1, 3, 4]
     cluster.await_isr(topic, 3)
@@ -203,7 +203,7 @@ def test_down_wipe_leaves_nothing_of_the_cluster(shared):
 
 
 def test_signals_only_what_it_started(shared):
-    """A pid file that came to name another process ends nobody."""
+    """If a pid file names another process, that process gets no signal."""
     other = subprocess.Popen(["sleep", "60"])
     try:
         shared.kill(1)

@@ -1,4 +1,4 @@
-"""Bytes rot in closed segments: it is found, told, and healed from another replica."""
+"""Bit rot in closed segments is detected, logged, and repaired from another replica."""
 import os
 
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -14,7 +14,7 @@ RECORD_BYTES = 4096
 
 
 def fill(cluster, topic, partitions):
-    """Several segments a partition; {(partition, offset): value}."""
+    """Writes several segments per partition. Returns {(partition, offset): value}."""
     written, errors = {}, []
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 5,
                          "batch.size": 65536})
@@ -64,7 +64,7 @@ def flip_a_byte(path):
 
 
 def zero_a_page(path):
-    """As a disk does: over batches, wherever they begin."""
+    """Zeroes one page, as a disk does: without regard to batch boundaries."""
     with open(path, "r+b") as f:
         f.seek(path.stat().st_size // 2 & -4096)
         f.write(bytes(4096))
@@ -83,7 +83,7 @@ def content(path):
 
 
 def heal(cluster, victim, topic, partition, damage):
-    """Damage the first segment, and wait until it is what it was."""
+    """Damages the first segment, and waits until it is repaired."""
     path = segment(cluster, victim, topic, partition)
     good = content(path)
     damage(path)
@@ -114,7 +114,7 @@ def test_damage_in_a_leader_and_in_a_follower_is_found_and_mended(make_cluster):
 
 
 def test_a_replica_that_cannot_be_mended_is_fetched_anew(make_cluster):
-    """More is damaged than the leader is asked for at once."""
+    """The damage is larger than what a repair fetches from the leader at once."""
     cluster = make_cluster(3, log_scrub_bytes_per_second=1 << 30, log_scrub_interval_ms=500)
     topic = cluster.create_topic("lost", 1, segment_bytes="2097152", min_insync_replicas="2")
     written = fill(cluster, topic, 1)
@@ -126,7 +126,7 @@ def test_a_replica_that_cannot_be_mended_is_fetched_anew(make_cluster):
 
 
 def test_c05_what_rotted_while_a_node_was_down_is_never_served(make_cluster):
-    """Nobody has another copy, so that it stays as it is: what is before it can be read still."""
+    """There is no other replica, so the damage stays. The records before it are still readable."""
     cluster = make_cluster(1)
     topic = cluster.create_topic("alone", 1, replicas=1, segment_bytes="1048576")
     written = fill(cluster, topic, 1)
@@ -142,7 +142,7 @@ def test_c05_what_rotted_while_a_node_was_down_is_never_served(make_cluster):
             found = records.batches(part.records)
             assert found and all(b.crc_is_right for b in found)
             offset = found[-1].base_offset + found[-1].last_offset_delta + 1
-        # Clients of that age do not know KAFKA_STORAGE_ERROR.
+        # Clients with Fetch version 5 do not know KAFKA_STORAGE_ERROR.
         old = api.fetch(conn, [(topic, 0, offset)], 5).partitions[0]
     assert old.error == NOT_LEADER_OR_FOLLOWER and not old.records
     assert part.error == KAFKA_STORAGE_ERROR and not part.records

@@ -1,4 +1,4 @@
-"""Nodes as services: what systemd hears of them, and the manual's rolling restart."""
+"""Nodes as services: their notifications to systemd, and the manual's rolling restart."""
 import os
 import pathlib
 import re

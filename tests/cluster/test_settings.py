@@ -1,4 +1,4 @@
-"""Settings of brokers: what they bound, and that they take effect while brokers run."""
+"""Broker settings: the limits that they set, and that changes take effect without a restart."""
 import collections
 import pathlib
 import random
@@ -24,7 +24,7 @@ def alter_on(conn, operation, value, broker, name, kind=BROKER):
 
 
 def alter(cluster, node, operation, value, broker, name="max.connections"):
-    """The error code; None: not even connected."""
+    """Returns the error code, or None if the node closes the connection."""
     try:
         with cluster.connect(node) as conn:
             return alter_on(conn, operation, value, broker, name)
@@ -33,7 +33,7 @@ def alter(cluster, node, operation, value, broker, name="max.connections"):
 
 
 def served(cluster, node, count):
-    """How many of so many connections at once get an answer."""
+    """Opens `count` connections at once, and returns how many get a response."""
     conns = [cluster.connect(node) for _ in range(count)]
     answered = 0
     for conn in conns:
@@ -107,7 +107,7 @@ def test_settings_of_all_brokers_are_set_anew_but_for_how_many_vote(shared):
 
 
 def test_broker_whose_only_data_thread_is_busy_stays(make_cluster):
-    """It has to compress one batch for longer than the session timeout."""
+    """The broker compresses one batch for longer than the session timeout."""
     cluster = make_cluster(3, num_network_threads="1")
     controller = cluster.controller()
     leader = next(n for n in cluster.ids() if n != controller)
@@ -118,7 +118,7 @@ def test_broker_whose_only_data_thread_is_busy_stays(make_cluster):
         assert api.create_topics(conn, [spec])["slow"].error == 0
         cluster.await_leader("slow")
         busy_s, size = 0, 1_000_000
-        while busy_s < 1.5 * SESSION_S:  # how large a batch takes so long, only this machine knows
+        while busy_s < 1.5 * SESSION_S:  # the size that takes this long depends on the machine
             size *= 2
             value = random.Random(size).randbytes(size // 2).hex().encode()
             began = time.monotonic()
@@ -131,7 +131,7 @@ def test_connections_that_come_too_fast_wait_for_their_turn(shared):
     with shared.connect(2) as conn:
         assert alter_on(conn, SET, "10", "2", "max.connection.creation.rate") == 0
         began = time.monotonic()
-        assert served(shared, 2, 130) == 130  # of eleven seconds 110 may come at once
+        assert served(shared, 2, 130) == 130  # the 11-second window allows a burst of 110
         assert time.monotonic() - began > 1
         assert alter_on(conn, DELETE, None, "2", "max.connection.creation.rate") == 0
 
@@ -152,7 +152,7 @@ def test_connections_go_to_the_network_threads_that_there_are(make_cluster):
     conns = [cluster.connect(1) for _ in range(8)]
 
     def busy():
-        """Which threads serve them."""
+        """Returns the threads that serve the connections."""
         before = wakes(cluster, 1)
         for _ in range(20):
             for conn in conns:
@@ -204,7 +204,7 @@ def test_idle_producers_are_forgotten_after_the_time_that_was_set_last(make_clus
                 {"name": topic, "partition_indexes": [0]}])
             return found["topics"][0]["partitions"][0]["active_producers"]
 
-        time.sleep(0.3)  # some looks
+        time.sleep(0.3)  # several expiry checks
         assert len(producers()) == 1
         assert alter_on(conn, SET, "1", "", "producer.id.expiration.ms") == 0
         assert until(lambda: not producers(), what="it forgotten")

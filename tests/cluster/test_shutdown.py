@@ -1,4 +1,4 @@
-"""SIGTERM: leaderships move first, nothing is lost or refused, and it always comes to its end."""
+"""SIGTERM: leaderships move first, no record is lost or refused, and the node always exits."""
 import subprocess
 import time
 
@@ -10,11 +10,11 @@ from raw import api
 from raw.records import batch, batches
 
 PARTITIONS = 12
-BOUND_S = 20  # a stop that waits for nobody is done after two or three; 40 s were seen once
+BOUND_S = 20  # a stop that waits for no other node takes two or three seconds
 
 
 def test_c11_stop_hands_over_so_that_no_client_waits(shared):
-    """The stopped one leads, is the controller, and coordinates."""
+    """The stopped node is a leader, the controller and a coordinator."""
     topic = shared.create_topic("handed-over", PARTITIONS, min_insync_replicas="2")
     with Load(shared.bootstrap(), topic, PARTITIONS) as load:
         load.await_acks()
@@ -36,7 +36,7 @@ def test_c11_stop_hands_over_so_that_no_client_waits(shared):
 
 
 def test_c11_stop_loses_nothing_that_the_leader_alone_acknowledged(shared):
-    """acks=1: before it hands over, the followers have all, and it takes no more."""
+    """acks=1: before the handover, the leader stops accepting writes and the followers catch up."""
     topic = shared.create_topic("drained", PARTITIONS, min_insync_replicas="1")
     with Load(shared.bootstrap(), topic, PARTITIONS, rate=2000, enable_idempotence=False,
               acks=1) as load:
@@ -58,7 +58,8 @@ def test_c11_stop_loses_nothing_that_the_leader_alone_acknowledged(shared):
 
 
 def test_c11_stop_hands_nothing_to_a_follower_that_lacks_records(shared):
-    """It stands still: the next leader is not to be one that never had what acks=1 promised."""
+    """The follower is paused. A replica that lacks records acknowledged with acks=1 must not become
+    the next leader."""
     spec = api.topic_spec("lagging", -1, -1, assignments=[(0, [1, 2])],
                           configs={"min.insync.replicas": "1"})
     kept = [b"first", b"second", b"third"]
@@ -66,7 +67,7 @@ def test_c11_stop_hands_nothing_to_a_follower_that_lacks_records(shared):
         assert api.create_topics(conn, [spec])["lagging"].error == 0
         shared.await_isr("lagging", 2)
         shared.pause(2)
-        for value in kept: # the first may still reach it: its fetch waits for one
+        for value in kept: # the follower's waiting fetch may still get the first one
             assert api.produce(conn, "lagging", batch([value]), acks=1).error == 0
         bounded_stop(shared, 1)
     shared.resume(2)

@@ -20,7 +20,8 @@ NO_DEADLINE = {"connection_login_timeout_ms": 3600000}
 
 @pytest.fixture(name="node", scope="module")
 def _node(request):
-    """Fewer connections fit than come, and no deadline helps."""
+    """max.connections is below the number that the tests open, and no login deadline closes
+    them."""
     yield from guarded_node(request, max_connections=3000, inter_broker_listener_name="SSL",
                             **NO_DEADLINE)
 
@@ -102,7 +103,7 @@ MESSAGES = {"PLAIN": [b"\0alice\0guess"], "GSSAPI": [b""],
 
 
 def frames_without_a_password(rng):
-    """A login whose frames are left out, repeated, mixed up and damaged; then Metadata."""
+    """Returns login frames that are dropped, repeated, reordered or damaged, and then Metadata."""
     def frame(key, version, body=b""):
         return wire.request_frame(key, version, 1, "random", body)
     mechanism, version = rng.choice(list(MESSAGES)), rng.randrange(2)

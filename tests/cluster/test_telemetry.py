@@ -23,7 +23,7 @@ def settings():
 
 @pytest.fixture
 def subscription(shared):
-    """Make one; it is gone after the test."""
+    """Yields a function that creates a subscription. They are deleted after the test."""
     made = []
 
     def alter(name, operation, **configs):
@@ -50,7 +50,7 @@ def shown(cluster, node):
 
 
 class Client:
-    """A client that says just what it is told to."""
+    """A client that sends exactly what the test asks for."""
 
     def __init__(self, conn):
         self.conn = conn
@@ -71,7 +71,7 @@ class Client:
 
 
 def at_once(ask_it):
-    """The second answer of two that were asked for within the interval."""
+    """Returns the response to the second of two requests sent within the push interval."""
     while True:
         began = time.monotonic()
         ask_it()
@@ -115,7 +115,7 @@ def test_subscriptions_choose_their_clients(client, subscription):
 
 
 def test_who_comes_too_early_or_with_nonsense_is_refused(client, subscription):
-    """Each error as Apache Kafka 4.4 with a receiver gives it."""
+    """The errors are those of Apache Kafka 4.4 with a telemetry receiver."""
     subscription("mine", metrics="*", interval_ms=str(int(INTERVAL_S * 1000)))
     assert at_once(lambda: client.subscribe()["error_code"]) == THROTTLED
     assert client.push(wait=False) == 0, "the first one may come at any time"

@@ -13,7 +13,7 @@ from raw import api
 from raw.wire import Closed, Connection
 
 TOPIC, PARTITIONS = "secret", 6
-LARGE = 700_000  # bytes of a record: an answer with several goes out in many pieces
+LARGE = 700_000  # bytes per record: a response with several is sent in many pieces
 
 
 class Secured:
@@ -47,7 +47,7 @@ class Secured:
 
     @contextlib.contextmanager
     def connect(self, certificate=None):
-        """To the first node, which may not like this certificate."""
+        """Connects to node 1, which may reject this certificate."""
         context = ssl.create_default_context(cafile=self.authority.file)
         if certificate:
             context.load_cert_chain(certificate)
@@ -61,7 +61,7 @@ class Secured:
 
 
 def greet(secure):
-    """The serial number of the node's certificate, once it answered a request."""
+    """Sends a request, and returns the serial number of the node's certificate."""
     secure.sendall(bytes.fromhex("0000000a 0012 0000 00000007 ffff"))  # ApiVersions, version 0
     size = int.from_bytes(secure.recv(4), "big")
     answer = b""
@@ -73,7 +73,7 @@ def greet(secure):
 
 @pytest.fixture(name="one")
 def _one(make_cluster, tmp_path):
-    """A single node that wants certificates."""
+    """A single node that requires client certificates."""
     secured = Secured(make_cluster(1), tmp_path / "certificates")
     secured.restart_all(KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUTH="required")
     return secured

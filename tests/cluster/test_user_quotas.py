@@ -1,4 +1,4 @@
-"""A quota for a user finds the user, however the user logs in."""
+"""A user's quota applies however the user logs in."""
 import base64
 
 import pytest

@@ -1,4 +1,4 @@
-"""SCRAM credentials: who is set up logs in on every node at once, and goes on doing so."""
+"""SCRAM credentials: a new user can log in on every node at once, and after restarts."""
 import shutil
 import subprocess
 import uuid
@@ -29,7 +29,7 @@ def client_listeners(cluster, node):
 
 
 def inner(cluster, node):
-    """The address with passwords."""
+    """Returns the address of the SASL listener."""
     return f"127.0.0.1:{cluster.port + 100 + node}"
 
 
@@ -127,7 +127,7 @@ def test_users_come_back_from_a_snapshot(make_cluster, tmp_path):
 
 
 def set_password(cluster, node, user, text):
-    """As an operator does it on a node."""
+    """Sets the password with `millrace cluster user`, as an operator does on a node."""
     properties = cluster.dir / f"node-{node}" / "server.properties"
     return subprocess.run([BINARY, "cluster", "user", properties, user], input=text, text=True,
                           capture_output=True, timeout=60, check=False)

@@ -1,4 +1,4 @@
-"""Votes of the quorum move: from the dead, and from the drained. More and fewer: test_grow.py."""
+"""Dead and drained voters are replaced. test_grow.py changes the number of voters."""
 import time
 
 from commands import await_voters, command, voters
@@ -19,7 +19,7 @@ def test_c68_dead_voter_is_replaced_and_the_next_loss_is_borne(make_cluster):
         cluster.kill(first)
         left = {1, 2, 3, 4} - {first}
         await_voters(cluster, left)
-        # Without the replacement this would be the end: one of three voters.
+        # Without the replacement, only one of three voters would be left after this kill.
         second = cluster.controller()
         cluster.kill(second)
         load.await_acks(time.monotonic())
@@ -48,10 +48,10 @@ def test_c61_drained_voter_gives_its_vote_away_even_as_the_leader(make_cluster):
         assert cluster.active(through) == others
         cluster.stop(leaving)
         load.await_acks(time.monotonic())
-        # A further one cannot go, and the reason is told.
+        # A second node cannot be drained, and the command gives the reason.
         refused = command(cluster, "drain", through, through=through)
         assert refused.returncode == 1 and "there are only 2 brokers" in refused.stderr
-        # The same id, later: another machine.
+        # The id can be used again later, as by another machine.
         assert command(cluster, "drain", leaving, "--cancel", through=through).returncode == 0
         cluster.start(leaving)
         until(lambda: leaving in cluster.active(through), what="the broker of that id again")
