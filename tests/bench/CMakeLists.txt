@@ -1,5 +1,5 @@
-# The programs behind `log`; the others are compiled by their scripts. Built with the tests, so that
-# they go on to compile.
+# The programs that `log` runs. The other programs are compiled by their scripts. These two are
+# built with the tests, so that a change that breaks them is noticed.
 foreach(name log log_wire)
   add_executable(bench_${name} EXCLUDE_FROM_ALL ${name}.c)
   target_link_libraries(bench_${name} PRIVATE mr_replication)

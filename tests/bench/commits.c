@@ -1,13 +1,14 @@
 /*
- * The load of the benchmark: offset commits (or whatever requests) at an even rate.
+ * A benchmark load: sends offset commits (or any other requests) at a steady rate.
  *
  *   commits RATE SECONDS < FRAMES
  *
- * FRAMES: a line "PORT HEX" a request, without its length, its correlation id zero; all on
- * 127.0.0.1. Each port gets up to CONNECTIONS connections, over which its requests are spread.
- * Sends them round and round. A request's time runs from when it was due, so a server that is
- * behind is not spared. The last two bytes of an answer are its error code. Prints one line:
- * requests answered without an error a second, p50 and p99 in ms, errors.
+ * FRAMES has one line "PORT HEX" per request. HEX has no length prefix, and correlation id zero.
+ * All ports are on 127.0.0.1. The requests of a port are spread over up to CONNECTIONS connections,
+ * and are sent in a loop. Latency is counted from when a request was due, so it includes the
+ * backlog of a slow server. The last two bytes of a response are its error code. The output is one
+ * line: successful requests per second, p50 and p99 in ms, and the number of failed or unanswered
+ * requests.
  */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -21,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define CONNECTIONS 32 /* of one port */
+#define CONNECTIONS 32 /* per port */
 #define PORTS_MAX   8
 #define QUEUE       65536 /* requests of one connection that wait for an answer */
 #define IN_BYTES    65536
@@ -30,7 +31,7 @@
 struct connection {
     int fd;
     int port;
-    int64_t *due_us; /* of those that wait, a ring */
+    int64_t *due_us; /* ring: when each unanswered request was due */
     uint64_t sent, answered;
     uint8_t in[IN_BYTES];
     size_t in_size;
@@ -38,7 +39,7 @@ struct connection {
 
 struct frame {
     struct connection *connection;
-    uint8_t *bytes; /* with its length */
+    uint8_t *bytes; /* includes the length prefix */
     size_t size;
 };
 

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""How long writes stand still, as a producer sees it, when a node fails: Millrace and Apache Kafka.
+"""Measures how long a producer's writes stall when a node of Millrace or Apache Kafka fails.
 
 usage: failover [--targets millrace,kafka] [--rounds 50] [--cases kill-leader,…]
 
-Three nodes, six partitions with three replicas each, a producer with acks=all. A round: one node
-fails, all must go on, it comes back, all are in sync. Two figures of a round: the longest time in
-which some partition acknowledged nothing to the producer, and how long the brokers themselves took
-until another node named leaders and ISRs without it. Prints a table and asserts nothing.
+There are three nodes, six partitions with three replicas each, and a producer with acks=all. In
+each round one node fails, writes resume, the node returns, and all replicas catch up. A round gives
+two figures: the longest time in which some partition acknowledged nothing, and the time until
+another node reports leaders and ISRs without the failed node. Prints a table and asserts nothing.
 
-Where a node falls silent (freeze, cut) the producer waits for its own socket.timeout.ms, 2 s here
-and a minute by default: librdkafka sends nothing to a new leader before it gave up on the old one.
+When a node goes silent (freeze, cut), the producer waits for socket.timeout.ms, which is 2 s here
+and a minute by default. librdkafka sends nothing to a new leader until it gives up on the old one.
 """
 import argparse
 import pathlib
@@ -36,7 +36,7 @@ CASES = ["kill-leader", "kill-controller", "kill-coordinator", "stop-leader", "s
 
 
 class Millrace(Nodes):
-    """With the defaults of the server, but what a cluster of three would set anyway."""
+    """Uses the server's defaults, except for the usual replication settings of three nodes."""
 
     def __init__(self, folder, network, binary):
         super().__init__(folder, network, binary)
@@ -97,7 +97,7 @@ class Target:
             return api.metadata(conn, [topic], 9).topics[0].partitions
 
     def await_in_sync(self, topic):
-        """Says every node: one that just came back may not know yet that it was away."""
+        """Asks every node, because a restarted node may still have outdated metadata."""
         until(lambda: all(len(found) == PARTITIONS and
                           all(len(p.isr) == 3 and p.leader > 0 for p in found.values())
                           for found in (self.partitions(node, topic)
@@ -115,7 +115,7 @@ class Target:
                 return question(conn)
 
     def fail(self, how, node):
-        """What brings it back."""
+        """Makes the node fail. Returns a function that brings it back."""
         if how == "kill":
             self.cluster.kill(node)
             return lambda: self.cluster.spawn(node)
@@ -149,7 +149,7 @@ def coordinator(conn):
 
 
 class Leaders(threading.Thread):
-    """When another node first names leaders and ISRs that are all without this one."""
+    """Records when another node first reports leaders and ISRs that all exclude `node`."""
 
     def __init__(self, target, topic, node):
         super().__init__(daemon=True)
@@ -169,7 +169,7 @@ class Leaders(threading.Thread):
 
 
 def one_round(target, load, topic, case, number):
-    """(ms at the producer, ms at the brokers)"""
+    """Returns the failover time in ms: (as the producer sees it, as the brokers report it)."""
     how, role = case.split("-")
     node = target.victim(role, topic, number)
     leaders = Leaders(target, topic, node)

@@ -57,7 +57,7 @@ static int socket_open(const char *port, bool listens)
     return fd;
 }
 
-/* Returns the newest count of bytes that a server has sent. Loopback does not tear them. */
+/* Returns the latest byte count that a server has sent. Loopback never splits a count. */
 static int64_t count_read(int fd)
 {
     int64_t counts[512];
@@ -70,14 +70,14 @@ static int64_t count_read(int fd)
 /* --- A server --- */
 
 struct server {
-    struct pollfd sockets[3]; /* towards the client, and the followers */
+    struct pollfd sockets[3]; /* the client (or the leader), then the followers */
     int count;                /* of sockets */
     int file;
     bool synced;
     pthread_mutex_t lock;
     pthread_cond_t more;
     int64_t written, told; /* guarded by lock */
-    int64_t has[3];        /* guarded by lock; the bytes that count here, and at the followers */
+    int64_t has[3];        /* guarded by lock; bytes stored here, and at each follower */
 };
 
 static void note(struct server *s, int replica, int64_t bytes)
@@ -106,7 +106,7 @@ static void *sync_all(void *arg)
     return NULL;
 }
 
-/* Takes what has arrived. Returns false at the end. */
+/* Reads what has arrived, forwards it and appends it. Returns false at the end of the input. */
 static bool take(struct server *s)
 {
     ssize_t size = must(read(s->sockets[0].fd, piece, sizeof(piece)), "read");

@@ -46,7 +46,7 @@ static void build(struct buffer *out, size_t size, int value_size, struct rng *k
     batch_builder_deinit(&b);
 }
 
-/* Of this thread: what else the machine does hardly counts. */
+/* Returns this thread's CPU time, which other work on the machine hardly affects. */
 static double cpu_seconds(void)
 {
     struct timespec at;
@@ -77,7 +77,7 @@ static double append_plainly(const char *folder, const struct buffer *batch, int
     return seconds;
 }
 
-/* As the broker does: checked, then appended; it counts when it is in the page cache. */
+/* Validates and appends as the broker does. A batch is done when it is in the page cache. */
 static double append_batches(const char *folder, const struct buffer *batch, int count)
 {
     struct replicas *rs;
@@ -125,7 +125,7 @@ static void measure_append(const char *folder, int mib)
     struct buffer batch = {0};
     double plain = 1e9, ours = 1e9;
     build(&batch, MIB, 1000, NULL, clock_wall_ms());
-    for (int i = 0; i < ROUNDS; i++) { /* in turn: the best of each */
+    for (int i = 0; i < ROUNDS; i++) { /* alternate, and keep the best time of each */
         plain = MIN(plain, append_plainly(folder, &batch, mib));
         ours = MIN(ours, append_batches(folder, &batch, mib));
     }

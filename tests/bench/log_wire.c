@@ -1,10 +1,10 @@
 /*
- * A client that does nothing but send or receive batches, as fast as one connection goes.
+ * A client that only sends or receives batches, as fast as one connection allows.
  *
- *   bench_log_wire produce PORT TOPIC PARTITIONS BATCHES KIB   so many batches to every partition,
- *                                                              acks=1; again while one is refused
- *   bench_log_wire fetch PORT TOPIC MIB FILE                   partition 0 from its start, over and
- *                                                              over; and FILE by sendfile alone
+ *   bench_log_wire produce PORT TOPIC PARTITIONS BATCHES KIB   sends BATCHES to each partition with
+ *                                                              acks=1, and retries refused ones
+ *   bench_log_wire fetch PORT TOPIC MIB FILE                   reads partition 0 in a loop, and
+ *                                                              FILE by plain sendfile to compare
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -80,7 +80,7 @@ static struct slice answer(int fd, struct buffer *bytes)
     buffer_clear(bytes);
     read_all(fd, buffer_reserve(bytes, size), size);
     bytes->size = size;
-    return slice_of(bytes->data + 4, size - 4); /* behind the correlation id */
+    return slice_of(bytes->data + 4, size - 4); /* skips the correlation id */
 }
 
 /* --- Produce --- */
@@ -140,7 +140,7 @@ static void produce(int port, const char *topic, int partitions, int batches, in
         }
         for (int64_t i = done + 1; i < sent; i++)
             (void)await_answer(&p);
-        sent = done; /* not ready yet: from there on again */
+        sent = done; /* the partition is not ready: resend from the refused batch */
         usleep(RETRY_US);
     }
     close(p.fd);
@@ -198,7 +198,7 @@ struct sender {
     off_t size;
 };
 
-/* A piece of the file for every byte that comes. */
+/* Sends one piece of the file for each byte that it receives. */
 static void *send_pieces(void *arg)
 {
     const struct sender *s = arg;
@@ -256,7 +256,7 @@ int main(int argc, char **argv)
         return 2;
     int64_t bytes = atoi(argv[4]) * (int64_t)PIECE;
     double plain = 0, ours = 0;
-    for (int i = 0; i < ROUNDS; i++) { /* in turn: the best of each */
+    for (int i = 0; i < ROUNDS; i++) { /* alternate, and keep the best rate of each */
         plain = MAX(plain, fetch_plainly(argv[5], bytes));
         ours = MAX(ours, fetch(atoi(argv[2]), argv[3], bytes));
     }

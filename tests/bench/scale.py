@@ -23,7 +23,7 @@ from raw import api
 from raw.records import batch
 
 RECORDS = 2000
-A_REQUEST = 500  # topics
+A_REQUEST = 500  # topics per request
 SETTLE_S = 7  # until the checkpoints are written
 IDLE_S = 15
 
@@ -40,7 +40,7 @@ def pids(cluster: Cluster) -> list[int]:
 
 
 def cpu_ms(cluster: Cluster) -> float:
-    """Read from each process's CPU clock, which is exact; /proc counts in steps of 10 ms."""
+    """Reads each process's CPU clock, which is exact; /proc counts in steps of 10 ms."""
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids(cluster)) * 1000
 
 
@@ -70,7 +70,7 @@ def delete(cluster: Cluster, names: list[str]) -> None:
 
 
 def records_and_rest(cluster: Cluster, axis: str, size: int) -> None:
-    """Single records of 100 bytes with acks=all, each after the answer to the one before."""
+    """Measures idle CPU, then records of 100 bytes with acks=all, sent one at a time."""
     record, waits = batch([bytes(100)]), []
     time.sleep(SETTLE_S)
     idle_ms = cost_ms(cluster, lambda: time.sleep(1), IDLE_S)
@@ -85,7 +85,7 @@ def records_and_rest(cluster: Cluster, axis: str, size: int) -> None:
 
 
 def over_partitions(cluster: Cluster, sizes: list[int]) -> None:
-    """Each partition is a topic, which is the dearer case."""
+    """Each partition has its own topic, which is the more expensive case."""
     cluster.up(3).create_topic("busy")
     names, created_ms = [f"idle.{i}" for i in range(sizes[-1])], 0.0
     for before, size in zip([0, *sizes], sizes):

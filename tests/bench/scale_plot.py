@@ -5,7 +5,7 @@ Points = list[tuple[int, float]]
 Panels = dict[tuple[str, str], Points]  # by title and name of the horizontal axis
 
 WIDTH, HEIGHT = 300, 190  # of a panel
-LEFT, RIGHT, TOP, BOTTOM = 45, 265, 60, 140  # of the points in it
+LEFT, RIGHT, TOP, BOTTOM = 45, 265, 60, 140  # bounds of the points in a panel
 COLOR = "#0b6bcb"
 
 

@@ -3,8 +3,8 @@
  *
  *   ADDRESSES NAME COUNT BATCH WINDOW RATE
  *
- * They send COUNT records to a new stream NAME, BATCH in a request, with at most WINDOW requests
- * unanswered, as fast as they can or RATE records a second. Then they read the records back. After
+ * They send COUNT records to a new stream NAME, BATCH per request, with at most WINDOW requests in
+ * flight, as fast as they can or at RATE records a second. Then they read the records back. After
  * each step they print a line and wait for one, so that the caller can read the servers' CPU time:
  *
  *   ready
@@ -25,8 +25,8 @@ struct load {
 
 struct system {
     void (*open)(const struct load *load);
-    void (*send)(const struct load *load);  /* one batch; it does not wait for the answer */
-    void (*await)(const struct load *load); /* for the oldest batch; runs on another thread */
+    void (*send)(const struct load *load);  /* sends one batch, without waiting for the answer */
+    void (*await)(const struct load *load); /* awaits the oldest batch; runs on another thread */
     void (*consume)(const struct load *load);
 };
 

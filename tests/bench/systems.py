@@ -74,7 +74,7 @@ class Floor(System):
                        self.port + node, *followers)
 
     def load(self) -> list[str]:
-        self.stop()  # its servers take one load
+        self.stop()  # a server of the floor handles only one load
         self.start()
         return [str(self.program), self.addresses()]
 

@@ -1,4 +1,4 @@
-"""What is measured: clusters of either kind, their load programs, the table of the results."""
+"""Shared by the benchmarks: Millrace and Kafka clusters, load programs, and the result table."""
 import pathlib
 import subprocess
 import sys
@@ -18,12 +18,12 @@ TARGETS = {
 
 
 def cpu_seconds(pids):
-    """Of all of them together, since they began."""
+    """Returns the total CPU time of these processes since they started."""
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # clock_getcpuclockid(3)
 
 
 class Cluster:
-    """One cluster under measurement, driven by its script's words."""
+    """One cluster under measurement, controlled through its script's commands."""
 
     def __init__(self, target, folder):
         script, options = TARGETS[target]
@@ -45,7 +45,7 @@ class Cluster:
 
 
 def build(name, *sources):
-    """The load program with that name, with other files of the tree."""
+    """Compiles the named load program with `sources` if it is out of date. Returns its path."""
     source = pathlib.Path(__file__).resolve().parent / f"{name}.c"
     program = build_dir() / f"bench-{name}"
     if not program.exists() or program.stat().st_mtime < max(

@@ -1,22 +1,24 @@
 /*
- * The load of the benchmark: transactions.
+ * A benchmark load: transactions.
  *
  *   txns SECONDS < STEPS
  *
- * So many producers, each of which makes one transaction after the other: a few requests, each sent
- * when the one before is answered. STEPS has a line a request, in their order:
+ * Each producer runs one transaction after another. A transaction is a few requests, each sent when
+ * the previous one is answered. STEPS has one line per request, in order:
  *
  *   KIND PORT ERROR_AT WHO_AT NEXT_AT HEX
  *
- * Its frame without the length, to that port of 127.0.0.1; where the answer has the error, and the
- * frame the producer's id and epoch. KIND p carries a batch: its sequence and checksum are set
- * here. KIND e ends the transaction, and the producer's list; the answer has the producer's next id
- * and epoch at NEXT_AT, unless that is 0. What is refused is sent again after 20 ms, as Kafka's
- * client does. Prints one line: transactions a second, p50 and p99 of one in ms, and how many
- * requests were refused; without the first second.
+ * HEX is the frame without its length prefix. It is sent to PORT on 127.0.0.1. ERROR_AT is the
+ * offset of the error code in the response. WHO_AT is the offset of the producer id and epoch in
+ * the frame. KIND p carries a batch, whose sequence and checksum are set here. KIND e ends the
+ * transaction and is a producer's last line. Its response has the next producer id and epoch at
+ * NEXT_AT, unless that is 0. A refused request is retried after 20 ms, as in Kafka's client.
  *
- * Not with librdkafka: its thread turns in circles for the millisecond before it registers a
- * partition, and 20 producers would leave the brokers no core.
+ * The output is one line: transactions per second, their p50 and p99 in ms, and the number of
+ * refused requests. The first second is left out of all but the last figure.
+ *
+ * librdkafka is not used, because its thread spins for a millisecond before it registers a
+ * partition. 20 producers would leave no core for the brokers.
  */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -39,18 +41,18 @@
 #define WARM_US       1000000
 #define TIMEOUT_US    30000000
 
-/* In a batch, from the producer's id: */
+/* Offsets in a batch, relative to the producer id: */
 #define TO_SIZE     (-35)
 #define TO_CRC      (-26)
 #define TO_CHECKED  (-22)
 #define TO_SEQUENCE 10
-#define UNCHECKED   9 /* bytes of what its size counts */
+#define UNCHECKED   9 /* bytes that the batch length counts and the CRC does not cover */
 
 struct step {
     char kind;
     int fd;
     size_t error_at, who_at, next_at;
-    uint8_t *frame; /* with its length */
+    uint8_t *frame; /* includes the length prefix */
     size_t size;
 };
 
@@ -59,7 +61,7 @@ struct producer {
     int count, at;
     uint32_t sequence;
     int64_t began_us, sent_us;
-    int64_t again_us; /* 0: an answer is awaited */
+    int64_t again_us; /* time of the retry; 0 while a response is awaited */
     uint8_t answer[ANSWER_BYTES];
     size_t got;
 };
@@ -97,7 +99,7 @@ static void store32(uint8_t *bytes, uint32_t value)
     memcpy(bytes, &value, sizeof value);
 }
 
-/* A producer has one connection to each node it speaks to. */
+/* A producer has one connection to each node that it uses. */
 static int connection(const struct producer *p, uint16_t port)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port)};
@@ -159,7 +161,7 @@ static void ended(struct producer *p, const struct step *end)
 {
     p->sequence++;
     if (end->next_at != 0) {
-        p->sequence = 0; /* of another epoch */
+        p->sequence = 0; /* a new epoch starts at sequence 0 */
         for (int i = 0; i < p->count; i++)
             memcpy(p->steps[i].frame + 4 + p->steps[i].who_at, p->answer + 4 + end->next_at, 10);
     }

@@ -10,14 +10,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// NATS acknowledges each record by itself, so a batch is that many records on their way.
+// NATS acknowledges each record separately, so a batch is that many records in flight.
 type natsStream struct {
 	js      jetstream.JetStream
 	name    string
 	pending chan jetstream.PubAckFuture
 }
 
-// createNats returns the name of the stream's leader. A new cluster refuses until it has met.
+// createNats returns the name of the stream's leader. It retries until the cluster has formed.
 func createNats(addresses, name string) string {
 	js := must(jetstream.New(must(nats.Connect(addresses))))
 	defer js.Conn().Close()
