@@ -1,5 +1,5 @@
-# The client tests: one ctest over all of pytest, since they share one cluster. They take longest,
-# so they begin early.
+# All client tests are one ctest, because they share one cluster. They take longest, so they start
+# early.
 add_test(NAME clients COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q)
 set_tests_properties(clients PROPERTIES
   LABELS clients
@@ -7,7 +7,7 @@ set_tests_properties(clients PROPERTIES
   COST 900
   TIMEOUT 900
   ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
-# Clients whose building takes longer than their tests, each with a cluster of its own.
+# These clients take longer to build than to test. Each gets its own cluster.
 option(NIGHTLY "Register the tests that need minutes" OFF)
 if(NIGHTLY)
   foreach(name java franz sarama kafkago rskafka logins)
@@ -21,7 +21,7 @@ if(NIGHTLY)
       ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
   endforeach()
 endif()
-# The command line has to get the same from a real Apache Kafka.
+# The command line must give the same results with a real Apache Kafka.
 if(NIGHTLY)
   add_test(NAME clients_cli_with_kafka
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_cli.py test_cli_access.py)

@@ -1,6 +1,6 @@
 """One cluster for the whole session, shared by all tests; topics and groups have unique names.
 
-Where it comes from, first that applies:
+The first of these that applies chooses the cluster:
   --bootstrap / BOOTSTRAP         a cluster that already runs (host:port,...)
   MILLRACE_TEST_TARGET=kafka      a real Apache Kafka, to check the tests themselves
   else                            three Millrace nodes by deploy/cluster
@@ -32,7 +32,7 @@ SETTINGS = {
     "min.insync.replicas": "2",
 }
 NODE_PIDS = []  # of the cluster that this session started
-LOG_ENDS = {}  # by node, after a failure
+LOG_ENDS = {}  # the end of each node's log, filled after a failure
 
 
 def pytest_addoption(parser):
@@ -65,7 +65,7 @@ def bootstrap(request, kind, tmp_path_factory):
 
 
 def pytest_terminal_summary(terminalreporter):
-    """The logs come after the failures, so that an output that is cut short has the reason."""
+    """Prints the logs after the failures, so that truncated output still shows the failures."""
     for node, end in LOG_ENDS.items():
         terminalreporter.write_line(f"\n---- the end of node {node}'s log\n{end}")
 
@@ -83,7 +83,7 @@ def is_running(pid):
 
 
 def pytest_sessionfinish(session, exitstatus):
-    """Where everything was skipped, ctest shall hear of it (5: of whole files)."""
+    """Tells ctest that all tests were skipped. pytest's status is 5 if whole files were skipped."""
     stats = session.config.pluginmanager.get_plugin("terminalreporter").stats
     if exitstatus in (0, 5) and "skipped" in stats and "passed" not in stats:
         session.exitstatus = 77
@@ -91,14 +91,14 @@ def pytest_sessionfinish(session, exitstatus):
 
 @pytest.fixture(autouse=True)
 def nodes_live():
-    """Nothing that follows the death of a node means anything: stop there."""
+    """Stops the session when a node has died, because later results would mean nothing."""
     yield
     if ended_nodes():
         pytest.exit("a node ended during this test", returncode=1)
 
 
 def ask(*command):
-    """What a command of the cluster script prints; its own words when it fails."""
+    """Returns the output of a cluster command. If it fails, the session ends with that output."""
     done = subprocess.run(command, capture_output=True, text=True, timeout=180, check=False)
     if done.returncode:
         pytest.exit(f"{' '.join(command)} failed:\n{done.stdout}{done.stderr}", returncode=1)

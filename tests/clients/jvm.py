@@ -5,7 +5,7 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 FLAGS = ["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-         "-XX:-UsePerfData",  # its file in /tmp is by the process id, which is not the only one
+         "-XX:-UsePerfData",  # its file is named by the pid, which may not be unique
          "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
 
 
@@ -14,7 +14,7 @@ def build_dir():
 
 
 def command(name, main, *args):
-    """The words that run `main` of the project java/ or spring/, built if it is not."""
+    """Returns the command that runs `main` of the project `name`. Builds the project if needed."""
     subprocess.run([str(HERE / "prepare"), str(build_dir()), name], check=True)
     out = build_dir() / f"clients-{name}"
     path = f"{out}/classes:{(out / 'class-path').read_text().strip()}"

@@ -1,4 +1,4 @@
-"""Any message of proto/schema to bytes and back: dicts by field name, defaults for the rest."""
+"""Encodes and decodes any message of proto/schema as a dict. Missing fields get their defaults."""
 import pathlib
 import struct
 import sys
@@ -144,7 +144,7 @@ def encode(name, version, values):
 
 
 def decode(name, version, data):
-    """A whole answer without its header; a ValueError when bytes are missing or left."""
+    """Decodes a response without its header. Raises ValueError if bytes are missing or left."""
     api = APIS[name]
     decoder = Decoder(api, version, data)
     out = decoder.struct(api.messages["response"].root)
@@ -154,7 +154,7 @@ def decode(name, version, data):
 
 
 def ask(conn, name, version, **values):
-    """The answer to one request as a dict."""
+    """Sends one request, and returns the response as a dict."""
     key = APIS[name].key
     correlation_id = conn.send(key, version, encode(name, version, values))
     answer = conn.receive(key, version, correlation_id)

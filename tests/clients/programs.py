@@ -8,7 +8,7 @@ import pytest
 
 from jvm import HERE, build_dir
 
-# What every program does, by the same names where its client can do it.
+# Scenario names that all programs share, as far as their client supports them.
 RECORDS = [f"records_come_back_exactly_as_sent_{codec}"
            for codec in ("none", "gzip", "snappy", "lz4", "zstd")]
 ACKS = [f"acks_{acks}_delivers" for acks in ("0", "1", "all")]
@@ -32,13 +32,13 @@ def need_go():
 
 
 def prepare(name):
-    """Build the program of the folder `name`; where its parts are."""
+    """Builds the program in the folder `name`, and returns its output folder."""
     subprocess.run([str(HERE / "prepare"), str(build_dir()), name], check=True)
     return build_dir() / f"clients-{name.replace('/', '-')}"
 
 
 def lines_of(command, env=None, timeout_s=240):
-    """What a program prints, also when it comes to no end."""
+    """Returns the lines that a program prints, even if it times out."""
     try:
         done = subprocess.run(list(map(str, command)), capture_output=True, text=True, env=env,
                               timeout=timeout_s, check=False)

@@ -1,4 +1,4 @@
-"""What every client does alike: the records it sends, and how two sides of a comparison look."""
+"""The sample records and codecs that all Python clients use."""
 import os
 import random
 import time
@@ -8,7 +8,7 @@ BIG = 1_000_000
 
 
 def sample_records(seed, count=40, big=False):
-    """(key, value, headers, timestamp_ms) of each; keys and values also empty and null."""
+    """Returns (key, value, headers, timestamp_ms) tuples, some with empty or null fields."""
     rng = random.Random(seed)
     base = int(time.time() * 1000) - 1000
     out = []

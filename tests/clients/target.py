@@ -1,4 +1,4 @@
-"""The cluster under test as the tests see it: where it is, who leads what, fresh names."""
+"""The cluster under test: its addresses, leaders and coordinators, and unique names."""
 import itertools
 import os
 import time
@@ -11,7 +11,7 @@ SETTLE_S = 20
 
 
 def until(attempt, timeout_s=SETTLE_S, what="the expected state"):
-    """Call `attempt` until it answers something true; the answer."""
+    """Calls `attempt` until it returns a true value, and returns that value."""
     deadline = time.monotonic() + timeout_s
     while True:
         answer = attempt()
@@ -42,8 +42,9 @@ class Target:
         return self.kind == "kafka"
 
     def at_once(self, attempt):
-        """The answer of `attempt`, which must be true the first time: here a broker's answer to an
-        admin request is visible everywhere. Apache Kafka gets there a little later."""
+        """Returns the result of `attempt`, which must be true on the first try. In Millrace, a
+        change is visible on all brokers once it is answered. With Apache Kafka, `attempt` is
+        retried."""
         if self.is_kafka:
             return until(attempt)
         answer = attempt()

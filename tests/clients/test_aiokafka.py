@@ -23,7 +23,7 @@ SETTLE_S = 20
 
 
 def in_loop(test):
-    """A test that is a coroutine, with a bound; its `clients` stops what was made for it."""
+    """Runs a coroutine as a test, with a timeout. Clients made by `clients` stop afterwards."""
     async def run(args):
         async with contextlib.AsyncExitStack() as stack:
             bound = {"clients": Clients(stack, args.pop("bootstrap"))}
@@ -81,7 +81,7 @@ async def until(holds, what):
 
 
 async def settle(target):
-    """After a change: here every broker knows it once it is answered, Apache Kafka a bit later."""
+    """Waits after a change for Apache Kafka, whose brokers learn of it after the response."""
     if target.is_kafka:
         await asyncio.sleep(0.5)
 
@@ -106,7 +106,8 @@ async def send(producer, topic, records, partition=0):
 
 
 def records_for(seed, **fields):
-    """The common records, less what this client cannot send: null headers, and null for both."""
+    """Returns the sample records without null headers, and without those whose key and value are
+    both null. This client cannot send them."""
     return [(key, value, [h for h in headers if h[1] is not None], timestamp)
             for key, value, headers, timestamp in sample_records(seed, **fields)
             if (key, value) != (None, None)]
@@ -186,7 +187,7 @@ async def test_group_of_two_rebalances_and_restarts_from_the_commit(clients, tar
 
 @in_loop
 async def test_offsets_by_time(clients, topic):
-    producer = await clients.producer(acks="all")  # what is not everywhere has no time yet
+    producer = await clients.producer(acks="all")  # the lookup sees only replicated records
     base = int(time.time() * 1000) - 60_000  # older records might be deleted
     await send(producer, topic, [(None, b"v", [], base + 1000 * i) for i in range(1, 6)])
     part = TopicPartition(topic, 0)

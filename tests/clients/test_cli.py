@@ -152,7 +152,7 @@ def test_consume_ends_when_its_reader_has_gone(cli, topic, bootstrap):
 def test_consume_ends_when_nothing_comes(cli, topic, group):
     cli("produce", topic, stdin=b"a\n")
     assert cli("consume", topic, "--timeout", 300) == b"a\n"
-    # A group's member has to get its partitions first.
+    # A group member needs time to get its partitions.
     assert cli("consume", topic, "--timeout", 5000, "-g", group, "-o", "beginning") == b"a\n"
 
 
@@ -286,7 +286,7 @@ def test_the_exit_status_says_what_is_wrong(cli, bootstrap):
     assert "--colour" in cli("topic", "--colour", status=USAGE)
     assert "%x" in cli("consume", "t", "-f", "%x", status=USAGE)
     cli("group", "reset", status=USAGE)
-    # The port of a socket that is bound and does not listen: nobody else gets it.
+    # A bound socket that does not listen refuses connections, and no other process gets its port.
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         done = subprocess.run([BINARY, "topic", "-b", f"127.0.0.1:{closed.getsockname()[1]}"],
@@ -329,7 +329,7 @@ def test_doctor_finds_a_group_that_never_ends_its_rebalance(bootstrap, target, g
     with target.coordinator(group) as conn:
         member = until(lambda: groups.join_group(conn, group, "").member)
         assert groups.join_group(conn, group, member, session_ms=90000,
-                                 rebalance_ms=90000).error == 0  # and it sends no assignment
+                                 rebalance_ms=90000).error == 0  # no SyncGroup follows
         found = bad_findings(bootstrap, "group")
         groups.leave_group(conn, group, member)
     assert len(found) == 1 and group in found[0]
@@ -371,5 +371,5 @@ def test_tab_does_not_wait_for_a_silent_broker():
         silent.listen()
         line = f"millrace consume -b 127.0.0.1:{silent.getsockname()[1]} t"
         done = subprocess.run([BINARY, "__complete", line], capture_output=True, check=True,
-                              timeout=9)  # a connection may take 10 s
+                              timeout=9)  # less than the connection timeout of 10 s
     assert done.stdout == b""

@@ -15,7 +15,7 @@ MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
 
 @pytest.fixture(name="run", scope="module")
 def command_line(kind, tmp_path_factory):
-    """Runs a command as a super user, or with `password` on the port that asks for it."""
+    """Runs a command as a super user, or with `password` on the SASL listener."""
     script = ROOT / ("tests/lib/kafka/cluster" if kind == "kafka" else "deploy/cluster")
     port = port_block()
     command = [str(script), "--dir", str(tmp_path_factory.mktemp("access")), "--port", str(port)]

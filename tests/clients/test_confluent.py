@@ -22,7 +22,7 @@ from target import until
 def producer_of(bootstrap):
     def make(**config):
         return Producer({"bootstrap.servers": bootstrap, "linger.ms": 5,
-                         "message.max.bytes": 1_048_588,  # the broker's own bound
+                         "message.max.bytes": 1_048_588,  # the broker's default limit
                          **{k.replace("_", "."): v for k, v in config.items()}})
     return make
 
@@ -47,7 +47,7 @@ def consumer_of(bootstrap):
 
 
 def send(producer, topic, records, partition=0):
-    """Produce all, wait for every acknowledgement; the offsets in the order sent."""
+    """Produces the records and waits for all acknowledgements. Returns their offsets in order."""
     offsets, errors = {}, []
 
     def note(index):
@@ -203,7 +203,7 @@ def test_consumer_protocol_expression_follows_new_topics(consumer_of, target, gr
         return len(consumer.assignment()) == count
 
     until(lambda: has(2), what="the partitions of the first topic")
-    target.new_topic(f"{prefix}-two", 3)  # its name begins with this, and then has a number
+    target.new_topic(f"{prefix}-two", 3)  # new_topic() appends a unique suffix
     until(lambda: has(5), what="those of both")
 
 

@@ -1,4 +1,4 @@
-"""Apache Kafka's own Java client, 4.4.0 (nightly also 3.9.1): java/ runs all in one process."""
+"""Apache Kafka's Java client, 4.4.0 (nightly also 3.9.1). One process runs all scenarios."""
 import pytest
 
 import jvm

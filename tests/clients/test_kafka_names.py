@@ -1,4 +1,4 @@
-"""Kafka's tools by their names: links to millrace, called as health checks call them."""
+"""Links to millrace that have the names of Kafka's tools, called as health checks call them."""
 import os
 import pathlib
 import subprocess

@@ -13,7 +13,8 @@ from target import until
 
 
 def records_for(seed, **fields):
-    """The common records, less what this client cannot send: null headers, and null for both."""
+    """Returns the sample records without null headers, and without those whose key and value are
+    both null. This client cannot send them."""
     return [(key, value, [h for h in headers if h[1] is not None], timestamp)
             for key, value, headers, timestamp in sample_records(seed, **fields)
             if (key, value) != (None, None)]
@@ -57,8 +58,8 @@ def send(producer, topic, records, partition=0):
     return [future.get(30).offset for future in futures]
 
 
-# A poll that ends while kafka-python takes in its assignment makes it join again, and so for ever
-# on a slow machine: it gets time.
+# If a poll times out while kafka-python receives its assignment, the client joins again. On a slow
+# machine that repeats forever, so polls are long.
 POLL_MS = 1000
 
 

@@ -92,7 +92,7 @@ def test_group_of_two_shares_partitions(bootstrap, target, group):
                                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                 stderr=subprocess.PIPE, text=True) for _ in range(2)]
     try:
-        for member in members:  # each says what it got after each rebalance
+        for member in members:  # kcat prints its assignment after each rebalance
             assigned = (line for line in member.stderr if "assigned" in line)
             assert any(line.count(f"{topic} [") == 2 for line in assigned)
     finally:

@@ -1,6 +1,6 @@
-"""Each client logs in over TLS with each mechanism, and writes to a topic that only its user may.
+"""Each client logs in over TLS with each mechanism, and writes to a topic reserved for its user.
 
-Programs of other languages get a file with one login a line, and tabs between the fields.
+Programs in other languages get a file with one login per line, and tabs between the fields.
 """
 import asyncio
 import collections
@@ -21,7 +21,7 @@ import programs
 from guarded import acl, create_acls, guarded_node, set_password
 from raw import api, sasl
 
-USERS = {"simple": "alice", "comma": "CN=web,O=Acme"}  # by the names of their topics
+USERS = {"simple": "alice", "comma": "CN=web,O=Acme"}  # by topic name
 PASSWORD = "pässwört, 密码 = €"
 Login = collections.namedtuple("Login", "name address authority mechanism user secret topic")
 NAMES = [f"{mechanism}-{topic}" for mechanism in sasl.MECHANISMS for topic in USERS]
@@ -102,7 +102,7 @@ def test_kafka_python_logs_in(logins, name):
         def token(self):
             return login.secret
     login = logins[name]
-    if login.mechanism in sasl.HASHES:  # this client leaves that to its user
+    if login.mechanism in sasl.HASHES:  # kafka-python does not escape the user name
         login = login._replace(user=sasl.escaped(login.user))
     producer = kafka.KafkaProducer(**python_settings(login, Tokens()))
     try:

@@ -1,4 +1,4 @@
-"""rskafka, a client in Rust alone: rust/ runs all scenarios in one process. It knows no groups."""
+"""rskafka, a pure Rust client without groups: rust/ runs all scenarios in one process."""
 import pytest
 
 import programs

@@ -11,7 +11,7 @@ from target import until
 
 
 class App:
-    """One run of an application of spring/; `lines` holds what it said."""
+    """One run of an application of spring/; `lines` holds its output."""
 
     def __init__(self, bootstrap, main, **settings):
         words = [f"--{key}={value}" for key, value in settings.items()]
@@ -67,7 +67,7 @@ def app_of(bootstrap):
 
 @pytest.fixture
 def run_of(app_of):
-    """An application that is up and has its partitions."""
+    """Returns a function that starts the application and waits until it is ready."""
     def make(topic, group, **settings):
         app = app_of("millrace.spring.Application", topic=topic, group=group, **settings)
         app.hear("READY")
@@ -113,7 +113,7 @@ def test_listener_too_slow_for_max_poll_interval_loses_its_partition(run_of, top
 def test_auto_offset_reset_none_stops_and_latest_skips(run_of, topic, target):
     first = run_of(topic, target.unique("g"), **{"spring.kafka.consumer.auto-offset-reset": "none"})
     first.say("send k old")
-    first.hear("STOPPED")  # before the answer to the sending, or after it
+    first.hear("STOPPED")  # this may come before or after SENT
     if not any(line.startswith("SENT") for line in first.seen):
         first.hear("SENT")
     assert not any(line.startswith("GOT") for line in first.seen)
@@ -130,7 +130,7 @@ def test_auto_offset_reset_none_stops_and_latest_skips(run_of, topic, target):
 
 @pytest.fixture(scope="module")
 def orders(bootstrap, target):
-    """The application with everything else, and what its topics' names begin with."""
+    """Yields the Orders application, and the prefix of its topic names."""
     name = target.unique("orders")
     app = App(bootstrap, "millrace.orders.Orders", name=name,
               **{"spring.kafka.consumer.isolation-level": "read_committed"})

@@ -1,8 +1,8 @@
 'use strict'
 
 /*
- * The scenarios of kafkajs. Run with the bootstrap list: every scenario (whose name begins as told)
- * prints one line, "PASS name" or "FAIL name: why".
+ * The scenarios of kafkajs. The arguments are the bootstrap list and an optional name prefix. Each
+ * matching scenario prints one line, "PASS name" or "FAIL name: why".
  */
 
 const assert = require('node:assert')
@@ -99,7 +99,8 @@ async function transactions(client) {
 async function transactionWithOffsets(client) {
   const topic = await client.newTopic()
   const groupId = unique('group')
-  /* The offsets lie inside the log. A member that is sent beyond its end commits -2 by itself. */
+  /* The offsets must be inside the log. If they are beyond its end, kafkajs commits -2 by
+   * itself. */
   await (await client.producer()).send({ topic, messages: Array(10).fill({ value: 'v' }) })
   await client.readAll(topic, 10, { groupId })
   const producer = await client.producer(
@@ -117,7 +118,7 @@ async function transactionWithOffsets(client) {
     await settle()
   }
   await send('5', 'commit')
-  /* kafkajs does not ask for stable offsets, and the group's node may learn of the commit later. */
+  /* kafkajs does not ask for stable offsets, and the coordinator may learn of the commit later. */
   await until(async () => (await committed()) === '5', 'the committed offset')
   await send('9', 'abort')
   assert.strictEqual(await committed(), '5', 'offsets of an aborted transaction')
@@ -166,7 +167,7 @@ async function adminTopics({ admin }) {
   })
   assert.strictEqual(await create({ configEntries: [{ name: 'retention.ms', value: '7200000' }] }),
     true)
-  assert.strictEqual(await create(), false) /* kafkajs' word for TOPIC_ALREADY_EXISTS alone */
+  assert.strictEqual(await create(), false) /* false means TOPIC_ALREADY_EXISTS in kafkajs */
   await expectError('INVALID_REPLICATION_FACTOR', () =>
     create({ topic: unique('wide'), replicationFactor: 9 }))
   await expectError('INVALID_TOPIC_EXCEPTION', () => create({ topic: 'no topic' }))
@@ -210,7 +211,7 @@ async function adminRecords(client) {
   const topic = await client.newTopic()
   const producer = await client.producer()
   await producer.send({ topic, messages: [{ value: '0' }, { value: '1' }, { value: '2' }] })
-  await client.admin.fetchTopicOffsets(topic) /* kafkajs knows no leaders before it */
+  await client.admin.fetchTopicOffsets(topic) /* makes kafkajs look up the leaders */
   const partitions = [{ partition: 0, offset: '2' }]
   await client.admin.deleteTopicRecords({ topic, partitions })
   const [{ low, high }] = await client.admin.fetchTopicOffsets(topic)

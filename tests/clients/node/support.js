@@ -1,6 +1,6 @@
 'use strict'
 
-/* What the scenarios share: the client, fresh names, waits with a bound, codecs, comparing. */
+/* What the scenarios share: the client, unique names, waits with a timeout, codecs, comparisons. */
 
 const assert = require('node:assert')
 const crypto = require('node:crypto')
@@ -46,8 +46,8 @@ class Client {
     await this.impatient.connect()
   }
 
-  /* For one scenario: it stops what it made. Its admin client is its own, because what one knows
-   * of leaders is lost when it is asked about other topics meanwhile. */
+  /* Returns a client for one scenario, which stops what it created. It has its own admin client,
+   * because an admin client forgets a topic's leaders when it is asked about other topics. */
   async child() {
     const admin = this.kafka.admin()
     await admin.connect()
@@ -57,7 +57,7 @@ class Client {
   async newTopic(partitions = 1) {
     const topic = unique('topic')
     await this.admin.createTopics({
-      waitForLeaders: !REFERENCE, /* kafkajs waits too short for it */
+      waitForLeaders: !REFERENCE, /* kafkajs does not wait long enough for Apache Kafka */
       topics: [{ topic, numPartitions: partitions, replicationFactor: 3 }],
     })
     await settle()
@@ -71,7 +71,7 @@ class Client {
     return producer
   }
 
-  /* A member of a group that keeps what it got in .got and its partitions in .parts. */
+  /* Returns a group member. It keeps its messages in .got and its partitions in .parts. */
   async consumer(topic, options = {}, { fromBeginning = true } = {}) {
     const consumer = this.kafka.consumer({
       groupId: unique('group'),
@@ -123,8 +123,8 @@ async function until(holds, what) {
   }
 }
 
-/* After a change: here every broker knows it once it is answered, in Apache Kafka (against which the
- * scenarios are checked) a little later. */
+/* Waits after a change if the target is Apache Kafka, whose brokers learn of it shortly after the
+ * response. In Millrace, every broker knows it by then. */
 async function settle() {
   if (REFERENCE) {
     await new Promise(resolve => setTimeout(resolve, 500))
@@ -145,8 +145,8 @@ async function expectError(type, action) {
   assert.fail(`expected ${type}`)
 }
 
-/* Keys and values also empty and null, headers also twice (kafkajs sends no null ones), and one record
- * of 1 MB. */
+/* Returns records with empty and null keys and values, repeated headers, and one value of 1 MB.
+ * kafkajs cannot send null headers. */
 function sampleRecords() {
   const base = Date.now() - 1000
   const out = []

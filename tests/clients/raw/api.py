@@ -35,7 +35,7 @@ def api_versions(conn, version=0, **fields):
 
 
 def metadata(conn, topics, version=4, auto_create=False):
-    """Topics by name or by uuid; None asks for all of them (where the version can)."""
+    """`topics` has names or uuids. None asks for all topics, if the version allows that."""
     w = writer(wire.METADATA, version)
 
     def write_topic(topic):
@@ -101,7 +101,7 @@ def topic_spec(name, partitions=1, replicas=1, assignments=(), configs=()):
 
 
 def create_topics(conn, specs, version=4, validate_only=False, timeout_ms=10000):
-    """{name: answer}; a name asked for twice is in it once."""
+    """Returns {name: answer}. A name that was requested twice appears once."""
     w = writer(wire.CREATE_TOPICS, version)
 
     def write_assignment(pair):
@@ -202,7 +202,7 @@ def read_produce(r, version):
 
 
 def read_current_leader(tag):
-    """(leader, leader epoch) of a refused partition (KIP-951), None when not told."""
+    """Returns (leader, leader epoch) of a refused partition (KIP-951), or None without the tag."""
     r = wire.Reader(tag or b"", True)
     return (r.i32(), r.i32()) if tag else None
 
@@ -225,8 +225,8 @@ def produce(conn, topic, records, version=7, **fields):
 def fetch_body(partitions, version=4, max_wait_ms=0, min_bytes=1, max_bytes=1 << 26,
                partition_max_bytes=1 << 20, isolation=0, session=(0, -1), rack="",
                replica=-1):
-    """partitions: [(topic name or uuid, partition, offset)] in the order to ask for them.
-    replica: for whom a follower asks, below version 15."""
+    """partitions: [(topic name or uuid, partition, offset)] in request order.
+    replica: the broker id of a follower; it is sent only before version 15."""
     w = writer(wire.FETCH, version)
     if version < 15:
         w.i32(replica)
@@ -417,8 +417,8 @@ def describe_cluster(conn, version=0):
 
 
 def describe_log_dirs(conn):
-    """{folder: its error, and {(topic, partition): size, lag and whether it is a copy that moves
-    here}}"""
+    """Returns {folder: its error, and {(topic, partition): size, lag and `moving`}}. `moving` marks
+    a future replica."""
     r = conn.call(wire.DESCRIBE_LOG_DIRS, 1, Writer().array(None, None).done())
     r.i32()
 
@@ -438,7 +438,7 @@ def describe_log_dirs(conn):
 
 
 def alter_replica_log_dirs(conn, folder, topic, partition=0):
-    """The error of moving one replica to this folder of the node."""
+    """Moves one replica to this log folder of the node. Returns the error code."""
     w = Writer()
     w.array([folder], lambda path: w.string(path).array(
         [topic], lambda name: w.string(name).array([partition], w.i32)))

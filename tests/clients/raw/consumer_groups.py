@@ -7,7 +7,7 @@ from raw.api import writer
 
 def heartbeat_body(group, member, epoch, instance=None, rack=None, rebalance_ms=-1, topics=None,
                    regex=None, assignor=None, owned=None, version=1):
-    """owned: [(topic id, [partition, …])], as an answer has it."""
+    """owned: [(topic id, [partition, …])], in the same form as in a response."""
     w = writer(wire.CONSUMER_GROUP_HEARTBEAT, version)
     w.string(group).string(member).i32(epoch).string(instance).string(rack).i32(rebalance_ms)
     w.array(topics, w.string)
@@ -39,7 +39,7 @@ def heartbeat(conn, group, member, epoch, version=1, **fields):
 
 
 def describe(conn, group, version=1):
-    """One group: state, epochs, and its members by id with the number of their partitions."""
+    """Returns a group's state, its epochs, and its members by id with their partitions."""
     w = writer(wire.CONSUMER_GROUP_DESCRIBE, version)
     w.array([group], w.string).raw(b"\0")
     r = conn.call(wire.CONSUMER_GROUP_DESCRIBE, version, w.tags().done())
@@ -69,7 +69,7 @@ def describe(conn, group, version=1):
 
 
 class Member:
-    """What a client remembers. `connect()` gives a connection to the coordinator."""
+    """The client's state of one member. `connect()` gives a connection to the coordinator."""
 
     def __init__(self, connect, group, name, topics=None, **fields):
         self.connect, self.group, self.name = connect, group, name

@@ -1,4 +1,4 @@
-"""Record batches of magic 2: made by hand, with every field open to be wrong, and taken apart."""
+"""Builds and parses record batches of magic 2. Tests can put wrong values in the fields."""
 import gzip
 import struct
 import time
@@ -48,7 +48,7 @@ def now_ms():
 
 def batch(values, *, timestamps=None, keys=None, headers=(), base_offset=0, magic=2, codec=0,
           attributes=0, producer=(-1, -1, -1), last_offset_delta=None, count=None, bad_crc=False):
-    """One batch of `values`; codec 1 compresses with gzip, others only claim to."""
+    """Builds one batch of `values`. Codec 1 compresses with gzip; others only set the attribute."""
     timestamps = timestamps or [now_ms()] * len(values)
     keys = keys or [None] * len(values)
     first = timestamps[0] if timestamps else 0
@@ -111,7 +111,7 @@ class Batch:
 
 
 def batches(data):
-    """Every whole batch in the records of a Fetch answer; a cut one at the end is dropped."""
+    """Returns the batches in the records of a Fetch response, without a truncated last one."""
     out, position = [], 0
     while position + 61 <= len(data or b""):
         size = struct.unpack(">i", data[position + 8:position + 12])[0] + 12

@@ -12,13 +12,13 @@ MECHANISMS = ("PLAIN", *HASHES, "OAUTHBEARER")
 
 
 def handshake(conn: Connection, mechanism: str = "PLAIN", version: int = 1) -> tuple:
-    """The error, and the mechanisms that there are."""
+    """Returns the error code and the enabled mechanisms."""
     answer = conn.call(HANDSHAKE, version, Writer().string(mechanism).done())
     return answer.i16(), answer.array(answer.string)
 
 
 def authenticate(conn: Connection, token: bytes, version: int = 1) -> tuple:
-    """The error, its message and the server's token."""
+    """Returns the error code, the error message and the server's token."""
     answer = conn.call(AUTHENTICATE, version, Writer().bytes(token).done())
     return answer.i16(), answer.string(), answer.bytes()
 
@@ -29,7 +29,7 @@ def escaped(name: str) -> str:
 
 def scram(conn: Connection, digest: str, header: str, user: str, password: str, *,
           extensions: str = "", nonce: str = "{}") -> int:
-    """The error. `nonce` is a pattern for the nonce that the last message has."""
+    """Returns the error code. `nonce` is a format string for the nonce of the final message."""
     first = f"n={escaped(user)},r=own-nonce{extensions}"
     error, _, challenge = authenticate(conn, (header + first).encode())
     if error:
@@ -50,7 +50,7 @@ def scram(conn: Connection, digest: str, header: str, user: str, password: str, 
 
 def log_in(conn: Connection, mechanism: str, user: str, secret: str, authzid: str = "",
            **for_scram: str) -> int:
-    """The error. `secret` is a password or a web token."""
+    """Returns the error code. `secret` is a password or a web token."""
     assert handshake(conn, mechanism)[0] == 0
     header = f"n,a={escaped(authzid)}," if authzid else "n,,"
     if mechanism == "PLAIN":

@@ -1,4 +1,4 @@
-"""Broken frames by the hundred, and slow peers: other connections never notice (C31)."""
+"""Hundreds of broken frames, and slow peers, do not affect other connections (C31)."""
 import random
 import socket
 
@@ -17,7 +17,7 @@ def header(key, version):
 
 
 def corpus(topic):
-    """Right frames of many kinds, to be broken."""
+    """Returns valid frames of many kinds, as input for broken()."""
     one = batch([b"value"] * 3, headers=[(b"h", b"v")])
     requests = [(wire.PRODUCE, v, api.produce_body(topic, one, v)) for v in (3, 7, 9, 12)]
     requests += [(wire.FETCH, v, api.fetch_body([(topic, 0, 0)], v)) for v in (4, 7, 11, 12)]
@@ -61,7 +61,7 @@ def test_c31_node_stays_up_under_broken_frames(target, admin, shared_topic):
                 while conn.sock.recv(1 << 16):
                     pass
             except (TimeoutError, OSError):
-                pass  # hung up on, or a request that waits: either is right
+                pass  # a closed connection and a waiting request are both correct
     with target.leader(shared_topic) as conn:
         assert api.produce(conn, shared_topic, batch([b"after"])).error == 0
     assert api.api_versions(admin, 3).error == 0

@@ -24,7 +24,7 @@ def member_of(target, group):
 
 
 def settle(*members):
-    """Heartbeats until nobody has anything to give up or to get."""
+    """Sends heartbeats until the group is stable. No partition may have two owners meanwhile."""
     def stable():
         answers = [m.beat() for m in members]
         assert all(a.error == 0 for a in answers), answers
@@ -136,7 +136,7 @@ def test_a_group_is_of_one_kind_at_a_time(target, member_of, group, topic):
     one = member_of("one", topic)
     assert one.join().error == 0
     with target.coordinator(group) as conn:
-        assert groups.join_group(conn, group, version=3).error == 23  # no consumer's metadata
+        assert groups.join_group(conn, group, version=3).error == 23  # not consumer metadata
         assert groups.heartbeat(conn, group, one.epoch, "one") == UNKNOWN_MEMBER
         assert groups.describe_group(conn, group).state == "Dead"
         assert one.beat(-1).error == 0

@@ -1,4 +1,4 @@
-"""What tools and frameworks expect of a broker without a word in the schema (B16-B22, C22, C51)."""
+"""What tools and frameworks expect of a broker beyond the protocol schema (B16-B22, C22, C51)."""
 import pytest
 
 from messages import ask
@@ -11,7 +11,7 @@ READ_COMMITTED = 1
 OFFSETS_TOPIC = "__consumer_offsets"
 
 
-# ---- topics that come with the first question for them
+# ---- automatic topic creation
 
 
 @pytest.mark.parametrize("version", range(4))
@@ -23,7 +23,7 @@ def test_b16_metadata_creates_without_being_asked_to_before_version_4(target, ad
 
 @pytest.mark.parametrize("version", [4, 8, 13])
 def test_b16_new_topic_is_there_or_told_with_a_retriable_error(target, admin, version):
-    """Until its leader is known; then every node leads to it."""
+    """The error is retriable until the leader is known. Then the leader accepts records."""
     name = target.unique("auto")
     seen = set()
 
@@ -44,12 +44,13 @@ def test_b16_several_missing_topics_of_one_request_are_all_created(target, admin
     until(lambda: all(t.error == 0 for t in api.metadata(admin, names, 4).topics))
 
 
-# ---- the topic that offsets are kept in elsewhere
+# ---- __consumer_offsets
 
 
 def test_b17_coordinator_is_found_without_a_topic_of_offsets(target, group):
-    """Offsets live in the metadata log here. What Burrow or kminion read from the topic itself
-    they do not find, and hear so; nobody makes an empty one by asking for it."""
+    """Millrace keeps offsets in the metadata log. Tools that read the topic itself, such as Burrow
+    or kminion, get UNKNOWN_TOPIC_OR_PARTITION. Asking for the topic does not create an empty
+    one."""
     with target.coordinator(group) as conn:
         assert groups.offset_commit(conn, group, target.new_topic("t"), 1) == 0
         if target.is_kafka:
@@ -64,7 +65,7 @@ def test_b17_coordinator_is_found_without_a_topic_of_offsets(target, group):
 
 
 def read_to_end(conn, name):
-    """As Schema Registry reads its topic: up to the end offset, whatever is in between."""
+    """Reads up to the end offset, even across gaps, as Schema Registry reads its topic."""
     end = api.list_offsets(conn, name, -1, isolation=READ_COMMITTED).offset
     position, values = 0, {}
     while position < end:
@@ -131,7 +132,7 @@ def test_c22_offset_for_a_time_before_the_log_begins_is_where_it_begins(target, 
         assert api.list_offsets(conn, topic, 8).offset == 3
 
 
-# ---- what is switched off says so
+# ---- disabled features
 
 
 @pytest.mark.parametrize("name", ["SaslHandshake", "SaslAuthenticate"])

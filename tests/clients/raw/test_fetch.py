@@ -8,7 +8,7 @@ from raw import api, records, wire
 from raw.records import batch
 from target import until
 
-WAIT_S = 10  # how long a fetch waits that is to be answered earlier
+WAIT_S = 10  # the maximum wait of a fetch that must be answered earlier
 
 
 @pytest.fixture
@@ -69,13 +69,13 @@ def test_kip_392_follower_serves_what_is_committed(target, leader, topic, versio
                                   if f.records or f.error), None))
         assert (got.error, got.preferred) == (0, -1)
         assert [v for b in records.batches(got.records) for v in b.values()] == [b"a", b"b"]
-        assert fetch_one(conn, name, 3, version).error == 78  # so that it asks the leader
+        assert fetch_one(conn, name, 3, version).error == 78  # so the client asks the leader
     assert fetch_one(leader, name, 3, version).error == 1
 
 
 def test_b14_refused_fetch_names_the_leader_and_where_it_is(target):
     topic = target.new_topic("alone", replicas=1)
-    with target.follower(topic) as conn: # of another topic: it has no replica of this one
+    with target.follower(topic) as conn: # this broker has no replica of the topic
         told = api.metadata(conn, [topic], 4)
         leader = told.topics[0].partitions[0].leader
         answer = api.fetch(conn, [(target.topic_id(topic), 0, 0)], 16)
@@ -100,7 +100,7 @@ def test_b09_partition_limit_alone_is_soft_for_the_first_batch(leader, topic):
 def test_c29_large_record_is_not_included_when_it_is_not_first(target):
     name = target.new_topic("big", partitions=2, replicas=1, max_message_bytes="6000000")
     if leader_of(target, name, 0) != leader_of(target, name, 1):
-        # One node has to lead both: place them by hand.
+        # One node must lead both partitions, so they are assigned explicitly.
         name = target.unique("big")
         with target.connect() as conn:
             spec = api.topic_spec(name, -1, -1, assignments=[(0, [1]), (1, [1])],

@@ -1,4 +1,4 @@
-"""Clients that send fixed versions, or take what we advertise for a release of Kafka (T09-T15).
+"""Clients that send fixed versions, or infer a Kafka release from ApiVersions (T09-T15).
 
 The versions are those that each client was seen to send, or has in its source.
 """
@@ -20,7 +20,7 @@ NAMES = {
 
 
 def client(*words, greets=0):
-    """client("metadata 1", ...): the version of each request; `greets`: of ApiVersions."""
+    """client("metadata 1", ...) sets each request's version. `greets` is that of ApiVersions."""
     pairs = {name: int(version) for name, version in map(str.split, words)}
     return Versions(greets=greets, **{"init": None, **pairs})
 
@@ -96,7 +96,7 @@ def consume(conn, v, group, ref):
 
 
 def test_t09_kafka_go_reader_with_its_hard_coded_versions(target):
-    """It asks for a coordinator before it asks for versions, and never looks at the minima."""
+    """kafka-go sends FindCoordinator before ApiVersions, and ignores the minimum versions."""
     group = target.unique("group")
     with target.connect() as conn:
         assert until(lambda: groups.find_coordinator(conn, group, 0).error == 0)
@@ -144,10 +144,10 @@ def test_t12_kafka_python_2_begins_with_metadata_0(target):
                         "create 3", "delete 3"))
 
 
-# (key, version) -> a release; the newest that is served is what kafka-python takes us for.
+# kafka-python infers the broker's release from the newest of these (key, version) that is served.
 TELL_TALES = [(35, 5), (2, 11), (0, 13), (48, 0), (29, 2), (0, 8), (1, 11), (2, 5), (1, 10), (1, 8),
               (1, 7), (3, 5), (3, 4), (9, 2), (3, 2)]
-# What clients use of such a release when nothing is secured and no group is of a new kind.
+# The APIs that clients use in such a release, without security and without new group types.
 CLIENT_KEYS = [0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 21, 22, 23, 24, 25, 26, 28,
                29, 30, 31, 32, 33, 34, 35, 37, 42, 43, 44, 45, 46, 47, 48, 49, 50, 60, 61, 65, 66]
 
@@ -167,7 +167,7 @@ def test_t13_sarama_negotiates_by_itself(target):
 
 
 def test_t13_old_sarama_sends_what_its_configured_release_implies(target):
-    """config.Version = 1.0 and 2.1: it does not ask."""
+    """With config.Version = 1.0 or 2.1, sarama sends no ApiVersions."""
     walk(target, client("metadata 5", "produce 3", "fetch 4", "list_offsets 1", "find 0",
                         "join 1", "sync 0", "beat 0", "leave 0", "commit 2", "committed 1",
                         "create 2", "delete 1", greets=None))
@@ -188,7 +188,7 @@ def test_t14_franz_go_steps_down_to_the_version_that_it_is_told(target):
                         "committed 10", "create 7", "delete 6", greets=5))
 
 
-# What Kafka's Java client of today needs from the oldest broker that it still talks to (KIP-896).
+# The oldest versions that Kafka's current Java client needs from a broker (KIP-896).
 JAVA_NEEDS = {
     wire.PRODUCE: 3, wire.FETCH: 4, wire.LIST_OFFSETS: 1, wire.METADATA: 0, wire.OFFSET_COMMIT: 2,
     wire.OFFSET_FETCH: 1, wire.CREATE_TOPICS: 2, wire.DELETE_TOPICS: 1,

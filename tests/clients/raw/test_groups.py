@@ -14,7 +14,7 @@ def coordinator(target, group):
 
 
 def settle(conn, group, **fields):
-    """A group of one member in a stable generation."""
+    """Creates a stable group with one member."""
     joined = groups.join_fully(conn, group, **fields)
     assert joined.error == 0
     assert groups.sync_group(conn, group, joined.generation, joined.member,

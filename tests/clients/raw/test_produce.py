@@ -67,7 +67,7 @@ def test_produce_to_a_follower_is_6(target, topic):
 
 
 def test_c36_refused_batch_of_a_producer_was_not_appended(target, topic, leader):
-    """The answer that it is no leader must leave the sequence free for the one that is."""
+    """A batch that a follower refuses must not use up its sequence number at the leader."""
     pid = target.producer_id(leader)
     data = batch([b"x"], producer=(pid.id, pid.epoch, 0))
     with target.follower(topic) as conn:
@@ -116,7 +116,7 @@ def test_c31_bad_batch_is_refused_and_nothing_is_appended(leader, topic, name):
 
 
 def test_c31_unknown_codec_is_refused(target, leader, topic):
-    """Apache Kafka answers -1 here, its own wart; ours says what it is."""
+    """Apache Kafka answers UNKNOWN_SERVER_ERROR. Millrace answers UNSUPPORTED_COMPRESSION_TYPE."""
     answer = api.produce(leader, topic, batch([b"x"], codec=5), version=8)
     assert answer.error == (-1 if target.is_kafka else 76)
     assert end_of(leader, topic) == 0
@@ -249,7 +249,8 @@ def test_c34_duplicate_of_the_last_five_batches_gets_the_original_offset(target,
     for index in (5, 1, 3, 2, 4):
         answer = api.produce(leader, topic, sent[index])
         assert (answer.error, answer.base_offset) == (0, 2 * index)
-    # Known to be there though its offset is forgotten: clients take 46 as done, 45 as a failure.
+    # The batch is stored, but its offset is forgotten. Clients treat DUPLICATE_SEQUENCE_NUMBER (46)
+    # as success, and OUT_OF_ORDER_SEQUENCE_NUMBER (45) as failure.
     assert api.produce(leader, topic, sent[0]).error == (45 if target.is_kafka else 46)
     assert end_of(leader, topic) == 12
 

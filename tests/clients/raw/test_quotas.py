@@ -1,4 +1,4 @@
-"""What quotas do to the client that is over them, and to nobody else (C76)."""
+"""Quotas throttle the client that exceeds them, and no other client (C76)."""
 import time
 
 import pytest
@@ -8,11 +8,11 @@ from raw import api, wire
 from raw.records import batch
 
 RATE = 100_000
-BURST = 10 * RATE  # a client that was silent may use ten seconds' worth at once
+BURST = 10 * RATE  # an idle client may use ten seconds of its quota at once
 
 
 def set_quota(conn, who, key, rate, kind="client-id"):
-    """For this client id (None: the default one) of any user, or address; rate None: no more."""
+    """`who` is a client id (None: the default) or an address. A rate of None removes the quota."""
     answer = ask(conn, "AlterClientQuotas", 0, entries=[
         {"entity": [{"entity_type": kind, "entity_name": who}],
          "ops": [{"key": key, "value": rate or 0, "remove": rate is None}]}])
@@ -38,7 +38,7 @@ def quota(admin, client_id):
 
 
 def produce_over_quota(conn, topic):
-    """Bytes sent until an answer throttled; the time that it said, and how long it took itself."""
+    """Produces until throttled. Returns bytes sent, throttle time, and the last latency in ms."""
     sent = 0
     while True:
         records = batch([bytes(20000)])
@@ -145,7 +145,7 @@ def new_topics(target, count, partitions=1):
 
 
 def test_c76_too_many_partitions_are_refused_to_clients_that_know_it(target, client_id, quota):
-    """KIP-599: a burst may be as large as it likes, and is waited for afterwards."""
+    """KIP-599: a burst of any size is accepted, and later requests are throttled for it."""
     quota("controller_mutation_rate", 2)
     with target.connect(client_id=client_id) as conn:
         first, second = (ask(conn, "CreateTopics", 7, timeout_ms=10000, topics=new_topics(

@@ -1,6 +1,6 @@
-"""Requests that are well formed and still wrong: Kafka's error, and the connection lives on.
+"""Well-formed but invalid requests get Kafka's error code, and the connection stays open.
 
-Then those that cannot be read: the connection ends, and no other.
+A malformed request closes its own connection, and no other.
 """
 import struct
 import uuid
@@ -53,7 +53,7 @@ def list_with_epoch(conn, topic, epoch):
 
 
 def list_offsets(conn, asked):
-    """Several partitions of one request: (topic, partition, leader epoch, timestamp) of each."""
+    """`asked` is a list of (topic, partition, leader epoch, timestamp), sent in one request."""
     w = api.writer(wire.LIST_OFFSETS, 5).i32(-1).i8(0)
     w.array(asked, lambda a: w.string(a[0]).array(
         [0], lambda _: w.i32(a[1]).i32(a[2]).i64(a[3])))
@@ -64,11 +64,11 @@ def list_offsets(conn, asked):
     return [p for _, parts in r.array(lambda: (r.string(), r.array(read))) for p in parts]
 
 
-# ---- what is named twice, or is not there
+# ---- duplicate and unknown names
 
 
 def test_partition_asked_for_twice_in_list_offsets_is_42(leader, topic):
-    """Kafka answers it once, we as often as it was asked for."""
+    """Kafka lists the partition once in its response, Millrace once for each occurrence."""
     for asked in ([(topic, 0, -1, -1), (topic, 0, -1, -2)], [(topic, 0, -1, -1)] * 3):
         assert {p.error for p in list_offsets(leader, asked)} == {42}
     found = list_offsets(leader, [(topic, 3, -1, -1), (topic, 0, -1, -1)])
@@ -111,7 +111,7 @@ def test_metadata_before_version_12_takes_no_topic_ids(leader, topic, version):
 
 
 def delete_by(conn, *topics):
-    """Version 6: (name, id) of each; the errors."""
+    """Deletes topics, given as (name, id), with version 6. Returns the error codes."""
     w = api.writer(wire.DELETE_TOPICS, 6)
     w.array(topics, lambda t: w.string(t[0]).raw(t[1].bytes).tags()).i32(10000).tags()
     r = conn.call(wire.DELETE_TOPICS, 6, w.done())
@@ -278,7 +278,7 @@ def test_groups_of_unknown_states_and_types_are_none(coordinator):
 
 @pytest.mark.parametrize("size", [0, -1, -(1 << 31)])
 def test_fetch_of_no_bytes_is_answered(target, leader, topic, size):
-    """A limit below zero is an internal error to Kafka; to us it is a limit of nothing."""
+    """A negative limit is an internal error in Kafka. Millrace treats it as zero."""
     assert api.produce(leader, topic, batch([b"x"])).error == 0
     got, = api.fetch(leader, [(topic, 0, 0)], max_bytes=size, partition_max_bytes=size).partitions
     assert got.error == (-1 if target.is_kafka and size < 0 else 0)
@@ -292,7 +292,7 @@ def test_negative_time_to_wait_is_none(leader, topic, wait_ms):
     assert answer.error in (0, 7), "appended, and perhaps not waited for"
 
 
-# ---- more than was asked for
+# ---- extra bytes in a request
 
 BEHIND = {
     "metadata": (wire.METADATA, 1, struct.pack(">i", 0)),
@@ -315,7 +315,7 @@ def test_tags_that_nobody_knows_are_skipped(leader, tags):
     assert api.read_api_versions(leader.call(wire.API_VERSIONS, 3, body), 3).error == 0
 
 
-# ---- a great many of what is right once
+# ---- requests with very many entries
 
 MANY = 100_000
 
@@ -344,7 +344,7 @@ def many_of_each(topic):
 
 
 def test_request_that_names_a_great_many_things_holds_nobody_up(target, topic):
-    """What takes their square in time takes minutes. (Apache Kafka takes longer than this, too.)"""
+    """A quadratic algorithm would take minutes here. Apache Kafka also exceeds the timeout."""
     if target.is_kafka:
         return
     with target.leader(topic, timeout_s=10) as conn:
@@ -354,7 +354,7 @@ def test_request_that_names_a_great_many_things_holds_nobody_up(target, topic):
 
 
 def test_what_would_fill_the_memory_with_its_answer_gets_an_error_instead(target, topic, admin):
-    """Ten bytes ask for all settings of a topic, with their synonyms: ten thousand."""
+    """An entry of about 10 bytes asks for about 10 kB: all settings of a topic, with synonyms."""
     if target.is_kafka:
         return
     out = wire.Writer()
@@ -362,14 +362,14 @@ def test_what_would_fill_the_memory_with_its_answer_gets_an_error_instead(target
     with target.leader(topic, timeout_s=60) as conn:
         conn.send(wire.DESCRIBE_CONFIGS, 1, out.done())
         answer = conn.receive_frame()
-    # The last one: INVALID_REQUEST, message, kind, name, no settings.
+    # The last result: INVALID_REQUEST, message, resource type, name, no settings.
     last = wire.Writer().i16(42).string("The answer would be too large. Ask for less "
                                                      "at a time.").i8(2).string(topic).i32(0).done()
     assert answer.endswith(last) and len(answer) < 1 << 29
     assert api.api_versions(admin, 3).error == 0
 
 
-# ---- what cannot be read
+# ---- malformed requests
 
 I32 = struct.Struct(">i")
 
@@ -378,7 +378,7 @@ def text(value):
     return struct.pack(">h", len(value)) + value
 
 
-# Up to a count that must not be null, and is what it can be least.
+# The start of each request, up to the length of an array that must not be null.
 BEFORE_THE_COUNT = {
     "produce": (wire.PRODUCE, 3, text(b"t") + struct.pack(">hi", 1, 1000)),
     "fetch": (wire.FETCH, 4, struct.pack(">iiiib", -1, 0, 0, 0, 0)),
@@ -407,7 +407,7 @@ def test_c31_count_below_zero_or_beyond_the_frame_closes_the_connection(target, 
     assert api.api_versions(admin, 3).error == 0
 
 
-# Up to a name that must not be null.
+# The start of each request, up to a name that must not be null.
 BEFORE_THE_NAME = {
     "fetch": (wire.FETCH, 4, struct.pack(">iiiibi", -1, 0, 0, 0, 0, 1)),
     "find_coordinator": (wire.FIND_COORDINATOR, 0, b""),

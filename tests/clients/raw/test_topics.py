@@ -247,7 +247,7 @@ def test_b15_create_topics_works_on_every_node(target):
 
 
 def test_c67_answers_name_the_address_that_the_client_came_through(target, group):
-    """All nodes have one listener here: its addresses are what the bootstrap list says."""
+    """Each node has one listener here, so the advertised addresses equal the bootstrap list."""
     for address in target.addresses:
         with target.connect(address) as conn:
             assert sorted(api.metadata(conn, [], 4).brokers.values()) == sorted(target.addresses)

@@ -6,7 +6,7 @@ import pytest
 from raw import api, groups, wire
 from raw.wire import Reader
 
-# What Apache Kafka 4.4 serves by the number of the API: oldest to newest version.
+# The versions that Apache Kafka 4.4 serves, as API key: (oldest, newest).
 SERVED = {
     0: (0, 13), 1: (4, 18), 2: (1, 11), 3: (0, 13), 8: (2, 10), 9: (1, 10), 10: (0, 6), 11: (0, 9),
     12: (0, 4), 13: (0, 5), 14: (0, 5), 15: (0, 6), 16: (0, 5), 17: (0, 1), 18: (0, 5), 19: (2, 7),

@@ -1,4 +1,4 @@
-"""A small Kafka protocol client with no library under it: it can send what no client would.
+"""A small Kafka protocol client that uses no library, so it can also send invalid requests.
 
 Writer and Reader handle both encodings (classic and flexible); Connection frames, numbers and
 matches requests. The requests themselves are in api.py, record batches in records.py.
@@ -182,7 +182,7 @@ def request_frame(key, version, correlation_id, client_id, body):
 
 
 class Connection:
-    """One connection to one broker; requests can be sent ahead of their answers."""
+    """One connection to one broker. Requests can be pipelined."""
 
     def __init__(self, address, client_id="raw", timeout_s=15, source="", tls=None):
         """tls: an ssl.SSLContext for a connection with TLS."""
@@ -218,7 +218,7 @@ class Connection:
         try:
             self.sock.sendall(data)
         except (BrokenPipeError, ConnectionResetError, TimeoutError):
-            pass  # the read that follows tells
+            pass  # the next read reports the failure
 
     def receive_frame(self):
         try:
@@ -243,7 +243,8 @@ class Connection:
         return self.receive(key, version, self.send(key, version, body))
 
     def is_closed(self):
-        """Whether the broker hangs up; waits for it, or for the timeout."""
+        """Returns whether the broker closes the connection. Waits for that, data, or the
+        timeout."""
         try:
             self.receive_frame()
         except Closed:

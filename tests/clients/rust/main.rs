@@ -1,5 +1,5 @@
-//! The scenarios of rskafka. Run with the bootstrap list: every scenario (whose name begins as
-//! told) prints one line, "PASS name" or "FAIL name: why".
+//! The scenarios of rskafka. The arguments are the bootstrap list and an optional name prefix. Each
+//! matching scenario prints one line, "PASS name" or "FAIL name: why".
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -111,15 +111,15 @@ async fn new_topic(client: &Client) -> Result<PartitionClient, KafkaError> {
     partition(client, &topic).await
 }
 
-/// After a change: here every broker knows it once it is answered, in Apache Kafka (against which
-/// the scenarios are checked) a little later.
+/// Waits after a change if the target is Apache Kafka, whose brokers learn of it shortly after the
+/// response. In Millrace, every broker knows it by then.
 async fn settle() {
     if std::env::var("MILLRACE_TEST_TARGET").is_ok_and(|kind| kind == "kafka") {
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
 }
 
-/// The error must be the broker's, and this one.
+/// Checks that the broker, not the client, returned this error.
 fn expect<T>(wanted: ProtocolError, got: Result<T, KafkaError>) -> Outcome {
     match got {
         Err(KafkaError::ServerError {
@@ -157,8 +157,8 @@ fn record(value: &str, timestamp_ms: i64) -> Record {
     }
 }
 
-/// Keys and values also empty and null, headers also empty (rskafka knows none twice or null), and
-/// one record of 1 MB.
+/// Returns records with empty and null keys and values, empty headers, and one value of 1 MB.
+/// rskafka cannot send repeated or null headers.
 fn sample_records() -> Vec<Record> {
     let base = now_ms() - 1000;
     let mut out: Vec<Record> = (0..40usize)
@@ -269,7 +269,7 @@ async fn too_large(client: &Client) -> Outcome {
     Ok(())
 }
 
-/// Asking for its leader would create it: rskafka's Metadata always allows that.
+/// Looking up the leader would create the topic: rskafka always allows auto-creation.
 async fn unknown_topic(client: &Client) -> Outcome {
     let topic = unique("unknown");
     let deleted = client

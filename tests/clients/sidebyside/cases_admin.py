@@ -11,7 +11,7 @@ def versions(name):
 
 
 def newest(name):
-    """For a case of several steps, which says nothing new in another version."""
+    """Runs a case only in the newest version. For multi-step cases that no version changes."""
     def mark(function):
         function.api, function.newest = name, True
         return function
@@ -100,7 +100,7 @@ def incremental_alter_configs_of_brokers(side, version):
     yield alter(resource(LOGGER, "1", ("root", APPEND, "INFO")))
 
 
-# What a running broker may be told, and around it what it may not.
+# Dynamic broker settings with valid and invalid values, and some settings that are not dynamic.
 LONGS = ("log.cleaner.backoff.ms", "log.cleaner.delete.retention.ms", "log.flush.interval.messages",
          "log.retention.bytes", "log.roll.ms", "log.segment.delete.delay.ms")
 CHANGEABLE = {

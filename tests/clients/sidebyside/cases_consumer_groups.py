@@ -1,4 +1,4 @@
-"""Groups of the consumer protocol (KIP-848): their heartbeats, and what reads them."""
+"""Groups of the consumer protocol (KIP-848): heartbeats, and the APIs that read such groups."""
 import struct
 import time
 import uuid
@@ -17,7 +17,7 @@ def versions(name):
 
 
 class Group:
-    """A group and its members, told apart by a name; ids and partitions are shown by them."""
+    """A group whose members have short names. It tracks each member's id, epoch and partitions."""
 
     def __init__(self, side, version, partitions=4):
         self.side, self.version = side, version
@@ -29,7 +29,7 @@ class Group:
         return self.side.at_coordinator(self.name, name, version, **values)
 
     def beat(self, member, epoch=None, **fields):
-        """A heartbeat as a client sends it; the answer with the member's name in it."""
+        """Sends a heartbeat as a client does. Returns the comparable fields of the answer."""
         values = {**KEEP, "topic_partitions": self.owned.get(member, []),
                   "group_id": self.name, "member_id": self.ids.setdefault(member, f"id-{member}"),
                   "member_epoch": self.epochs.get(member, 0) if epoch is None else epoch}
@@ -45,7 +45,7 @@ class Group:
         return shown(answer)
 
     def join(self, member, **fields):
-        """How many partitions it has at once is left out: Kafka's coordinator may not know the
+        """The result omits the number of partitions, because Kafka's coordinator may not know the
         topic yet."""
         self.owned[member] = []
         answer = self.beat(member, 0, **{"rebalance_timeout_ms": 30000, "topic_partitions": [],
@@ -53,7 +53,7 @@ class Group:
         return {**answer, "partitions": answer["partitions"] is not None}
 
     def settle(self, *members):
-        """Heartbeats until all members have their share; then who has how many, at which epoch."""
+        """Heartbeats until the group is stable. Returns each member's epoch and partition count."""
         deadline = time.monotonic() + SETTLE_S
         while self.describe()["group_state"] != "Stable":
             assert time.monotonic() < deadline, self.describe()
@@ -82,7 +82,7 @@ class Group:
 
 
 def subscription(topic, owned=(), version=1):
-    """A classic consumer's metadata: topics, no data, what it has of this topic."""
+    """Returns a classic consumer's metadata: the topic, no user data, and the owned partitions."""
     name = struct.pack(">h", len(topic)) + topic.encode()
     out = struct.pack(">hi", version, 1) + name + struct.pack(">i", -1)
     return out + struct.pack(">i", bool(owned)) + (name + partitions(owned) if owned else b"")
@@ -144,7 +144,7 @@ class Classic:
         return answer["error_code"], answer["members"][0]["error_code"]
 
     def settle_in(self):
-        """Into a classic group of one, with all partitions."""
+        """Joins and syncs as the only member of a classic group, and takes all partitions."""
         return (self.join(), self.join(),
                 self.sync([(self.id, assignment(self.group.topic, range(4)))]))
 
@@ -154,7 +154,7 @@ def count(assignment):
 
 
 def shown(answer):
-    """An answer whose ids are each side's own, and whose partitions may be any."""
+    """Drops the ids, which differ between the sides, and reduces the assignment to a count."""
     out = {key: answer[key] for key in ("error_code", "member_epoch", "heartbeat_interval_ms")}
     assignment = answer["assignment"]
     out["partitions"] = None if assignment is None else count(assignment["topic_partitions"])
@@ -182,7 +182,7 @@ def members_come_and_go(side, version):
 
 @versions("ConsumerGroupHeartbeat")
 def what_a_member_does_not_name_it_does_not_have(side, version):
-    """Whether it gave it up, or has not taken it over yet."""
+    """A member does not own a partition that it omits: it revoked it, or has not taken it yet."""
     g = Group(side, version)
     side.change(1, "IncrementalAlterConfigs", 1, validate_only=False, resources=[{
         "resource_type": 32, "resource_name": g.name, "configs": [
@@ -196,7 +196,7 @@ def what_a_member_does_not_name_it_does_not_have(side, version):
     yield g.beat("b", -1)
     yield g.settle("a")
 
-    # Told to give something up, it is to have it again before it did.
+    # The member is told to revoke partitions, and is assigned them again before it has done so.
     everything = g.owned["a"]
     yield g.join("b")
     yield g.beat("a", topic_partitions=None)
@@ -221,10 +221,10 @@ def epochs_are_fenced(side, version):
     time.sleep(1.1)
     yield g.join("b")
     yield g.settle("a", "b")
-    yield g.beat("a", before)  # what it had until the last answer, with what it has
+    yield g.beat("a", before)  # the previous epoch, with the current partitions
     yield g.beat("a", before, topic_partitions=None)
     yield g.beat("a", before - 1)
-    yield g.join("a")  # a fenced member's way back
+    yield g.join("a")  # a fenced member joins again
     yield g.settle("a", "b")
 
 
@@ -324,7 +324,7 @@ def a_group_moves_to_the_consumer_protocol_and_back(side, version):
     yield g.commit(c.id, c.generation + 1)
     yield c.sync()
     yield c.sync(generation_id=c.generation + 3)
-    yield c.join()  # it gave all up
+    yield c.join()  # the member has revoked all its partitions
     yield c.sync(protocol_name="sticky")
     yield c.sync()
     yield c.beat()
@@ -343,7 +343,7 @@ def a_group_moves_to_the_consumer_protocol_and_back(side, version):
     yield g.describe()["error_code"]
     yield g.call("DescribeGroups", 5, groups=[g.name], include_authorized_operations=False)[
         "groups"][0]["group_state"]
-    yield c.beat() in (22, 27)  # its generation may be the group's epoch or not
+    yield c.beat() in (22, 27)  # its generation may or may not equal the group epoch
     yield c.join()["error_code"]
     yield c.leads
     yield c.leave()
@@ -358,7 +358,7 @@ def what_is_no_consumer_group_stays_classic(side, version):
     yield g.join("a")
     yield g.describe()["error_code"]
     yield c.leave()
-    yield g.join("a")  # nobody is in it: it is anybody's
+    yield g.join("a")  # an empty group may change its protocol
     yield g.describe()["group_state"]
     yield c.join(member_id="")
     yield g.beat("a", -1)

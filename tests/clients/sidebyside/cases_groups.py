@@ -7,7 +7,7 @@ OFFSETS = {"committed_offset": 5, "committed_leader_epoch": -1, "committed_metad
 
 
 class Member:
-    """A member that speaks one version of each API, over the connection of its side."""
+    """A member of a classic group. It sends its requests to the coordinator of its side."""
 
     def __init__(self, side, group, protocols=("range",), **more):
         self.side, self.group, self.id, self.generation = side, group, "", -1
@@ -40,7 +40,7 @@ class Member:
             "generation_id": self.generation, "member_id": self.id, **more})
 
     def settle(self):
-        """Into a stable group of one."""
+        """Joins and syncs as the only member of the group."""
         if self.join()["error_code"] == 79:
             self.join()
         self.sync()
@@ -220,7 +220,7 @@ def find_coordinator(side, version):
             found["node_id"] = found["node_id"] in (1, 2, 3)
         return answer
 
-    side.at_coordinator("g", "DescribeGroups", 0, groups=["g"])  # it has its partitions now
+    side.at_coordinator("g", "DescribeGroups", 0, groups=["g"])  # waits for the coordinator
     yield find("g")
     yield find("")
     if version >= 1:

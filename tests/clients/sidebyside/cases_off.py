@@ -1,4 +1,4 @@
-"""What is switched off on both sides: share and streams groups, delegation tokens, SASL, …"""
+"""Features that are off on both sides: share and streams groups, delegation tokens, SASL, …"""
 import uuid
 
 from cases_admin import versions
@@ -162,7 +162,8 @@ def _share_group_state(name):
         for group in ("g", ""):
             answer = side.call(1, name, version, group_id=group, topics=topics)
             for part in (p for result in answer["results"] for p in result["partitions"]):
-                # The coordinator of a group says something else; here there is none.
+                # In Kafka the code differs on the group's coordinator. Millrace has no such
+                # coordinator.
                 part["error_code"] = part["error_code"] != 0
             yield answer
     ask.__name__ = gen.snake_case(name)

@@ -1,4 +1,4 @@
-"""Records to a partition and back: Produce and Fetch, right and wrong."""
+"""Produce and Fetch, with valid and invalid requests."""
 import uuid
 
 from cases_admin import versions
@@ -15,7 +15,7 @@ def records(*values, **more):
 
 @versions("Produce")
 def produce(side, version):
-    if version < 3:  # advertised, and closed: old clients look at the range only
+    if version < 3:  # advertised for old clients, but the broker closes the connection
         yield side.call(1, "Produce", version, acks=-1)
         return
     topic = side.topic(partitions=2)

@@ -1,10 +1,10 @@
-"""Settings: which values are taken, in all the ways in which one can write them."""
+"""Settings: which values are accepted, in all their spellings."""
 from cases_admin import BROKER, DELETE, GROUP, METRICS, SET, TOPIC, newest, resource, shown
 from side import codes
 
 
 def change(side, type_, name, key, value):
-    """The error of setting it, and what is there then."""
+    """Sets a value. Returns the error codes, and the value that is described afterwards."""
     answer = side.change(1, "IncrementalAlterConfigs", 1, resources=[
         resource(type_, name, (key, SET, value))])
     found = shown(side, type_, name, key)["results"][0]["configs"]
@@ -126,7 +126,7 @@ def quotas_of_addresses(side, version):
 
 @newest("DescribeConfigs")
 def types_of_a_brokers_settings(side, version):
-    """User interfaces show a list as one."""
+    """User interfaces need the type, for example to show a list as a list."""
     names = ("advertised.listeners", "auto.create.topics.enable", "compression.type",
              "controller.quorum.voters", "cordoned.log.dirs", "fetch.max.bytes",
              "group.consumer.assignors", "inter.broker.listener.name", "listeners",

@@ -1,4 +1,4 @@
-"""What takes several steps: each was answered otherwise than by Apache Kafka once."""
+"""Cases that take several steps."""
 from cases_admin import newest
 from cases_groups import commit, topic_id
 from cases_records import records
@@ -34,7 +34,7 @@ def leader(side, topic):
 
 @newest("OffsetForLeaderEpoch")
 def an_epoch_whose_records_are_all_gone(side, version):
-    """A group that has read all of them asks where its last epoch ended."""
+    """A consumer that has read all the records asks where its last epoch ended."""
     topic = side.topic()
     append(side, topic, b"a", b"b", b"c")
     yield delete_records(side, topic, -1)
@@ -49,7 +49,7 @@ def an_epoch_whose_records_are_all_gone(side, version):
 
 @newest("InitProducerId")
 def a_producer_begins_anew_in_its_own_open_transaction(side, version):
-    """franz-go does so when it did not hear how a transaction ended."""
+    """franz-go does this when it has not received the result of a transaction."""
     topic, group = side.topic(), side.name("g")
 
     def begin(producer, what):
@@ -139,7 +139,7 @@ def deleted_offsets_stay_deleted(side, version):
 
 @newest("OffsetCommit")
 def offsets_below_zero(side, version):
-    """kafkajs commits -2 or -1 when its offset is out of range, and begins there."""
+    """kafkajs commits -2 or -1 when its offset is out of range, and then starts from there."""
     topic, group, producer = side.topic(), side.name("g"), Producer(side)
     for offset in (5, -2, -1, -7, 6):
         yield codes(commit(side, group, topic, version, committed_offset=offset))
@@ -216,7 +216,7 @@ def a_checked_topic_is_described(side, version):
 
 @newest("Fetch")
 def more_is_waited_for_than_may_be_sent(side, version):
-    """Who may not send more answers at once."""
+    """When max_bytes allows no more data, the broker answers at once, even below min_bytes."""
     topic = side.topic()
     append(side, topic, b"x" * 100)
     append(side, topic, b"y")
@@ -241,7 +241,7 @@ def a_new_epoch_begins_with_sequence_zero(side, version):
 
 @newest("Fetch")
 def only_the_aborted_transactions_of_what_is_read(side, version):
-    """Apache Kafka knows the bytes' end by its index, which has each batch here."""
+    """Apache Kafka finds the end of the fetched range in its index, so every batch is indexed."""
     topic, producer = side.topic(configs={"index.interval.bytes": "0"}), Producer(side)
     for sequence in range(5):
         producer.add(topic, 0)
@@ -272,7 +272,7 @@ def transactional_ids_by_expression(side, version):
 
 @newest("OffsetFetch")
 def a_newer_offset_is_not_stable_before_the_transaction_ends(side, version):
-    """A plain commit does not end the waiting for a transaction that has an older offset."""
+    """After a plain commit, the offset stays unstable until an older transactional commit ends."""
     topic, group, producer = side.topic(), side.name("g"), Producer(side)
     yield codes(commit_within(producer, group, topic, 30))
     yield codes(commit(side, group, topic, 9, committed_offset=31))

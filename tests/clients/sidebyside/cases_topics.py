@@ -165,7 +165,7 @@ def api_versions(side, version):
             more = {"client_software_name": "raw", "client_software_version": "1", **more}
         answer = side.call(1, "ApiVersions", version, **more)
         for key in ("api_keys", "supported_features", "finalized_features"):
-            answer.pop(key, None)  # they say what there is, not how it is asked for
+            answer.pop(key, None)  # these list features; what_is_served compares them
         return answer
 
     yield ask()

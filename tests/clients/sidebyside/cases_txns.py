@@ -1,4 +1,4 @@
-"""Transactions, from a producer's id to the markers, and what is told of them."""
+"""Transactions, from InitProducerId to the markers, and the APIs that describe them."""
 import time
 
 from cases_admin import versions
@@ -21,10 +21,10 @@ class Producer:
     def call(self, api, version, **values):
         while True:
             answer = self.side.at_coordinator(self.name, api, version, TRANSACTION, **values)
-            if CONCURRENT not in codes(answer):  # the one before is not quite over
+            if CONCURRENT not in codes(answer):  # the previous transaction may still be ending
                 break
             time.sleep(0.05)
-        if answer.get("producer_id", -1) >= 0:  # each side's own
+        if answer.get("producer_id", -1) >= 0:  # the id differs between the sides
             answer["producer_id"] = answer["producer_id"] == self.id
         return answer
 

@@ -1,4 +1,4 @@
-"""Fields out of their range: a right request, with one thing wrong at a time."""
+"""Fields out of range: each request is valid except for one field."""
 import copy
 import itertools
 import uuid
@@ -12,20 +12,20 @@ from side import GROUP, TRANSACTION, codes
 
 INTEGERS = {"int8": 99, "int16": 2**15 - 1, "int32": 2**31 - 1, "int64": 2**63 - 1}
 STRINGS = ("", "a b", "x" * 300)
-# What would only take its time, is each broker's own, or has a case with a word about it.
+# These fields would only cause waiting, differ between brokers, or have a case of their own.
 SKIPPED = {"acks", "timeout_ms", "max_wait_ms", "min_bytes", "rebalance_timeout_ms", "replica_id",
            "replica_epoch", "session_epoch", "high_watermark", "transaction_timeout_ms"}
-OF_COORDINATORS = {"group_id", "transactional_id"}  # another name, another node to ask
+OF_COORDINATORS = {"group_id", "transactional_id"}  # a changed id has another coordinator
 
 
 def wrong_values(field, value, version):
-    """What may not stand there, or only seldom."""
+    """Yields (label, value) for invalid or unusual values of the field."""
     if field.is_array:
         yield "none", []
-        if value and field.name != "protocols":  # to that Apache Kafka never answers
+        if value and field.name != "protocols":  # Apache Kafka never answers a duplicate
             yield "twice", value + value[:1]
         if field.name == "topic_partitions":
-            return  # null are all that there are
+            return  # null would mean all partitions
         if field.nullable and field.nullable[0] <= version <= field.nullable[1]:
             yield "null", None
     elif field.type in INTEGERS:
@@ -42,7 +42,7 @@ def wrong_values(field, value, version):
 
 
 def wrongs(struct, values, version, path=""):
-    """(where, what, the same request but for that)"""
+    """Yields (field path, label, the request with only that field changed)."""
     for field in struct.fields:
         if not has(field, version) or field.name in SKIPPED:
             continue
@@ -59,7 +59,7 @@ def wrongs(struct, values, version, path=""):
 
 
 def one_wrong_field(name, key_type=None, **more):
-    """A case from a function of a side and a version that makes a right request: (key, values)."""
+    """Makes a case from make(side, version), which returns a valid request as (key, values)."""
     def mark(make):
         def case(side, version):
             root = APIS[name].messages["request"].root
@@ -80,7 +80,7 @@ def one_wrong_field(name, key_type=None, **more):
 
 
 def one_wrong_field_each(name):
-    """The same, where an answer depends on what was asked before: a group for every request."""
+    """Like one_wrong_field, but with a new group for each request, because requests change it."""
     def mark(make):
         def case(side, version):
             root = APIS[name].messages["request"].root
@@ -99,7 +99,7 @@ def one_wrong_field_each(name):
 
 
 def renewed(changed, values, where):
-    """The name of a new thing in what was not changed, where each request makes one."""
+    """Gives the changed request unused topic names, unless the name is the changed field."""
     out = copy.deepcopy(changed)
     for topic, new in zip(out.get("topics") or (), values["topics"]):
         if where != "topics.name":
@@ -199,7 +199,7 @@ def wrong_heartbeat(side, version):
 def wrong_join_group(side, version):
     member = Member(side, side.name("g"))
     if version >= 4:
-        member.join(version)  # tells it its id
+        member.join(version)  # gets the member id
     return member.group, {"group_id": member.group, "member_id": member.id,
                           "session_timeout_ms": 30000, "protocol_type": "consumer",
                           "protocols": [{"name": "range", "metadata": b"\0\0"}],
@@ -237,7 +237,7 @@ def wrong_next_heartbeat(side, version):
 @one_wrong_field("TxnOffsetCommit", GROUP)
 def wrong_txn_offset_commit(side, version):
     producer, group, topic = Producer(side), side.name("g"), side.topic()
-    while producer.id == 0:  # that is one of the wrong ones
+    while producer.id == 0:  # 0 is one of the wrong values
         producer = Producer(side)
     producer.call("AddOffsetsToTxn", 3, group_id=group, **producer.me())
     return group, {**producer.me(), "group_id": group, "topics": [{"name": topic, "partitions": [

@@ -1,10 +1,10 @@
-"""What of two answers has to be equal."""
+"""Which parts of two answers must be equal."""
 
 import re
 
-# Members' ids end in one: client-6ad8…
+# Member ids end in a random UUID: client-6ad8…
 RANDOM = re.compile(r"-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
-# Words, times, sizes, addresses and random ids are each broker's own.
+# Messages, times, sizes, addresses and random ids differ between brokers.
 OWN = {"error_message", "batch_index_error_message",
        "throttle_time_ms", "topic_id", "documentation", "cluster_id", "host",
        "port", "leader_epoch", "log_dir", "total_bytes", "usable_bytes", "controller_id",
@@ -32,5 +32,5 @@ def differences(ours, theirs, path="answer"):
 
 
 def by(key, items):
-    """A list whose order says nothing."""
+    """Sorts a list whose order has no meaning."""
     return sorted(items, key=lambda item: item[key]) if items is not None else None

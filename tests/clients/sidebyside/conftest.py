@@ -1,4 +1,4 @@
-"""Three nodes of ours for the whole session; what Kafka answers is recorded, or asked anew."""
+"""Three Millrace nodes for the session. Kafka's answers come from recordings or a live cluster."""
 import pytest
 
 import recorded
@@ -24,7 +24,7 @@ def ours(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def kafka(request, tmp_path_factory):
-    """A function: what Apache Kafka answers in a case, in a version of its API."""
+    """Yields a function that returns Apache Kafka's answers for a case and a version."""
     record = request.config.getoption("--record")
     if not record and not request.config.getoption("--kafka"):
         yield of_record

@@ -1,8 +1,8 @@
-"""What Apache Kafka answered, as text: a line for each step of a case, by versions.
+"""Apache Kafka's recorded answers: one line for each step of a case and range of versions.
 
     0-2,5 3 {"error_code":0,…}      versions, step, answer
 
-`run --record` writes it; small differences between two files are differences of two Kafkas.
+`run --record` writes the files. A diff after recording shows how two Kafka releases differ.
 """
 import json
 import pathlib
@@ -11,7 +11,7 @@ FOLDER = pathlib.Path(__file__).resolve().parent / "recorded"
 
 
 def plain(answer):
-    """An answer as it comes back from the text: tuples are lists, bytes and ids are text."""
+    """Converts an answer to its recorded form: tuples become lists, bytes and ids become text."""
     return json.loads(json.dumps(answer, default=lambda value: (
         value.hex() if isinstance(value, bytes) else str(value))))
 
@@ -33,7 +33,7 @@ def covers(text, number):
 
 
 def load(name, version):
-    """All steps of this version; None: it was not recorded."""
+    """Returns the answers of all steps in this version, or None if it was not recorded."""
     path = FOLDER / f"{name}.txt"
     lines = path.read_text().splitlines() if path.exists() else []
     found = [json.loads(answer) for versions, _, answer in (line.split(" ", 2) for line in lines)

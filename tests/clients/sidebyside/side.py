@@ -12,15 +12,15 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 SETTINGS = {"default.replication.factor": "3", "num.partitions": "1", "min.insync.replicas": "1",
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
             "num.network.threads": "3",
-            "broker.session.timeout.ms": "30000"}  # a busy machine fences nobody
+            "broker.session.timeout.ms": "30000"}  # no broker is fenced on a busy machine
 SAFE_DOWNGRADE = 2
-GROUP, TRANSACTION = 0, 1  # what has a coordinator
+GROUP, TRANSACTION = 0, 1  # key types of FindCoordinator
 COORDINATOR_MOVES, COORDINATOR_S_MAX = {14, 15, 16}, 20
-SETTLE_S, SETTLE_S_MAX = 0.2, 10  # Apache Kafka answers before every broker knows
+SETTLE_S, SETTLE_S_MAX = 0.2, 10  # Apache Kafka answers before all brokers know of a change
 
 
 def codes(answer):
-    """All error codes in it, sorted: where two brokers list the same in another order."""
+    """Returns all error codes in an answer, sorted, because brokers list them in any order."""
     if isinstance(answer, dict):
         here = [value for key, value in answer.items() if key.endswith("error_code")]
         return sorted(here + [code for value in answer.values() for code in codes(value)])
@@ -29,7 +29,7 @@ def codes(answer):
 
 
 def succeeded(answer):
-    """Whether any part of it did: then there is something that every broker must hear of."""
+    """Returns whether any part succeeded. If so, there is a change that must reach all brokers."""
     if isinstance(answer, dict):
         return answer.get("error_code") == 0 or any(map(succeeded, answer.values()))
     return isinstance(answer, list) and any(map(succeeded, answer))
@@ -45,7 +45,7 @@ class Side:
         self.begin("before", 0)
 
     def begin(self, case, version):
-        """Names are made from these, so that they are the same on both sides."""
+        """Starts a case. Names derive from case and version, so they are equal on both sides."""
         self.prefix = f"{case}-{version}"
         self.numbers = itertools.count(1)
 
@@ -59,7 +59,7 @@ class Side:
             self._switch_off("share.version", "streams.version")
 
     def _switch_off(self, *features):
-        """What Millrace does not have."""
+        """Disables features that Millrace does not have."""
         answer = self.change(1, "UpdateFeatures", 2, timeout_ms=10000, feature_updates=[
             {"feature": name, "max_version_level": 0, "upgrade_type": SAFE_DOWNGRADE}
             for name in features])
@@ -77,7 +77,7 @@ class Side:
         return done.stdout.strip()
 
     def call(self, node, name, version, **values):
-        """The answer as a dict; "closed" where the broker hangs up."""
+        """Returns the answer as a dict, or "closed" (disconnect) or "silence" (timeout)."""
         if node not in self.connections:
             self.connections[node] = Connection(self.addresses[node - 1])
         try:
@@ -87,7 +87,7 @@ class Side:
             return "closed" if isinstance(err, Closed) else "silence"
 
     def at_coordinator(self, key, name, version, key_type=GROUP, **values):
-        """A call to who coordinates a group or a transactional id, once he does."""
+        """Calls the coordinator of a group or transactional id. Retries until it is ready."""
         deadline = time.monotonic() + COORDINATOR_S_MAX
         while True:
             answer = self.call(self.coordinator(key, key_type), name, version, **values)
@@ -97,7 +97,7 @@ class Side:
             time.sleep(0.05)
 
     def coordinator(self, key, key_type=GROUP):
-        """The node that coordinates it; once there was an answer from there, it stays."""
+        """Returns the coordinator's node id. It does not change once that node has answered."""
         deadline = time.monotonic() + COORDINATOR_S_MAX
         while True:
             found = self.call(1, "FindCoordinator", 4, key_type=key_type,
@@ -108,15 +108,15 @@ class Side:
             time.sleep(0.05)
 
     def change(self, node, name, version, **values):
-        """A call, and a pause until every broker knows what it changed."""
+        """Sends a request, and waits until every broker knows the change."""
         answer = self.call(node, name, version, **values)
         if succeeded(answer) and not values.get("validate_only"):
             self.settle()
         return answer
 
     def settle(self):
-        """Until every node has the metadata log as far as it is now, and a moment to apply it.
-        Ours answers when it is so."""
+        """Waits until every Kafka node has the current metadata log, and has had time to apply it.
+        Millrace needs no wait, because it answers only after that."""
         if not self.is_kafka:
             return
         deadline = time.monotonic() + SETTLE_S_MAX

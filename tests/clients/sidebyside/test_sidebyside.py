@@ -1,4 +1,4 @@
-"""The same requests to both; every answer has to be the same but for intended differences."""
+"""Sends the same requests to both sides. The answers must be equal, except where intended."""
 import inspect
 import itertools
 
@@ -23,14 +23,14 @@ CASES = [case for module in MODULES
          for _, case in inspect.getmembers(module, inspect.isfunction)
          if hasattr(case, "api") and case.__module__ == module.__name__]
 ENDED = "no answer"
-# In a case of another one; and telemetry, which a Kafka without a plugin does not have: see
-# tests/cluster/test_telemetry.py.
+# The ACL and quota APIs are covered by cases of other APIs. Kafka has no telemetry without a
+# plugin, so tests/cluster/test_telemetry.py covers that.
 WITH_OTHERS = {"CreateAcls", "DeleteAcls", "DescribeClientQuotas", "GetTelemetrySubscriptions",
                "PushTelemetry"}
 
 
 def versions(case, every):
-    """All of them, or the oldest, the newest, and those on both sides of the other encoding."""
+    """Returns all versions, or only the oldest, newest, last classic and first flexible one."""
     api = APIS[case.api]
     first, last = api.versions
     last -= api.unstable
@@ -49,13 +49,13 @@ def pytest_generate_tests(metafunc):
 
 
 def answers(side, case, version):
-    """In the form in which answers are recorded."""
+    """Runs a case, and returns its answers in the recorded form."""
     side.begin(case.__name__, version)
     return [plain(normal(answer)) for answer in case(side, version)]
 
 
 def unlike(name, ours, theirs):
-    """The differences that nobody intended."""
+    """Returns the unintended differences."""
     lines = [f"{name} step {step}: {line}"
              for step, pair in enumerate(itertools.zip_longest(ours, theirs, fillvalue=ENDED))
              for line in differences(*pair)]

@@ -81,7 +81,7 @@ func send(producer *kgo.Client, topic string, values ...string) {
 	}
 }
 
-// take polls until there are that many, and no more come with them.
+// take polls until it has count records, and fails if it gets more.
 func take(consumer *kgo.Client, count int) []*kgo.Record {
 	var out []*kgo.Record
 	for len(out) < count {
@@ -148,7 +148,7 @@ func idempotent() {
 	}
 }
 
-// member of a group that knows its partitions.
+// member is a group member that tracks its assigned partitions.
 type member struct {
 	*kgo.Client
 	lock  sync.Mutex
@@ -216,7 +216,7 @@ func groupOfTwo(options ...kgo.Opt) {
 	}
 }
 
-// The broker resolves the expression, the client has it from there.
+// The broker resolves the regular expression, and the client gets the topics from it.
 func expression() {
 	prefix, group := Unique("expr"), Unique("group")
 	Do(Got(admin.CreateTopics(Context(), 2, 3, nil, prefix+"-one", prefix+"-three")).Error())

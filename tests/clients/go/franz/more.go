@@ -53,7 +53,7 @@ func transactionWithOffsets() {
 		Settle()
 		Check(committed() == 4, "committed %d", committed())
 		if commit {
-			send(producer, in, "4", "5", "6", "7") // which the aborted one reads in vain
+			send(producer, in, "4", "5", "6", "7") // input for the transaction that aborts
 		}
 	}
 }

@@ -49,7 +49,7 @@ func newTopic(partitions int) string {
 	return topic
 }
 
-// The partition is the number that the key is.
+// writer uses the key of a record as its partition number.
 func writer(topic string) *kafka.Writer {
 	byKey := func(msg kafka.Message, _ ...int) int {
 		part := 0
@@ -88,7 +88,7 @@ func roundTrip(codec kafka.Compression, acks kafka.RequiredAcks) {
 		messages = append(messages, msg)
 	}
 	Do(w.WriteMessages(Context(), messages...))
-	for i := range sent { // kafka-go reads an empty one as nil
+	for i := range sent { // kafka-go reads an empty key or value as nil
 		if len(sent[i].Key) == 0 {
 			sent[i].Key = nil
 		}
@@ -121,7 +121,7 @@ func produce(topic string, partitions, each int) {
 	Do(w.WriteMessages(Context(), messages...))
 }
 
-// member of a group: its generations come one after the other.
+// member is a group member. It receives its generations in order.
 type member struct {
 	group       *kafka.ConsumerGroup
 	generations chan *kafka.Generation
@@ -137,7 +137,7 @@ func newMember(group, topic string) *member {
 		for {
 			generation, err := m.group.Next(context.Background())
 			if err != nil {
-				return // it was closed, or the test waits in vain
+				return // the group was closed, or the test will time out
 			}
 			generation.Start(func(ctx context.Context) { <-ctx.Done() })
 			m.generations <- generation

@@ -30,7 +30,7 @@ func offsetsByTime() {
 	Check(found.FirstOffset == 0 && found.LastOffset == 5, "%+v", found)
 }
 
-// kafka-go has no transactional producer, but the requests for offsets in transactions.
+// kafka-go has no transactional producer, but it has the requests for transactional offsets.
 func transactionWithOffsets() {
 	topic, group, id := newTopic(1), Unique("group"), Unique("txn")
 	for _, commit := range []bool{true, false} {
@@ -105,7 +105,7 @@ func adminTopics() {
 	Expect(kafka.InvalidConfiguration, create(Unique("wrong"), 3, "soon"))
 	Do(partitions(5))
 	Expect(kafka.InvalidPartitionNumber, partitions(4))
-	Until("five partitions", func() bool { return len(describe(topic).Partitions) == 5 }) // it caches
+	Until("five partitions", func() bool { return len(describe(topic).Partitions) == 5 }) // cached
 	Do(deleteTopic(topic))
 	Until("the end of the topic", func() bool {
 		for _, one := range Got(client.Metadata(Context(), &kafka.MetadataRequest{})).Topics {

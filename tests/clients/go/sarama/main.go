@@ -169,7 +169,7 @@ func idempotentProducer() {
 	}
 }
 
-// member of a group that knows its partitions and what it got.
+// member is a group member that tracks its partition count and the messages that it received.
 type member struct {
 	group sarama.ConsumerGroup
 	stop  context.CancelFunc

@@ -1,4 +1,4 @@
-// Package scenario is what the Go clients share: records, waits with a bound, and a runner that
+// Package scenario is what the Go clients share: records, waits with a timeout, and a runner that
 // prints one line for each scenario, "PASS name" or "FAIL name: why".
 package scenario
 
@@ -31,20 +31,20 @@ type Header struct {
 	Value []byte
 }
 
-// Record as sent and as it has to come back. Nil and empty are two things.
+// Record is what is sent and must be read back. Nil and empty are different values.
 type Record struct {
 	Key, Value []byte
 	Headers    []Header
 	Time       time.Time
 }
 
-// Scenario under its name.
+// Scenario is a named test.
 type Scenario struct {
 	Name string
 	Run  func()
 }
 
-// Main runs all scenarios whose name begins as the second argument tells.
+// Main runs all scenarios, or those whose name starts with the second argument.
 func Main(all []Scenario) {
 	for _, one := range all {
 		if len(os.Args) < 3 || strings.HasPrefix(one.Name, os.Args[2]) {
@@ -79,21 +79,21 @@ func where() string {
 	return strings.Join(lines[1:min(5, len(lines))], " ")
 }
 
-// Check ends the scenario when it does not hold.
+// Check fails the scenario if the condition is false.
 func Check(holds bool, format string, args ...any) {
 	if !holds {
 		panic(fmt.Sprintf(format, args...))
 	}
 }
 
-// Do ends the scenario with an error.
+// Do fails the scenario if err is not nil.
 func Do(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// Got is a value without its error, which ends the scenario.
+// Got returns the value, or fails the scenario if err is not nil.
 func Got[T any](value T, err error) T {
 	Do(err)
 	return value
@@ -104,7 +104,7 @@ func Expect(wanted, got error) {
 	Check(errors.Is(got, wanted), "expected %v, got %v", wanted, got)
 }
 
-// Until waits until it holds.
+// Until waits for the condition, and fails the scenario after the time limit.
 func Until(what string, holds func() bool) {
 	end := time.Now().Add(limit)
 	for !holds() {
@@ -113,33 +113,34 @@ func Until(what string, holds func() bool) {
 	}
 }
 
-// Settle after a change: here every broker knows it once it is answered, in Apache Kafka (against
-// which the scenarios are checked) a little later.
+// Settle waits after a change if the target is Apache Kafka, whose brokers learn of it shortly
+// after the response. In Millrace, every broker knows it by then.
 func Settle() {
 	if os.Getenv("MILLRACE_TEST_TARGET") == "kafka" {
 		time.Sleep(500 * time.Millisecond)
 	}
 }
 
-// At is a recent time, so many seconds after the others: old records might be deleted.
+// At returns a fixed recent time plus seconds. Retention might delete older records.
 func At(seconds int) time.Time {
 	return start.Add(time.Duration(seconds) * time.Second)
 }
 
-// Context that ends when no scenario should still wait.
+// Context returns a context that expires after the time limit.
 func Context() context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	time.AfterFunc(2*limit, cancel)
 	return ctx
 }
 
-// Unique is a name that nobody has yet.
+// Unique returns an unused name.
 func Unique(name string) string {
 	numbers++
 	return fmt.Sprintf("%s-go-%s-%d", name, run, numbers)
 }
 
-// Samples have keys and values also empty and nil, headers also twice and nil, and one of 1 MB.
+// Samples returns records with empty and nil keys and values, repeated and nil headers, and one
+// value of 1 MB.
 func Samples() []Record {
 	base := time.UnixMilli(time.Now().UnixMilli() - 1000)
 	var out []Record

@@ -74,7 +74,7 @@ final class ConsumerProtocol {
         }
     }
 
-    /** Who has what, as the members' listeners see it. */
+    /** The owner of each partition, as the members' rebalance listeners see it. */
     private static final class Owners {
         private final Map<TopicPartition, String> owners = new HashMap<>();
         String wrong;
@@ -175,7 +175,7 @@ final class ConsumerProtocol {
         return admin.describeConsumerGroups(List.of(group)).all().get().get(group).type();
     }
 
-    /** Members change one after the other; every record is read, and from the commits on. */
+    /** The group changes protocol and back. Each record is read once, from the commits on. */
     private static void moves() throws Exception {
         String topic = newTopic(6);
         String group = unique("group");
@@ -222,7 +222,7 @@ final class ConsumerProtocol {
             other.subscribe(List.of(topic));
             awaitCounts("two each", 2, one, other);
             Set<TopicPartition> had = one.assignment();
-            one.close(); /* it says that it will be back */
+            one.close(); /* a static member leaves only temporarily */
             Consumer<byte[], byte[]> again = member(group, "group.instance.id", "one");
             again.subscribe(List.of(topic));
             awaitCounts("two each again", 2, again, other);

@@ -11,13 +11,13 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TimeoutException;
 
 /**
- * Exactly once, as Kafka's documentation has it: members of a group copy what they are given into
- * another topic, in transactions that hold the group's offsets, too. Some are aborted, some
- * producers are replaced in the middle of one, and try to commit it afterwards.
+ * Exactly-once copying, as in Kafka's documentation. Group members copy records to another topic,
+ * in transactions that also commit the group's offsets. Some transactions are aborted. Some
+ * producers are replaced during a transaction, and then try to commit it.
  *
- * Arguments: brokers, source, target, group, seed, key=value settings of the consumers. Goes on
- * until its input ends. A line of its output is `committed`, `aborted`, `fenced`, or `failed` or
- * `wrong` and why.
+ * Arguments: brokers, source, target, group, seed, key=value settings of the consumers. The program
+ * runs until its input ends. Each output line is `committed`, `aborted`, `fenced`, or `failed` or
+ * `wrong` with a reason.
  */
 final class Copier extends Thread {
     private static final int MEMBERS = 2;
@@ -56,7 +56,7 @@ final class Copier extends Thread {
         stopping = true;
         for (Copier member : members)
             member.join();
-        System.exit(0); /* whatever a producer still waits for */
+        System.exit(0); /* even if a producer is still waiting */
     }
 
     private static synchronized void tell(String what) {
@@ -107,7 +107,7 @@ final class Copier extends Thread {
         disturbed = false;
         while (System.nanoTime() < end)
             consumer.poll(Duration.ofMillis(50)).forEach(records::add);
-        if (disturbed) /* whoever has the partitions now begins where we began */
+        if (disturbed) /* after a rebalance, the new owners start at the committed offsets */
             rewind();
         if (disturbed || records.isEmpty())
             return;
@@ -132,7 +132,7 @@ final class Copier extends Thread {
         }
     }
 
-    /** One that timed out may only be asked for again. */
+    /** After a commit times out, the only call allowed is another commit. */
     private static void commit(Producer<byte[], byte[]> producer) {
         while (true) {
             try {
@@ -145,7 +145,7 @@ final class Copier extends Thread {
         }
     }
 
-    /** What the former producer had not committed may not come any more. */
+    /** Starts a new producer. The commit of the former one must then fail. */
     private void replace() {
         try (Producer<byte[], byte[]> former = producer) {
             former.flush();
@@ -163,14 +163,14 @@ final class Copier extends Thread {
         try {
             if (producer != null)
                 producer.abortTransaction();
-        } catch (KafkaException | IllegalStateException err) { /* another one finds out */
+        } catch (KafkaException | IllegalStateException err) { /* a new producer will end it */
             producer.close(Duration.ZERO);
             producer = null;
         }
         rewind();
     }
 
-    /** Back to what is committed, for everything that is ours. */
+    /** Seeks to the committed offset in every assigned partition. */
     private void rewind() {
         while (!stopping) {
             try {
@@ -181,7 +181,7 @@ final class Copier extends Thread {
                     consumer.seek(part, committed.get(part) == null ? 0
                                                                     : committed.get(part).offset());
                 return;
-            } catch (KafkaException | IllegalStateException err) { /* or no longer ours */
+            } catch (KafkaException | IllegalStateException err) { /* or a partition was lost */
                 tell("failed " + err);
             }
         }

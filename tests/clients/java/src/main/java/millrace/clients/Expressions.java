@@ -9,7 +9,7 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.common.errors.InvalidRegularExpression;
 
-/** What clients of version 3 have not: subscriptions whose expression the broker resolves. */
+/** Subscriptions by a regular expression that the broker resolves. Version 3 clients lack them. */
 final class Expressions implements Scenarios.Scenario {
     @Override
     public void run() throws Exception {

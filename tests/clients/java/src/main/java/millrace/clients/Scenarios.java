@@ -15,10 +15,10 @@ import org.apache.kafka.common.errors.*;
 import org.apache.kafka.common.header.internals.RecordHeader;
 
 /**
- * The scenarios of Apache Kafka's own client. Run with the bootstrap list: every scenario (whose
- * name begins as told) prints one line, "PASS name" or "FAIL name: why". Run with "member",
- * bootstrap, group and topic: one group member that prints the count of its partitions until it is
- * killed.
+ * The scenarios of Apache Kafka's own client. The arguments are the bootstrap list and an optional
+ * name prefix. Each matching scenario prints one line, "PASS name" or "FAIL name: why". With the
+ * arguments "member", bootstrap, group and topic, it runs one group member that prints the number
+ * of its partitions until it is killed.
  */
 public final class Scenarios {
     interface Scenario {
@@ -73,7 +73,7 @@ public final class Scenarios {
             all.put("consumer_protocol_subscribes_by_expression",
                 (Scenario) type.getDeclaredConstructor().newInstance());
         } catch (ClassNotFoundException err) {
-            /* built against a client that knows none (java3/) */
+            /* The client of java3/ has no such subscriptions. */
         }
     }
 
@@ -326,7 +326,7 @@ public final class Scenarios {
             for (int i = 0; i < 3; i++) {
                 long offset = producer.send(new ProducerRecord<>(topic, bytes("x"))).get().offset();
                 check(offset == i, "offset " + offset);
-                Thread.sleep(700); // longer than the setting: the connection has to be a new one
+                Thread.sleep(700); // longer than the idle limit, so the client must reconnect
             }
         }
     }

@@ -7,9 +7,9 @@ import java.io.InputStreamReader;
 import org.apache.kafka.clients.producer.*;
 
 /**
- * A producer for another program: arguments are the brokers and key=value settings. A line of its
- * input is a record, `number partition key value`, of its output what became of one, `number
- * partition offset` or `number error`. Ends with its input, once all have their answer.
+ * A producer that another program drives. The arguments are the brokers and key=value settings.
+ * Each input line is a record, `number partition key value`. Each output line is a result, `number
+ * partition offset` or `number error`. It exits when the input has ended and all results are out.
  */
 final class Sender {
     private Sender() { }

@@ -81,7 +81,7 @@ final class Support {
         config.putIfAbsent("auto.offset.reset", "earliest");
         config.putIfAbsent("enable.auto.commit", false);
         if (!"consumer".equals(config.get("group.protocol")))
-            config.putIfAbsent("heartbeat.interval.ms", 300); /* else the broker says it */
+            config.putIfAbsent("heartbeat.interval.ms", 300); /* else the broker sets it */
         return new KafkaConsumer<>(config, new ByteArrayDeserializer(),
             new ByteArrayDeserializer());
     }

@@ -20,10 +20,10 @@ import org.springframework.kafka.listener.DefaultErrorHandler;
 import org.springframework.kafka.transaction.KafkaTransactionManager;
 import org.springframework.util.backoff.FixedBackOff;
 
-/** Sending with and without transactions; containers that acknowledge by hand, or by them. */
+/** Templates with and without transactions; containers with manual or transactional commits. */
 @Configuration
 class Factories {
-    /** One partition each, so that their records have an order. */
+    /** Each topic has one partition, so that its records are ordered. */
     @Bean
     KafkaAdmin.NewTopics topics(@Value("${name}") String name) {
         return new KafkaAdmin.NewTopics(Stream.of("-in", "-out", "-manual", "-manual-dlt", "-work")
@@ -54,7 +54,7 @@ class Factories {
         return out;
     }
 
-    /** What fails twice goes to the dead letters. */
+    /** A record that fails twice goes to the dead-letter topic. */
     @Bean
     ConcurrentKafkaListenerContainerFactory<String, String> manual(
             ConsumerFactory<String, String> consumers, KafkaTemplate<String, String> template) {

@@ -20,10 +20,10 @@ import org.springframework.kafka.core.KafkaTemplate;
 import org.springframework.kafka.support.Acknowledgment;
 
 /**
- * What careful applications use of Spring Kafka: see Factories for how it is set up. The topics are
- * named by the application's `name`; a value's first letters say what is to go wrong with it.
- * Commands on standard input: "send TOPIC VALUE …", "together TOPIC VALUE …" in a transaction, and
- * "restart" for all listeners.
+ * Uses Spring Kafka's features for reliable processing; Factories sets them up. Topic names start
+ * with the application's `name`. The prefix of a value chooses how its processing fails. Commands
+ * on standard input: "send TOPIC VALUE …", "together TOPIC VALUE …" in a transaction, and "restart"
+ * for all listeners.
  */
 @SpringBootApplication
 public class Orders implements CommandLineRunner {
@@ -54,7 +54,7 @@ public class Orders implements CommandLineRunner {
             throw new IllegalStateException(value);
     }
 
-    /** "later…" is given back the first time; "hold…" is never acknowledged. */
+    /** "later…" gets a nack the first time; "hold…" is never acknowledged. */
     @KafkaListener(topics = "${name}-manual", groupId = "${name}-manual",
                    containerFactory = "manual")
     public void acknowledge(ConsumerRecord<String, String> rec, Acknowledgment ack) {
@@ -66,7 +66,7 @@ public class Orders implements CommandLineRunner {
             ack.acknowledge();
     }
 
-    /** From one topic to another, exactly once: what it sent before it failed is undone. */
+    /** Copies to another topic exactly once. A record sent before a failure is aborted. */
     @KafkaListener(topics = "${name}-in", groupId = "${name}-in",
                    containerFactory = "transactional")
     public void copy(ConsumerRecord<String, String> rec) {

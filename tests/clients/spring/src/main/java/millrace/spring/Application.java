@@ -14,8 +14,8 @@ import org.springframework.kafka.event.ConsumerStoppedEvent;
 import org.springframework.kafka.support.SendResult;
 
 /**
- * A publisher and a subscriber as any Spring application has them. Commands on standard input,
- * "send KEY VALUE" and "sendbig BYTES"; what happens goes to standard output, one line an event.
+ * A typical Spring producer and listener. It reads the commands "send KEY VALUE" and "sendbig
+ * BYTES" from standard input, and prints one line for each event.
  */
 @SpringBootApplication
 public class Application implements CommandLineRunner {
