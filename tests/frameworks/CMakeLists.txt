@@ -1,4 +1,4 @@
-# Kafka's frameworks against clusters that lose nodes: one ctest a file.
+# Kafka's frameworks against clusters that lose nodes: one ctest per file.
 set(PROGRAMS "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 foreach(name streams connect migration)
   add_test(NAME frameworks_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_${name}.py)

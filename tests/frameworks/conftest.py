@@ -1,2 +1,2 @@
-"""The fixtures of all that starts clusters of its own."""
+"""Loads the fixtures for tests that start their own clusters."""
 pytest_plugins = ["cluster_fixtures"]

@@ -39,7 +39,7 @@ class Worker(Program):
                          classes="connect")
 
     def ask(self, method, path, body=None, timeout_s=30):
-        """What the REST port answers, or None while it says that it cannot yet."""
+        """Returns the REST response, or None while the worker is not ready."""
         self.check()
         request = urllib.request.Request(
             f"http://127.0.0.1:{self.port}{path}", method=method,
@@ -57,7 +57,7 @@ class Worker(Program):
         until(lambda: self.ask("GET", "/connectors") is not None, 120, "Connect's REST port")
 
     def create(self, name, kind, **config):
-        """A connector, once its only task runs."""
+        """Creates a connector, and waits until its only task runs."""
         made = {"connector.class": kind, "tasks.max": "1", **config}
         until(lambda: self.ask("PUT", f"/connectors/{name}/config", made), 30, f"{name} taken")
         until(lambda: self.runs(name), 30, f"{name} running")

@@ -1,4 +1,4 @@
-"""Programs of Kafka's frameworks, each in a small JVM of its own, and what they say."""
+"""Runs programs of Kafka's frameworks, each in its own small JVM, and reads their output."""
 import fcntl
 import pathlib
 import shutil
@@ -18,8 +18,8 @@ FLAGS = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:aut
 
 
 def prepare(name):
-    """The class path of `streams`, with java/ compiled, or of `connect`; made once, however many
-    tests begin at a time."""
+    """Returns the class path of `streams` (with java/ compiled) or of `connect`. A lock ensures
+    that it is built only once when tests start at the same time."""
     with open(build_dir() / f"{name}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         path = class_path(HERE / f"{name}-pom.xml", name)
@@ -38,7 +38,7 @@ def compiled(path):
 
 
 class Program:
-    """One that runs until it is ended; its words go to a file."""
+    """A program that runs until it is stopped. Its output goes to a file."""
 
     def __init__(self, folder, name, main, *args, classes="streams"):
         self.path = pathlib.Path(folder) / f"{name}.log"
@@ -67,7 +67,7 @@ class Program:
         return text in self.words()
 
 
-if __name__ == "__main__":  # whether they can be had: run says SKIPPED if not
+if __name__ == "__main__":  # fetches the frameworks; `run` skips if this fails
     try:
         prepare("streams")
         prepare("connect")

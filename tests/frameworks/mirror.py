@@ -9,7 +9,7 @@ INTERVALS = ("refresh.topics", "refresh.groups", "sync.topic.configs", "sync.gro
 
 class MirrorMaker(Program):
     def __init__(self, folder, **clusters):
-        """`clusters`: by the names that they have for each other."""
+        """The keys of `clusters` are MirrorMaker's cluster aliases."""
         one, other = clusters
         config = {
             "clusters": f"{one},{other}",
@@ -19,7 +19,7 @@ class MirrorMaker(Program):
             **{f"{topic}.replication.factor": -1 for topic in INTERNAL},
             **{f"{what}.interval.seconds": 1 for what in INTERVALS},
             "sync.group.offsets.enabled": "true",
-            "offset.lag.max": 0,  # a committed offset is translated to the record
+            "offset.lag.max": 0,  # committed offsets are translated exactly
         }
         for name, cluster in clusters.items():
             config[f"{name}.bootstrap.servers"] = cluster.bootstrap()

@@ -1,4 +1,4 @@
-"""Kafka Connect in distributed mode: all that it knows is in topics here."""
+"""Kafka Connect in distributed mode, which keeps all its state in Millrace's topics."""
 import pytest
 
 import txn
@@ -30,7 +30,7 @@ def test_lines_go_from_file_to_file_while_a_broker_and_the_worker_are_killed(mak
         written.extend(lines)
 
     def taken():
-        """What came, in order: a sink that is begun again may see some again."""
+        """Returns the sink's lines in order, without the duplicates that a restart may cause."""
         return list(dict.fromkeys(sink.read_text().splitlines()))
 
     def await_sink():
@@ -69,7 +69,7 @@ def test_offsets_of_stopped_connectors_are_told_and_taken_back(make_cluster, tmp
             return sink.exists() and len(sink.read_text().splitlines()) == count
 
         def begin_again(name):
-            """As Kafka's documentation has it: stop, delete the offsets, resume."""
+            """Resets a connector as Kafka's documentation says: stop, delete offsets, resume."""
             until(lambda: worker.ask("PUT", f"/connectors/{name}/stop"), 30, f"{name} stopped")
             until(lambda: worker.status(name)["tasks"] == [], 30, f"{name} without tasks")
             told = worker.ask("GET", f"/connectors/{name}/offsets")["offsets"]

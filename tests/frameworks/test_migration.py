@@ -1,4 +1,4 @@
-"""An Apache Kafka beside this: MirrorMaker 2 copies both ways, and topics' settings are taken."""
+"""Migration from Apache Kafka: MirrorMaker 2 copies both ways, and topic settings are accepted."""
 import itertools
 import time
 
@@ -30,7 +30,7 @@ def kafka(tmp_path_factory):
 
 
 class Side:
-    """One of two clusters with a topic `orders`, and what the other's MirrorMaker makes of it."""
+    """One of the two clusters. It has a topic `orders`, and a mirror of the other cluster's."""
 
     def __init__(self, name, cluster):
         self.name, self.cluster = name, cluster
@@ -66,7 +66,7 @@ class Side:
                          "auto.offset.reset": "earliest", "enable.auto.commit": False})
 
     def take(self, topic, count):
-        """What the group `shop` gets next, by partition; it commits that."""
+        """Consumes and commits the next records of the group `shop`. Returns them by partition."""
         consumer, found = self.group(), []
         consumer.subscribe([topic])
 
@@ -96,7 +96,7 @@ def count(parts):
 
 
 def await_copy(here, there):
-    """Until all that is in `orders` here is there, too, once and as it is."""
+    """Waits until `there` has an exact copy of the topic `orders` of `here`."""
     wanted, copy = here.records("orders"), f"{here.name}.orders"
     until(lambda: there.partitions(copy) == len(wanted), 60, f"{copy} with all partitions")
     until(lambda: count(there.records(copy)) >= count(wanted), 60, f"all of {copy}")
@@ -104,10 +104,10 @@ def await_copy(here, there):
 
 
 def await_offsets(here, there):
-    """Until the group is at the end of the copy, as it is at the end of `orders` here.
+    """Waits until the group's offsets in `there` are at the end of the copy, as they are in `here`.
 
-    MirrorMaker notes which offsets belong together, but only ten notes may be on their way. The
-    others wait for the next record, and a task that restarts forgets them. So records follow."""
+    MirrorMaker writes offset syncs, but only ten may be in flight. The others wait for the next
+    record, and a task that restarts loses them. So this function keeps sending records."""
     copy, sent_s = f"{here.name}.orders", time.monotonic()
 
     def at_the_end():
@@ -152,7 +152,7 @@ def test_mirrormaker_copies_both_ways_once_while_a_broker_is_killed(make_cluster
 
 
 def test_each_setting_that_a_topic_has_in_apache_kafka_is_taken(make_cluster, kafka):
-    """What a migration copies first. Those that name brokers mean nothing elsewhere."""
+    """A migration copies these first. Settings that name brokers do not apply to other clusters."""
     millrace = make_cluster(1)
     millrace.create_topic("settings", 1, 1)
     there, here = (AdminClient({"bootstrap.servers": c.bootstrap()}) for c in (kafka, millrace))

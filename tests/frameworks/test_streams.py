@@ -1,4 +1,4 @@
-"""Kafka Streams counts words exactly once, whoever dies meanwhile."""
+"""Kafka Streams counts words exactly once while brokers or the application are killed."""
 import collections
 import contextlib
 
@@ -28,7 +28,7 @@ def counts(cluster):
 
 
 def expect_exact_counts(cluster, load, app):
-    """Every word went up by one for each time that it was in an acknowledged line."""
+    """Checks that a word's count grew by one for each occurrence in an acknowledged line."""
     assert not load.failures
     words = collections.Counter(w for ack in load.acks for w in load.text(ack.number).split())
 
@@ -50,7 +50,7 @@ def cluster(make_cluster):
 
 @pytest.fixture
 def start(cluster, tmp_path):
-    """start(name): the application, counting, with a state of its own."""
+    """start(name) starts the application with its own state folder, and waits until it runs."""
     with contextlib.ExitStack() as stack:
         def begin(name):
             app = stack.enter_context(Program(tmp_path, name, "WordCount", cluster.bootstrap(),
@@ -72,7 +72,7 @@ def test_word_count_survives_a_killed_broker_with_exact_counts(cluster, start):
 
 @pytest.mark.nightly
 def test_counts_stay_exact_when_the_application_is_killed_and_begins_anew_elsewhere(cluster, start):
-    """Its state comes back from its changelog; what it had open is aborted."""
+    """The state is restored from the changelog, and the open transaction is aborted."""
     first = start("first")
     with Lines(cluster.bootstrap(), "lines", 4, rate=200) as load:
         until(lambda: counts(cluster), 30, "the first counts")

@@ -16,12 +16,12 @@ import org.apache.kafka.common.utils.internals.Exit;
 /**
  * Runs Kafka's command-line tools in one JVM, one after the other, as their scripts would.
  *
- * Asked on stdin:  count, then that many texts: class, what the tool reads from stdin, its words.
- * Answers on stdout:  exit status, what it printed.
+ * A request on stdin is a count, then that many texts: the class, the tool's input, its arguments.
+ * A response on stdout is the exit status and the tool's output.
  * A text is its length (int) and its UTF-8 bytes.
  */
 public class Tools {
-    /** Thrown where a tool would end the process; some catch it, print it, and end again. */
+    /** Thrown in place of a process exit. Some tools catch it, print it, and exit again. */
     static class Ended extends Error {
         Ended() {
             super(null, null, false, false);
@@ -31,7 +31,7 @@ public class Tools {
     static final ByteArrayOutputStream printed = new ByteArrayOutputStream();
     static final List<Runnable> hooks = new ArrayList<>();
     static int status;
-    static int printedAtEnd; // what comes after the end is noise; -1: it did not end yet
+    static int printedAtEnd; // output size at the exit, or -1 before it; later output is ignored
 
     static void end(int with) {
         if (printedAtEnd < 0) {
@@ -41,9 +41,9 @@ public class Tools {
         throw new Ended();
     }
 
-    /** What the end of the process would do: some tools send or print their last then. */
+    /** Runs the shutdown hooks, because some tools send or print their last data in them. */
     static void shutDown() {
-        printedAtEnd = printed.size(); // a hook that ends again does not come here twice
+        printedAtEnd = printed.size(); // set first, in case a hook calls exit again
         for (Runnable hook : hooks)
             hook.run();
         System.out.flush();
@@ -53,7 +53,7 @@ public class Tools {
     public static void main(String[] unused) throws Exception {
         DataInputStream in = new DataInputStream(System.in);
         DataOutputStream out = new DataOutputStream(new FileOutputStream(FileDescriptor.out));
-        /* For good: what a thread of a tool prints after its end must not come between answers. */
+        /* Never restored: late output of a tool's thread must not get between the responses. */
         PrintStream captured = new PrintStream(printed, true, StandardCharsets.UTF_8);
         System.setOut(captured);
         System.setErr(captured);

@@ -1,4 +1,4 @@
-"""One cluster of three nodes and one JVM for all tests; names of topics are each test's own."""
+"""All tests share one cluster of three nodes and one JVM. Each test has its own topics."""
 import itertools
 import json
 import os
@@ -23,7 +23,7 @@ NUMBERS = itertools.count(1)
 
 
 class Cluster:
-    """Either script has the same words."""
+    """A cluster of Millrace or Kafka. Both scripts take the same commands."""
 
     def __init__(self, script, folder, **more):
         settings, self.folder = {**SETTINGS, **more}, folder
@@ -45,7 +45,7 @@ def is_kafka():
 @pytest.fixture(scope="session")
 def cluster(is_kafka, tmp_path_factory):
     script = ROOT / ("tests/lib/kafka/cluster" if is_kafka else "deploy/cluster")
-    # Below the folder of each node; Kafka's are formatted elsewhere, with one.
+    # Relative to each node's folder. Kafka's script formats a single log folder for each node.
     more = {} if is_kafka else {"log.dirs": "first,second"}
     it = Cluster(script, tmp_path_factory.mktemp("cluster") / "state", **more)
     try:
@@ -73,7 +73,7 @@ def topic(tools):
 
 @pytest.fixture
 def json_file(tmp_path):
-    """Writes what a tool wants to read from a file; its path."""
+    """Returns a function that writes a JSON file for a tool and returns its path."""
     def write(content):
         path = tmp_path / f"{next(NUMBERS)}.json"
         path.write_text(json.dumps(content))
@@ -83,7 +83,7 @@ def json_file(tmp_path):
 
 @pytest.fixture(scope="session")
 def until():
-    """until(attempt): what a tool answers, once `attempt` finds it good."""
+    """until(run, good) calls `run` until `good` accepts the result, and returns that result."""
     def wait(run, good, timeout_s=30):
         deadline = time.monotonic() + timeout_s
         while True:

@@ -1,4 +1,4 @@
-"""kafka-acls: what it adds is listed and goes again, and nothing else does."""
+"""kafka-acls adds, lists and removes ACLs, and leaves other ACLs alone."""
 import subprocess
 
 import pytest
@@ -11,7 +11,7 @@ SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.Stand
 
 @pytest.fixture(name="acls", scope="module")
 def _acls(is_kafka, tmp_path_factory):
-    """acls(word, …): kafka-acls against nodes of its own, which check ACLs."""
+    """acls(argument, …) runs kafka-acls against a separate cluster that has an authorizer."""
     script = ROOT / ("tests/lib/kafka/cluster" if is_kafka else "deploy/cluster")
     cluster = Cluster(script, tmp_path_factory.mktemp("acls") / "state", **SETTINGS)
     try:

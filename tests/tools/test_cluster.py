@@ -63,7 +63,7 @@ def test_partitions_move_and_take_their_records_along(tools, topic, json_file, u
 
 def test_throttled_move_takes_its_time_and_the_throttle_goes_with_it(tools, topic, json_file,
                                                                      until, is_kafka):
-    """3 MB at 1 MB/s; Kafka's own quota lets the first seconds through."""
+    """Moves 3 MB at 1 MB/s. Kafka's quota allows an initial burst, so only Millrace is timed."""
     moved = f"{topic}-throttled"
     assert tools.run("kafka-topics", "--create", "--topic", moved, "--replica-assignment",
                      "1").status == 0
@@ -83,7 +83,7 @@ def test_throttled_move_takes_its_time_and_the_throttle_goes_with_it(tools, topi
 
 
 def folder_of(tools, broker, partition):
-    """(the log folder that has it on this broker, the other one)"""
+    """Returns (the broker's log folder that has the partition, its other log folder)."""
     done = tools.run("kafka-log-dirs", "--describe", "--broker-list", broker)
     folders = {folder["logDir"]: {p["partition"] for p in folder["partitions"]}
                for folder in json.loads(done.lines[-1])["brokers"][0]["logDirs"]}
@@ -94,7 +94,7 @@ def folder_of(tools, broker, partition):
 
 def test_replicas_move_between_the_log_folders_of_a_broker(tools, topic, json_file, until,
                                                            is_kafka):
-    """One that is there already, and one that comes from another broker."""
+    """Places an existing replica, and a new replica that is copied from another broker."""
     if is_kafka:
         pytest.skip("its nodes have one log folder each")
     moved = f"{topic}-between"

@@ -1,4 +1,4 @@
-"""kafka-consumer-groups, kafka-groups, kafka-transactions, and what reads as a group."""
+"""kafka-consumer-groups, kafka-groups, kafka-transactions, and tools that consume in a group."""
 import contextlib
 
 import pytest
@@ -25,8 +25,8 @@ def read_all(tools, topic, group, count):
 
 @pytest.fixture
 def group(tools, topic):
-    """A group without members that has read all 60 records of the topic. A consumer that has its
-    records may go before it knows where it stands in an empty partition: that is made up for."""
+    """An empty group that has read all 60 records of the topic. The consumer may exit before it has
+    a position in an empty partition, so the offsets are also reset to the end."""
     assert produce(tools, topic, 60).status == 0
     name = f"{topic}-group"
     read_all(tools, topic, name, 60)

@@ -1,4 +1,4 @@
-"""Kafka's tools log in, to nodes that ask for passwords and show each other certificates."""
+"""Kafka's tools log in with SASL, to nodes that use certificates between each other."""
 import subprocess
 
 import pytest
@@ -28,7 +28,7 @@ def _closed(tmp_path_factory):
 
 @pytest.fixture(name="as_user")
 def _as_user(closed, tmp_path):
-    """run(user, password, mechanism, *words): what a tool says."""
+    """run(user, password, mechanism, *words) runs a tool as that user and returns its result."""
     tools, authority = closed
 
     def run(user, password, mechanism, *words, options=""):

@@ -20,7 +20,7 @@ def test_a_user_gets_a_password_and_loses_it(tools, topic):
 
 
 def test_both_mechanisms_are_set_together(tools, topic, is_kafka):
-    """Apache Kafka refuses this since it has no ZooKeeper, and its manual still has it."""
+    """Apache Kafka refuses this in KRaft mode, although its manual still shows it."""
     user = f"bob-{topic}"
     done = tools.run("kafka-configs", "--alter", *USER, user, "--add-config",
                      "SCRAM-SHA-256=[password=x1],SCRAM-SHA-512=[password=x1]")

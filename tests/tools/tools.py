@@ -56,7 +56,7 @@ class Result:
 
 class Tools:
     def __init__(self, bootstrap, settle_s=0):
-        """settle_s: the pause after each tool; Apache Kafka answers before all brokers know."""
+        """settle_s is the pause after each tool. Kafka answers before all brokers have a change."""
         self.bootstrap = bootstrap
         self.settle_s = settle_s
         self.java = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
@@ -74,7 +74,7 @@ class Tools:
         self.process.stdout.close()
 
     def run(self, name, *words, stdin="", bootstrap="--bootstrap-server"):
-        """Run a tool; `bootstrap`: how it wants to be told where the cluster is (None: not)."""
+        """Runs a tool. `bootstrap` is its option for the cluster's address, or None."""
         words = [str(word) for word in words]
         if bootstrap and name in BOOTSTRAP_FIRST:
             words = [bootstrap, self.bootstrap, *words]
@@ -94,7 +94,7 @@ class Tools:
             time.sleep(self.settle_s)
 
     def run_alone(self, name, *words):
-        """In a JVM of its own: for tools that do their last work when the JVM ends."""
+        """Runs a tool in its own JVM. For tools that do their last work when the JVM exits."""
         with self.start(name, *words) as process:
             try:
                 text, _ = process.communicate(timeout=RUN_TIMEOUT_S)
@@ -103,7 +103,7 @@ class Tools:
         return Result([name, *map(str, words)], process.returncode, text)
 
     def start(self, name, *words):
-        """A tool that goes on in a JVM of its own."""
+        """Starts a tool in its own JVM, and returns the process."""
         return subprocess.Popen(
             [*self.java, CLASSES[name], *map(str, words), "--bootstrap-server", self.bootstrap],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -118,7 +118,7 @@ class Tools:
         return data
 
 
-if __name__ == "__main__":  # whether the tools are there: run says SKIPPED if not
+if __name__ == "__main__":  # fetches the tools; `run` skips if this fails
     try:
         kafka_cluster.class_path()
     except (OSError, subprocess.CalledProcessError) as err:

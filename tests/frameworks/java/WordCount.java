@@ -7,9 +7,9 @@ import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.Produced;
 
 /**
- * The word count of Kafka Streams' introduction, exactly once. Every count is written, not only the
- * last of a while, so that a reader sees whether each word went up by one each time. The settings
- * for failures are the defaults: what the client does not overcome ends the program.
+ * The word count of Kafka Streams' introduction, exactly once. Every update of a count is written,
+ * so that a reader can check that it grows by one each time. Error handling has its default
+ * settings: an error that the client cannot recover from ends the program.
  *
  * <p>Arguments: bootstrap, application id, topic of lines, topic of counts, folder for the state.
  */
