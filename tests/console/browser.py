@@ -53,11 +53,11 @@ class Tab:
             self.complaints.append(f"{message.text} {message.location['url']}")
 
     def excuse(self, text: str) -> None:
-        """Complaints with this text are caused on purpose, until `leave`."""
+        """Ignores complaints with this text until `leave`. The test causes them on purpose."""
         self.excuses.append(text)
 
     def leave(self) -> list[str]:
-        """End the page's dialogs and its polling. The complaints that have no excuse."""
+        """Closes the page's dialogs and ends its polling. Returns the unexcused complaints."""
         self.page.evaluate("location.hash = '#/none'; new Promise(requestAnimationFrame)")
         left = [line for line in self.complaints if not any(e in line for e in self.excuses)]
         self.complaints, self.excuses = [], []

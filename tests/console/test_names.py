@@ -5,17 +5,17 @@ from browser import LAPTOP, PHONE
 from kafka_side import commit, member, read, write
 from playwright.sync_api import expect
 
-# What a user wrote, and what the console shows. There is no f: a call would fail the test.
+# What a user wrote, and what the console shows. f() is undefined, so a call fails the test.
 NAMES = {name: name for name in (
     "<script>f()</script>", "\"'><img src=x onerror=f()>", "javascript:f()",
     "${f()}&lt;", "../a/b?c=d&e#f", "5% + %2F\\", "..", "-", "__proto__", "名🙂",
 )} | {"a\u202eb": r"a\u202eb", "a\x1b[1m\u200bb": r"a\u001b[1m\u200bb"}
-# All in one, for the places that take long to fill. The list of clients cuts IDs at 127 bytes.
+# All names joined, for places that are slow to fill. The list of clients cuts IDs at 127 bytes.
 WRITTEN, SHOWN = "".join(NAMES), "".join(NAMES.values())
 
 
 def assert_text(tab, times=1, shown=SHOWN):
-    """The page has the text that often, no element came of it, and it widens nothing."""
+    """Checks that the text appears `times` times, creates no element, and fits a phone's width."""
     tab.shows(shown)
     text = tab.main.text_content()
     assert text.count(shown) >= times and "\u202e" not in text

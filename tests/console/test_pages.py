@@ -65,7 +65,7 @@ def test_the_first_view_takes_10_requests_and_40_kb_from_its_own_host(browser, n
     fresh = Tab(browser, console_url(nodes))
     fresh.open("overview")
     fresh.shows("Latest events")
-    # By address: a slow machine sees the first refresh as well.
+    # Entries are keyed by URL, because on a slow machine the first refresh repeats some requests.
     sizes = dict(fresh.page.evaluate("""performance.getEntries()
         .filter((entry) => "transferSize" in entry).map((e) => [e.name, e.transferSize])"""))
     fresh.page.close()

@@ -1,5 +1,5 @@
-# The container files: what can be tested without an engine, and the cluster of docker-compose.yml
-# itself, which waits more than it computes: it is begun first, and others run beside it.
+# Tests of the container files: some without an engine, and the cluster of docker-compose.yml. The
+# cluster test mostly waits, so it starts first and other tests run beside it.
 foreach(name entrypoint image compose)
   add_test(NAME docker_${name}
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""docker-compose.yml as Compose understands it, without an engine.
+"""Checks docker-compose.yml as Compose parses it, without an engine.
 
-What the three nodes have to have in common, what must differ, and that every setting exists.
+The tests check what the three nodes share, what must differ, and that every setting exists.
 """
 import json
 import os
@@ -45,7 +45,7 @@ def addresses(text):
 
 
 def published_port(service):
-    port = service["ports"][0] # a text in 1.29, a mapping in v2
+    port = service["ports"][0] # a string in 1.29, a mapping in v2
     if isinstance(port, dict):
         return int(port["published"]), int(port["target"])
     published, target = re.search(r"(\d+):(\d+)(?:/tcp)?$", port).groups()
@@ -104,7 +104,7 @@ class Compose(unittest.TestCase):
                 self.assertIn(name[len("KAFKA_"):].lower().replace("_", "."), keys)
 
     def is_closed(self, volumes, security=""):
-        """Runs the service `secrets` in a folder. Its files stay those of this user."""
+        """Runs the service `secrets` in a folder, without chown. Returns whether security is on."""
         script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }\n' + self.secrets["command"][0]
         subprocess.run([*self.secrets["entrypoint"], script.replace("$$", "$")], cwd=volumes,
                        check=True, stdout=subprocess.DEVNULL,

@@ -23,7 +23,7 @@ CLUSTER = {"KAFKA_NODE_ID": "2", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1,2@b:1,
 
 
 def free_port():
-    """Below the ports that the system hands out itself, so that no other test is given it."""
+    """Returns a port below the ephemeral range, so that the kernel gives it to no other test."""
     while True:
         port = random.randint(20000, 32000)
         with contextlib.suppress(OSError), socket.socket() as s:
@@ -57,7 +57,7 @@ class Container(unittest.TestCase):
                               capture_output=True, text=True, timeout=30)
 
     def settings(self, *args, **environment):
-        """What the server would read: the last of several lines wins."""
+        """Returns the settings that the server would read. The last line for a key wins."""
         done = self.run_entrypoint(*args, **environment)
         self.assertEqual(done.returncode, 0, done.stderr)
         lines = [line for line in done.stdout.splitlines() if "=" in line and line[0] != "#"]

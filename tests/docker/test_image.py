@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The image as those use it who know Apache Kafka's and Confluent's, without a container engine.
+"""Uses the image in the way that Apache Kafka's and Confluent's are used, without an engine.
 
 Testcontainers' Kafka modules start a shell that waits for a script, copy that script into the
 container, and wait for a line of the log. Here the same steps run as the image's user, in a root
@@ -99,7 +99,7 @@ class Container:
 
     @property
     def pid(self):
-        """Of the container's first process."""
+        """The pid of the container's first process, or 0 if there is none."""
         path = f"/proc/{self.process.pid}/task/{self.process.pid}/children"
         if self.process.poll() is not None:
             return 0
@@ -107,7 +107,7 @@ class Container:
             return int((file.read().split() or ["0"])[0])
 
     def runs(self):
-        """The file system is there, and its first process is the container's own."""
+        """Returns whether the first process has entered the container's root file system."""
         try:
             return os.readlink(f"/proc/{self.pid}/root").endswith("/root") and \
                 os.path.exists(f"/proc/{self.pid}/root/etc/confluent/docker/run")
@@ -115,7 +115,7 @@ class Container:
             return False
 
     def copy(self, path, text):
-        """As an engine copies a file: as root, readable for everybody, all of it at once."""
+        """Copies a file in as an engine does: atomically, owned by root, readable by all users."""
         target = f"/proc/{self.pid}/root{path}"
         with open(target + ".new", "w", encoding="utf-8") as file:
             file.write(text)
@@ -143,7 +143,7 @@ class Container:
 
 
 class Testcontainers(unittest.TestCase):
-    """The steps of each module, as it takes them after its container was created."""
+    """Repeats the steps that each module takes after it has created its container."""
 
     def module(self, environment, script, path, pattern, port, shell="sh", call=None, entry=(),
                only_out=False):

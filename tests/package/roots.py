@@ -113,7 +113,7 @@ def bootstrap(suite: str, cache: pathlib.Path) -> pathlib.Path:
 
 
 def copy_source(target: pathlib.Path) -> pathlib.Path:
-    """The tree as an archive of a release has it: no .git, nothing that was built."""
+    """Copies the tree as in a release archive: without .git and without build results."""
     def left_out(folder: str, names: list[str]) -> list[str]:
         at_top = [name for name in names if folder == str(TOP) and (
             name.startswith("build") or name in (".git", ".cluster", "packages", "millrace-data"))]

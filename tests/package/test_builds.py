@@ -21,7 +21,7 @@ COPY = "cp -a /shared/source /src; cd /src\n"
 
 class Builds:
     def shortDescription(self):
-        return None  # the names say it
+        return None  # the test names are enough
 
     @classmethod
     def setUpClass(cls):
@@ -49,7 +49,7 @@ class Builds:
         self.assertEqual(root.run(FIRST_RECORD), "hello\n")
 
     def test_quickstart_from_a_git_url(self):
-        """Its packages are installed before, because nodes run without the machine's network."""
+        """The packages are installed first, because the nodes run without the machine's network."""
         said = self.with_tools("git kcat").copy().run("""
             git clone -q file:///shared/source.git /src; cd /src
             deploy/quickstart >&2

@@ -15,7 +15,7 @@ SKIPPED = 77
 QUICKLY = {**os.environ, "CMAKE_C_COMPILER_LAUNCHER": str(TOP / "tests/package/reuse"),
            "DPKG_DEB_COMPRESSOR_TYPE": "none"}
 
-# The example of the package, as the manual has it edited, with one node in place of three.
+# Edits the package's example configuration as the manual says, but for one node in place of three.
 SET_UP = r"""
 dpkg -i /shared/millrace_*.deb >&2
 millrace secrets ~/secrets 1@localhost >&2

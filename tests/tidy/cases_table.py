@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""tests/cases.md names, for each known case by its number, the tests that prove it.
+"""tests/cases.md lists each known case by number, with the tests that cover it.
 
-    cases_table.py    add the tests that bear a row's number in their names, drop those that are
-                      gone; what was named by hand stays
+    cases_table.py    adds the tests that have a row's number in their names, and drops tests that
+                      no longer exist; tests that were added by hand stay
 
-The check itself is tidy.py's `cases`: a row has tests, or says `not here: ` and why. Every test
-that is named exists, and every test with a number in its name stands in that number's row.
+The check itself is `cases` in tidy.py. A row must have tests, or say `not here: ` with a reason.
+Every listed test must exist, and every test with a number in its name must be in that number's row.
 """
 import os
 import re
@@ -15,12 +15,12 @@ PAGE = "tests/cases.md"
 NUMBERED = re.compile(r"(?:test_)?((?:[ctb]\d\d_)+)[a-z0-9_]+")
 FUNCTION = re.compile(r"^\s*(?:(?:async )?def|static void) (\w+)\(", re.M)
 ROW = re.compile(r"^\| ([TBC]\d\d) \|(.*)\|$", re.M)
-COMPLETE = {"T": 22, "B": 23}  # all of these; of C the page has those that there are
+COMPLETE = {"T": 22, "B": 23}  # every number up to these needs a row; C may have gaps
 NOT_HERE = "not here: "
 
 
 def numbered_tests(tree):
-    """number -> the tests with it in their names, as file::name below tests/."""
+    """Returns {number: the tests that have it in their names, as file::name below tests/}."""
     out = {}
     for path in tree.files:
         if not path.startswith("tests/") or not path.endswith((".py", ".c")):
@@ -43,7 +43,7 @@ def rows(page):
 
 
 def exists(tree, test):
-    """A function, or one case of it (its word is in the file), or a whole program."""
+    """`test` names a function, a parametrized case (its id occurs in the file), or a program."""
     path, _, name = test.partition("::")
     path = f"tests/{path}"
     if path not in tree.files:
@@ -86,7 +86,7 @@ def written(tree):
 
 
 def main():
-    import tidy  # which imports this module
+    import tidy  # here, because tidy imports this module
     page = written(tidy.Tree(tidy.ROOT))
     with open(os.path.join(tidy.ROOT, PAGE), "w", encoding="utf-8") as f:
         f.write(page)

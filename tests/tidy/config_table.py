@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """deploy/config.md has a row for every key of broker/config/config.def: its default and range.
 
-    config_table.py            compare; status 1 and what differs when they do not agree
-    config_table.py --write    make the table anew; what is said of each key stays, new keys get a
+    config_table.py            compare; print the differences and exit with 1 if there are any
+    config_table.py --write    regenerate the table; descriptions are kept, and new keys get a
                                blank to fill in
 
-Also: every key in deploy/config/*.properties is one that the server knows, and `$MILLRACE config`
-prints the same keys and defaults.
+It also checks that the server knows every key in deploy/config/*.properties, and that `$MILLRACE
+config` prints the same keys and defaults.
 """
 import argparse
 import glob
@@ -37,7 +37,7 @@ def number(text):
 
 def definitions():
     """(key, default, allowed) in the order of config.def."""
-    # Statements may go over several lines; one begins at the start of a line.
+    # An entry may span several lines, and always begins at the start of a line.
     for kind, _, key, rest in ENTRY.findall(read(DEFINITIONS)):
         if kind in ("INT", "LIMIT", "REAL"):
             default, low, high = (number(part.strip()) for part in rest.split(","))
@@ -93,7 +93,7 @@ def compare():
 
 
 def compare_binary(binary):
-    """What the binary itself says of its keys."""
+    """Yields the differences between the output of `millrace config` and config.def."""
     environment = {k: v for k, v in os.environ.items() if not k.startswith("KAFKA_")}
     out = subprocess.run([binary, "config"], check=True, capture_output=True, text=True,
                          env=environment).stdout

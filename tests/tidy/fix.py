@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Mend what tidy.py finds and a program can mend: long comment lines, format, the config table.
+"""Fixes what can be fixed automatically: long comment lines, C format, generated tables.
 
     tests/tidy/fix.py [FILE ...]     default: every file with such a finding
 
-A comment line (or one of a paragraph in Markdown) that is too long gives its last words to the next
-line of the paragraph. Pictures, tables and code are left alone; what remains is for a person.
+If a line of a comment or of a Markdown paragraph is too long, its last words move to the next line.
+Diagrams, tables and code are not changed. Remaining findings must be fixed by hand.
 """
 import os
 import re
@@ -17,7 +17,7 @@ C_LIKE = (".c", ".h", ".def", ".java")
 
 
 def split(line, path):
-    """(what begins the line, what begins a line that continues it, text), None: leave it alone."""
+    """Returns (prefix, prefix of a continuation line, text), or None to leave the line alone."""
     if path.endswith(C_LIKE):
         match = re.match(r"(\s*)(/\*\*? |\* |// )(\s*)(\S.*)$", line)
         if not match:
@@ -38,7 +38,7 @@ def split(line, path):
 
 
 def continues(line, follow):
-    """Whether the line goes on in the paragraph that has `follow` before each line."""
+    """Returns whether the line continues a paragraph whose lines have the prefix `follow`."""
     text = line[len(follow):]
     return (line.startswith(follow) and text[:1].strip() != "" and
             not re.match(r"[-*] |\d+\. ", text) and not re.search(r"\S {3,}\S", text))
@@ -55,7 +55,7 @@ def rewrap(lines, path):
         begin, follow, _ = parts
         cut = line.rfind(" ", len(begin), tidy.COLUMNS_MAX + 1)
         head, rest = line[:cut], line[cut + 1:]
-        if rest == "*/": # not alone
+        if rest == "*/": # do not put it on a line of its own
             cut = head.rfind(" ")
             head, rest = head[:cut], head[cut + 1:] + " */"
         if cut < len(begin) + 20:

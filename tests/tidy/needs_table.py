@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""deploy/security.md says what each request needs, as broker/handlers/needs.def does.
+"""The table of permissions in deploy/security.md must match broker/handlers/needs.def.
 
     needs_table.py            compare; status 1 when they do not agree
-    needs_table.py --write    make the table anew
+    needs_table.py --write    regenerate the table
 """
 import argparse
 import os
@@ -59,7 +59,7 @@ def name_of(api):
 
 
 def table():
-    """Without what only nodes send, and what is refused to everybody."""
+    """Leaves out requests that only nodes send, and requests that are always refused."""
     return HEAD + "".join(f"| {name_of(api)} | {words_of(found)} |\n"
                           for api, found in needs().items()
                           if found[0][0] != "NODES" and found[0][3] != "it is refused")

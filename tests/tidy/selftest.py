@@ -52,7 +52,7 @@ def c(line):
 
 
 def page(**rows):
-    """tests/cases.md; T and B are complete, a row's cells are given."""
+    """Returns a tests/cases.md with all T and B rows. `rows` overrides the cells of some rows."""
     numbers = [f"T{n:02}" for n in range(1, 23)] + [f"B{n:02}" for n in range(1, 24)]
     cells = {**{n: " |  | not here: yet" for n in numbers}, "C01": " | `a.py::f` | ", **rows}
     return "".join(f"| {n} | x{c} |\n" for n, c in cells.items())

@@ -23,7 +23,7 @@ FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
 README_LINES_MAX = 100
 
-# Who may include whom, and the one folder where each library may be seen.
+# The folders that each folder may include. LIBRARY_HOME has the one folder for each library.
 MAY_INCLUDE = {
     "proto": {"proto"},
     "replication": {"replication", "proto"},
@@ -38,7 +38,7 @@ MAY_INCLUDE = {
 ALSO = {"broker/main.c": {"cli/cli.h", "cli/kafka_names.h"},
         "cli": {"broker/config/properties.h", "broker/net/tls_pack.h", "broker/new_password.h",
                 "broker/access/acl/authorizer.h", "coord/image/acl.h"}}
-# Rooms of a folder that may not include each of its others.
+# Subfolders that may include only the listed sibling folders.
 ROOM_MAY_INCLUDE = {
     "coord/image": set(),
     "coord/metadata": {"coord/image"},
@@ -49,8 +49,8 @@ ROOM_MAY_INCLUDE = {
     "replication/log": set(),
     "proto/base": set(),
 }
-# Rooms of broker/: each may include those before it, and broker/self.h. Only handlers and the files
-# in broker/ itself know the whole node.
+# Subfolders of broker/: each may include those before it, and broker/self.h. Only handlers and the
+# files in broker/ itself know the whole node.
 BROKER_ROOMS = ("config", "net", "quotas", "access", "events", "cluster", "backup", "requests",
                 "audit", "coordinators", "why", "http", "metrics", "inspect", "console", "handlers")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
@@ -58,7 +58,7 @@ LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": 
 GENERATED = {"proto/messages.h"}
 SOURCE_FOLDERS = ("proto", "replication", "coord", "broker", "cli")
 
-# Modules whose time, bytes and threads are given to them, so that the simulator owns them.
+# Modules that get time, I/O and threads from their caller, so that the simulator controls them.
 PURE = re.compile(r"(replication/(partition|isr|fetcher|waiters)|coord/groups/\w+|"
                   r"coord/(controller/controller|metadata/(placement|slots|elect|txn\w*)))\.c$")
 
@@ -101,7 +101,7 @@ class Tree:
         return list(enumerate(self.text(path).splitlines(), 1))
 
     def code(self, path):
-        """C lines with comments and the insides of literals blanked, numbers kept."""
+        """Returns numbered C lines in which comments and literals are blanked."""
         return list(enumerate(blank_c(self.text(path)).splitlines(), 1))
 
     def c_files(self, *folders):
@@ -109,7 +109,7 @@ class Tree:
                 and (not folders or f.split("/")[0] in folders)]
 
     def scripts(self, interpreter, suffix):
-        """Files of a language, by their name's end or their first line."""
+        """Returns the files of a language, recognized by suffix or by shebang line."""
         first = re.compile(r"#!.*\b" + interpreter)
         return [f for f in self.files if f.endswith(suffix)
                 or ("." not in os.path.basename(f) and first.match(self.text(f)[:80]))]
@@ -156,7 +156,7 @@ def broker_room_may_include(path, name):
 
 @check
 def includes(tree):
-    """Includes are root-relative, of an existing file, and go down only."""
+    """Includes are root-relative, name an existing file, and point only to lower layers."""
     pattern = re.compile(r'\s*#\s*include\s+([<"])([^>"]+)[>"]')
     for path in tree.c_files():
         top = path.split("/")[0]
@@ -202,7 +202,7 @@ BANNED = {
     r"assert": "CHECK, which stays in release builds",
     r"evbuffer_read": "recv into a buffer of the frame's size (4 KiB a call there)",
 }
-BANNED_OUTSIDE = [ # calls, the files where they may stand, what to use elsewhere
+BANNED_OUTSIDE = [ # calls, the files that may use them, what to use elsewhere
     (r"malloc|calloc|realloc|reallocarray|strdup|strndup", r"proto/base/", "mem_alloc and friends"),
     (r"bufferevent_\w+", r"broker/http/", "recv into a buffer of the frame's size"),
     (r"pthread_create|pthread_mutex_\w+", r"proto/base/", "proto/base/thread.h"),
@@ -221,7 +221,7 @@ def call_pattern(names):
 
 @check
 def banned_calls(tree):
-    """Calls that style forbids everywhere, outside their one home, or in pure modules."""
+    """Calls that are banned everywhere, outside certain files, or in pure modules."""
     rules = [(call_pattern(names), "", instead) for names, instead in BANNED.items()]
     rules += [(call_pattern(names), home, instead) for names, home, instead in BANNED_OUTSIDE]
     for path in tree.c_files(*SOURCE_FOLDERS):
@@ -273,7 +273,7 @@ def file_sizes(tree):
 
 
 def c_functions(tree, path):
-    """(name, first line, lines) of every function body: Linux braces, so both in column 0."""
+    """Yields (name, first line, line count) of each function. Its braces must be in column 0."""
     lines = tree.code(path)
     start, name = None, None
     for number, line in lines:
@@ -332,7 +332,7 @@ def columns(tree):
 
 @check
 def readmes(tree):
-    """Every folder down to the second level has a README; deploy's tells of all below it."""
+    """Every folder down to the second level has a README; that of deploy covers its subfolders."""
     folders = {os.path.dirname(f) for f in tree.files}
     parents = {"/".join(f.split("/")[:depth]) for f in folders for depth in (1, 2)}
     for folder in sorted(folders | parents):
@@ -391,7 +391,7 @@ NOT_TRACKED = {"messages.h", "messages.c", "fill.h", "fill.c", "sys/param.h"} | 
 
 
 def names_of(files):
-    """All ways to name a file or a folder: with fewer folders before it, without its suffix."""
+    """Returns all names of files and folders, also without leading folders or without suffix."""
     folders = {path[:at.start()] for path in files for at in re.finditer("/", path)}
     names = {name for path in files for name in (path, os.path.splitext(path)[0])} | folders
     return {name[at:] for name in names for at in
@@ -417,7 +417,7 @@ def paths(tree):
 
 @check
 def cases(tree):
-    """tests/cases.md names tests that exist, and all that bear a number."""
+    """tests/cases.md names only tests that exist, and all tests with a case number."""
     for what in cases_table.findings(tree):
         yield cases_table.PAGE, 0, what
 
@@ -426,7 +426,7 @@ def cases(tree):
 
 
 def run_tool(tree, tool, arguments, files, pattern):
-    """Findings of a program; a program that is not there is a finding, too."""
+    """Yields the findings of a program. A missing program is also a finding."""
     if not files:
         return
     if shutil.which(tool) is None:
