@@ -76,7 +76,7 @@ static void every_cut_stream_is_refused_and_out_kept(void **state)
     buffer_append(&out, "keep", 4);
     for (size_t i = 0; i < ARRAY_COUNT(foreign); i++) {
         for (size_t size = 0; size < foreign[i].bytes.size; size++) {
-            uint8_t *copy = mem_alloc(size + 1);
+            uint8_t *copy = mem_alloc(size);
             memcpy(copy, foreign[i].bytes.data, size);
             int err = codec_decompress(foreign[i].codec, slice_of(copy, size), &out, MB);
             /* A xerial stream that is cut between chunks (at 16 or 34 bytes) is still valid. */

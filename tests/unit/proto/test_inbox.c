@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+#include <poll.h>
 
 #include "proto/base/thread.h"
 
@@ -57,7 +58,8 @@ static void messages_of_each_writer_arrive_in_order(void **state)
     }
     int got = 0;
     while (got < WRITERS * MESSAGES) {
-        inbox_wait(&in, 5000); /* a lost wake-up would delay the test by 5 s */
+        struct pollfd wakeup = {.fd = inbox_fd(&in), .events = POLLIN};
+        assert_int_equal(poll(&wakeup, 1, 60000), 1); /* 0: a wake-up was lost */
         got += inbox_drain(&in);
     }
     for (int i = 0; i < WRITERS; i++) {

@@ -1,4 +1,5 @@
 #include "replicas_fixture.h"
+#include "tests/unit/await.h"
 
 #define UPDATES 300
 #define DAY_MS  (INT64_C(24) * 3600 * 1000)
@@ -144,6 +145,14 @@ static void dirty_logs_are_compacted_while_they_grow(void **state)
     replicas_close(rs);
 }
 
+static bool is_compacting(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    bool begun = partition_log(r->partition)->compaction != NULL;
+    mutex_unlock(&r->lock);
+    return begun;
+}
+
 /* At this rate a round would take days, and with this backoff it would begin in an hour. */
 static void other_settings_count_at_once(void **state)
 {
@@ -157,11 +166,7 @@ static void other_settings_count_at_once(void **state)
         update(rs, r, i % 5);
     slow.backoff_ms = 5;
     replicas_set_cleaner(rs, &slow);
-    for (bool begun = false; !begun; usleep(1000)) {
-        mutex_lock(&r->lock);
-        begun = partition_log(r->partition)->compaction != NULL;
-        mutex_unlock(&r->lock);
-    }
+    AWAIT(is_compacting(r));
     assert_false(is_clean(r));
     replicas_set_cleaner(rs, &EAGER);
     assert_true(is_clean_soon(r));

@@ -1,5 +1,6 @@
 /* Two log folders, one of which fails. */
 #include "replicas_fixture.h"
+#include "tests/unit/await.h"
 
 #include "replication/replicas_internal.h"
 
@@ -103,8 +104,7 @@ static void a_single_failure_leaves_the_folder(void **state)
     assert_int_equal(produce_as(rs, r, 1, &out), ERR_NONE);
     gate_await(&gate.failed_calls, 1);
     replica_unref(r);
-    while (atomic_load(&rs->dirs[0].suspect) || atomic_load(&rs->dirs[1].suspect))
-        usleep(1000); /* until the folders have been checked */
+    AWAIT(!atomic_load(&rs->dirs[0].suspect) && !atomic_load(&rs->dirs[1].suspect));
     assert_true(is_online(rs, 1));
     assert_false(replicas_dir_failed(rs, 0));
     assert_false(replicas_dir_failed(rs, 1));

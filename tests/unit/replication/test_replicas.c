@@ -1,4 +1,5 @@
 #include "replicas_fixture.h"
+#include "tests/unit/await.h"
 
 /* --- acks --- */
 
@@ -509,8 +510,7 @@ static void a_partition_in_use_is_deleted_when_nobody_holds_it(void **state)
     assert_int_equal(folders_count(), 1); /* under another name */
     gate_set(false);
     replica_unref(r);
-    while (folders_count() > 0)
-        usleep(1000);
+    AWAIT(folders_count() == 0);
     /* A new topic of this name begins empty. */
     struct partition_state s = led_by(ME, 1, 1, 2);
     struct partition_config config = {.log = log_config_default(), .min_insync_replicas = 1};

@@ -1,5 +1,6 @@
 /* The process runs out of descriptors for a while. That must not count as a failed disk. */
 #include "replicas_fixture.h"
+#include "tests/unit/await.h"
 
 #include "replication/replicas_internal.h"
 
@@ -48,12 +49,10 @@ static void without_descriptors_appends_are_refused_and_nothing_goes_offline(voi
     }
     assert_true(could_not > 0);
     dirs_suspect(rs, 0, -EIO); /* as after an error with an unknown cause */
-    while (atomic_load(&rs->dirs[0].suspect))
-        usleep(1000);
+    AWAIT(!atomic_load(&rs->dirs[0].suspect));
     assert_false(replicas_dir_failed(rs, 0));
     int before = atomic_load(&refused);
-    while (atomic_load(&refused) < before + 3) /* flushes and checkpoints are refused too */
-        usleep(1000);
+    AWAIT(atomic_load(&refused) >= before + 3); /* flushes and checkpoints are refused too */
 
     atomic_store(&none_left, false);
     for (int i = 0; i < PARTITIONS; i++) {

@@ -1,5 +1,6 @@
 /* A disk stalls for a while. Work that does not need the disk goes on. */
 #include "replicas_fixture.h"
+#include "tests/unit/await.h"
 
 static void produce_and_wait(struct replicas *rs, struct replica *r)
 {
@@ -119,6 +120,14 @@ static int refusing_rename(void *arg, const char *from, const char *to)
     return fs_real.rename(arg, from, to);
 }
 
+static bool is_gone(struct replicas *rs)
+{
+    struct replica *r = replicas_find(rs, topic_t, 0);
+    if (r != NULL)
+        replica_unref(r);
+    return r == NULL;
+}
+
 static void a_folder_that_cannot_be_renamed_is_tried_again(void **state)
 {
     (void)state;
@@ -133,10 +142,7 @@ static void a_folder_that_cannot_be_renamed_is_tried_again(void **state)
     struct partition_state s = led_by(ME, 1, 1, 1);
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &s, &config),
                      ERR_REPLICA_NOT_AVAILABLE);
-    while ((r = replicas_find(rs, topic_t, 0)) != NULL) { /* the background thread removes it */
-        replica_unref(r);
-        usleep(1000);
-    }
+    AWAIT(is_gone(rs)); /* the background thread removes it */
     r = lead_alone(rs, 0, &config);
     assert_int_equal(end_of(r), 0);
     replica_unref(r);

@@ -45,8 +45,8 @@ static void counted_free(void *p)
 
 static void *counted_realloc(void *p, size_t size)
 {
-    counted_free(p);
-    return counted_alloc(size); /* not called: buffers do not use it */
+    CHECK(p == NULL); /* buffers do not grow in place */
+    return counted_alloc(size);
 }
 
 /* --- A client, and a response with pieces of one segment --- */

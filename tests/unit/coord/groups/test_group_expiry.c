@@ -53,7 +53,7 @@ static void what_cannot_be_read_may_subscribe_to_anything(void **state)
     (void)state;
     for (size_t size = 0; size < 11; size++) {
         struct group_kit *k = group_kit_new();
-        uint8_t *cut = mem_alloc(size + 1);
+        uint8_t *cut = mem_alloc(size);
         memcpy(cut, METADATA, size);
         subscribed(k, "consumer", slice_of(cut, size));
         assert_true(group_classic_subscribes(&k->g, SLICE("zzz")));

@@ -252,7 +252,7 @@ static void a_broken_state_is_an_error_and_leaves_an_empty_group(void **state)
     group_classic_encode(&k->g, 5, &blob);
     for (size_t size = 0; size < blob.size; size++) {
         struct group_kit *next = group_kit_new();
-        uint8_t *cut = mem_alloc(size + 1); /* a copy, so that a sanitizer sees reads past it */
+        uint8_t *cut = mem_alloc(size); /* a copy, so that a sanitizer sees reads past it */
         memcpy(cut, blob.data, size);
         assert_int_not_equal(group_classic_decode(&next->g, slice_of(cut, size), 0, &time_ms), 0);
         assert_int_equal(next->g.members_count, 0);

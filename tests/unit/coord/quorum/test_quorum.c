@@ -10,6 +10,7 @@
 #include <glob.h>
 
 #include "coord/image/image_internal.h"
+#include "tests/unit/await.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
 static void form_with(struct cluster *c, int snapshot_threshold)
@@ -234,8 +235,7 @@ static void a_command_that_is_awaited_happens_without_those_that_timed_out(void 
     waiter_init(&late, 1);
     waiter_init(&awaited, 1);
     quorum_submit(a->q, buffer_slice(&allocation), WAIT_MS, waiter_done, &first);
-    while (atomic_load(&c.lost) == 0)
-        usleep(1000);
+    AWAIT(atomic_load(&c.lost) > 0);
     quorum_submit(a->q, buffer_slice(&setting), 1000, waiter_done, &late);
     quorum_submit(a->q, buffer_slice(&allocation), WAIT_MS, waiter_done, &awaited);
     atomic_store(&c.cut_from, atomic_load(&c.lost) + 1);
@@ -358,23 +358,25 @@ static void snapshots_carry_restarts_laggards_and_new_members(void **unused)
     cluster_deinit(&c);
 }
 
+static int voters_known_to(struct cluster_node *n)
+{
+    struct quorum_status status;
+    quorum_status(n->q, &status);
+    return status.voters_count;
+}
+
+/* The node has applied a command since it joined, so its old identity is no longer a member. */
 static void wait_voter(struct cluster *c, int leader, int32_t node_id)
 {
-    char *dir = c->nodes[node_id].dir;
+    struct cluster_node *n = &c->nodes[node_id], *third = &c->nodes[3 - leader - node_id];
     struct quorum_marker m;
-    for (int64_t end = clock_monotonic_ms() + WAIT_MS; clock_monotonic_ms() < end; usleep(20000)) {
-        if (marker_read(dir, &m) != 0 || m.raft_id >> 32 == 0)
-            continue;
-        /* With the third node stopped, there is a majority only if this node votes. */
-        struct cluster_node *third = &c->nodes[3 - leader - node_id];
-        usleep(1000 * 1000);
-        node_stop(third, true);
-        assert_true(allocate(&c->nodes[node_id]) >= 0);
-        assert_int_equal(node_start(third), 0);
-        assert_true(cluster_leader(c) >= 0);
-        return;
-    }
-    fail_msg("node %d did not join as a new member", node_id);
+    AWAIT(marker_read(n->dir, &m) == 0 && m.raft_id >> 32 != 0);
+    AWAIT(voters_known_to(n) == 3);
+    /* With the third node stopped, there is a majority only if this node votes. */
+    node_stop(third, true);
+    assert_true(allocate(n) >= 0);
+    assert_int_equal(node_start(third), 0);
+    assert_true(cluster_leader(c) >= 0);
 }
 
 static void a_wiped_voter_comes_back_under_a_new_identity_and_votes(void **unused)

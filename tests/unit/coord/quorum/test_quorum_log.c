@@ -14,6 +14,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include "tests/unit/await.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
 #define OLD_TERM 1
@@ -172,9 +173,8 @@ static void others_take_all_descriptors(const char *dir)
     const struct rlimit limit = {128, 128};
     CHECK(setrlimit(RLIMIT_NOFILE, &limit) == 0);
     struct cluster_node n = {.id = 1, .q = start_alone(dir, 10)};
-    struct quorum_status s = {0};
-    for (; !s.formed; usleep(1000)) /* no write is in progress after that */
-        quorum_status(n.q, &s);
+    struct quorum_status s;
+    AWAIT((quorum_status(n.q, &s), s.formed)); /* no write is in progress after that */
     CHECK(allocate(&n) == 0);
     int taken[128], count = 0;
     while ((taken[count] = dup(STDOUT_FILENO)) >= 0)
