@@ -66,7 +66,7 @@ bool figure_8_kills(struct member *m)
         go_on(SECOND_ALONE, STAGE_MS);
         return true;
     case SECOND_ALONE:
-        if (e == NULL)
+        if (e == NULL || m->id == f->first)
             return false;
         f->second = m->id;
         go_on(OLD_ENTRY_SPREADS, STAGE_MS);

@@ -11,7 +11,7 @@
 
 int64_t node_clock_ms(const struct member *m)
 {
-    return 1000000 + m->clock_ms + world->now_ms + world->now_ms * m->drift / 1000;
+    return 1000000 + world->now_ms + world->now_ms * m->drift / 1000;
 }
 
 int64_t clock_monotonic_ms(void)

@@ -110,8 +110,8 @@ struct member {
     bool up, paused, stop_asked;
     bool dying; /* nothing that it does has an effect any more */
     int64_t life;
-    int64_t resume_ms, start_ms, clock_ms; /* clock_ms: an offset of its clock */
-    int drift;                             /* of its clock, in thousandths */
+    int64_t resume_ms, start_ms;
+    int drift; /* of its clock, in thousandths */
     /* Disk or network operations left until the node dies; 0: no limit. */
     int fuse;
     struct quorum *q;
