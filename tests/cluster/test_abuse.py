@@ -314,8 +314,8 @@ def test_quorum_port_hangs_up_on_strangers(target):
     for data in (b"GET / HTTP/1.1\r\n\r\n", bytes(4096), b"\xff" * 4096,
                  frame(wire.API_VERSIONS, 3), struct.pack(">i", (1 << 31) - 1) + bytes(64)):
         with socket.create_connection(("127.0.0.1", target.port + 1000), 5) as sock:
-            sock.settimeout(1)
-            with contextlib.suppress(OSError):
+            sock.settimeout(30)
+            with contextlib.suppress(ConnectionError):
                 sock.sendall(data)
                 while sock.recv(1 << 16):
                     pass

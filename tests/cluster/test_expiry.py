@@ -13,7 +13,7 @@ def call(conn, name, version, **values):
     """Retries until the coordinator has its slots."""
     def attempt():
         answer = ask(conn, name, version, **values)
-        return None if str(NOT_COORDINATOR) in str(answer) else answer
+        return None if f"'error_code': {NOT_COORDINATOR}" in str(answer) else answer
     return until(attempt, what=f"an answer to {name}")
 
 

@@ -157,7 +157,8 @@ class Cluster:
         for node in self.ids():
             found = BROKEN.search(self.log(node))
             if found:
-                out.append(f"node {node} said: {self.log(node)[found.start() - 200:][:3000]}")
+                start = max(found.start() - 200, 0)
+                out.append(f"node {node} said: {self.log(node)[start:][:3000]}")
         return out
 
     # ---- queries

@@ -9,7 +9,7 @@ import txn
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from millrace_cluster import SLOWER, until
 
-PARTITIONS, KILLS, RATE = 3, 3, 50
+PARTITIONS, RATE = 3, 50
 HERE = pathlib.Path(__file__).resolve().parent
 COPY_TIMEOUT_S = 60 * SLOWER
 
@@ -45,17 +45,17 @@ class Feed(threading.Thread):
 
 
 def kill_them(cluster, target, txn_id, group):
-    """During the copy, kills the nodes in the first KILLS roles, one after the other."""
+    """During the copy, kills the node in each role, one after the other."""
     def seen():
         return sum(txn.state_of(cluster, target, p).stable for p in range(PARTITIONS))
 
     roles = (lambda: txn.coordinator(cluster, txn_id), lambda: cluster.coordinator(group),
              lambda: cluster.leader(target), cluster.controller)
     until(lambda: seen() > 0, 90, "the first copy")  # a JVM may take long to start
-    for number in range(KILLS):
+    for number, role in enumerate(roles):
         before = seen()
         until(lambda: seen() > before, 30, "more copies")
-        victim = roles[number % len(roles)]()
+        victim = role()
         print(f"kill {number}: node {victim}, the copy ends at {seen()}", flush=True)
         cluster.kill(victim)
         for partition in range(PARTITIONS):

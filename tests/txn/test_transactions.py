@@ -8,6 +8,8 @@ import txn
 from millrace_cluster import until
 from raw import api, groups, records, wire
 
+MARKERS_AWAITED_S = 0.39  # END_WAIT_MS of broker/coordinators/txns.c, less the rounding of clocks
+
 
 def committed(cluster, group, topic):
     with cluster.connect(cluster.coordinator(group)) as conn:
@@ -168,6 +170,7 @@ def test_offsets_of_a_member_that_left_are_refused(cluster, topic, name):
 
 
 def test_commit_is_visible_when_it_is_answered(cluster, topic, name):
+    """On a slow machine, the answer may stop waiting for the markers."""
     made = txn.producer(cluster, name)
     slowest = 0
     for number in range(20):
@@ -175,7 +178,10 @@ def test_commit_is_visible_when_it_is_answered(cluster, topic, name):
         txn.send(made, topic, [str(number)])
         begin = time.monotonic()
         made.commit_transaction(30)
-        slowest = max(slowest, time.monotonic() - begin)
+        took_s = time.monotonic() - begin
+        assert txn.is_settled(cluster, topic) or took_s >= MARKERS_AWAITED_S
+        slowest = max(slowest, took_s)
+    until(lambda: txn.is_settled(cluster, topic), what="the last marker")
     assert txn.read_all(cluster, topic)[0] == [str(n) for n in range(20)]
     print(f"slowest commit: {slowest * 1000:.0f} ms")
 

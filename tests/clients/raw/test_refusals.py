@@ -344,9 +344,9 @@ def many_of_each(topic):
 
 
 def test_request_that_names_a_great_many_things_holds_nobody_up(target, topic):
-    """A quadratic algorithm would take minutes here. Apache Kafka also exceeds the timeout."""
+    """A quadratic algorithm would take minutes here."""
     if target.is_kafka:
-        return
+        pytest.skip("Apache Kafka exceeds the timeout")
     with target.leader(topic, timeout_s=10) as conn:
         for key, version, body in many_of_each(topic):
             conn.call(key, version, body)
@@ -356,7 +356,7 @@ def test_request_that_names_a_great_many_things_holds_nobody_up(target, topic):
 def test_what_would_fill_the_memory_with_its_answer_gets_an_error_instead(target, topic, admin):
     """An entry of about 10 bytes asks for about 10 kB: all settings of a topic, with synonyms."""
     if target.is_kafka:
-        return
+        pytest.skip("the limit is Millrace's own")
     out = wire.Writer()
     out.array([topic] * MANY, lambda name: out.i8(2).string(name).i32(-1)).i8(1)
     with target.leader(topic, timeout_s=60) as conn:
