@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "coord/quorum/quorum_internal.h"
+#include "coord/quorum/quorum_segments.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
@@ -95,7 +96,7 @@ static void note_write(uv_work_t *work)
     char path[4096], temporary[4096];
     snprintf(path, sizeof(path), "%s/" NOTE, n->q->dir);
     snprintf(temporary, sizeof(temporary), "%s/" NOTE ".new", n->q->dir);
-    segments_mend(n->q->raft_dir);
+    (void)segments_mend(n->q->raft_dir, 0, 0);
     n->end.closed = closed_end(n->q->raft_dir, n->end.index);
     FILE *file = fopen(temporary, "we");
     if (file == NULL)
@@ -285,9 +286,35 @@ static const char *judge(const struct quorum *q, const struct loaded *l)
         return NULL;
     if (last < noted.index)
         return "entries at the end are lost";
-    if (closed_end(q->raft_dir, UINT64_MAX) < noted.closed)
-        return "a file of entries is lost";
-    return NULL;
+    uint64_t closed = closed_end(q->raft_dir, UINT64_MAX);
+    if (closed == 0 && l->snapshot != NULL) /* the leader's snapshot has replaced all files */
+        closed = l->snapshot->index;
+    return closed < noted.closed ? "a file of entries is lost" : NULL;
+}
+
+/* Removes the files that a crash has left when the leader's snapshot replaced them. libraft does
+ * not load those that end below the snapshot. Longer ones have other terms than the snapshot. */
+static const char *replaced_remove(const struct quorum *q, const struct loaded *l)
+{
+    if (l->snapshot == NULL)
+        return NULL;
+    raft_term at = term_at(l, l->snapshot->index), after = term_at(l, l->snapshot->index + 1);
+    bool replaced =
+        (at != 0 && at != l->snapshot->term) || (after != 0 && after < l->snapshot->term);
+    return segments_remove_below(q->raft_dir, replaced ? UINT64_MAX : l->start_index) == 0
+               ? NULL
+               : "files that a snapshot has replaced cannot be removed";
+}
+
+static int load(struct raft_io *io, const char *dir, struct loaded *l)
+{
+    /* libraft takes files that end below the snapshot for damage if open files follow, even empty
+     * ones. The first attempt removes those. */
+    int attempts = segments_has_open(dir) ? 1 : 2, rv = RAFT_CORRUPT;
+    while (rv == RAFT_CORRUPT && attempts-- > 0)
+        rv = io->load(io, &l->term, &l->voted_for, &l->snapshot, &l->start_index, &l->entries,
+                      &l->entries_count);
+    return rv;
 }
 
 static void closed(struct raft_io *io)
@@ -303,7 +330,7 @@ const char *check_log(const struct quorum *q)
     struct raft_io io = {0};
     struct loaded l = {0};
     const char *damage = NULL;
-    segments_mend(q->raft_dir);
+    (void)segments_mend(q->raft_dir, 0, 0);
     CHECK(uv_loop_init(&loop) == 0 && raft_uv_tcp_init(&transport, &loop) == 0);
     CHECK(raft_uv_init(&io, &loop, q->raft_dir, &transport) == 0);
     raft_uv_set_auto_recovery(&io, false);
@@ -311,9 +338,10 @@ const char *check_log(const struct quorum *q)
     if (rv == RAFT_CORRUPT || rv == RAFT_MALFORMED) {
         damage = "term and vote cannot be read";
     } else if (rv == 0) { /* libraft reports other errors when it starts */
-        rv = io.load(&io, &l.term, &l.voted_for, &l.snapshot, &l.start_index, &l.entries,
-                     &l.entries_count);
+        rv = load(&io, q->raft_dir, &l);
         damage = rv == 0 ? judge(q, &l) : "it cannot be read";
+        if (damage == NULL)
+            damage = replaced_remove(q, &l);
     }
     if (damage != NULL)
         LOG_ERROR("the metadata log is damaged", "dir=%s damage=\"%s\" detail=\"%s\"", q->raft_dir,

@@ -3,10 +3,12 @@
  * and answers the submitters. It also makes and restores snapshots. An error here must stop the
  * process: a follower that skipped an entry would go on with a different state.
  */
+#include <limits.h>
 #include <stdlib.h>
 
 #include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
+#include "coord/quorum/quorum_segments.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
@@ -207,8 +209,16 @@ static void encode_work(uv_work_t *work)
     }
     if (database_pin_encode(job->pin, &job->data, &job->size) != 0)
         job->data = NULL;
-    /* libraft deletes old files after this. */
-    segments_mend(CONTAINER_OF(job, struct quorum, snapshot)->raft_dir);
+    job->whole = segments_mend(CONTAINER_OF(job, struct quorum, snapshot)->raft_dir, job->first, 0);
+}
+
+/* The last closed file stays, because it tells where the open ones begin. After a restore the old
+ * entries must go: a node that joins would apply them instead of the edited state. */
+static unsigned trailing_on_disk(const struct quorum *q, const struct snapshot_job *job)
+{
+    raft_index since = job->snapshot->index - MIN(job->whole, job->snapshot->index);
+    return q->options.restore ? job->trailing
+                              : (unsigned)MIN(MAX(job->trailing, since + 1), UINT_MAX);
 }
 
 static void encode_done(uv_work_t *work, int status)
@@ -229,7 +239,9 @@ static void encode_done(uv_work_t *work, int status)
         return;
     }
     LOG_INFO("metadata snapshot", "index=%llu size=%zu", job->snapshot->index, job->size);
-    int rv = q->io_snapshot_put(job->io, job->trailing, job->req, job->snapshot, job->cb);
+    unsigned trailing = trailing_on_disk(q, job);
+    int rv = log_snapshot_put(q, trailing, job->whole == 0 ? job->first : 0, job->req,
+                              job->snapshot, job->cb);
     if (rv != 0) {
         LOG_ERROR("cannot store a snapshot, stopping", "error=\"%s\"", raft_strerror(rv));
         abort();
@@ -241,11 +253,9 @@ int fsm_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
 {
     struct quorum *q = ((struct raft *)io->data)->data;
     struct snapshot_job *job = &q->snapshot;
-    if (trailing == 0)
-        log_replaced(q, snapshot);
     if (trailing == 0 || !job->active || snapshot->bufs != job->bufs)
-        return q->io_snapshot_put(io, trailing, req, snapshot, cb); /* the leader's: complete */
-    job->io = io;
+        return log_snapshot_put(q, trailing, 0, req, snapshot, cb); /* the leader's: complete */
+    job->first = q->raft.trail.snapshot.index + 1;
     job->trailing = trailing;
     job->req = req;
     job->snapshot = snapshot;

@@ -105,7 +105,8 @@ struct snapshot_job {
     bool working;
     void *data;
     size_t size;
-    struct raft_io *io;
+    raft_index first; /* the entry after the last snapshot */
+    raft_index whole; /* what segments_mend() returned before this one is stored */
     unsigned trailing;
     struct raft_io_snapshot_put *req;
     const struct raft_snapshot *snapshot;
@@ -411,9 +412,6 @@ void check_note(struct quorum *q);
 /* Says why the database in the quorum folder `dir` lacks data that the node once had. NULL: it
  * lacks nothing. Any thread of any process may call it. */
 const char *check_database(const char *dir, sqlite3 *db);
-
-/* quorum_segments.c: closes log files in `dir` that libraft could not close. Any thread. */
-void segments_mend(const char *dir);
 
 /* quorum_members.c */
 enum join_status members_asked(struct quorum *q, const struct transport_hello *hello);

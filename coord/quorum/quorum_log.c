@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "coord/quorum/quorum_internal.h"
+#include "coord/quorum/quorum_segments.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
@@ -182,10 +183,57 @@ static int set_vote_wrapped(struct raft_io *io, raft_id id)
     return rv;
 }
 
-void log_replaced(struct quorum *q, const struct raft_snapshot *snapshot)
+struct put_wrap {
+    struct raft_io_snapshot_put req;
+    struct raft_io_snapshot_put *inner;
+    raft_io_snapshot_put_cb cb;
+    struct quorum *q;
+    bool replaces; /* all entries */
+    raft_index first, last;
+};
+
+/* libraft has closed, or given up, all files with the snapshot's entries. After the leader's
+ * snapshot it writes no entry before this function returns. */
+static void put_done(struct raft_io_snapshot_put *req, int status)
 {
-    q->log.next = snapshot->index + 1;
-    q->log.term = snapshot->term;
+    struct put_wrap *wrap = req->data;
+    struct quorum *q = wrap->q;
+    if (status != 0 && status != RAFT_CANCELED)
+        write_failed(raft_strerror(status));
+    log_lend(q);
+    if (status == 0 && wrap->replaces) {
+        int err = segments_remove_open(q->raft_dir);
+        if (err != 0)
+            write_failed(strerror(-err));
+    } else if (status == 0) {
+        (void)segments_mend(q->raft_dir, wrap->first, wrap->last);
+    }
+    log_take(q);
+    wrap->cb(wrap->inner, status);
+    free(wrap);
+}
+
+int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
+                     struct raft_io_snapshot_put *req, const struct raft_snapshot *snapshot,
+                     raft_io_snapshot_put_cb cb)
+{
+    struct put_wrap *wrap = mem_alloc(sizeof(*wrap));
+    *wrap = (struct put_wrap){.req.data = wrap,
+                              .inner = req,
+                              .cb = cb,
+                              .q = q,
+                              .replaces = trailing == 0,
+                              .first = first,
+                              .last = snapshot->index};
+    if (wrap->replaces) {
+        q->log.next = snapshot->index + 1;
+        q->log.term = snapshot->term;
+    }
+    log_lend(q);
+    int rv = q->io_snapshot_put(&q->io, trailing, &wrap->req, snapshot, put_done);
+    if (rv != 0)
+        free(wrap);
+    return rv;
 }
 
 /*

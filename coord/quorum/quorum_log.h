@@ -49,8 +49,11 @@ struct quorum_log {
 
 /* Wraps the functions that libraft calls for its log. Returns 0 or -errno, and logs an error. */
 int log_init(struct quorum *q) MUST_CHECK;
-/* A snapshot from the leader replaced all entries. */
-void log_replaced(struct quorum *q, const struct raft_snapshot *snapshot);
+/* Stores a snapshot, and then puts the log's files in order (quorum_segments.h). With `trailing` 0
+ * it is the leader's, and replaces all entries. `first` is an entry whose file stays, or 0. */
+int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
+                     struct raft_io_snapshot_put *req, const struct raft_snapshot *snapshot,
+                     raft_io_snapshot_put_cb cb) MUST_CHECK;
 /* Called on every turn. Stops the process when a write has failed. */
 void log_turn(const struct quorum *q);
 void log_deinit(struct quorum *q);

@@ -1,16 +1,12 @@
 /*
- * Closes files of the Raft log that libraft could not close.
- *
- * libraft writes to a file called open-N. When the file is full, libraft renames it to its first
- * and last index. If that fails once, for example because no descriptor is free, 0.22.1 does not
- * report it. Then the next files come after a gap, and the log cannot be read at the next start.
- * Or, once a snapshot has replaced the entries around it, the entries of that file are read again
- * behind all others. All entries of the file are there, so this code gives it the right name.
+ * Finds, names and removes files of the Raft log: see quorum_segments.h.
  *
  *     open file = format int64 | batch* | zeros
  *     batch     = crc32c int32, twice | count int64 | description* | data
  *     description = term int64 | type int32 | size int32
  */
+#include "coord/quorum/quorum_segments.h"
+
 #include <dirent.h>
 #include <endian.h>
 #include <errno.h>
@@ -26,14 +22,15 @@
 #define CHECKSUMS   8
 #define COUNT       8
 #define DESCRIPTION 16
+#define LIST_TRIES  8
 
 struct closed_file {
     uint64_t first, last;
 };
 
 struct files {
-    VEC(struct closed_file) closed;
-    uint64_t open; /* number of the oldest open file with entries, 0: none */
+    VEC(struct closed_file) closed; /* the oldest first */
+    VEC(uint64_t) open;             /* numbers of those with entries, the oldest first */
 };
 
 static void path_of(const char *dir, uint64_t number, char path[4096])
@@ -47,13 +44,19 @@ static uint64_t read_number(FILE *file)
     return fread(&number, sizeof(number), 1, file) == 1 ? le64toh(number) : 0;
 }
 
-/* Files that have no entries yet are full of zeros. */
-static bool has_entries(const char *path)
+static void closed_path(const char *dir, struct closed_file f, char path[4096])
+{
+    snprintf(path, 4096, "%s/%016" PRIu64 "-%016" PRIu64, dir, f.first, f.last);
+}
+
+/* Files that have no entries yet are full of zeros. Returns 1, 0 or -errno. */
+static int has_entries(const char *path)
 {
     FILE *file = fopen(path, "re");
-    bool has = file != NULL && read_number(file) != 0;
-    if (file != NULL)
-        fclose(file);
+    if (file == NULL)
+        return -errno;
+    bool has = read_number(file) != 0;
+    fclose(file);
     return has;
 }
 
@@ -86,54 +89,159 @@ static int by_first(const void *a, const void *b)
     return one->first < other->first ? -1 : one->first > other->first;
 }
 
-static void files_list(const char *dir, struct files *out)
+static int by_number(const void *a, const void *b)
+{
+    const uint64_t *one = a, *other = b;
+    return *one < *other ? -1 : *one > *other;
+}
+
+static void files_deinit(struct files *f)
+{
+    vec_deinit(&f->closed);
+    vec_deinit(&f->open);
+    *f = (struct files){0};
+}
+
+static int files_read(const char *dir, struct files *out)
 {
     struct closed_file f;
     uint64_t number;
     char path[4096];
-    DIR *folder = opendir(dir);
     const struct dirent *entry;
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
+    DIR *folder = opendir(dir);
+    if (folder == NULL)
+        return -errno;
+    int has = 0;
+    while (has >= 0 && (entry = readdir(folder)) != NULL) {
         if (sscanf(entry->d_name, "%16" SCNu64 "-%16" SCNu64, &f.first, &f.last) == 2)
             vec_push(&out->closed, f);
-        if (sscanf(entry->d_name, "open-%" SCNu64, &number) != 1 ||
-            (out->open != 0 && out->open < number))
+        if (sscanf(entry->d_name, "open-%" SCNu64, &number) != 1)
             continue;
         path_of(dir, number, path);
-        if (has_entries(path))
-            out->open = number;
+        has = has_entries(path);
+        if (has > 0)
+            vec_push(&out->open, number);
     }
-    if (folder != NULL)
-        closedir(folder);
-    if (out->closed.count > 0)
-        qsort(out->closed.items, out->closed.count, sizeof(f), by_first);
+    closedir(folder);
+    return has == -ENOENT ? -EAGAIN : MIN(has, 0); /* another thread has just closed that file */
 }
 
-static void name_give(const char *dir, uint64_t number, uint64_t first, uint64_t last)
+/* After an -errno the lists are empty. */
+static int files_list(const char *dir, struct files *out)
+{
+    int err = -EAGAIN;
+    *out = (struct files){0};
+    for (int i = 0; i < LIST_TRIES && err == -EAGAIN; i++) {
+        err = files_read(dir, out);
+        if (err != 0)
+            files_deinit(out);
+    }
+    if (out->closed.count > 0)
+        qsort(out->closed.items, out->closed.count, sizeof(struct closed_file), by_first);
+    if (out->open.count > 0)
+        qsort(out->open.items, out->open.count, sizeof(uint64_t), by_number);
+    return err;
+}
+
+/* Closes the open file as the one that begins at `first`. */
+static bool name_give(const char *dir, uint64_t number, uint64_t first)
 {
     char path[4096], name[4096];
     off_t size;
     path_of(dir, number, path);
-    snprintf(name, sizeof(name), "%s/%016" PRIu64 "-%016" PRIu64, dir, first, last);
-    if (measure(path, &size) != last - first + 1)
-        return;
+    uint64_t count = measure(path, &size);
+    if (count == 0)
+        return false;
+    closed_path(dir, (struct closed_file){first, first + count - 1}, name);
     int err = truncate(path, size) == 0 ? file_replace(path, name) : -errno;
     LOG_WARN("a file of the raft log had not been closed", "file=%s result=\"%s\"", name,
              err == 0 ? "it is now" : strerror(-err));
+    return err == 0;
 }
 
-/* libraft closes its files in order. So a gap means that it has given up the file that belongs
- * there. */
-void segments_mend(const char *dir)
+/* True if the oldest open files have exactly the entries from `first` to below `end`. A gap can
+ * have other reasons, such as a lost file, and the newest open file must never go into it. */
+static bool open_ones_fill(const char *dir, const struct files *f, uint64_t first, uint64_t end)
 {
-    struct files f = {0};
-    files_list(dir, &f);
-    for (size_t i = 1; f.open != 0 && i < f.closed.count; i++) {
-        uint64_t first = f.closed.items[i - 1].last + 1, next = f.closed.items[i].first;
-        if (first < next) {
-            name_give(dir, f.open, first, next - 1);
-            break;
-        }
+    char path[4096];
+    off_t size;
+    for (size_t i = 0; i < f->open.count && first < end; i++) {
+        path_of(dir, f->open.items[i], path);
+        first += measure(path, &size);
+        if (first == end)
+            return true;
     }
-    vec_deinit(&f.closed);
+    return false;
+}
+
+/* libraft closes its files in order. So the oldest open file belongs into the first gap. Returns
+ * true if it was closed. *whole is the result of segments_mend(). */
+static bool mend_one(const char *dir, uint64_t first, uint64_t last, uint64_t *whole)
+{
+    struct files f;
+    (void)files_list(dir, &f);
+    const struct closed_file *closed = f.closed.items;
+    size_t at = 0;
+    uint64_t next = first;
+    if (f.closed.count > 0 && (first == 0 || closed[0].first < first))
+        next = closed[0].first;
+    while (at < f.closed.count && closed[at].first == next)
+        next = closed[at++].last + 1;
+    *whole = at > 0 ? next - 1 : 0;
+    bool given_up = at < f.closed.count ? open_ones_fill(dir, &f, next, closed[at].first)
+                                        : f.open.count > 0 && next != 0 && next <= last;
+    bool mended = given_up && name_give(dir, f.open.items[0], next);
+    files_deinit(&f);
+    return mended;
+}
+
+uint64_t segments_mend(const char *dir, uint64_t first, uint64_t last)
+{
+    uint64_t whole;
+    while (mend_one(dir, first, last, &whole))
+        ;
+    return whole;
+}
+
+bool segments_has_open(const char *dir)
+{
+    struct files f;
+    bool has = files_list(dir, &f) != 0 || f.open.count > 0;
+    files_deinit(&f);
+    return has;
+}
+
+static int file_remove(const char *dir, const char *path)
+{
+    int err = unlink(path) == 0 ? folder_sync(dir) : -errno;
+    LOG_WARN("removing a file of the raft log that a snapshot has replaced",
+             "file=%s result=\"%s\"", path, err == 0 ? "removed" : strerror(-err));
+    return err;
+}
+
+int segments_remove_below(const char *dir, uint64_t index)
+{
+    struct files f;
+    char path[4096];
+    int err = files_list(dir, &f);
+    for (size_t i = f.closed.count; err == 0 && i-- > 0;) {
+        closed_path(dir, f.closed.items[i], path);
+        if (f.closed.items[i].last < index)
+            err = file_remove(dir, path);
+    }
+    files_deinit(&f);
+    return err;
+}
+
+int segments_remove_open(const char *dir)
+{
+    struct files f;
+    char path[4096];
+    int err = files_list(dir, &f);
+    for (size_t i = 0; err == 0 && i < f.open.count; i++) {
+        path_of(dir, f.open.items[i], path);
+        err = file_remove(dir, path);
+    }
+    files_deinit(&f);
+    return err;
 }

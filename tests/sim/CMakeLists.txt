@@ -40,7 +40,8 @@ target_compile_definitions(sim_txn PRIVATE MILLRACE_MUTANTS SIM_TXN=true)
 
 # The quorum: all of coord/ except its sockets and its files. The simulation's own loop, disk and
 # network replace those of libuv and libraft.
-mutable_library(sim_quorum_mutable "coord/quorum/(quorum_marker|quorum_check|transport)")
+mutable_library(sim_quorum_mutable
+                "coord/quorum/(quorum_marker|quorum_check|quorum_segments|transport)")
 add_executable(sim_quorum cli.c journal.c quorum/run.c quorum/events.c quorum/loop.c
                quorum/disk.c quorum/raft_io.c quorum/peers.c quorum/members.c quorum/figure8.c
                quorum/changes.c quorum/access.c

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "coord/quorum/quorum_segments.h"
 #include "tests/sim/quorum/world.h"
 
 #define ANSWER_MS 400 /* after this time a connection counts as broken */
@@ -88,6 +89,19 @@ bool check_cut_done(const struct quorum *q, raft_index index)
     if (running->disk.uncut)
         running->dying = true; /* instead of abort(), which would end all nodes */
     return true;
+}
+
+/* The simulated disk has entries, not files. */
+uint64_t segments_mend(const char *dir, uint64_t first, uint64_t last)
+{
+    (void)dir, (void)first, (void)last;
+    return UINT64_MAX;
+}
+
+int segments_remove_open(const char *dir)
+{
+    (void)dir;
+    return 0;
 }
 
 void check_note(struct quorum *q)

@@ -5,20 +5,13 @@
 
 #include <cmocka.h>
 
-#include <dlfcn.h>
-#include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 
-#include "tests/unit/await.h"
-#include "tests/unit/coord/quorum/quorum_cluster.h"
-
-#define OLD_TERM 1
-#define NEW_TERM 2
+#include "tests/unit/coord/quorum/quorum_log_fixture.h"
 
 static atomic_bool writes_fail;
 
@@ -38,66 +31,7 @@ long syscall(long number, ...)
     return rv;
 }
 
-static atomic_bool closing_fails; /* once */
-
-/* Replaces libc's rename(), which libuv calls to give a full log segment its final name. */
-int rename(const char *from, const char *to)
-{
-    int (*real)(const char *, const char *) =
-        (int (*)(const char *, const char *))dlsym(RTLD_NEXT, "rename");
-    if (strstr(from, "/open-") == NULL || !atomic_exchange(&closing_fails, false))
-        return real(from, to);
-    errno = EMFILE;
-    return -1;
-}
-
 /* --- These run in a child process, which may die --- */
-
-static struct quorum *log_open(const char *dir)
-{
-    struct quorum_voter voters[] = {{1, "127.0.0.1:1"}, {2, "127.0.0.1:2"}, {3, "127.0.0.1:3"}};
-    struct quorum_options o = {.node_id = 1,
-                               .dir = dir,
-                               .bind_address = "127.0.0.1:0",
-                               .address = "127.0.0.1:1",
-                               .voters = voters,
-                               .voters_count = 3,
-                               .voter = true};
-    struct quorum *q;
-    raft_term term;
-    raft_id vote;
-    raft_index start;
-    struct raft_snapshot *snapshot;
-    struct raft_entry *entries;
-    size_t count;
-    thread_set_role(&QUORUM);
-    CHECK(quorum_open(&o, &q) == 0 && quorum_loop_begin(q) == 0);
-    q->marker.raft_id = raft_id_of(1, 0);
-    CHECK(raft_side_open(q) == 0 && raft_side_bootstrap(q) == 0);
-    CHECK(q->io.load(&q->io, &term, &vote, &snapshot, &start, &entries, &count) == 0);
-    CHECK(start == 1 && count == 1);
-    return q;
-}
-
-static void written(struct raft_io_append *req, int status)
-{
-    CHECK(status == 0);
-    req->data = NULL;
-}
-
-/* Truncates the log at `index` first and then appends, as libraft does. */
-static void write_entries(struct quorum *q, raft_index index, raft_term term, unsigned count)
-{
-    struct raft_entry entries[16];
-    struct raft_io_append req = {.data = q};
-    char bytes[8] = "entry";
-    for (unsigned i = 0; i < count; i++)
-        entries[i] = (struct raft_entry){term, RAFT_COMMAND, {bytes, sizeof(bytes)}, NULL};
-    CHECK(q->io.truncate(&q->io, index) == 0);
-    CHECK(q->io.append(&q->io, &req, entries, count, written) == 0);
-    while (req.data != NULL)
-        uv_run(&q->loop, UV_RUN_ONCE);
-}
 
 static void entries_are_replaced(const char *dir)
 {
@@ -119,24 +53,6 @@ static void entries_cannot_be_replaced(const char *dir)
     write_entries(q, 2, OLD_TERM, 9);
     CHECK(q->io.set_term(&q->io, NEW_TERM) == 0);
     write_entries(q, 6, NEW_TERM, 2);
-}
-
-/* Starts a node that is the only voter. */
-static struct quorum *start_alone(const char *dir, int snapshot_threshold)
-{
-    struct quorum_voter alone = {1, "127.0.0.1:1"};
-    struct quorum_options o = {.node_id = 1,
-                               .incarnation = rng_system_uuid(),
-                               .dir = dir,
-                               .bind_address = "127.0.0.1:0",
-                               .address = "127.0.0.1:1",
-                               .voters = &alone,
-                               .voters_count = 1,
-                               .voter = true,
-                               .snapshot_threshold = snapshot_threshold};
-    struct quorum *q;
-    CHECK(quorum_start(&o, &q) == 0);
-    return q;
 }
 
 static void the_disk_dies(const char *dir)
@@ -193,9 +109,9 @@ static void a_file_cannot_be_closed(const char *dir)
 {
     struct cluster_node n = {.id = 1, .q = start_alone(dir, 0)};
     CHECK(allocate(&n) == 0);
-    atomic_store(&closing_fails, true);
+    atomic_store(&closings_fail, 1);
     write_megabytes(n.q, 30);
-    CHECK(!atomic_load(&closing_fails));
+    CHECK(atomic_load(&closings_fail) == 0);
     CHECK(allocate(&n) == PRODUCER_ID_BLOCK);
 }
 
@@ -206,54 +122,6 @@ static void goes_on(const char *dir)
 }
 
 /* --- The test's own process --- */
-
-/* Calls `run` in a child process. Returns its exit status, or the signal as a negative number. The
- * child's log lines go to the file `log`. */
-static int end_of(void (*run)(const char *), const char *dir, const char *log)
-{
-    int status;
-    pid_t child = fork();
-    if (child == 0) {
-        CHECK(freopen(log, "w", stderr) != NULL);
-        run(dir);
-        _exit(0);
-    }
-    assert_int_equal(waitpid(child, &status, 0), child);
-    return WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status);
-}
-
-struct place {
-    char dir[32], log[64], raft_dir[64];
-};
-
-static void place_make(struct place *p)
-{
-    *p = (struct place){.dir = "quorum-log-XXXXXX"};
-    assert_non_null(mkdtemp(p->dir));
-    snprintf(p->log, sizeof(p->log), "%s/stderr", p->dir);
-    snprintf(p->raft_dir, sizeof(p->raft_dir), "%s/raft", p->dir);
-}
-
-static void place_remove(const struct place *p)
-{
-    char command[64];
-    snprintf(command, sizeof(command), "rm -r %s", p->dir);
-    assert_int_equal(system(command), 0);
-}
-
-static bool was_said(const struct place *p, const char *text)
-{
-    char command[256];
-    snprintf(command, sizeof(command), "grep -q '%s' %s", text, p->log);
-    return system(command) == 0;
-}
-
-static const char *damage(struct place *p)
-{
-    struct quorum q = {.dir = p->dir, .raft_dir = p->raft_dir};
-    q.marker.raft_id = raft_id_of(1, 0);
-    return check_log(&q);
-}
 
 static void entries_of_a_dead_leader_make_room(void **unused)
 {
