@@ -109,14 +109,15 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     /* If this offset is from an earlier log, recovery only accepts gaps that it would report. */
     log_config.cleaned_offset = said->cleaned_offset;
     log_config.canceled = atomic_load(&rs->loaded) ? NULL : &rs->load_canceled;
+    bool clean = dir->clean && !e->was_open;
     replica_folder(e, path);
     int rc = log_config.identified ? 0 : compare_made(e, path);
     if (rc != 0)
         return fs_is_short(rc) ? ERR_REPLICA_NOT_AVAILABLE : ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = check_start(rs->fs, path, said);
     if (err == ERR_NONE)
-        err = log_open(path, rs->fs, &log_config, e->base.topic_id, dir->clean,
-                       said->recovery_point, clock_wall_ms(), &log);
+        err = log_open(path, rs->fs, &log_config, e->base.topic_id, clean, said->recovery_point,
+                       clock_wall_ms(), &log);
     if (err != ERR_NONE)
         return err;
     err = log_restore(log, said->log_start, said->cleaned_offset);
@@ -129,7 +130,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
                                       e->base.index, &kept, log, said->high_watermark);
     size_t snapshots = log->snapshots.count;
-    e->as_closed = dir->clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
+    e->as_closed = clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
                    log->snapshots.items[snapshots - 1] == log_end_offset(log);
     /* The folder is new, and its partition.metadata was just written. */
     if (said->made_ms == 0 && compare_made(e, path) != 0)
@@ -149,6 +150,8 @@ void replica_close_log(struct replica_entry *e)
 {
     struct partition *p = e->base.partition;
     checkpoint_note(e);
+    e->was_open = true;
+    e->closed_in_epoch = partition_leader_epoch(p);
     e->base.partition = NULL;
     log_close(partition_take_log(p));
     partition_free(p);

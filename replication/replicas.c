@@ -61,10 +61,20 @@ void replica_offline(struct replica_entry *e, const char *reason)
         e->doomed = true; /* a flush thread is using the log's files */
         return;
     }
+    const struct replicas_callbacks *up = &rs->options.callbacks;
+    const struct partition *p = e->base.partition;
+    const struct log *log = partition_log(e->base.partition);
+    e->doomed = false;
+    e->unopened = log_is_interrupted(log) && !e->damaged;
+    if (e->unopened && log_met_full_disk(log))
+        reserve_give(rs, e->log_dir);
+    /* The fetcher may wait for a flush that will not come. */
+    if (partition_role(p) == PARTITION_FOLLOWER && up->follower_flushed != NULL)
+        up->follower_flushed(up->arg, partition_leader(p), e->base.topic_id, e->base.index);
+    waiters_cut(e, 0); /* an append that waits only later must not count on another log */
     replica_close_log(e);
-    if (rs->options.callbacks.replica_failed != NULL)
-        rs->options.callbacks.replica_failed(rs->options.callbacks.arg, e->base.topic_id,
-                                             e->base.index, false);
+    if (up->replica_failed != NULL)
+        up->replica_failed(up->arg, e->base.topic_id, e->base.index, false);
 }
 
 /* Call this after a call that may have written to the log. A log that only met a full disk stays
@@ -383,6 +393,23 @@ static enum error_code begin_anew(struct replica_entry *e, const struct partitio
     return err;
 }
 
+/* Opens the log after a shortage. A leader has forgotten its ISR proposals, which the controller
+ * may still accept. So it stays offline until the partition has a new leader epoch. */
+static enum error_code open_again(struct replica_entry *e, const struct partition_state *state,
+                                  const struct partition_config *config) HOLDS(e->base.lock)
+{
+    struct replicas *rs = e->owner;
+    const struct log_dir *dir = &rs->dirs[e->log_dir];
+    bool led = e->was_open && state->leader == rs->options.node_id &&
+               state->leader_epoch <= e->closed_in_epoch;
+    if (led || dir->failed)
+        return ERR_KAFKA_STORAGE_ERROR;
+    enum error_code err = replica_open_log(e, config);
+    if (err == ERR_KAFKA_STORAGE_ERROR)
+        e->unopened = dir->full || reserve_help(rs, e->log_dir);
+    return err;
+}
+
 static bool is_removed(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
@@ -420,12 +447,10 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
     mutex_lock(&e->base.lock);
     if (replica_may_start_over(e, state) && !e->removed)
         err = begin_anew(e, config);
-    if (e->unopened) {
-        err = replica_open_log(e, config);
-        e->unopened = err == ERR_REPLICA_NOT_AVAILABLE;
-    }
+    if (e->unopened && !e->removed)
+        err = open_again(e, state, config);
     if (e->base.partition == NULL) {
-        err = e->unopened ? err : ERR_KAFKA_STORAGE_ERROR;
+        err = err == ERR_REPLICA_NOT_AVAILABLE ? err : ERR_KAFKA_STORAGE_ERROR;
     } else {
         partition_configure(e->base.partition, config);
         e->write_caching = config->write_caching;

@@ -47,12 +47,14 @@ struct replica_entry {
     struct list flush_link;
     bool doomed;  /* it goes offline when the running flush ends */
     bool damaged; /* its log cannot be opened, or a bad batch was found in it */
-    /* There was no file descriptor for its log; the next replicas_apply() tries again. */
+    /* A shortage kept its log from opening, or closed it. The next replicas_apply() tries again. */
     bool unopened;
-    bool closing;         /* its log is being replaced by an empty one, and takes no writes */
-    int64_t reported_ms;  /* when it last asked to leave the ISR because of damage; 0: never */
-    struct repair repair; /* of the bad batch that was found */
-    bool removed;         /* this node no longer has the replica */
+    bool was_open; /* its log was closed while the node ran, so the last clean stop says nothing */
+    int32_t closed_in_epoch; /* the leader epoch at that time */
+    bool closing;            /* its log is being replaced by an empty one, and takes no writes */
+    int64_t reported_ms;     /* when it last asked to leave the ISR because of damage; 0: never */
+    struct repair repair;    /* of the bad batch that was found */
+    bool removed;            /* this node no longer has the replica */
     /* The partition of a removed replica. Threads that still use its log may finish; the log is
      * closed with the last reference. */
     struct partition *left;

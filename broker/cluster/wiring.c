@@ -481,10 +481,12 @@ static void failure_run(struct inbox_message *message)
     struct wiring *w = f->wiring;
     const struct image_topic *topic =
         w->applied ? image_find_topic_by_id(w->applied, f->topic_id) : NULL;
-    if (topic != NULL && f->serves)
+    if (topic != NULL && f->serves) {
         failures_damaged(w->failures, w->applied, f->topic_id, f->partition);
-    else if (topic != NULL && image_find_partition(topic, f->partition) != NULL)
+    } else if (topic != NULL && image_find_partition(topic, f->partition) != NULL) {
         failures_look(w->failures, w->applied, topic, f->partition);
+        refused_note(w, topic); /* after a shortage, its log can be opened again */
+    }
     free(f);
 }
 

@@ -412,7 +412,7 @@ static enum error_code swap_failed(struct compaction *c, struct log *log, int er
     if (noted) {
         segment_unref(c->cleaned);
         c->cleaned = NULL;
-        return log_disk_error(log, "swap compacted segment", -EIO);
+        return log_half_done(log, "swap compacted segment", err);
     }
     drop_cleaned(c);
     if (err == -ENOSPC || err == -EDQUOT)

@@ -129,7 +129,21 @@ enum error_code log_disk_error(struct log *log, const char *what, int err)
     if (passes)
         log->refused = err;
     log->failed = log->failed || !passes;
+    log->interrupted = log->interrupted && passes;
     return ERR_KAFKA_STORAGE_ERROR;
+}
+
+enum error_code log_half_done(struct log *log, const char *what, int err)
+{
+    log->interrupted = log->interrupted || !log->failed;
+    (void)log_disk_error(log, what, err);
+    log->failed = true;
+    return ERR_KAFKA_STORAGE_ERROR;
+}
+
+bool log_is_interrupted(const struct log *log)
+{
+    return log->interrupted;
 }
 
 bool log_met_full_disk(const struct log *log)

@@ -100,6 +100,9 @@ void log_configure(struct log *log, const struct log_config *config);
 /* A write, truncation or sync has failed permanently. The log refuses everything until it is opened
  * again. */
 bool log_is_failed(const struct log *log);
+/* It has failed only because a shortage stopped a change half way. The disk works, so the log may
+ * be opened again at once. */
+bool log_is_interrupted(const struct log *log);
 /* The last refused write met a full disk, and no write has succeeded since. */
 bool log_met_full_disk(const struct log *log);
 /* Compaction has found a damaged batch. It does not try again until the log is opened again. */

@@ -68,7 +68,7 @@ static int move_segments(const struct log *log, size_t from, const char *aside)
     return 0;
 }
 
-static int set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
+static enum error_code set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
 {
     size_t first = log_segment_floor(log, offset);
     bool within = log->segments.items[first]->base_offset < offset;
@@ -81,7 +81,7 @@ static int set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
     if (err != 0) { /* there may be a part of a copy */
         if (log_remove_folder(log->fs, aside) != 0)
             LOG_WARN("could not remove a half-made copy", "dir=%s", aside);
-        return err;
+        return log_disk_error(log, "set records aside", err);
     }
     fs_folder_of(log->dir, parent);
     err = move_segments(log, first + within, aside);
@@ -89,8 +89,7 @@ static int set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
         err = log->fs->sync_dir(log->fs->arg, aside);
     if (err == 0)
         err = log->fs->sync_dir(log->fs->arg, parent);
-    /* -EIO even for a full disk, because the log lacks what was moved. */
-    return err == 0 ? 0 : -EIO;
+    return err == 0 ? ERR_NONE : log_half_done(log, "set records aside", err);
 }
 
 enum error_code log_set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
@@ -100,6 +99,5 @@ enum error_code log_set_aside(struct log *log, int64_t offset, char aside[FS_PAT
         return ERR_KAFKA_STORAGE_ERROR;
     if (offset >= log_end_offset(log))
         return ERR_NONE;
-    int err = set_aside(log, offset, aside);
-    return err == 0 ? ERR_NONE : log_disk_error(log, "set records aside", err);
+    return set_aside(log, offset, aside);
 }

@@ -77,7 +77,8 @@ struct log {
     int64_t txns_from;     /* recovery: transaction indexes from this offset on are rebuilt */
     /* How often it was truncated; a flush that began before the last truncation does not count. */
     int64_t truncations;
-    bool failed; /* everything is refused */
+    bool failed;      /* everything is refused */
+    bool interrupted; /* it has failed only because of a shortage */
     /* -errno of the last refused write that may succeed later; 0: a write has succeeded since. */
     int refused;
     struct buffer scratch;
@@ -99,6 +100,9 @@ void log_snapshot_path(const struct log *log, int64_t offset, char path[FS_PATH_
 /* Handles a failed write, truncation or sync. It logs the error. The log has failed from now on,
  * unless the error may pass (fs_error_passes()). Returns ERR_KAFKA_STORAGE_ERROR. */
 enum error_code log_disk_error(struct log *log, const char *what, int err);
+/* Handles an error in the middle of a change, which is now half done in memory and on disk. The log
+ * has failed, because only opening it again shows what is left. Returns ERR_KAFKA_STORAGE_ERROR. */
+enum error_code log_half_done(struct log *log, const char *what, int err);
 /* Handles a failed read. Only this request fails. */
 enum error_code log_read_error(struct log *log, const char *what, int err);
 

@@ -57,18 +57,9 @@ static int sync_all(struct log *log)
     for (size_t i = log_first_unsynced(log); i < log->segments.count; i++) {
         int err = log_sync_segment(log->segments.items[i]);
         if (err != 0)
-            return fs_error_final(err);
+            return fs_is_short(err) ? err : fs_error_final(err); /* see log_flush_end() */
     }
     return log->fs->sync_dir(log->fs->arg, log->dir);
-}
-
-static enum error_code fail(struct log *log, const char *what, int err)
-{
-    /* The change is half done in memory and on disk. Only opening the log again shows what is
-     * left. */
-    (void)log_disk_error(log, what, err);
-    log->failed = true;
-    return ERR_KAFKA_STORAGE_ERROR;
 }
 
 static void lower_start(struct log *log)
@@ -104,17 +95,17 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
         if (err == 0)
             err = sync_all(log);
         if (err != 0)
-            return fail(log, "truncate", err);
+            return log_half_done(log, "truncate", err);
         log_note_flushed(log, log_end_offset(log));
         lower_start(log);
         log->cleaned_offset = MIN(log->cleaned_offset, log_end_offset(log));
         err = log_rebuild_producers(log, INT64_MAX, now_ms);
         if (err != 0)
-            return fail(log, "rebuild producer state", err);
+            return log_half_done(log, "rebuild producer state", err);
     }
     /* If compaction left a gap before `offset`, the log now ends below `offset`. */
     int err = epochs_truncate_end(&log->epochs, MIN(offset, log_end_offset(log)));
-    return err == 0 ? ERR_NONE : fail(log, "truncate epochs", err);
+    return err == 0 ? ERR_NONE : log_half_done(log, "truncate epochs", err);
 }
 
 enum error_code log_truncate_fully(struct log *log, int64_t offset)
@@ -158,7 +149,7 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
         err = log_store_start(log, offset, log->lives);
     if (err == 0)
         err = sync_all(log);
-    return err == 0 ? ERR_NONE : fail(log, "start over", err);
+    return err == 0 ? ERR_NONE : log_half_done(log, "start over", err);
 }
 
 enum error_code log_raise_start(struct log *log, int64_t offset)

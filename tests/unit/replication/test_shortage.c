@@ -1,7 +1,10 @@
-/* The process runs out of descriptors for a while. That must not count as a failed disk. */
+/* The process runs out of descriptors or disk space for a while. That must not count as a failed
+ * disk. */
+#include "fail_once.h"
 #include "replicas_fixture.h"
 #include "tests/unit/await.h"
 
+#include "replication/log/log_internal.h"
 #include "replication/replicas_internal.h"
 
 #define PARTITIONS 3
@@ -95,9 +98,134 @@ static void a_log_that_found_no_descriptor_at_the_start_is_opened_later(void **s
     replicas_close(rs);
 }
 
+/* --- A shortage in the middle of a change of the log's files --- */
+
+#define RECORDS   6
+#define COMMITTED 2
+
+static enum error_code take_role(struct replicas *rs, int32_t leader, int32_t epoch)
+{
+    struct partition_config config = config_alone();
+    config.log.segment_bytes = 200; /* two records */
+    struct partition_state state = led_by(leader, epoch, epoch, 2);
+    return replicas_apply(rs, SLICE("t"), topic_t, 0, &state, &config);
+}
+
+/* The node was the leader, and has records that no follower has. Now it follows. */
+static struct replica *former_leader(struct replicas *rs)
+{
+    struct partition_append_result out;
+    assert_int_equal(take_role(rs, ME, 1), ERR_NONE);
+    struct replica *r = replicas_find(rs, topic_t, 0);
+    for (int i = 0; i < RECORDS; i++)
+        assert_int_equal(produce_as(rs, r, 1, &out), ERR_NONE);
+    follower_at(rs, r, 2, COMMITTED);
+    AWAIT(watermark_of(r) == COMMITTED);
+    assert_int_equal(take_role(rs, 2, 2), ERR_NONE);
+    return r;
+}
+
+static const struct {
+    struct fetched answer;
+    int64_t end; /* afterwards */
+} CUTS[] = {
+    {{.leader_epoch = 2, .diverging_epoch = 1, .diverging_end_offset = 3}, 3},
+    {{.error_code = ERR_OFFSET_OUT_OF_RANGE,
+      .leader_epoch = 2,
+      .high_watermark = 50,
+      .log_start_offset = 40,
+      .diverging_epoch = -1,
+      .diverging_end_offset = -1},
+     40},
+};
+
+/* Gives the replica the leader's answer. Returns true if its log has the right end then. */
+static bool is_cut(struct replicas *rs, struct replica *r, size_t cut)
+{
+    bool pending;
+    enum error_code err = replica_fetched(rs, r, &CUTS[cut].answer, &pending);
+    return err != ERR_KAFKA_STORAGE_ERROR && end_of(r) == CUTS[cut].end;
+}
+
+/* Returns true if an operation failed. */
+static bool cut_with_a_shortage(size_t cut, int at, int error)
+{
+    struct replicas *rs = start_on_two();
+    struct replica *r = former_leader(rs);
+    fail_once_at(at, error);
+    bool done = is_cut(rs, r, cut);
+    bool failed = fail_once_end();
+    AWAIT(done || (take_role(rs, 2, 2) == ERR_NONE && is_cut(rs, r, cut)));
+    replica_unref(r);
+    replicas_close(rs);
+    rs = start_on_two();
+    r = replicas_find(rs, topic_t, 0);
+    assert_int_equal(end_of(r), CUTS[cut].end);
+    replica_unref(r);
+    replicas_close(rs);
+    empty_folders();
+    return failed;
+}
+
+/* A sync that fails is final, whatever its error. Only opening the folder for it may fail here. */
+static int sync_dir_needs_a_descriptor(void *arg, const char *path)
+{
+    (void)arg, (void)path;
+    return fail_step(FAIL_OPENS);
+}
+
+static void a_truncation_that_a_shortage_interrupted_is_finished_without_a_restart(void **state)
+{
+    (void)state;
+    folder_in_memory();
+    fail_once_over(&gate.fs);
+    gate.fs.sync = fail_once.below.sync;
+    gate.fs.sync_dir = sync_dir_needs_a_descriptor;
+    fail_once.alone = true;
+    fail_once.thread = pthread_self();
+    for (size_t cut = 0; cut < ARRAY_COUNT(CUTS); cut++) {
+        for (int i = 0; i < 2; i++) {
+            int at = 0;
+            while (cut_with_a_shortage(cut, at, i == 0 ? -EMFILE : -ENOSPC))
+                at++;
+            assert_true(at > 1);
+        }
+    }
+    assert_true(gate_count(&gate.failed_calls) > 0);
+}
+
+static void fail_half_way(struct replica *r, int err)
+{
+    mutex_lock(&r->lock);
+    (void)log_half_done(partition_log(r->partition), "test", err);
+    replica_offline(ENTRY(r), "test");
+    mutex_unlock(&r->lock);
+    AWAIT(end_of(r) < 0);
+}
+
+/* It has forgotten its ISR proposals, which the controller may still accept. */
+static void a_leader_whose_log_was_opened_again_needs_a_new_epoch(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    assert_int_equal(take_role(rs, ME, 1), ERR_NONE);
+    struct replica *r = replicas_find(rs, topic_t, 0);
+    (void)produce(rs, r);
+    fail_half_way(r, -EMFILE);
+    assert_int_equal(take_role(rs, ME, 1), ERR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(take_role(rs, ME, 2), ERR_NONE);
+    assert_int_equal(end_of(r), 1);
+    fail_half_way(r, -EIO); /* this is no shortage */
+    assert_int_equal(take_role(rs, ME, 3), ERR_KAFKA_STORAGE_ERROR);
+    replica_unref(r);
+    replicas_close(rs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        REPLICAS_TEST(a_truncation_that_a_shortage_interrupted_is_finished_without_a_restart),
+        REPLICAS_TEST(a_leader_whose_log_was_opened_again_needs_a_new_epoch),
         REPLICAS_TEST(a_log_that_found_no_descriptor_at_the_start_is_opened_later),
         REPLICAS_TEST(without_descriptors_appends_are_refused_and_nothing_goes_offline),
     };
