@@ -452,7 +452,7 @@ static int replay_epoch(void *arg, const struct log_found *found)
 }
 
 /* Loads the newest usable snapshot at or below `upto`. Returns the offset from which the headers
- * have to be read. */
+ * have to be read, or -errno in a shortage. */
 static int64_t load_snapshot(struct log *log, int64_t upto)
 {
     log_remove_snapshots(log, upto + 1, INT64_MAX);
@@ -461,8 +461,9 @@ static int64_t load_snapshot(struct log *log, int64_t upto)
         char path[FS_PATH_MAX];
         int64_t offset = log->snapshots.items[log->snapshots.count - 1];
         log_snapshot_path(log, offset, path);
-        if (producers_load(&log->producers, log->fs, path) == 0)
-            return offset;
+        int err = producers_load(&log->producers, log->fs, path);
+        if (err == 0 || fs_is_short(err))
+            return err == 0 ? offset : err;
         LOG_WARN("dropping unusable producer snapshot", "path=%s", path);
         log_remove_snapshots(log, offset, offset + 1);
     }
@@ -473,6 +474,8 @@ int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms)
 {
     int64_t end = log_end_offset(log);
     int64_t from = load_snapshot(log, MIN(end, txns_from));
+    if (from < 0)
+        return (int)from;
     for (size_t i = log_segment_floor(log, txns_from); i < log->segments.count; i++) {
         int err =
             txns_from < end ? txn_index_truncate(&log->segments.items[i]->txns, txns_from) : 0;

@@ -285,13 +285,36 @@ static void producer_state_is_rebuilt_without_or_with_torn_snapshots(void **stat
                 .producer_id = 5 + i % 3, .base_sequence = i / 3 * 2, .last_offset_delta = 1};
             enum error_code err;
             int64_t base, time;
-            if (damage == 0 && i < 57)
-                continue;
             assert_int_equal(log_check_producer(log, &h, 0, &err, &base, &time),
                              PRODUCER_DUPLICATE);
             assert_int_equal(base, i * 2);
         }
     }
+    log_close(log);
+}
+
+static int no_descriptor_for_snapshots(void *arg, const char *path, enum fs_open_mode mode,
+                                       struct fs_file *file)
+{
+    *file = FS_FILE_NONE;
+    return strstr(path, ".snapshot") != NULL ? -EMFILE : faults.fs.open(arg, path, mode, file);
+}
+
+/* The log may no longer have the batches that a snapshot knows of. */
+static void a_snapshot_that_finds_no_descriptor_is_kept(void **state)
+{
+    (void)state;
+    struct log_config config = small_segments();
+    struct log *log = open_new(&config);
+    append(log, 2, 0);
+    assert_int_equal(log_checkpoint(log), ERR_NONE);
+    log_close(log);
+    struct fs fs = faults.fs;
+    fs.open = no_descriptor_for_snapshots;
+    assert_int_equal(log_open(test_folder, &fs, &config, UUID_ZERO, true, 0, 1000, &log),
+                     ERR_REPLICA_NOT_AVAILABLE);
+    log = reopen(&config, true, 0);
+    assert_int_equal(log->snapshots.count, 1);
     log_close(log);
 }
 
@@ -480,6 +503,7 @@ int main(void)
         LOG_TEST(c16_what_lay_below_the_recovery_point_is_not_read_again),
         LOG_TEST(clean_open_finds_the_same),
         LOG_TEST(producer_state_is_rebuilt_without_or_with_torn_snapshots),
+        LOG_TEST(a_snapshot_that_finds_no_descriptor_is_kept),
         LOG_TEST(lost_or_broken_epoch_checkpoint_is_rebuilt_from_the_log),
         LOG_TEST(an_epoch_whose_first_records_were_compacted_begins_where_the_batch_before_ends),
         LOG_TEST(a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end),
