@@ -1,10 +1,14 @@
 /*
  * The producer state and its snapshot file:
  *
- *   version int16 = 1, CRC-32C of the rest uint32, count int32, then for every producer id
+ *   version int16 = 1, CRC-32C of the rest uint32, count int32, then the entries:
  *   id int64, epoch int16, last sequence int32, last offset int64,
  *   last offset - first offset int32, timestamp int64, coordinator epoch int32, first offset of the
  *   open transaction int64
+ *
+ * Apache Kafka writes one entry for each producer, with its newest batch. Here the earlier batches
+ * have entries before it, because the producer may still send them again. Kafka's reader takes the
+ * last entry of a producer, so it gets the state that it would have written.
  */
 #include "replication/log/producers.h"
 
@@ -119,6 +123,12 @@ enum log_producer_check producers_check(const struct producers *ps,
 
 static void add_batch(struct producer *p, struct producer_batch batch)
 {
+    const struct producer_batch *last = last_batch(p);
+    if (last == NULL || sequences_behind(batch.first_sequence, last->last_sequence) != 1)
+        p->sequences_known = 0;
+    p->sequences_known =
+        MIN(p->sequences_known + sequences_behind(batch.last_sequence, batch.first_sequence) + 1,
+            SEQUENCES / 2);
     if (p->batches_count == PRODUCER_BATCHES) {
         memmove(p->batches, p->batches + 1, sizeof(batch) * (PRODUCER_BATCHES - 1));
         p->batches_count--;
@@ -159,11 +169,6 @@ void producers_update(struct producers *ps, const struct batch_header *batch, in
     if (batch_is_transactional(batch) && p->txn_first_offset < 0)
         begin_txn(ps, p, batch->base_offset);
 
-    const struct producer_batch *last = last_batch(p);
-    if (last == NULL || sequences_behind(batch->base_sequence, last->last_sequence) != 1)
-        p->sequences_known = 0;
-    p->sequences_known =
-        MIN(p->sequences_known + (int64_t)batch->last_offset_delta + 1, SEQUENCES / 2);
     add_batch(p, (struct producer_batch){.base_offset = batch->base_offset,
                                          .timestamp = batch->max_timestamp,
                                          .first_sequence = batch->base_sequence,
@@ -238,31 +243,42 @@ int64_t producer_last_offset(const struct producer *p)
     return last->base_offset + sequences_behind(last->last_sequence, last->first_sequence);
 }
 
-static void entry_encode(uint8_t *at, const struct producer *p)
+/* A producer without a batch has one entry, too. */
+static int entries_count(const struct producer *p)
 {
-    const struct producer_batch *last = last_batch(p);
-    int64_t delta = last ? sequences_behind(last->last_sequence, last->first_sequence) : 0;
+    return MAX(p->batches_count, 1);
+}
+
+static void entry_encode(uint8_t *at, const struct producer *p, int index)
+{
+    const struct producer_batch *b = p->batches_count > 0 ? &p->batches[index] : NULL;
+    bool newest = index == entries_count(p) - 1;
+    int64_t delta = b ? sequences_behind(b->last_sequence, b->first_sequence) : 0;
     wire_store(at, (uint64_t)p->id, 8);
     wire_store(at + 8, (uint64_t)p->epoch, 2);
-    wire_store(at + 10, (uint64_t)(last ? last->last_sequence : -1), 4);
-    wire_store(at + 14, (uint64_t)(last ? producer_last_offset(p) : -1), 8);
+    wire_store(at + 10, (uint64_t)(b ? b->last_sequence : -1), 4);
+    wire_store(at + 14, (uint64_t)(b ? b->base_offset + delta : -1), 8);
     wire_store(at + 22, (uint64_t)delta, 4);
-    wire_store(at + 26, (uint64_t)p->last_used_ms, 8);
+    wire_store(at + 26, (uint64_t)(newest ? p->last_used_ms : MIN(b->timestamp, p->last_used_ms)),
+               8);
     wire_store(at + 34, (uint64_t)p->coordinator_epoch, 4);
-    wire_store(at + 38, (uint64_t)p->txn_first_offset, 8);
+    wire_store(at + 38, (uint64_t)(newest ? p->txn_first_offset : -1), 8);
 }
 
 int producers_store(const struct producers *ps, const struct fs *fs, const char *path)
 {
     struct buffer bytes = {0};
-    size_t size = SNAPSHOT_HEADER_SIZE + ps->by_id.count * SNAPSHOT_ENTRY_SIZE;
+    size_t count = 0;
+    MAP_FOR_EACH (entry, &ps->by_id)
+        count += (size_t)entries_count(entry->value);
+    size_t size = SNAPSHOT_HEADER_SIZE + count * SNAPSHOT_ENTRY_SIZE;
     uint8_t *at = buffer_reserve(&bytes, size);
     wire_store(at, SNAPSHOT_VERSION, 2);
-    wire_store(at + SNAPSHOT_CRC_END, ps->by_id.count, 4);
+    wire_store(at + SNAPSHOT_CRC_END, count, 4);
     uint8_t *entry_at = at + SNAPSHOT_HEADER_SIZE;
     MAP_FOR_EACH (entry, &ps->by_id) {
-        entry_encode(entry_at, entry->value);
-        entry_at += SNAPSHOT_ENTRY_SIZE;
+        for (int i = 0; i < entries_count(entry->value); i++, entry_at += SNAPSHOT_ENTRY_SIZE)
+            entry_encode(entry_at, entry->value, i);
     }
     wire_store(at + 2, crc32c(0, at + SNAPSHOT_CRC_END, size - SNAPSHOT_CRC_END), 4);
 
@@ -281,20 +297,21 @@ int producers_store(const struct producers *ps, const struct fs *fs, const char 
 static void entry_decode(struct producers *ps, const uint8_t *at)
 {
     struct producer *p = find_or_add(ps, (int64_t)wire_load(at, 8));
-    p->epoch = (int16_t)wire_load(at + 8, 2);
+    int16_t epoch = (int16_t)wire_load(at + 8, 2);
+    if (epoch != p->epoch)
+        p->batches_count = 0;
+    p->epoch = epoch;
     p->last_used_ms = (int64_t)wire_load(at + 26, 8);
     p->coordinator_epoch = (int32_t)wire_load(at + 34, 4);
     int64_t txn_first_offset = (int64_t)wire_load(at + 38, 8);
     if (txn_first_offset >= 0 && p->txn_first_offset < 0)
         begin_txn(ps, p, txn_first_offset);
-    p->batches_count = 0;
 
     int32_t last_sequence = (int32_t)wire_load(at + 10, 4);
     int64_t last_offset = (int64_t)wire_load(at + 14, 8);
     int32_t delta = (int32_t)wire_load(at + 22, 4);
     if (last_sequence < 0 || last_offset < 0 || delta < 0 || delta > last_offset)
         return; /* the producer has no batch of its own yet */
-    p->sequences_known = (int64_t)delta + 1;
     add_batch(p, (struct producer_batch){.base_offset = last_offset - delta,
                                          .timestamp = p->last_used_ms,
                                          .first_sequence =

@@ -5,7 +5,6 @@
  * The state follows from the log. Every replica updates it with the headers of the batches that it
  * appends. After a restart, it is built from the newest snapshot and the headers after it.
  * Snapshots are Apache Kafka's <offset>.snapshot files: the state of everything below that offset.
- * A snapshot has only the newest batch of each producer.
  *
  * Lock: the log's.
  */

@@ -120,7 +120,7 @@ static void batches_without_a_producer_change_nothing(void **state)
     assert_int_equal(producers_check(&ps, &h, &err, &base, &time), PRODUCER_OK);
 }
 
-static void snapshots_keep_the_newest_batch(void **state)
+static void snapshots_keep_the_batches_that_may_come_again(void **state)
 {
     (void)state;
     char path[512];
@@ -132,9 +132,11 @@ static void snapshots_keep_the_newest_batch(void **state)
     assert_int_equal(check(4, 20, 10), 90);
     assert_int_equal(check(4, 30, 10), OK);
     assert_int_equal(check(3, 30, 10), OLD_EPOCH);
-    assert_int_equal(check(4, 10, 10), OUT_OF_ORDER);
+    assert_int_equal(check(4, 10, 10), 80);
+    assert_int_equal(check(4, 12, 3), -1 - ERR_DUPLICATE_SEQUENCE_NUMBER);
+    assert_int_equal(check(4, 0, 10), OUT_OF_ORDER); /* it never was in the log */
 
-    for (int64_t size = 0; size < 56; size++) { /* a header of 10 bytes and one entry of 46 */
+    for (int64_t size = 0; size < 102; size++) { /* a header of 10 bytes and two entries of 46 */
         assert_int_equal(producers_store(&ps, &faults.fs, path), 0);
         assert_int_equal(truncate(path, size), 0);
         struct producers torn = {0};
@@ -184,7 +186,7 @@ int main(void)
         PRODUCERS_TEST(sequences_wrap_at_two_to_the_31),
         PRODUCERS_TEST(a_new_epoch_begins_at_zero_and_fences_the_old),
         PRODUCERS_TEST(batches_without_a_producer_change_nothing),
-        PRODUCERS_TEST(snapshots_keep_the_newest_batch),
+        PRODUCERS_TEST(snapshots_keep_the_batches_that_may_come_again),
         PRODUCERS_TEST(unused_producers_expire),
         PRODUCERS_TEST(a_clock_that_was_wrong_makes_no_producer_forgotten),
     };
