@@ -101,9 +101,10 @@ endforeach()
 option(NIGHTLY "Register the tests that need minutes" OFF)
 if(NIGHTLY)
   add_test(NAME sim_many_fresh_seeds
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --seeds 10000 --jobs 1
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --seeds 10000 --jobs 2
                    --build ${CMAKE_BINARY_DIR})
-  set_tests_properties(sim_many_fresh_seeds PROPERTIES LABELS nightly TIMEOUT 3600)
+  # It computes for about 45 minutes, so it gets two cores to itself.
+  set_tests_properties(sim_many_fresh_seeds PROPERTIES LABELS nightly PROCESSORS 4 TIMEOUT 3600)
 endif()
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
