@@ -1,6 +1,7 @@
 /* The command line: millrace server | dev | config | cluster | version, and the commands of
  * cli/. */
 #include <errno.h>
+#include <openssl/crypto.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -305,6 +306,8 @@ static bool is_help(const char *word)
 int main(int argc, char **argv)
 {
     const char *verb = argc > 1 ? argv[1] : "";
+    /* A command may end while another thread still uses OpenSSL, so exit() must not free it. */
+    CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
     if (argc > 0 && storage_command_is(argv[0]))
         return storage_command(argc, argv);
     if (argc > 0 && kafka_names_know(argv[0]))
