@@ -201,6 +201,8 @@ static bool is_serving(struct node *n, int64_t *unfenced_ms)
     bool serving = n->config.is_broker ? !atomic_load(&n->self.fenced) : img != NULL;
     if (serving && *unfenced_ms == 0)
         *unfenced_ms = clock_monotonic_ms();
+    image_unref(img);
+    img = wiring_image(n->wiring); /* Metadata answers from this one */
     if (serving && clock_monotonic_ms() - *unfenced_ms < FIRST_TOPICS_MS)
         serving = !n->config.is_broker || !first_topics_awaited(&n->config, img);
     image_unref(img);
