@@ -15,7 +15,8 @@
 #include "proto/base/mutant.h"
 
 #define COMPLAIN_MS 10000
-#define LOOK_AT     64 /* how many descriptor numbers to check */
+#define RETRY_MS    1000 /* until libraft repeats what the disk has refused */
+#define LOOK_AT     64   /* how many descriptor numbers to check */
 
 struct append_wrap {
     struct raft_io_append req;
@@ -247,6 +248,27 @@ void log_turn(const struct quorum *q)
         write_failed(q->io.errmsg);
 }
 
+/*
+ * libraft 0.22.1 creates its files ahead. If it cannot sync the folder then, it leaves the new file
+ * there, and all further attempts fail because the file exists. The log would stand still for ever.
+ * Only this trace tells that an attempt is about to begin. Traces come on any thread.
+ */
+static void traced(struct raft_tracer *tracer, int type, const void *info)
+{
+    static const char RETRY[] = "retry creating segment ";
+    const struct quorum *q = tracer->impl;
+    const struct raft_tracer_info *trace = info;
+    if (q->raft.tracer != NULL) /* with LIBRAFT_TRACE */
+        q->raft.tracer->emit(q->raft.tracer, type, info);
+    if (type != RAFT_TRACER_DIAGNOSTIC ||
+        strncmp(trace->diagnostic.message, RETRY, strlen(RETRY)) != 0)
+        return;
+    char path[4096];
+    snprintf(path, sizeof(path), "%s/%s", q->raft_dir, trace->diagnostic.message + strlen(RETRY));
+    if (unlink(path) == 0)
+        LOG_WARN("could not prepare a file of the raft log, trying again", "file=%s", path);
+}
+
 int log_init(struct quorum *q)
 {
     struct quorum_log *log = &q->log;
@@ -254,6 +276,9 @@ int log_init(struct quorum *q)
     if (log->notes == NULL)
         return -EIO;
     log->descriptors_max = descriptors_max();
+    log->tracer = (struct raft_tracer){.impl = q, .version = 2, .emit = traced};
+    raft_uv_set_tracer(&q->io, &log->tracer);
+    raft_uv_set_disk_retry(&q->io, RETRY_MS);
     log->io_load = q->io.load;
     log->io_set_term = q->io.set_term;
     log->io_set_vote = q->io.set_vote;

@@ -35,6 +35,7 @@ struct quorum_log {
     bool cut;                 /* the log was cut since the last append */
     VEC(struct log_cut) cuts; /* cuts that are not confirmed yet, the oldest first */
     FILE *notes;
+    struct raft_tracer tracer;
     int spare[LOG_SPARE]; /* reserved descriptors; 0: given up */
     int descriptors_max;
     int64_t complained_ms;

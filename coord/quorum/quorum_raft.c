@@ -249,10 +249,8 @@ static int raft_failed(struct quorum *q, const char *what, int rv)
 /* libraft 0.22.1 formats a text for every step and then discards it. This turns the texts off. */
 static void say_nothing(struct quorum *q)
 {
-    if (getenv("LIBRAFT_TRACE") != NULL)
-        return;
-    q->raft.tracer = NULL;
-    raft_uv_set_tracer(&q->io, NULL);
+    if (getenv("LIBRAFT_TRACE") == NULL)
+        q->raft.tracer = NULL;
 }
 
 int raft_side_open(struct quorum *q)

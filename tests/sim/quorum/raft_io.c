@@ -497,6 +497,11 @@ void raft_uv_set_connect_retry_delay(struct raft_io *io, unsigned msecs)
     (void)io, (void)msecs;
 }
 
+void raft_uv_set_disk_retry(struct raft_io *io, unsigned msecs)
+{
+    (void)io, (void)msecs;
+}
+
 void raft_uv_set_tracer(struct raft_io *io, struct raft_tracer *tracer)
 {
     (void)io, (void)tracer;

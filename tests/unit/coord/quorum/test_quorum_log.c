@@ -31,6 +31,25 @@ long syscall(long number, ...)
     return rv;
 }
 
+static atomic_bool preparing_fails; /* once */
+
+/* Replaces libc's open64(), which libuv calls. After libraft has created a file for later entries,
+ * it opens the folder to sync it. */
+int open64(const char *path, int flags, ...)
+{
+    static _Thread_local bool created;
+    va_list args;
+    va_start(args, flags);
+    int mode = va_arg(args, int);
+    va_end(args);
+    bool fails = created && atomic_exchange(&preparing_fails, false);
+    created = (flags & O_EXCL) != 0 && strstr(path, "/open-") != NULL;
+    if (!fails)
+        return openat(AT_FDCWD, path, flags, mode);
+    errno = EMFILE;
+    return -1;
+}
+
 /* --- These run in a child process, which may die --- */
 
 static void entries_are_replaced(const char *dir)
@@ -113,6 +132,16 @@ static void a_file_cannot_be_closed(const char *dir)
     write_megabytes(n.q, 30);
     CHECK(atomic_load(&closings_fail) == 0);
     CHECK(allocate(&n) == PRODUCER_ID_BLOCK);
+}
+
+/* Every snapshot begins a new file. */
+static void a_file_cannot_be_prepared(const char *dir)
+{
+    struct cluster_node n = {.id = 1, .q = start_alone(dir, 10)};
+    CHECK(allocate(&n) == 0);
+    atomic_store(&preparing_fails, true);
+    for (int after = 0; after < 100; after += !atomic_load(&preparing_fails))
+        CHECK(allocate(&n) > 0);
 }
 
 static void goes_on(const char *dir)
@@ -214,6 +243,15 @@ static void a_file_that_libraft_could_not_close_is_in_the_log(void **unused)
     place_remove(&p);
 }
 
+static void the_log_goes_on_after_a_file_could_not_be_prepared(void **unused)
+{
+    (void)unused;
+    struct place p;
+    place_make(&p);
+    assert_int_equal(end_of(a_file_cannot_be_prepared, p.dir, p.log), 0);
+    place_remove(&p);
+}
+
 static void timed_out(void *arg, enum error_code err, struct slice value)
 {
     (void)value;
@@ -275,6 +313,7 @@ int main(void)
         cmocka_unit_test(the_metadata_has_descriptors_when_others_took_all),
         cmocka_unit_test(a_snapshot_that_has_no_descriptors_comes_later),
         cmocka_unit_test(a_file_that_libraft_could_not_close_is_in_the_log),
+        cmocka_unit_test(the_log_goes_on_after_a_file_could_not_be_prepared),
         cmocka_unit_test(a_former_leader_keeps_its_identity_and_loses_what_it_had_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
