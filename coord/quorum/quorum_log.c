@@ -14,9 +14,10 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
-#define COMPLAIN_MS 10000
-#define RETRY_MS    1000 /* until libraft repeats what the disk has refused */
-#define LOOK_AT     64   /* how many descriptor numbers to check */
+#define COMPLAIN_MS  10000
+#define RETRY_MS     1000 /* until libraft repeats what the disk has refused */
+#define PUT_ATTEMPTS 10
+#define LOOK_AT      64 /* how many descriptor numbers to check */
 
 struct append_wrap {
     struct raft_io_append req;
@@ -28,15 +29,7 @@ struct append_wrap {
 
 /* --- Descriptors --- */
 
-/* The kernel always returns the lowest free number. So while the highest numbers are free, there
- * are enough. Opening descriptors as a test would take them from other threads. */
-static bool descriptors_free(const struct quorum_log *log, int count)
-{
-    for (int fd = log->descriptors_max - 1; count > 0 && fd > log->descriptors_max - LOOK_AT; fd--)
-        count -= fcntl(fd, F_GETFD) < 0;
-    return count <= 0;
-}
-
+/* An operator may change the limit while the node runs. */
 static int descriptors_max(void)
 {
     struct rlimit limit;
@@ -44,10 +37,20 @@ static int descriptors_max(void)
     return (int)MIN(limit.rlim_cur, INT_MAX);
 }
 
+/* The kernel always returns the lowest free number. So while the highest numbers are free, there
+ * are enough. Opening descriptors as a test would take them from other threads. */
+static bool descriptors_free(int count)
+{
+    int limit = descriptors_max();
+    for (int fd = limit - 1; count > 0 && fd > limit - LOOK_AT; fd--)
+        count -= fcntl(fd, F_GETFD) < 0;
+    return count <= 0;
+}
+
 void log_lend(struct quorum *q)
 {
     struct quorum_log *log = &q->log;
-    if (log->spare[0] == 0 || descriptors_free(log, LOG_SPARE / 2))
+    if (log->spare[0] == 0 || descriptors_free(LOG_SPARE / 2))
         return;
     int64_t now_ms = clock_monotonic_ms();
     if (now_ms - log->complained_ms >= COMPLAIN_MS) {
@@ -63,7 +66,7 @@ void log_lend(struct quorum *q)
 void log_take(struct quorum *q)
 {
     struct quorum_log *log = &q->log;
-    if (log->spare[LOG_SPARE - 1] > 0 || !descriptors_free(log, 2 * LOG_SPARE))
+    if (log->spare[LOG_SPARE - 1] > 0 || !descriptors_free(2 * LOG_SPARE))
         return;
     for (int i = 0; i < LOG_SPARE; i++) {
         if (log->spare[i] == 0)
@@ -189,27 +192,50 @@ struct put_wrap {
     struct raft_io_snapshot_put *inner;
     raft_io_snapshot_put_cb cb;
     struct quorum *q;
-    bool replaces; /* all entries */
-    raft_index first, last;
+    const struct raft_snapshot *snapshot;
+    unsigned trailing;
+    raft_index first;
+    int attempts;
 };
 
+static void put_done(struct raft_io_snapshot_put *req, int status);
+
+static int put_begin(struct put_wrap *wrap)
+{
+    struct quorum *q = wrap->q;
+    wrap->attempts++;
+    log_lend(q);
+    return q->io_snapshot_put(&q->io, wrap->trailing, &wrap->req, wrap->snapshot, put_done);
+}
+
 /* libraft has closed, or given up, all files with the snapshot's entries. After the leader's
- * snapshot it writes no entry before this function returns. */
+ * snapshot it writes no entry before put_done() returns. Returns 0 or an error of libraft. */
+static int put_finish(const struct put_wrap *wrap)
+{
+    const char *dir = wrap->q->raft_dir;
+    log_lend(wrap->q);
+    if (wrap->trailing == 0)
+        return segments_remove_open(dir) == 0 ? 0 : RAFT_IOERR;
+    (void)segments_mend(dir, wrap->first, wrap->snapshot->index);
+    return 0;
+}
+
+/* libraft would abort on any error, even if only a descriptor was missing for a moment. */
 static void put_done(struct raft_io_snapshot_put *req, int status)
 {
     struct put_wrap *wrap = req->data;
-    struct quorum *q = wrap->q;
+    if (status == 0)
+        status = put_finish(wrap);
+    if (status != 0 && status != RAFT_CANCELED && wrap->attempts < PUT_ATTEMPTS) {
+        LOG_WARN("could not store a metadata snapshot, trying again", "error=\"%s\"",
+                 raft_strerror(status));
+        status = put_begin(wrap);
+        if (status == 0)
+            return;
+    }
     if (status != 0 && status != RAFT_CANCELED)
         write_failed(raft_strerror(status));
-    log_lend(q);
-    if (status == 0 && wrap->replaces) {
-        int err = segments_remove_open(q->raft_dir);
-        if (err != 0)
-            write_failed(strerror(-err));
-    } else if (status == 0) {
-        (void)segments_mend(q->raft_dir, wrap->first, wrap->last);
-    }
-    log_take(q);
+    log_take(wrap->q);
     wrap->cb(wrap->inner, status);
     free(wrap);
 }
@@ -223,15 +249,14 @@ int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
                               .inner = req,
                               .cb = cb,
                               .q = q,
-                              .replaces = trailing == 0,
-                              .first = first,
-                              .last = snapshot->index};
-    if (wrap->replaces) {
+                              .snapshot = snapshot,
+                              .trailing = trailing,
+                              .first = first};
+    if (trailing == 0) {
         q->log.next = snapshot->index + 1;
         q->log.term = snapshot->term;
     }
-    log_lend(q);
-    int rv = q->io_snapshot_put(&q->io, trailing, &wrap->req, snapshot, put_done);
+    int rv = put_begin(wrap);
     if (rv != 0)
         free(wrap);
     return rv;
@@ -275,7 +300,6 @@ int log_init(struct quorum *q)
     log->notes = check_cuts_open(q->dir);
     if (log->notes == NULL)
         return -EIO;
-    log->descriptors_max = descriptors_max();
     log->tracer = (struct raft_tracer){.impl = q, .version = 2, .emit = traced};
     raft_uv_set_tracer(&q->io, &log->tracer);
     raft_uv_set_disk_retry(&q->io, RETRY_MS);

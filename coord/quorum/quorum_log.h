@@ -37,7 +37,6 @@ struct quorum_log {
     FILE *notes;
     struct raft_tracer tracer;
     int spare[LOG_SPARE]; /* reserved descriptors; 0: given up */
-    int descriptors_max;
     int64_t complained_ms;
     int (*io_load)(struct raft_io *, raft_term *, raft_id *, struct raft_snapshot **, raft_index *,
                    struct raft_entry **, size_t *);

@@ -99,6 +99,14 @@ static inline struct quorum *start_alone(const char *dir, int snapshot_threshold
     return q;
 }
 
+/* Waits until the node leads, and returns its applied index. */
+static inline int64_t applied_of(struct quorum *q)
+{
+    struct quorum_status status;
+    AWAIT((quorum_status(q, &status), status.leader && status.formed));
+    return status.applied_index;
+}
+
 /* --- The test's own process --- */
 
 /* Calls `run` in a child process. Returns its exit status, or the signal as a negative number. The

@@ -80,13 +80,6 @@ static FILE *end_open(const char *dir, const char *mode)
     return file;
 }
 
-static int64_t applied_of(struct quorum *q)
-{
-    struct quorum_status status;
-    AWAIT((quorum_status(q, &status), status.leader && status.formed));
-    return status.applied_index;
-}
-
 /* Makes snapshots of its own, and notes the end of the log. */
 static void snapshots_are_made(const char *dir)
 {

@@ -1,0 +1,107 @@
+/* Each operation on the files of the Raft log fails once while a node writes entries and snapshots.
+ * The node goes on. After a crash it has all that it acknowledged, once. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include <dirent.h>
+#include <sys/mman.h>
+
+#include "tests/unit/coord/quorum/quorum_log_fixture.h"
+
+#define THRESHOLD  4
+#define OPERATIONS 30 /* more than a snapshot needs, with the file after it */
+
+/* Shared with the child processes. */
+static struct {
+    atomic_int left; /* operations before the one that fails; below 0: none fails */
+    atomic_bool failed;
+    int64_t allocated; /* the last producer id that was acknowledged */
+    int64_t applied;   /* the index of the log then */
+} * run;
+
+static int fail_at;
+
+static bool fails(const char *path)
+{
+    if (run == NULL || strstr(path, "/raft") == NULL || atomic_load(&run->left) < 0 ||
+        atomic_fetch_sub(&run->left, 1) != 0)
+        return false;
+    atomic_store(&run->failed, true);
+    errno = EMFILE;
+    return true;
+}
+
+/* --- These replace libc's functions --- */
+
+int open64(const char *path, int flags, ...)
+{
+    va_list args;
+    va_start(args, flags);
+    int mode = va_arg(args, int);
+    va_end(args);
+    return fails(path) ? -1 : openat(AT_FDCWD, path, flags, mode);
+}
+
+int unlink(const char *path)
+{
+    return fails(path) ? -1 : unlinkat(AT_FDCWD, path, 0);
+}
+
+DIR *opendir(const char *path)
+{
+    int fd = fails(path) ? -1 : openat(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? NULL : fdopendir(fd);
+}
+
+/* --- These run in a child process --- */
+
+static void works_on(const char *dir)
+{
+    struct cluster_node n = {.id = 1, .q = start_alone(dir, THRESHOLD)};
+    (void)applied_of(n.q);
+    atomic_store(&run->left, fail_at);
+    for (int after = 0; after < 5 * THRESHOLD; after += atomic_load(&run->failed)) {
+        run->allocated = allocate(&n);
+        CHECK(run->allocated >= 0);
+        run->applied = applied_of(n.q);
+    }
+}
+
+static void has_it_all(const char *dir)
+{
+    struct cluster_node n = {.id = 1, .q = start_alone(dir, THRESHOLD)};
+    CHECK(applied_of(n.q) <= run->applied + 2); /* a new leader writes barriers */
+    CHECK(allocate(&n) == run->allocated + PRODUCER_ID_BLOCK);
+}
+
+/* --- The test's own process --- */
+
+static void no_failed_operation_stalls_the_log_or_moves_an_entry(void **unused)
+{
+    (void)unused;
+    run = mmap(NULL, sizeof(*run), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    assert_true(run != MAP_FAILED);
+    if (access("/dev/shm", W_OK) == 0) /* it makes the many rounds faster */
+        assert_int_equal(chdir("/dev/shm"), 0);
+    for (fail_at = 0; fail_at < OPERATIONS; fail_at++) {
+        struct place p;
+        *run = (__typeof__(*run)){.left = -1};
+        place_make(&p);
+        if (end_of(works_on, p.dir, p.log) != 0)
+            fail_msg("operation %d: the node did not go on, see %s", fail_at, p.log);
+        if (end_of(has_it_all, p.dir, p.log) != 0)
+            fail_msg("operation %d: the log is wrong after a crash, see %s", fail_at, p.log);
+        place_remove(&p);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_failed_operation_stalls_the_log_or_moves_an_entry),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
