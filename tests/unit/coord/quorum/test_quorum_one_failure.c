@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include <dirent.h>
+#include <signal.h>
 #include <sys/mman.h>
 
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
@@ -18,8 +19,8 @@
 static struct {
     atomic_int left; /* operations before the one that fails; below 0: none fails */
     atomic_bool failed;
-    int64_t allocated; /* the last producer id that was acknowledged */
-    int64_t applied;   /* the index of the log then */
+    int64_t allocated;        /* the last producer id that was acknowledged */
+    raft_index applied, last; /* the log's indexes at the crash */
 } * run;
 
 static int fail_at;
@@ -58,22 +59,41 @@ DIR *opendir(const char *path)
 
 /* --- These run in a child process --- */
 
+/* Runs on the quorum's thread, so the node cannot add an entry of its own before the crash. */
+static void crash(void *arg, enum error_code err, struct slice value)
+{
+    struct quorum *q = arg;
+    CHECK(err == ERR_NONE);
+    run->allocated = command_value_int64(value);
+    run->applied = (raft_index)q->applied_index;
+    run->last = raft_last_index(&q->raft);
+    raise(SIGKILL);
+}
+
 static void works_on(const char *dir)
 {
     struct cluster_node n = {.id = 1, .q = start_alone(dir, THRESHOLD)};
     (void)applied_of(n.q);
     atomic_store(&run->left, fail_at);
-    for (int after = 0; after < 5 * THRESHOLD; after += atomic_load(&run->failed)) {
-        run->allocated = allocate(&n);
-        CHECK(run->allocated >= 0);
-        run->applied = applied_of(n.q);
-    }
+    for (int after = 0; after < 5 * THRESHOLD; after += atomic_load(&run->failed))
+        CHECK(allocate(&n) >= 0);
+    struct buffer command = {0};
+    command_encode_allocate_producer_ids(&command, &(struct allocate_producer_ids){n.id});
+    quorum_submit(n.q, buffer_slice(&command), WAIT_MS, crash, n.q);
+    for (;;)
+        pause();
+}
+
+static void ends_where_it_ended(const char *dir)
+{
+    raft_index last = log_load(dir, false)->log.next - 1;
+    CHECK(last >= run->applied && last <= run->last);
 }
 
 static void has_it_all(const char *dir)
 {
     struct cluster_node n = {.id = 1, .q = start_alone(dir, THRESHOLD)};
-    CHECK(applied_of(n.q) <= run->applied + 2); /* a new leader writes barriers */
+    (void)applied_of(n.q);
     CHECK(allocate(&n) == run->allocated + PRODUCER_ID_BLOCK);
 }
 
@@ -90,9 +110,9 @@ static void no_failed_operation_stalls_the_log_or_moves_an_entry(void **unused)
         struct place p;
         *run = (__typeof__(*run)){.left = -1};
         place_make(&p);
-        if (end_of(works_on, p.dir, p.log) != 0)
+        if (end_of(works_on, p.dir, p.log) != -SIGKILL)
             fail_msg("operation %d: the node did not go on, see %s", fail_at, p.log);
-        if (end_of(has_it_all, p.dir, p.log) != 0)
+        if (end_of(ends_where_it_ended, p.dir, p.log) != 0 || end_of(has_it_all, p.dir, p.log) != 0)
             fail_msg("operation %d: the log is wrong after a crash, see %s", fail_at, p.log);
         place_remove(&p);
     }
