@@ -69,18 +69,28 @@ class Surroundings:
             wire.wait()
         for disk in self.disks.values():
             disk.unmount()
+        self._remove_faketime_files()
 
     def command(self, node):
         """Returns the prefix for the server's command line."""
         if "clocks" not in self.names:
             return []
-        return ["env", f"LD_PRELOAD={FAKETIME}", "FAKETIME_DONT_FAKE_MONOTONIC=1",
+        return ["sh", "-c", 'echo $$ >>"$0"; exec "$@"', str(self.folder / "pids"),
+                "env", f"LD_PRELOAD={FAKETIME}", "FAKETIME_DONT_FAKE_MONOTONIC=1",
                 f"FAKETIME_TIMESTAMP_FILE={self._clock(node)}", "FAKETIME_CACHE_DURATION=1"]
 
     # ---- clocks
 
     def _clock(self, node):
         return self.folder / f"clock-{node}"
+
+    def _remove_faketime_files(self):
+        """libfaketime makes two files for each process, and a killed process leaves them behind."""
+        if self.folder is None or not (self.folder / "pids").exists():
+            return
+        for pid in (self.folder / "pids").read_text().split():
+            for name in (f"faketime_shm_{pid}", f"sem.faketime_sem_{pid}"):
+                pathlib.Path("/dev/shm", name).unlink(missing_ok=True)
 
     def set_clock(self, node, seconds):
         new = self._clock(node).with_suffix(".new")
