@@ -11,6 +11,7 @@ from raw import groups
 from raw.wire import Closed, Connection
 
 COMMIT_EVERY_S = 0.2
+END_S = 200  # longer than three tries of a request, with socket.timeout.ms each
 CLASSIC = {"session.timeout.ms": 6000 * SLOWER, "heartbeat.interval.ms": 500}
 MODERN = {"group.protocol": "consumer"}  # KIP-848: the broker sets the timeouts
 MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
@@ -156,9 +157,12 @@ class Group:
         return self
 
     def __exit__(self, *_):
+        """After all nodes were down, librdkafka may never connect again, and a commit then blocks
+        for good. The test fails instead of waiting with it."""
         self.stopping.set()
         for thread in (*self.members, self.watch):
-            thread.join()
+            thread.join(END_S * SLOWER)
+            assert not thread.is_alive(), f"a {thread.name} of group {self.name} does not end"
 
     def await_records_after(self, moment_s, load, timeout_s=60):
         """Waits until the group has received, from each partition, a record sent after
