@@ -4,6 +4,7 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -32,6 +33,11 @@ static bool add(struct tls_pack *p, X509 *certificate)
         X509_free(certificate);
         return false;
     }
+    /* OpenSSL parses the extensions at their first use. This call does it now, so that network
+     * threads only read the certificate. A handshake reports invalid extensions. */
+    ERR_set_mark();
+    (void)X509_check_purpose(certificate, -1, 0);
+    ERR_pop_to_mark();
     p->certificates[p->count++] = certificate;
     return true;
 }
