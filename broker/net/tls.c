@@ -24,7 +24,7 @@ struct tls {
     bool optional;        /* with `nodes`: a peer without that proof is accepted, too */
     bool sasl;            /* clients need no certificate, unless this listener's own key says so */
     bool meets_nodes;     /* nodes connect here, too, and show their certificates */
-    bool asks;            /* clients are asked for certificates */
+    int verify_mode;      /* SSL_VERIFY_NONE: the peer's certificate does not say who it is */
     bool check_host;
     struct mutex lock;
     SSL_CTX *context;                            /* guarded by lock */
@@ -138,33 +138,35 @@ static int believe_nodes(int good, X509_STORE_CTX *check)
     return 0;
 }
 
-static int ask_for_certificates(struct tls *t, SSL_CTX *context)
+/* Reads ssl.client.auth, once: it does not change while the node runs. */
+static int read_client_auth(struct tls *t)
 {
-    if (t->nodes) {
-        SSL_CTX_set_verify(context,
-                           SSL_VERIFY_PEER | (t->optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
-                           t->optional   ? believe_all
-                           : t->connects ? believe_nodes
-                                         : NULL);
-        return 0;
-    }
     const char *wanted =
         t->sasl ? config_override_text(t->config, t->listener, "", CONFIG_SSL_CLIENT_AUTH)
                 : text_of(t, CONFIG_SSL_CLIENT_AUTH);
-    int mode = -1;
-    if (t->connects || (wanted != NULL && strcasecmp(wanted, "requested") == 0))
-        mode = SSL_VERIFY_PEER;
+    if (t->nodes)
+        t->verify_mode = SSL_VERIFY_PEER | (t->optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT);
+    else if (t->connects || (wanted != NULL && strcasecmp(wanted, "requested") == 0))
+        t->verify_mode = SSL_VERIFY_PEER;
     else if (wanted == NULL || strcasecmp(wanted, "none") == 0)
-        mode = SSL_VERIFY_NONE;
+        t->verify_mode = SSL_VERIFY_NONE;
     else if (strcasecmp(wanted, "required") == 0)
-        mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-    if (mode < 0)
+        t->verify_mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    else
         return refuse(t, CONFIG_SSL_CLIENT_AUTH, wanted, "none, requested or required");
-    t->asks = mode != SSL_VERIFY_NONE;
-    bool only_nodes = !t->asks && t->meets_nodes;
-    SSL_CTX_set_verify(context, only_nodes ? SSL_VERIFY_PEER : mode,
-                       only_nodes ? believe_all : NULL);
     return 0;
+}
+
+static void ask_for_certificates(const struct tls *t, SSL_CTX *context)
+{
+    if (t->nodes && t->optional)
+        SSL_CTX_set_verify(context, t->verify_mode, believe_all);
+    else if (t->nodes && t->connects)
+        SSL_CTX_set_verify(context, t->verify_mode, believe_nodes);
+    else if (t->verify_mode == SSL_VERIFY_NONE && t->meets_nodes) /* only nodes show one */
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER, believe_all);
+    else
+        SSL_CTX_set_verify(context, t->verify_mode, NULL);
 }
 
 static int allow_versions(const struct tls *t, SSL_CTX *context)
@@ -190,7 +192,8 @@ static int allow_ciphers(const struct tls *t, SSL_CTX *context)
         "names such as TLS_AES_256_GCM_SHA384, for one of ssl.enabled.protocols at least");
 }
 
-static SSL_CTX *context_new(struct tls *t)
+/* Also runs on the checking thread, while network threads read `t`. */
+static SSL_CTX *context_new(const struct tls *t)
 {
     SSL_CTX *context = SSL_CTX_new(t->connects ? TLS_client_method() : TLS_server_method());
     CHECK(context != NULL);
@@ -203,8 +206,9 @@ static SSL_CTX *context_new(struct tls *t)
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_id_context(context, (const unsigned char *)"millrace", 8);
+    ask_for_certificates(t, context);
     if (allow_versions(t, context) == 0 && allow_ciphers(t, context) == 0 &&
-        ask_for_certificates(t, context) == 0 && show(t, context) == 0 && believe(t, context) == 0)
+        show(t, context) == 0 && believe(t, context) == 0)
         return context;
     SSL_CTX_free(context);
     return NULL;
@@ -287,7 +291,7 @@ int32_t tls_node_behind(struct tls *nodes, const struct tls_conn *c)
 struct tls_conn *tls_accept(struct tls *t, int fd)
 {
     struct tls_conn *c = conn_new(t, fd);
-    tls_conn_serve(c, t->asks);
+    tls_conn_serve(c, t->verify_mode != SSL_VERIFY_NONE);
     return c;
 }
 
@@ -304,7 +308,7 @@ static int start(struct tls *t, struct tls **out)
     t->check_host = !t->nodes && text_of(t, CONFIG_SSL_HOST_CHECK) != NULL;
     t->checked_ms = clock_monotonic_ms();
     any_renewed(t);
-    t->context = context_new(t);
+    t->context = read_client_auth(t) == 0 ? context_new(t) : NULL;
     *out = t->context != NULL ? t : NULL;
     if (*out == NULL)
         tls_context_free(t);
@@ -332,7 +336,6 @@ int tls_new_for_nodes(const struct config *c, bool connects, bool optional, stru
     *t = (struct tls){.config = c,
                       .listener = c->controller.name,
                       .shows = c->controller.name,
-                      .asks = true,
                       .connects = connects,
                       .nodes = true,
                       .optional = optional};
