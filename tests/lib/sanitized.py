@@ -14,7 +14,8 @@ ENVIRONMENT = {
     "asan": "ASAN_OPTIONS=abort_on_error=0:detect_leaks=1;UBSAN_OPTIONS=print_stacktrace=1;"
             f"LSAN_OPTIONS=suppressions={HERE}/lsan.suppressions:print_suppressions=0",
     "clang": "ASAN_OPTIONS=detect_leaks=0", # libFuzzer looks for leaks itself
-    "tsan": f"TSAN_OPTIONS=halt_on_error=1:suppressions={HERE}/tsan.suppressions",
+    # With a short history the stack of an earlier access is lost, and no suppression matches it.
+    "tsan": f"TSAN_OPTIONS=halt_on_error=1:history_size=7:suppressions={HERE}/tsan.suppressions",
 }
 
 
