@@ -3,6 +3,7 @@ import uuid
 
 from cases_admin import versions
 from cases_groups import topic_id
+from millrace_cluster import until
 from raw.records import CONTROL, TRANSACTIONAL, batch
 
 STRANGE = uuid.UUID(int=7)
@@ -83,6 +84,11 @@ def fetch(side, version):
             answer["session_id"] = 1
         return answer
 
+    def follower_is_level():
+        """A follower learns the high watermark one fetch after the producer does."""
+        part = get(0, node=2)["responses"][0]["partitions"][0]
+        return part["error_code"] != 0 or part["high_watermark"] == 2
+
     yield get(0)
     yield get(1)
     yield get(2)
@@ -95,6 +101,7 @@ def fetch(side, version):
     yield get(0, isolation_level=1)
     yield get(0, partition=7)
     yield get(0, "no-such-topic")
+    until(follower_is_level)
     yield get(0, node=2)
     if version >= 9:
         yield get(0, epoch=0)
