@@ -108,9 +108,10 @@ class Container:
 
     def runs(self):
         """Returns whether the first process has entered the container's root file system."""
+        root = f"/proc/{self.pid}/root"
         try:
-            return os.readlink(f"/proc/{self.pid}/root").endswith("/root") and \
-                os.path.exists(f"/proc/{self.pid}/root/etc/confluent/docker/run")
+            return os.readlink(root).endswith("/root") and \
+                os.path.exists(f"{root}/etc/confluent/docker/run")
         except OSError:
             return False
 

@@ -11,12 +11,12 @@ PATH = "/usr/local/bin:/usr/bin:/usr/sbin"
 
 # $1 is the layer's folder, $2 the layers below it, $3 the folder that is /shared, $4 the script.
 ENTER = r"""
-mount -t overlay overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$1/root"
-mkdir -p "$1/root/proc" "$1/root/dev" "$1/root/shared"
-mount -t proc proc "$1/root/proc"
-mount --rbind /dev "$1/root/dev"
-mount --bind "$3" "$1/root/shared"
-exec chroot "$1/root" /bin/bash -euo pipefail -c "$4"
+mount -t overlay overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$1/merged"
+mkdir -p "$1/merged/proc" "$1/merged/dev" "$1/merged/shared"
+mount -t proc proc "$1/merged/proc"
+mount --rbind /dev "$1/merged/dev"
+mount --bind "$3" "$1/merged/shared"
+exec chroot "$1/merged" /bin/bash -euo pipefail -c "$4"
 """
 
 # For scripts in a root. `start` returns when the node serves.
@@ -136,7 +136,7 @@ class Root:
     def __init__(self, work: pathlib.Path, *below: pathlib.Path):
         self.work, self.below = work, below
         self.dir = pathlib.Path(tempfile.mkdtemp(dir=work))
-        for name in "upper", "work", "root", "../shared":
+        for name in "upper", "work", "merged", "../shared":
             (self.dir / name).mkdir(exist_ok=True)
 
     def copy(self) -> "Root":
