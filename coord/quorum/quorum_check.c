@@ -19,7 +19,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -175,37 +174,6 @@ int check_cuts_write(const struct quorum_log *log, bool sync)
     if (fwrite(text, sizeof(text), 1, log->notes) != 1 || fflush(log->notes) != 0)
         return -errno;
     return sync ? file_sync(log->notes) : 0;
-}
-
-/* libraft creates its files in advance, filled with zeros. True when this file has entries. */
-static bool is_written(const char *dir, const char *name)
-{
-    char path[4096];
-    uint64_t format = 1;
-    snprintf(path, sizeof(path), "%s/%s", dir, name);
-    FILE *file = fopen(path, "re");
-    bool read_whole = file != NULL && fread(&format, sizeof(format), 1, file) == 1;
-    if (file != NULL)
-        fclose(file);
-    return !read_whole || format != 0;
-}
-
-bool check_cut_done(const struct quorum *q, raft_index index)
-{
-    uint64_t first, last;
-    int written = 0;
-    DIR *folder = opendir(q->raft_dir);
-    if (folder == NULL)
-        return false;
-    const struct dirent *entry;
-    while ((entry = readdir(folder)) != NULL) {
-        if (sscanf(entry->d_name, "%16" SCNu64 "-%16" SCNu64, &first, &last) == 2 && last >= index)
-            written = INT_MAX;
-        else if (strncmp(entry->d_name, "open-", 5) == 0 && written < INT_MAX)
-            written += is_written(q->raft_dir, entry->d_name);
-    }
-    closedir(folder);
-    return written <= 1; /* the file with the new entries */
 }
 
 /* --- Looking --- */

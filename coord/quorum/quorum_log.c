@@ -14,10 +14,10 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
-#define COMPLAIN_MS  10000
-#define RETRY_MS     1000 /* until libraft repeats what the disk has refused */
-#define PUT_ATTEMPTS 10
-#define LOOK_AT      64 /* how many descriptor numbers to check */
+#define COMPLAIN_MS 10000
+#define RETRY_MS    1000 /* until libraft repeats what the disk has refused */
+#define ATTEMPTS    10
+#define LOOK_AT     64 /* how many descriptor numbers to check */
 
 struct append_wrap {
     struct raft_io_append req;
@@ -95,7 +95,14 @@ static void notes_write(struct quorum *q, bool sync)
 
 static void cut_confirm(struct quorum *q, raft_index index)
 {
-    if (!check_cut_done(q, index)) {
+    int err = segments_check_cut(q->raft_dir, index);
+    for (int attempts = 1; err != 0 && err != -EEXIST && attempts < ATTEMPTS; attempts++) {
+        log_lend(q);
+        err = segments_check_cut(q->raft_dir, index);
+    }
+    if (err != 0 && err != -EEXIST)
+        write_failed(strerror(-err));
+    if (err != 0) {
         LOG_ERROR(
             "entries that others replaced could not be removed from the raft log, stopping",
             "dir=%s index=%llu next=\"after a restart this node joins the quorum as a new member\"",
@@ -226,7 +233,7 @@ static void put_done(struct raft_io_snapshot_put *req, int status)
     struct put_wrap *wrap = req->data;
     if (status == 0)
         status = put_finish(wrap);
-    if (status != 0 && status != RAFT_CANCELED && wrap->attempts < PUT_ATTEMPTS) {
+    if (status != 0 && status != RAFT_CANCELED && wrap->attempts < ATTEMPTS) {
         LOG_WARN("could not store a metadata snapshot, trying again", "error=\"%s\"",
                  raft_strerror(status));
         status = put_begin(wrap);

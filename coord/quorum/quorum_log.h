@@ -70,6 +70,3 @@ FILE *check_cuts_open(const char *dir) MUST_CHECK;
 /* Overwrites the notes in place, which needs no disk space. sync: wait until they are on disk.
  * Returns 0 or -errno. */
 int check_cuts_write(const struct quorum_log *log, bool sync) MUST_CHECK;
-/* True when no log file has entries left from before the cut at `index`. Call it right after the
- * first append that follows the cut. */
-bool check_cut_done(const struct quorum *q, raft_index index);

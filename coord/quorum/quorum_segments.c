@@ -49,13 +49,15 @@ static void closed_path(const char *dir, struct closed_file f, char path[4096])
     snprintf(path, 4096, "%s/%016" PRIu64 "-%016" PRIu64, dir, f.first, f.last);
 }
 
-/* Files that have no entries yet are full of zeros. Returns 1, 0 or -errno. */
+/* Files that have no entries yet are empty at first, then full of zeros. Returns 1, 0 or -errno. */
 static int has_entries(const char *path)
 {
     FILE *file = fopen(path, "re");
     if (file == NULL)
         return -errno;
-    bool has = read_number(file) != 0;
+    int has = read_number(file) != 0;
+    if (ferror(file))
+        has = -EIO;
     fclose(file);
     return has;
 }
@@ -209,6 +211,17 @@ bool segments_has_open(const char *dir)
     bool has = files_list(dir, &f) != 0 || f.open.count > 0;
     files_deinit(&f);
     return has;
+}
+
+int segments_check_cut(const char *dir, uint64_t index)
+{
+    struct files f;
+    int err = files_list(dir, &f);
+    bool left = f.open.count > 1; /* one has the new entries */
+    FOR_EACH (closed, f.closed.items, f.closed.count)
+        left = left || closed->last >= index;
+    files_deinit(&f);
+    return left ? -EEXIST : err;
 }
 
 static int file_remove(const char *dir, const char *path)

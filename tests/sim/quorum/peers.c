@@ -83,12 +83,12 @@ int check_cuts_write(const struct quorum_log *log, bool sync)
     return 0;
 }
 
-bool check_cut_done(const struct quorum *q, raft_index index)
+int segments_check_cut(const char *dir, uint64_t index)
 {
-    (void)q, (void)index;
+    (void)dir, (void)index;
     if (running->disk.uncut)
         running->dying = true; /* instead of abort(), which would end all nodes */
-    return true;
+    return 0;
 }
 
 /* The simulated disk has entries, not files. */

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include <dirent.h>
 #include <linux/aio_abi.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -50,6 +51,17 @@ int open64(const char *path, int flags, ...)
     return -1;
 }
 
+static atomic_bool listing_fails; /* once */
+
+/* Replaces libc's opendir(). libraft does not use it. */
+DIR *opendir(const char *path)
+{
+    if (!atomic_exchange(&listing_fails, false))
+        return fdopendir(openat(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    errno = EMFILE;
+    return NULL;
+}
+
 /* --- These run in a child process, which may die --- */
 
 static void entries_are_replaced(const char *dir)
@@ -59,6 +71,28 @@ static void entries_are_replaced(const char *dir)
     CHECK(q->io.set_term(&q->io, NEW_TERM) == 0);
     write_entries(q, 6, NEW_TERM, 2);
     write_entries(q, 8, NEW_TERM, 1);
+}
+
+/* libraft creates a file for later entries, and gives it its size a moment later. */
+static void entries_are_replaced_while_a_file_is_prepared(const char *dir)
+{
+    char path[256];
+    snprintf(path, sizeof(path), "%s/raft/open-99", dir);
+    struct quorum *q = log_open(dir);
+    write_entries(q, 2, OLD_TERM, 9);
+    CHECK(close(creat(path, 0600)) == 0);
+    CHECK(q->io.set_term(&q->io, NEW_TERM) == 0);
+    write_entries(q, 6, NEW_TERM, 2);
+}
+
+static void entries_are_replaced_while_a_descriptor_is_missing(const char *dir)
+{
+    struct quorum *q = log_open(dir);
+    write_entries(q, 2, OLD_TERM, 9);
+    CHECK(q->io.set_term(&q->io, NEW_TERM) == 0);
+    atomic_store(&listing_fails, true);
+    write_entries(q, 6, NEW_TERM, 2);
+    CHECK(!atomic_load(&listing_fails));
 }
 
 /* To truncate entries 2 to 10 at 6, libraft first writes a temporary file. A folder with that name
@@ -152,14 +186,31 @@ static void goes_on(const char *dir)
 
 /* --- The test's own process --- */
 
+static void assert_ends_well(void (*child)(const char *dir))
+{
+    struct place p;
+    place_make(&p);
+    assert_int_equal(end_of(child, p.dir, p.log), 0);
+    assert_null(damage(&p));
+    place_remove(&p);
+}
+
 static void entries_of_a_dead_leader_make_room(void **unused)
 {
     (void)unused;
-    struct place p;
-    place_make(&p);
-    assert_int_equal(end_of(entries_are_replaced, p.dir, p.log), 0);
-    assert_null(damage(&p));
-    place_remove(&p);
+    assert_ends_well(entries_are_replaced);
+}
+
+static void a_file_that_is_being_prepared_has_no_old_entries(void **unused)
+{
+    (void)unused;
+    assert_ends_well(entries_are_replaced_while_a_file_is_prepared);
+}
+
+static void the_check_for_old_entries_is_repeated_if_a_descriptor_is_missing(void **unused)
+{
+    (void)unused;
+    assert_ends_well(entries_are_replaced_while_a_descriptor_is_missing);
 }
 
 static void entries_that_cannot_be_cut_off_are_noticed_before_new_ones_count(void **unused)
@@ -186,11 +237,7 @@ static void a_write_that_fails_stops_the_node_with_a_reason(void **unused)
 static void the_metadata_has_descriptors_when_others_took_all(void **unused)
 {
     (void)unused;
-    struct place p;
-    place_make(&p);
-    assert_int_equal(end_of(others_take_all_descriptors, p.dir, p.log), 0);
-    assert_null(damage(&p));
-    place_remove(&p);
+    assert_ends_well(others_take_all_descriptors);
 }
 
 static int opens_fail; /* number of calls that will fail */
@@ -308,6 +355,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_of_a_dead_leader_make_room),
+        cmocka_unit_test(a_file_that_is_being_prepared_has_no_old_entries),
+        cmocka_unit_test(the_check_for_old_entries_is_repeated_if_a_descriptor_is_missing),
         cmocka_unit_test(entries_that_cannot_be_cut_off_are_noticed_before_new_ones_count),
         cmocka_unit_test(a_write_that_fails_stops_the_node_with_a_reason),
         cmocka_unit_test(the_metadata_has_descriptors_when_others_took_all),
