@@ -11,6 +11,7 @@
 #include "broker/net/net.h"
 #include "broker/net/output.h"
 #include "broker/net/read_ahead.h"
+#include "broker/requests/sequence_gaps.h"
 #include "proto/base/slice.h"
 
 struct access_settings;
@@ -93,10 +94,9 @@ struct conn {
 
     struct list requests; /* in order of arrival */
     int in_flight;
-    int roles_awaited;  /* requests that wait for a role; later requests must wait behind them */
-    int64_t refused_ms; /* last temporary refusal of a batch, 0: never (produce.c) */
-    int64_t gap_ms;     /* first gap in a producer's sequence after a leader change, 0: none */
-    bool scanning;      /* a scan for one of its requests is under way (scans.h) */
+    int roles_awaited; /* requests that wait for a role; later requests must wait behind them */
+    struct sequence_gaps gaps;
+    bool scanning; /* a scan for one of its requests is under way (scans.h) */
     bool reading;
     bool muted; /* nothing is read for a while, because the client is over a quota */
     int64_t muted_until_ms;

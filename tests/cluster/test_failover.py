@@ -271,16 +271,10 @@ def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
         pid = api.init_producer_id(conn)
         first, second, third = (batch([b"x"], producer=(pid.id, pid.epoch, n)) for n in range(3))
         assert api.produce(conn, topic, first, acks=1).error == 0
-        for _ in range(5):  # on a slow machine it counts as a gap after all, so retry
-            assert api.produce(conn, topic, second).error == 19
-            begin = time.monotonic()
-            set_min_isr(shared, topic, 2)
-            error = api.produce(conn, topic, third).error
-            slow = time.monotonic() - begin > 0.9
-            set_min_isr(shared, topic, 3)
-            if not slow:
-                break
-        assert error == 6
+        assert api.produce(conn, topic, second).error == 19
+        set_min_isr(shared, topic, 2)
+        time.sleep(1.1)  # a refusal that waits behind other answers reaches the client this late
+        assert api.produce(conn, topic, third, acks=1).error == 6
         until(lambda: api.produce(conn, topic, third, acks=1).error == 45, 10, "the truth")
     shared.up_again()
 

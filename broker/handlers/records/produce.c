@@ -12,9 +12,7 @@
 
 #define ACKS_NONE      0
 #define ACKS_ALL       -1
-#define IN_FLIGHT_MS   1000  /* batches sent before the client got a refusal arrive by then */
-#define TIMEOUT_MS_MIN 1000  /* time for the disk: clients without a timeout send 0 */
-#define GAP_FORGET_MS  10000 /* a gap after this time is a new one */
+#define TIMEOUT_MS_MIN 1000 /* time for the disk: clients without a timeout send 0 */
 
 /* Memory for batches that have to be decompressed and rebuilt. It is needed until the append. */
 struct produce_scratch {
@@ -22,42 +20,10 @@ struct produce_scratch {
     struct buffer rebuilt;
 };
 
-/* --- Gaps in a sequence that the producer did not cause --- */
-
-static void refusal_note(struct request *req, enum error_code err)
+/* Returns the client's error for a batch that was not appended (sequence_gaps.h). */
+static enum error_code refuse(struct request *req, enum error_code err, bool leader_changed)
 {
-    if (err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_NOT_ENOUGH_REPLICAS ||
-        err == ERR_KAFKA_STORAGE_ERROR)
-        req->conn->refused_ms = clock_monotonic_ms();
-}
-
-/*
- * Decides how to answer a gap in a producer's sequence. After OUT_OF_ORDER_SEQUENCE_NUMBER
- * librdkafka takes its state for lost. It starts with a new epoch and sends all unacknowledged
- * batches again. If a former leader had replicated some of them, they are in the log twice.
- *
- * In two cases the answer is therefore NOT_LEADER_OR_FOLLOWER for one second. The producer then
- * sends the missing batches in order.
- *
- *   - An earlier batch was refused with a temporary error, and its cause ended before this batch
- *     came. For example, the node has its lease again, or the ISR has grown.
- *   - The leader changed. Batches that were under way to the former leader may be queued for a
- *     retry shortly after the first batch went to the new one (a race between librdkafka's
- *     threads).
- */
-static enum error_code gap_answer(struct request *req, enum error_code err, bool leader_changed)
-{
-    struct conn *c = req->conn;
-    int64_t now_ms = clock_monotonic_ms();
-    if (err != ERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
-        return err;
-    if (c->refused_ms != 0 && now_ms - c->refused_ms < IN_FLIGHT_MS)
-        return ERR_NOT_LEADER_OR_FOLLOWER;
-    if (!leader_changed)
-        return err;
-    if (c->gap_ms == 0 || now_ms - c->gap_ms > GAP_FORGET_MS)
-        c->gap_ms = now_ms;
-    return now_ms - c->gap_ms < IN_FLIGHT_MS ? ERR_NOT_LEADER_OR_FOLLOWER : err;
+    return sequence_gaps_answer(&req->conn->gaps, err, leader_changed, clock_monotonic_ms());
 }
 
 static void errors_fill(struct request *req, const struct validated *v,
@@ -100,9 +66,8 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
     enum error_code err =
         replica_append_checked(r, (uint8_t *)(uintptr_t)batch.data, batch.size, guard->header, acks,
                                check_append, &check, &result);
-    refusal_note(req, err);
     if (err != ERR_NONE)
-        return gap_answer(req, err, result.gap_of_before);
+        return refuse(req, err, result.gap_of_before);
     if (!result.duplicate) {
         traffic_add(r->traffic, TRAFFIC_RECORDS_IN,
                     (uint64_t)(result.end_offset - result.base_offset));
@@ -175,9 +140,8 @@ static enum error_code append(struct request *req, const struct image_topic *top
 {
     struct replica *r;
     enum error_code err = request_partition(req, topic, in->index, &r);
-    refusal_note(req, err);
     if (err != ERR_NONE)
-        return err;
+        return refuse(req, err, false);
     traffic_add(r->traffic, TRAFFIC_PRODUCES, 1);
     struct validate_rules rules;
     struct validated v = {0};
@@ -368,6 +332,7 @@ HANDLER(produce)
         request_when_roles(req, handle_produce);
         return;
     }
+    sequence_gaps_request(&req->conn->gaps);
     out->responses = produce_topic_result_array(&req->arena, in->topic_data_count);
     out->responses_count = in->topic_data_count;
     if (in->acks < ACKS_ALL || in->acks > 1) {
@@ -391,6 +356,6 @@ HANDLER(produce)
     buffer_deinit(&scratch.inflated);
     buffer_deinit(&scratch.rebuilt);
     if (req->image == NULL)
-        refuse_all(in, req, out, ERR_NOT_LEADER_OR_FOLLOWER);
+        refuse_all(in, req, out, refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false));
     txn_appends_submit(kept);
 }

@@ -1,0 +1,72 @@
+/* When a gap in a producer's sequence is answered with a temporary error. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "broker/requests/sequence_gaps.h"
+
+#define GAP   ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
+#define RETRY ERR_NOT_LEADER_OR_FOLLOWER
+
+static enum error_code answer(struct sequence_gaps *g, enum error_code err, bool leader_changed,
+                              int64_t now_ms)
+{
+    sequence_gaps_request(g);
+    return sequence_gaps_answer(g, err, leader_changed, now_ms);
+}
+
+static void a_gap_without_a_cause_is_told_at_once(void **unused)
+{
+    (void)unused;
+    struct sequence_gaps g = {0};
+    assert_int_equal(answer(&g, ERR_UNKNOWN_TOPIC_ID, false, 5), ERR_UNKNOWN_TOPIC_ID);
+    assert_int_equal(answer(&g, GAP, false, 5), GAP);
+}
+
+static void batches_in_flight_behind_a_refusal_are_no_gap_however_late(void **unused)
+{
+    (void)unused;
+    const enum error_code refusals[] = {RETRY, ERR_NOT_ENOUGH_REPLICAS, ERR_KAFKA_STORAGE_ERROR};
+    for (size_t k = 0; k < sizeof(refusals) / sizeof(refusals[0]); k++) {
+        struct sequence_gaps g = {0};
+        assert_int_equal(answer(&g, refusals[k], false, 5), refusals[k]);
+        for (int i = 1; i < GAP_GRACE_REQUESTS; i++)
+            assert_int_equal(answer(&g, GAP, false, 60000), RETRY);
+        assert_int_equal(answer(&g, GAP, false, 60000), GAP);
+    }
+}
+
+static void many_quick_requests_do_not_end_the_second_after_a_refusal(void **unused)
+{
+    (void)unused;
+    struct sequence_gaps g = {0};
+    assert_int_equal(answer(&g, RETRY, false, 0), RETRY);
+    for (int now_ms = 0; now_ms < GAP_GRACE_MS; now_ms++)
+        assert_int_equal(answer(&g, GAP, false, now_ms), RETRY);
+    assert_int_equal(answer(&g, GAP, false, GAP_GRACE_MS), GAP);
+}
+
+static void a_slow_producer_learns_of_a_real_gap_after_a_leader_change(void **unused)
+{
+    (void)unused;
+    struct sequence_gaps g = {0};
+    int64_t now_ms = 0;
+    for (int i = 0; i < GAP_GRACE_REQUESTS; i++, now_ms += GAP_FORGET_MS / 2)
+        assert_int_equal(answer(&g, GAP, true, now_ms), RETRY);
+    assert_int_equal(answer(&g, GAP, true, now_ms), GAP);
+    assert_int_equal(answer(&g, GAP, true, now_ms + GAP_FORGET_MS), RETRY); /* the next change */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_gap_without_a_cause_is_told_at_once),
+        cmocka_unit_test(batches_in_flight_behind_a_refusal_are_no_gap_however_late),
+        cmocka_unit_test(many_quick_requests_do_not_end_the_second_after_a_refusal),
+        cmocka_unit_test(a_slow_producer_learns_of_a_real_gap_after_a_leader_change),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
