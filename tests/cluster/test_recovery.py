@@ -8,7 +8,7 @@ import os
 import threading
 import time
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 from load import Load, check_history, read_all
 from metrics import scrape
@@ -119,7 +119,7 @@ def test_c16_clients_of_a_single_recovering_node_wait_until_it_is_done(make_clus
     with held_up(cluster, 1):
         start_loading(cluster, 1)
         seen = cluster.metadata(1, [topic])
-        assert (seen.brokers, seen.controller) == ({}, -1)
+        assert (seen.brokers, seen.controller) == ({1: cluster.address(1)}, -1)
         assert [(p.error, p.leader) for p in seen.topics[0].partitions.values()] == [
             (LEADER_NOT_AVAILABLE, -1)]
         with cluster.connect(1, timeout_s=ANSWER_S) as conn:
@@ -128,6 +128,29 @@ def test_c16_clients_of_a_single_recovering_node_wait_until_it_is_done(make_clus
         delivered = deliver(cluster.bootstrap(), topic, b"after")
     assert delivered()
     assert consume(cluster.bootstrap(), topic, 2) == [b"before", b"after"]
+
+
+def test_c16_consumer_goes_on_after_a_time_in_which_no_broker_served(make_cluster):
+    """librdkafka forgets every address that an answer does not list, also its bootstrap servers."""
+    cluster = make_cluster(1)
+    topic = cluster.create_topic("outlived", replicas=1)
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "patient",
+                         "enable.auto.commit": False, "reconnect.backoff.max.ms": 200})
+    consumer.assign([TopicPartition(topic, 0, 0)])
+
+    def gets(value):
+        assert deliver(cluster.bootstrap(), topic, value)()
+        until(lambda: value in [m.value() for m in consumer.consume(1, 0.1)], what=f"{value}")
+
+    with contextlib.closing(consumer):
+        gets(b"before")
+        cluster.kill(1)
+        with held_up(cluster, 1):
+            start_loading(cluster, 1)
+            seen = consumer.list_topics(topic, 20 * SLOWER)
+            assert set(seen.brokers) == {1} and seen.topics[topic].partitions[0].leader == -1
+        until(lambda: cluster.active(1) == {1}, what="the end of the recovery")
+        gets(b"after")
 
 
 def test_stop_in_the_middle_of_a_recovery_leaves_it_to_the_next_start(make_cluster):

@@ -26,16 +26,27 @@ static bool lists_departed(const struct request *req)
     return strcmp(req->conn->software_name, "apache-kafka-java") != 0;
 }
 
+static bool all_fenced(const struct image *img)
+{
+    for (int i = 0; i < img->brokers_count; i++)
+        if (!img->brokers[i]->fenced)
+            return false;
+    return true;
+}
+
+/* After a restart of all nodes, all brokers are fenced for a while. They are listed then, because
+ * an empty list makes librdkafka forget all addresses, also those of its bootstrap servers. */
 static void brokers_fill(struct request *req, struct metadata_response *out)
 {
     const struct image *img = req->image;
-    bool departed = lists_departed(req);
+    bool departed = lists_departed(req), all = departed && all_fenced(img);
     out->brokers = metadata_broker_array(&req->arena, img->brokers_count);
     CHECK(out->brokers != NULL);
     for (int i = 0; i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         struct metadata_broker *o = &out->brokers[out->brokers_count];
-        bool listed = !b->fenced || (departed && wiring_left_lately(req->node->wiring, b->node_id));
+        bool listed =
+            all || !b->fenced || (departed && wiring_left_lately(req->node->wiring, b->node_id));
         if (!listed || !request_endpoint(req, b, &o->host, &o->port))
             continue;
         o->node_id = b->node_id;
