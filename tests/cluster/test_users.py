@@ -10,6 +10,7 @@ from confluent_kafka.admin import (AdminClient, ScramCredentialInfo, ScramMechan
                                    UserScramCredentialDeletion, UserScramCredentialUpsertion)
 from messages import ask
 from millrace_cluster import until
+from ports import port_of
 from same_metadata import assert_same_metadata
 
 MECHANISMS = {"SCRAM-SHA-256": ScramMechanism.SCRAM_SHA_256,
@@ -30,7 +31,7 @@ def client_listeners(cluster, node):
 
 def inner(cluster, node):
     """Returns the address of the SASL listener."""
-    return f"127.0.0.1:{cluster.port + 100 + node}"
+    return f"127.0.0.1:{port_of(cluster.port, 10 + node)}"
 
 
 def restart(cluster, node):

@@ -8,11 +8,12 @@ from collections.abc import Iterator
 
 from cluster_fixtures import show_logs
 from millrace_cluster import ROOT, SLOWER, Cluster, until
+from ports import port_of
 from raw import sasl
 from raw.wire import Connection
 
 BINARY = os.environ.get("MILLRACE") or str(ROOT / "build/gcc/millrace")
-PORTS = {"PLAINTEXT": 0, "SSL": 10, "SASL_SSL": 20, "CONTROLLER": 1000}
+PORTS = {"PLAINTEXT": 0, "SSL": 6, "SASL_SSL": 12, "CONTROLLER": 1000}
 
 
 class Machines(Cluster):
@@ -80,7 +81,7 @@ class Machines(Cluster):
     # ---- clients
 
     def address(self, node: int, listener: str = "") -> str:
-        return f"127.0.0.1:{self.port + PORTS[listener or self.listener] + node - 1}"
+        return f"127.0.0.1:{port_of(self.port, PORTS[listener or self.listener] + node - 1)}"
 
     def before_login(self, node: int, **fields: object) -> Connection:
         context = None

@@ -2,7 +2,8 @@
 import os
 import socket
 
-BLOCK = 20  # a cluster's clients use base.., metrics base+500.., the quorum base+1000..
+BLOCK = 20
+PARTS = (0, 500, 1000, 1500)  # where a cluster's clients, metrics, quorum and logins begin
 LOCKS = []  # held until the process ends
 
 
@@ -28,6 +29,12 @@ def is_free(port):
     return True
 
 
+def port_of(base, offset):
+    """Returns a port of the block at `base`. Any other may belong to a test that runs beside."""
+    assert any(0 <= offset - part < BLOCK for part in PARTS), f"{offset} is outside the block"
+    return base + offset
+
+
 def port_block():
     """Returns the first port of a free block. All blocks are below the ephemeral port range."""
     bases = [even + block for even in range(10000, 30000, 2000) for block in range(0, 500, BLOCK)]
@@ -37,7 +44,7 @@ def port_block():
         if lock is None:
             continue
         ports = range(base, base + BLOCK)
-        if all(is_free(p + part) for p in ports for part in (0, 500, 1000)):
+        if all(is_free(p + part) for p in ports for part in PARTS):
             LOCKS.append(lock)
             return base
         lock.close()
