@@ -35,10 +35,13 @@ long syscall(long number, ...)
 static atomic_bool preparing_fails; /* once */
 
 /* Replaces libc's open64(), which libuv calls. After libraft has created a file for later entries,
- * it opens the folder to sync it. */
+ * it opens the folder to sync it. The real function is called, because ThreadSanitizer learns of a
+ * new descriptor only there. */
 int open64(const char *path, int flags, ...)
 {
     static _Thread_local bool created;
+    int (*real)(const char *, int, ...) =
+        (int (*)(const char *, int, ...))dlsym(RTLD_NEXT, "open64");
     va_list args;
     va_start(args, flags);
     int mode = va_arg(args, int);
@@ -46,7 +49,7 @@ int open64(const char *path, int flags, ...)
     bool fails = created && atomic_exchange(&preparing_fails, false);
     created = (flags & O_EXCL) != 0 && strstr(path, "/open-") != NULL;
     if (!fails)
-        return openat(AT_FDCWD, path, flags, mode);
+        return real(path, flags, mode);
     errno = EMFILE;
     return -1;
 }
@@ -56,8 +59,9 @@ static atomic_bool listing_fails; /* once */
 /* Replaces libc's opendir(). libraft does not use it. */
 DIR *opendir(const char *path)
 {
+    DIR *(*real)(const char *) = (DIR * (*)(const char *)) dlsym(RTLD_NEXT, "opendir");
     if (!atomic_exchange(&listing_fails, false))
-        return fdopendir(openat(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+        return real(path);
     errno = EMFILE;
     return NULL;
 }

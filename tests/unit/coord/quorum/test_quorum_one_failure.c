@@ -35,15 +35,18 @@ static bool fails(const char *path)
     return true;
 }
 
-/* --- These replace libc's functions --- */
+/* --- These replace libc's functions. Descriptors come from the real ones, because ThreadSanitizer
+ * learns of them only there --- */
 
 int open64(const char *path, int flags, ...)
 {
+    int (*real)(const char *, int, ...) =
+        (int (*)(const char *, int, ...))dlsym(RTLD_NEXT, "open64");
     va_list args;
     va_start(args, flags);
     int mode = va_arg(args, int);
     va_end(args);
-    return fails(path) ? -1 : openat(AT_FDCWD, path, flags, mode);
+    return fails(path) ? -1 : real(path, flags, mode);
 }
 
 int unlink(const char *path)
@@ -53,8 +56,8 @@ int unlink(const char *path)
 
 DIR *opendir(const char *path)
 {
-    int fd = fails(path) ? -1 : openat(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 ? NULL : fdopendir(fd);
+    DIR *(*real)(const char *) = (DIR * (*)(const char *)) dlsym(RTLD_NEXT, "opendir");
+    return fails(path) ? NULL : real(path);
 }
 
 /* --- These run in a child process --- */
