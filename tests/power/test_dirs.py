@@ -107,8 +107,8 @@ def test_a_node_whose_metadata_dies_stops_and_the_others_go_on(two_folders, how)
         until(lambda: cluster.pid(VICTIM) is None, what="its end")
         load.await_acks(time.monotonic(), 60)
         print(f"all partitions go on {time.monotonic() - begin:.2f} s later")
-        last = cluster.log(VICTIM).splitlines()[-1]
-        assert " ERROR " in last and "stopping" in last, last
+        lines = cluster.log(VICTIM).splitlines()  # other threads may log until the process ends
+        assert any(" ERROR " in line and ", stopping " in line for line in lines), lines[-5:]
         assert VICTIM not in {p.leader for p in cluster.seen_by(1, topic).values()}
         load.finish()
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
