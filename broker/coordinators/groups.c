@@ -76,6 +76,7 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
     slot->epoch = now->epoch;
     slot->ours = now->node_id == gs->parts.self->id && !atomic_load(&gs->stopped);
     slot->moved_index = img->index;
+    slot->moved_us = clock_monotonic_us();
     slot->settled = false;
 }
 

@@ -76,7 +76,7 @@ struct group_committer {
     bool modern;           /* the client knows member epochs, or this is a transaction */
 };
 /* Submits `c`, after setting its slot, if the member may commit. Otherwise done() is called at
- * once. */
+ * once. A commit that is refused as late also ends its connection (groups_late_commits.c). */
 void groups_commit(struct groups *gs, struct request *req, const struct group_committer *who,
                    struct commit_offsets *c, request_submitted *done) ON(NET);
 

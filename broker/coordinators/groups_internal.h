@@ -23,6 +23,7 @@ struct group_slot {
     int32_t epoch; /* the slot's epoch as known here, -1 at first */
     bool ours;
     int64_t moved_index;   /* index of the image in which the slot moved here */
+    int64_t moved_us;      /* clock_monotonic_us() when this node learned of it */
     bool settled;          /* all other brokers know it, so this node may answer */
     bool loaded;           /* the database's groups with members are in memory */
     struct map groups;     /* id -> struct hosted_group */
@@ -140,6 +141,12 @@ enum error_code groups_consumer_beat(struct groups *gs, struct hosted_group *g,
                                      int32_t generation);
 void groups_consumer_leave(struct groups *gs, struct slice id, struct hosted_group *g,
                            struct group_leaving *members, int count, struct group_effects *fx);
+
+/* Returns true if a member's commit may be older than the offsets that it would replace
+ * (groups_late_commits.c). Otherwise it remembers the commit's connection, which was opened at
+ * `connected_us`. Call it for a commit that has passed all other checks. */
+bool group_commit_is_late(struct groups *gs, struct group_slot *slot, struct slice member_id,
+                          int64_t connected_us, const struct commit_offsets *c) HOLDS(slot->lock);
 
 /* Sets *has if the group has committed offsets. */
 enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has) MUST_CHECK;

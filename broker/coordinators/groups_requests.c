@@ -306,9 +306,17 @@ static struct commit_wait *commit_wait_new(struct request *req, struct group_slo
 void groups_commit(struct groups *gs, struct request *req, const struct group_committer *who,
                    struct commit_offsets *c, request_submitted *done)
 {
+    thread_assert(&NET);
     struct group_slot *slot = groups_slot(gs, c->group);
     mutex_lock(&slot->lock);
     enum error_code err = check_commit(gs, slot, c, who);
+    if (err == ERR_NONE &&
+        group_commit_is_late(gs, slot, who->member_id, req->conn->opened_us, c)) {
+        LOG_INFO("a commit from an old connection would lower offsets, closing the connection",
+                 "group=" SLICE_FMT " peer=%s", SLICE_ARG(c->group), req->conn->peer);
+        err = ERR_COORDINATOR_NOT_AVAILABLE;
+        req->close_after = true;
+    }
     bool submit = err == ERR_NONE && c->offsets_count > 0;
     if (submit) {
         struct buffer command = {0};

@@ -227,6 +227,7 @@ void conn_open(struct conns *all, struct net_thread *thread, unsigned turn,
     c->principal = principal_new(PRINCIPAL_ANONYMOUS, -1);
     c->stranger = listener_strangers(listener) != NULL;
     c->login = login_new(listener, config_number(all->parts.config, CONFIG_LOGIN_TIMEOUT_MS));
+    c->opened_us = clock_monotonic_us();
     c->last_active_ms = clock_monotonic_ms();
     c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : tls;
     c->ahead.tls = c->tls;

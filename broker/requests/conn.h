@@ -110,6 +110,7 @@ struct conn {
     bool closing;                      /* the connection is closed once the output is sent */
     bool closed;
     int refs; /* one until it is closed, and one for each request; requests may outlive it */
+    int64_t opened_us;
     int64_t last_active_ms;
     int64_t commit_us; /* for the audit: its last commit from outside a group; 0: none */
     uint32_t commit_hash;

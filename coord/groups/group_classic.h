@@ -56,6 +56,7 @@ struct group_member {
     int32_t protocols_count;
     struct slice assignment;
     int64_t deadline_ms;        /* end of the session, if the member is silent until then */
+    int64_t connected_us;       /* when the newest connection that it committed on was opened */
     void *join_token;           /* a JoinGroup that waits for its answer */
     void *sync_token;           /* a SyncGroup that waits for its answer */
     uint64_t rejoin_number;     /* the write that join_token waits for; 0: it waits for members */

@@ -77,6 +77,7 @@ struct consumer_member {
     size_t part_size; /* its share of the group's parts_size */
     int64_t session_deadline_ms;
     int64_t revoke_deadline_ms; /* GROUP_NEVER: it has nothing to give up */
+    int64_t connected_us;       /* when the newest connection that it committed on was opened */
 };
 
 struct consumer_config {
