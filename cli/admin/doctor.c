@@ -217,6 +217,12 @@ static void disk_check(struct doctor *d, int32_t node_id,
                        const struct describe_log_dirs_result *dir)
 {
     char room[24];
+    if (dir->error_code == ERR_REPLICA_NOT_AVAILABLE) {
+        doctor_tell(d, FINDING_BAD, "disk", NULL,
+                    "broker %d is still loading its logs in " SLICE_FMT, node_id,
+                    SLICE_ARG(dir->log_dir));
+        return;
+    }
     if (dir->error_code != ERR_NONE) {
         doctor_tell(d, FINDING_BAD, "disk", NULL, "broker %d cannot use " SLICE_FMT ": %s", node_id,
                     SLICE_ARG(dir->log_dir), error_name(dir->error_code));

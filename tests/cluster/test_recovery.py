@@ -5,11 +5,13 @@ named pipe without a writer, which acts as an infinitely slow disk.
 """
 import contextlib
 import os
+import subprocess
 import threading
 import time
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from commands import BINARY
 from load import Load, check_history, read_all
 from metrics import scrape
 from millrace_cluster import SLOWER, until
@@ -128,6 +130,18 @@ def test_c16_clients_of_a_single_recovering_node_wait_until_it_is_done(make_clus
         delivered = deliver(cluster.bootstrap(), topic, b"after")
     assert delivered()
     assert consume(cluster.bootstrap(), topic, 2) == [b"before", b"after"]
+
+
+def test_doctor_does_not_blame_the_disk_of_a_node_that_loads_its_logs(make_cluster):
+    cluster = make_cluster(1)
+    cluster.create_topic("loading", replicas=1)
+    cluster.kill(1)
+    with held_up(cluster, 1):
+        start_loading(cluster, 1)
+        done = subprocess.run([BINARY, "doctor", "-b", cluster.bootstrap()],
+                              capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 1
+    assert "broker 1 is still loading its logs" in done.stdout and "cannot use" not in done.stdout
 
 
 def test_c16_consumer_goes_on_after_a_time_in_which_no_broker_served(make_cluster):
