@@ -155,11 +155,11 @@ def leader_without_a_host(folder):
 
 
 def connections(cluster, node, *which):
-    """Counts the established connections that this node sees."""
+    """Returns the established connections that this node sees, each as its two addresses."""
     shown = subprocess.run(
         cluster.network.command(node, "ss", "-Htn", "state", "established", *which),
         capture_output=True, text=True, check=True).stdout
-    return len(shown.splitlines())
+    return {tuple(line.split()[-2:]) for line in shown.splitlines()}
 
 
 def peers_that_vanish(folder):
@@ -168,20 +168,21 @@ def peers_that_vanish(folder):
     with spaces(folder, 3, connections_max_idle_ms=3000) as cluster:
         def to_first():
             port = f"{cluster.network.address(1)}:10092"
-            return sum(connections(cluster, n, "dst", port) for n in (2, 3))
+            return connections(cluster, 2, "dst", port) | connections(cluster, 3, "dst", port)
 
         for _ in range(3):
             before = to_first()
             for peer in (2, 3):
                 cluster.network.cut(peer, 1)
                 cluster.network.cut(1, peer)
-            until(lambda n=before: to_first() < n, what="the end of a connection")
+            before |= to_first()  # some may have been opened just before the cut
+            until(lambda known=before: known - to_first(), what="the end of a connection")
             until(lambda: cluster.active(2) == {2, 3}, what="a leader among the others")
             for peer in (2, 3):
                 cluster.network.mend(peer, 1)
                 cluster.network.mend(1, peer)
             until(lambda: cluster.active(2) == {1, 2, 3}, what="node 1 back")
-        until(lambda: connections(cluster, 1, "sport", "=", ":10092") <= to_first(),
+        until(lambda: len(connections(cluster, 1, "sport", "=", ":10092")) <= len(to_first()),
               what="the end of the old ones")
 
 
