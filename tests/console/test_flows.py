@@ -101,8 +101,19 @@ def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
     square(tab, "single-0", third, "leader").click()
     to_the_dead = {"Brokers, the preferred leader first": str(leader)}
     tab.act("Move", to_the_dead)
-    tab.act("Stop the move")
+    tab.begin("Stop the move")
+    move = tab.main.locator("button:text-is('Move')")
+    watch = move.evaluate_handle("""button => {
+        const seen = [];
+        new MutationObserver(changes => seen.push(...changes.filter(
+            change => [...change.removedNodes].some(node => node.contains(button))))
+        ).observe(document.body, {childList: true, subtree: true});
+        return seen;
+    }""")
+    tab.confirm("Stop the move")
     until(lambda: cluster.partition("single").replicas == [third])
+    expect(tab.page.get_by_role("button", name="Stop the move")).to_have_count(0)
+    assert watch.evaluate("seen => seen.length") == 0, "the button was moved and lost the focus"
     tab.act("Move", to_the_dead)
     tab.open("overview")
     tab.shows(f"Open broker {leader}")

@@ -31,7 +31,13 @@ function actions({ topic, partition, leader, replicas, adding, removing }, broke
     return elected ? `Broker ${replicas[0]} leads now.` : "The leader did not change.";
   }
   const cancel = () => send("DELETE", path).then(() => "The move was stopped.");
+  // Move comes first: behind buttons that go, it would be inserted anew and lose the focus.
   return [
+    html`<${Action} key="move" label="Move" title="Move ${topic}-${partition}" run=${move}>
+      <${Field} label="Brokers, the preferred leader first" name="replicas"
+        value=${staying.join(", ")} required />
+      <p class="muted">The cluster has brokers ${brokers.map(({ id }) => id).join(", ")}.</p>
+    <//>`,
     leader !== replicas[0] &&
       html`<${Action} key="elect" label="Elect preferred leader" run=${elect}>
         <p>Broker ${replicas[0]} becomes the leader, if it is in sync.</p>
@@ -40,11 +46,6 @@ function actions({ topic, partition, leader, replicas, adding, removing }, broke
       html`<${Action} key="stop" label="Stop the move" run=${cancel}>
         <p>The partition stays on the brokers that had it before.</p>
       <//>`,
-    html`<${Action} key="move" label="Move" title="Move ${topic}-${partition}" run=${move}>
-      <${Field} label="Brokers, the preferred leader first" name="replicas"
-        value=${staying.join(", ")} required />
-      <p class="muted">The cluster has brokers ${brokers.map(({ id }) => id).join(", ")}.</p>
-    <//>`,
   ];
 }
 
