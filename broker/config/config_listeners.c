@@ -87,15 +87,16 @@ static int protocol_check(const struct config *c, struct listener_address *l)
     int protocol = protocol_of(c, l->name);
     l->security_protocol = (int16_t)protocol;
     if (protocol < 0) {
-        snprintf(right, sizeof(right),
-                 "a protocol for %s: listener.security.protocol.map=%s:SSL, or %s:PLAINTEXT",
-                 l->name, l->name, l->name);
+        snprintf(
+            right, sizeof(right),
+            "a protocol for %.64s: listener.security.protocol.map=%.64s:SSL, or %.64s:PLAINTEXT",
+            l->name, l->name, l->name);
         return config_refuse(c, CONFIG_LISTENERS, right);
     }
     if (protocol == SECURITY_PLAINTEXT || protocol == SECURITY_SSL ||
         !is_in_list(c, CONFIG_CONTROLLER_LISTENERS, l->name))
         return 0;
-    snprintf(right, sizeof(right), "SSL for %s: nodes show certificates there, not passwords",
+    snprintf(right, sizeof(right), "SSL for %.64s: nodes show certificates there, not passwords",
              l->name);
     return config_refuse(
         c, config_text(c, CONFIG_PROTOCOL_MAP) != NULL ? CONFIG_PROTOCOL_MAP : CONFIG_LISTENERS,
