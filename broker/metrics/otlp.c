@@ -124,7 +124,26 @@ static void append_name(struct buffer *out, struct slice name)
         buffer_append(out, isalnum(name.data[i]) ? (const char *)name.data + i : "_", 1);
 }
 
-static int append_label(struct buffer *out, struct slice label)
+/* Where the names of a point's labels stand in the output. */
+struct label_names {
+    size_t starts[LABELS_MAX], sizes[LABELS_MAX];
+    int count;
+};
+
+/* Notes the name that the output has from `start` on. Returns false if the point has it already. */
+static bool name_note(struct label_names *names, const struct buffer *out, size_t start)
+{
+    struct slice name = slice_of(out->data + start, out->size - start);
+    for (int i = 0; i < names->count; i++)
+        if (slice_equal(slice_of(out->data + names->starts[i], names->sizes[i]), name))
+            return false;
+    names->starts[names->count] = start;
+    names->sizes[names->count++] = name.size;
+    return true;
+}
+
+/* A label whose name the point has already is left out: Prometheus would refuse the whole page. */
+static int append_label(struct buffer *out, struct label_names *names, struct slice label)
 {
     struct slice key, value, own = SLICE("client");
     char number[32] = "";
@@ -141,9 +160,13 @@ static int append_label(struct buffer *out, struct slice label)
     /* The name must not be one of our own labels, and must start with a letter. */
     bool taken = key.size == 0 || !isalpha(key.data[0]) ||
                  slice_equal(slice_of(key.data, MIN(key.size, own.size)), own);
+    size_t start = out->size;
     buffer_printf(out, taken ? ",label_" : ",");
     append_name(out, cut(key));
-    label_write(out, "", f.type == BYTES ? cut(f.bytes) : slice_from_text(number));
+    if (name_note(names, out, start))
+        label_write(out, "", f.type == BYTES ? cut(f.bytes) : slice_from_text(number));
+    else
+        out->size = start;
     return 0;
 }
 
@@ -171,8 +194,9 @@ static int point_read(struct lines *lines, struct slice in)
     buffer_printf(lines->out, "kafka_client_");
     append_name(lines->out, cut(name));
     buffer_printf(lines->out, "{" SLICE_FMT, SLICE_ARG(lines->labels));
+    struct label_names names = {0};
     for (int i = 0; rc == 0 && i < labels_count; i++)
-        rc = append_label(lines->out, labels[i]);
+        rc = append_label(lines->out, &names, labels[i]);
     buffer_printf(lines->out, "} %.17g\n", number);
     lines->full = lines->out->size > lines->end;
     if (rc < 0 || lines->full)

@@ -33,6 +33,7 @@ struct scrape {
     struct survey *survey;
     struct metrics_topics *topics;
     struct metrics_groups *groups;
+    struct telemetry_page *clients; /* for /clients, which has no survey and no tables */
     struct answer *answer;
     struct exposition e;
     struct metric_table tables[TABLES_MAX];
@@ -49,6 +50,7 @@ static void scrape_free(struct scrape *s)
     metrics_topics_free(s->topics);
     survey_free(s->survey);
     buffer_deinit(&s->e.text);
+    free(s->clients);
     free(s->collect);
     free(s);
 }
@@ -130,19 +132,25 @@ static char *query_value(struct evhttp_request *req, const char *name)
     return value;
 }
 
+static struct scrape *scrape_new(struct scrapes *all, struct answer *a) ON(NET)
+{
+    struct scrape *s = mem_zalloc(sizeof(*s));
+    *s = (struct scrape){.all = all,
+                         .answer = a,
+                         .gzip = answer_asked_has(a, "Accept-Encoding", "gzip"),
+                         .began_us = clock_monotonic_us()};
+    list_push_back(&all->running, &s->link);
+    all->count++;
+    return s;
+}
+
 static void scrape_start(struct scrapes *all, struct answer *a, bool cluster) ON(NET)
 {
     const struct metrics_parts *from = &all->from;
     struct evhttp_request *req = answer_request(a);
-    struct scrape *s = mem_zalloc(sizeof(*s));
-    *s = (struct scrape){.all = all,
-                         .answer = a,
-                         .cluster = cluster,
-                         .gzip = answer_asked_has(a, "Accept-Encoding", "gzip"),
-                         .began_us = clock_monotonic_us(),
-                         .collect = query_value(req, "collect")};
-    list_push_back(&all->running, &s->link);
-    all->count++;
+    struct scrape *s = scrape_new(all, a);
+    s->cluster = cluster;
+    s->collect = query_value(req, "collect");
     s->e.collect = s->collect;
     s->e.openmetrics = answer_asked_has(a, "Accept", OPENMETRICS);
     char *groups = query_value(req, "groups");
@@ -156,12 +164,25 @@ static void scrape_start(struct scrapes *all, struct answer *a, bool cluster) ON
     s->survey = survey_start(from, all->thread, &options, surveyed, s);
 }
 
-static void clients_print(const struct scrapes *all, struct answer *a) ON(NET)
+static void clients_go_on(void *arg)
 {
-    struct buffer text = {0};
-    telemetry_print(all->from.telemetry, clock_monotonic_ms(), &text);
-    answer_whole(a, HTTP_OK, TEXT_0_0_4, buffer_slice(&text));
-    buffer_deinit(&text);
+    thread_assert(&NET);
+    struct scrape *s = arg;
+    if (!answer_is_pointless(s->answer) &&
+        !telemetry_page_write(s->clients, clock_monotonic_ms(), PIECE_BYTES, &s->e.text)) {
+        answer_send(s->answer, &s->e.text, clients_go_on, s);
+        return;
+    }
+    answer_end(s->answer, &s->e.text);
+    scrape_free(s);
+}
+
+static void clients_start(struct scrapes *all, struct answer *a) ON(NET)
+{
+    struct scrape *s = scrape_new(all, a);
+    s->clients = telemetry_page_new(all->from.telemetry);
+    answer_start(a, TEXT_0_0_4, s->gzip);
+    clients_go_on(s);
 }
 
 bool scrapes_serve(struct scrapes *all, struct answer *a)
@@ -173,10 +194,10 @@ bool scrapes_serve(struct scrapes *all, struct answer *a)
     if (answer_refuses_changes(a))
         return true;
     answer_header(a, "Connection", "close"); /* simple scripts read until the connection ends */
-    if (clients)
-        clients_print(all, a);
-    else if (all->count >= SCRAPES_MAX)
+    if (all->count >= SCRAPES_MAX)
         answer_text(a, HTTP_SERVUNAVAIL, "Too many scrapes are under way.\n");
+    else if (clients)
+        clients_start(all, a);
     else
         scrape_start(all, a, cluster);
     return true;

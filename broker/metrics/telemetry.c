@@ -14,9 +14,10 @@
 #include "proto/base/thread.h"
 #include "proto/codec.h"
 
-#define INSTANCES_MAX     16384 /* as in Apache Kafka */
-#define KEPT_BYTES_MAX    32768 /* of one client's metrics */
-#define KEPT_ALL_MAX      (64u << 20)
+#define INSTANCES_MAX     16384       /* as in Apache Kafka */
+#define KEPT_BYTES_MAX    32768       /* of one client's metrics */
+#define KEPT_ALL_MAX      (64u << 20) /* of all clients' labels and metrics */
+#define CLIENT_ID_MAX     200         /* bytes in a label */
 #define INTERVAL_MS       300000
 #define FORGET_MS_MIN     60000
 #define FORGET_INTERVALS  3
@@ -193,7 +194,7 @@ static void subscription_make(struct instance *i, const struct image_resources *
 
 static void forget(struct telemetry *t, struct instance *i)
 {
-    t->kept_bytes -= i->text.size;
+    t->kept_bytes -= i->labels.size + i->text.size;
     map_remove(&t->instances, MAP_KEY(i->id));
     instance_free(i);
 }
@@ -218,7 +219,9 @@ static void labels_print(const struct telemetry_client *client, struct buffer *o
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(client->instance, id);
-    label_write(out, "client_id", client->client_id);
+    label_write(
+        out, "client_id",
+        slice_of(client->client_id.data, MIN(client->client_id.size, (size_t)CLIENT_ID_MAX)));
     buffer_append(out, ",", 1);
     label_write(out, "client_instance_id", slice_from_text(id));
     buffer_append(out, ",", 1);
@@ -244,6 +247,7 @@ static struct instance *instance_get(struct telemetry *t, const struct image *im
         i->id = client->instance;
         i->version = -1;
         labels_print(client, &i->labels);
+        t->kept_bytes += i->labels.size;
     }
     map_put(&t->instances, MAP_KEY(i->id), i);
     if (i->version == t->version)
@@ -382,16 +386,37 @@ enum error_code telemetry_push(struct telemetry *t, const struct image *img,
     return ERR_NONE;
 }
 
-void telemetry_print(struct telemetry *t, int64_t now_ms, struct buffer *out)
+struct telemetry_page {
+    struct telemetry *from;
+    size_t count, written;
+    struct uuid ids[]; /* the map's order changes between two pieces */
+};
+
+struct telemetry_page *telemetry_page_new(struct telemetry *t)
 {
     mutex_lock(&t->lock);
-    MAP_FOR_EACH (entry, &t->instances) {
-        const struct instance *i = entry->value;
-        if (is_old(i, now_ms) || i->terminating)
+    struct telemetry_page *page =
+        mem_zalloc(sizeof(*page) + t->instances.count * sizeof(*page->ids));
+    page->from = t;
+    MAP_FOR_EACH (entry, &t->instances)
+        page->ids[page->count++] = ((const struct instance *)entry->value)->id;
+    mutex_unlock(&t->lock);
+    return page;
+}
+
+bool telemetry_page_write(struct telemetry_page *page, int64_t now_ms, size_t piece_bytes,
+                          struct buffer *out)
+{
+    struct telemetry *t = page->from;
+    mutex_lock(&t->lock);
+    for (; page->written < page->count && out->size < piece_bytes; page->written++) {
+        const struct instance *i = map_find(&t->instances, MAP_KEY(page->ids[page->written]));
+        if (i == NULL || is_old(i, now_ms) || i->terminating)
             continue;
         buffer_printf(out, "kafka_client_telemetry_pushes_total{" SLICE_FMT "} %lld\n",
                       SLICE_ARG(buffer_slice(&i->labels)), (long long)i->pushes);
         buffer_append_slice(out, buffer_slice(&i->text));
     }
     mutex_unlock(&t->lock);
+    return page->written == page->count;
 }

@@ -61,5 +61,9 @@ enum error_code telemetry_push(struct telemetry *t, const struct image *img,
                                const struct telemetry_client *client,
                                const struct telemetry_push *push, int64_t now_ms) MUST_CHECK;
 
-/* Writes the latest metrics of all active clients, in the text format of Prometheus. */
-void telemetry_print(struct telemetry *t, int64_t now_ms, struct buffer *out);
+/* The latest metrics of the clients that are active now, in the text format of Prometheus. The
+ * caller frees the page with free(). */
+struct telemetry_page *telemetry_page_new(struct telemetry *t);
+/* Writes further clients until `out` has piece_bytes. Returns true when all are written. */
+bool telemetry_page_write(struct telemetry_page *page, int64_t now_ms, size_t piece_bytes,
+                          struct buffer *out) MUST_CHECK;

@@ -7,11 +7,11 @@ import uuid
 import confluent_kafka
 import pytest
 
-from messages import ask
+from messages import APIS, ask, encode
 from millrace_cluster import until
 
 CLIENT_METRICS, SET, DELETE = 16, 0, 1
-INVALID, CODEC, INVALID_RECORD = 42, 76, 87
+UNSUPPORTED, INVALID, CODEC, INVALID_RECORD = 35, 42, 76, 87
 THROTTLED, UNKNOWN_SUBSCRIPTION, TOO_LARGE = 89, 117, 118
 INTERVAL_S = 0.3
 
@@ -135,3 +135,37 @@ def test_few_bytes_that_become_many_are_refused(client, subscription):
     subscription("mine", metrics="*", interval_ms=str(int(INTERVAL_S * 1000)))
     client.subscribe()
     assert client.push(gzip.compress(bytes(50 << 20)), compression_type=1) == INVALID_RECORD
+
+
+def field(number, data):
+    """A short field of protobuf that has bytes."""
+    return bytes([number << 3 | 2, len(data)]) + data
+
+
+def test_a_label_that_a_point_has_twice_is_shown_once(shared, client):
+    labels = b"".join(field(7, field(1, key) + field(2, field(1, value)))
+                      for key, value in ((b"a.b", b"1"), (b"a_b", b"2"), (b"c", b"3")))
+    client.subscribe()
+    metric = field(1, b"twice") + field(5, field(1, labels))
+    assert client.push(field(1, field(2, field(2, metric))), wait=False) == 0
+    line, = (line for line in shown(shared, 1).splitlines() if "kafka_client_twice" in line)
+    assert line.endswith(',a_b="1",c="3"} 0')
+
+
+def test_long_client_ids_are_cut_and_all_clients_are_shown(shared):
+    key, body = APIS["GetTelemetrySubscriptions"].key, encode("GetTelemetrySubscriptions", 0, {})
+    with shared.connect(2, client_id="l" * 32767) as conn:
+        for _ in range(500):
+            conn.call(key, 0, body)
+    lines = [line for line in shown(shared, 2).splitlines() if "llll" in line]
+    assert len(set(lines)) == len(lines) == 500, "the page has several pieces"
+    assert max(map(len, lines)) < 500
+
+
+def test_a_node_without_telemetry_refuses_it_and_keeps_nothing(make_cluster):
+    cluster = make_cluster(1)
+    with cluster.connect(1) as conn:
+        assert Client(conn).subscribe()["error_code"] == UNSUPPORTED
+        assert ask(conn, "PushTelemetry", 0,
+                   client_instance_id=uuid.uuid4())["error_code"] == UNSUPPORTED
+    assert shown(cluster, 1) == ""

@@ -1,6 +1,5 @@
-/* GetTelemetrySubscriptions, PushTelemetry: the clients' own metrics (KIP-714). They are always
- * served, but ApiVersions lists them only if client.telemetry.enable is set. Otherwise every client
- * would ask for subscriptions in vain. */
+/* GetTelemetrySubscriptions, PushTelemetry: the clients' own metrics (KIP-714). Without
+ * client.telemetry.enable, ApiVersions does not list them, and they are refused. */
 #include "broker/metrics/telemetry.h"
 #include "broker/node.h"
 #include "broker/requests/request.h"
@@ -23,6 +22,13 @@ static struct telemetry_client client_of(struct request *req, struct uuid instan
     };
 }
 
+static enum error_code check(const struct request *req)
+{
+    if (config_number(&req->node->config, CONFIG_TELEMETRY) == 0)
+        return ERR_UNSUPPORTED_VERSION; /* the client stops asking */
+    return req->image == NULL ? ERR_THROTTLING_QUOTA_EXCEEDED : ERR_NONE; /* it tries again */
+}
+
 HANDLER(get_telemetry_subscriptions)
 {
     thread_assert(&NET);
@@ -31,10 +37,10 @@ HANDLER(get_telemetry_subscriptions)
         uuid_is_zero(in->client_instance_id) ? rng_system_uuid() : in->client_instance_id;
     struct telemetry_client client = client_of(req, id);
     struct telemetry_subscription s;
-    enum error_code err = req->image == NULL
-                              ? ERR_THROTTLING_QUOTA_EXCEEDED /* the client tries again */
-                              : telemetry_subscribe(req->node->telemetry, req->image, &client,
-                                                    clock_monotonic_ms(), &s, &req->arena);
+    enum error_code err = check(req);
+    if (err == ERR_NONE)
+        err = telemetry_subscribe(req->node->telemetry, req->image, &client, clock_monotonic_ms(),
+                                  &s, &req->arena);
     out->error_code = (int16_t)err;
     if (err == ERR_NONE) {
         out->client_instance_id = id;
@@ -60,9 +66,10 @@ HANDLER(push_telemetry)
                                   .terminating = in->terminating,
                                   .codec = in->compression_type,
                                   .metrics = in->metrics};
-    out->error_code =
-        (int16_t)(req->image == NULL ? ERR_THROTTLING_QUOTA_EXCEEDED
-                                     : telemetry_push(req->node->telemetry, req->image, &client,
-                                                      &push, clock_monotonic_ms()));
+    enum error_code err = check(req);
+    if (err == ERR_NONE)
+        err =
+            telemetry_push(req->node->telemetry, req->image, &client, &push, clock_monotonic_ms());
+    out->error_code = (int16_t)err;
     request_reply(req);
 }
