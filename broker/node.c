@@ -37,7 +37,7 @@
 #include "proto/base/rng.h"
 
 #define FETCH_SESSION_EVICTION_MS 120000
-#define FETCH_SESSION_PARTITIONS  1000000 /* about 250 MB */
+#define FETCH_SESSION_BYTES       250000000 /* a million partitions that are named by id */
 #define UNFENCED_POLL_US          2000
 #define PATIENCE_MS               1000
 #define FIRST_TOPICS_MS           2000
@@ -239,7 +239,7 @@ static void fetch_sessions_make(struct node *n)
 {
     struct fetch_sessions_options options = {
         .slots_max = (int)config_number(&n->config, CONFIG_FETCH_SESSION_SLOTS),
-        .partitions_max = FETCH_SESSION_PARTITIONS,
+        .bytes_max = FETCH_SESSION_BYTES,
         .eviction_ms = FETCH_SESSION_EVICTION_MS,
     };
     rng_system_bytes(&options.seed, sizeof(options.seed));

@@ -6,8 +6,6 @@
 #include "coord/image/image_internal.h"
 #include "proto/base/vec.h"
 
-#define TOPIC_NAME_SIZE_MAX 249
-
 static bool character_allowed(uint8_t c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||

@@ -4,6 +4,8 @@
 #include "coord/image/image.h"
 #include "proto/base/check.h"
 
+#define TOPIC_NAME_SIZE_MAX 249
+
 /* Returns true if the name has the form that topic_name_check() asks for. */
 bool topic_name_valid(struct slice name);
 /* A name has 1 to 249 letters, digits, '.', '_' and '-', and is neither "." nor "..".

@@ -9,10 +9,11 @@
 
 #include "proto/wire.h"
 
-/* Exactly one of the two is set. */
+/* Exactly one of `r` and `w` is set. */
 struct codec {
     struct wire_reader *r;
     struct wire_writer *w;
+    size_t start; /* where the command begins in the writer's buffer */
 };
 
 #define CODEC_FIELD(name, type)                                                                    \
@@ -44,6 +45,15 @@ static void codec_slice(const struct codec *k, struct slice *value)
         wire_put_bytes(k->w, true, false, *value);
     else
         *value = wire_get_bytes(k->r, true, false);
+}
+
+/* Codes a name that each item of a list repeats. A client sends it only once, so a small request
+ * could make a huge command. Once the command is too large anyway, the name is left out. */
+static void codec_repeated(const struct codec *k, struct slice *name)
+{
+    bool too_large = k->w != NULL && k->w->out->size - k->start > QUORUM_COMMAND_BYTES_MAX;
+    struct slice nothing = SLICE("");
+    codec_slice(k, too_large ? &nothing : name);
 }
 
 static void codec_nullable(const struct codec *k, struct slice *value)
@@ -93,7 +103,7 @@ static void codec_partitions(const struct codec *k, struct command_partition **p
 {
     CODEC_ARRAY(k, *partitions, count, 5);
     FOR_EACH (partition, *partitions, *count) {
-        codec_slice(k, &partition->topic);
+        codec_repeated(k, &partition->topic);
         codec_i32(k, &partition->partition);
     }
 }
@@ -247,7 +257,7 @@ static void fields_commit_offsets(const struct codec *k, struct commit_offsets *
     codec_slice(k, &c->group);
     CODEC_ARRAY(k, c->offsets, &c->offsets_count, 34);
     FOR_EACH (offset, c->offsets, c->offsets_count) {
-        codec_slice(k, &offset->topic);
+        codec_repeated(k, &offset->topic);
         codec_i32(k, &offset->partition);
         codec_i64(k, &offset->offset);
         codec_i32(k, &offset->leader_epoch);
@@ -468,8 +478,9 @@ static void later_get(struct wire_reader *r, enum command_kind kind, void *comma
         struct wire_writer w;                                                                      \
         wire_writer_init(&w, out);                                                                 \
         struct type copy = *c;                                                                     \
+        struct codec k = {.w = &w, .start = out->size};                                            \
         wire_put_i8(&w, number);                                                                   \
-        fields_##type(&(struct codec){.w = &w}, &copy);                                            \
+        fields_##type(&k, &copy);                                                                  \
         later_put(&w, COMMAND_##KIND, &copy);                                                      \
         wire_writer_deinit(&w);                                                                    \
     }

@@ -22,6 +22,10 @@
 #include "proto/base/vec.h"
 #include "proto/errors.h"
 
+/* Largest command. While a command is on its way to a follower, the follower hears nothing else
+ * from the leader. A larger one may be encoded without some names, and must be refused. */
+#define QUORUM_COMMAND_BYTES_MAX (8 << 20)
+
 /* X(KIND, number, level, name, struct). A number never changes. The level (level.h) is the one at
  * which the command was added. While the cluster is below it, quorum_submit() refuses the
  * command. */

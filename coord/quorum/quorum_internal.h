@@ -27,10 +27,6 @@
 #define SNAPSHOT_TRAILING   2048
 #define SNAPSHOT_LOG_BYTES  (64LL << 20) /* a snapshot is also due after this many bytes of log */
 
-/* Largest command. While a command is on its way to a follower, the follower hears nothing else
- * from the leader. */
-#define QUORUM_COMMAND_BYTES_MAX (8 << 20)
-
 /* quorum.properties: says which node and cluster this folder belongs to. It lies outside the raft
  * folder, so that it survives the loss of that folder. */
 struct quorum_marker {

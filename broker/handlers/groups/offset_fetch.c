@@ -59,6 +59,8 @@ static enum error_code fetch_topic(struct request *req, struct slice group,
         o->partitions[i] = none(index, err);
         if (err != ERR_NONE)
             continue;
+        if (request_room(req) != ERR_NONE) /* each offset may have long metadata */
+            return ERR_INVALID_REQUEST;
         if (quorum_read_offset(req->node->quorum, group, name, index, &req->arena, &c) < 0)
             /* This is the group's error. Clients do not try again after a partition's error. */
             return ERR_COORDINATOR_NOT_AVAILABLE;

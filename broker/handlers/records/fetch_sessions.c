@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "coord/image/topic_name.h"
 #include "proto/base/buffer.h"
 #include "proto/base/list.h"
 #include "proto/base/map.h"
@@ -37,6 +38,7 @@ struct fetch_session {
     struct list active;
     int64_t turns;         /* the largest turn of a partition */
     struct map partitions; /* key_of() -> struct remembered */
+    size_t bytes;          /* bytes_of() all its partitions */
 };
 
 struct fetch_sessions {
@@ -74,6 +76,17 @@ static struct slice key_of(struct buffer *scratch, struct slice topic, struct uu
     return buffer_slice(scratch);
 }
 
+/* The name is in the partition's key, too. */
+static size_t bytes_of(const struct fetch_want *want)
+{
+    return FETCH_SESSION_PARTITION_BYTES + 2 * want->topic.size;
+}
+
+static bool is_too_long(struct slice topic)
+{
+    return topic.size > TOPIC_NAME_SIZE_MAX;
+}
+
 static void activate(struct fetch_session *s, struct remembered *r)
 {
     watch_end(r->watch);
@@ -95,6 +108,7 @@ static void session_set(struct fetch_session *s, struct buffer *scratch,
         r->high_watermark = r->log_start_offset = -1;
         r->turn = ++s->turns;
         map_put(&s->partitions, key, r);
+        s->bytes += bytes_of(want);
     }
     activate(s, r);
     /* A follower has two requests under way. When it changes its offset, it ignores the answer for
@@ -112,6 +126,7 @@ static void session_forget(struct fetch_session *s, struct slice key)
         return;
     watch_end(r->watch);
     list_remove(&r->link);
+    s->bytes -= bytes_of(&r->want);
     free(r);
 }
 
@@ -144,12 +159,12 @@ void fetch_sessions_free(struct fetch_sessions *fs)
     free(fs);
 }
 
-static size_t partitions_of_all(const struct fetch_sessions *fs)
+static size_t bytes_of_all(const struct fetch_sessions *fs)
 {
-    size_t count = 0;
+    size_t bytes = 0;
     MAP_FOR_EACH (entry, &fs->sessions)
-        count += ((const struct fetch_session *)entry->value)->partitions.count;
-    return count;
+        bytes += ((const struct fetch_session *)entry->value)->bytes;
+    return bytes;
 }
 
 static int32_t epoch_after(int32_t epoch)
@@ -244,28 +259,37 @@ static void session_set_terms(struct fetch_session *s, const struct fetch_terms 
         activate(s, entry->value);
 }
 
+/* Returns false as soon as the session cannot hold the topic's partitions. */
+static bool session_add(struct fetch_session *s, struct buffer *scratch,
+                        const struct fetch_topic *t)
+{
+    FOR_EACH (p, t->partitions, t->partitions_count) {
+        struct fetch_want want = want_of(t, p, s->by_id);
+        if (is_too_long(want.topic))
+            return false;
+        session_set(s, scratch, &want);
+        if (s->partitions.count > 2 * PARTITIONS_MAX) /* the request may yet forget the old ones */
+            return false;
+    }
+    return true;
+}
+
 /* Applies a request's changes to the session. Returns false if there is no room for the new
  * partitions. */
 static bool session_update(const struct fetch_sessions *fs, struct fetch_session *s,
                            const struct fetch_request *in)
 {
-    size_t before = s->partitions.count;
+    size_t before = s->bytes;
     struct buffer scratch = {0};
-    for (int i = 0; i < in->topics_count; i++)
-        for (int k = 0; k < in->topics[i].partitions_count; k++) {
-            struct fetch_want want =
-                want_of(&in->topics[i], &in->topics[i].partitions[k], s->by_id);
-            session_set(s, &scratch, &want);
-        }
-    for (int i = 0; i < in->forgotten_topics_data_count; i++) {
-        const struct fetch_forgotten_topic *t = &in->forgotten_topics_data[i];
-        for (int k = 0; k < t->partitions_count; k++)
-            session_forget(s, key_of(&scratch, t->topic, t->topic_id, s->by_id, t->partitions[k]));
-    }
+    bool held = true;
+    for (int i = 0; held && i < in->topics_count; i++)
+        held = session_add(s, &scratch, &in->topics[i]);
+    FOR_EACH (t, in->forgotten_topics_data, in->forgotten_topics_data_count)
+        FOR_EACH (p, t->partitions, is_too_long(t->topic) ? 0 : t->partitions_count)
+            session_forget(s, key_of(&scratch, t->topic, t->topic_id, s->by_id, *p));
     buffer_deinit(&scratch);
-    return s->partitions.count <= before ||
-           (s->partitions.count <= PARTITIONS_MAX &&
-            partitions_of_all(fs) <= (size_t)fs->options.partitions_max);
+    return held && s->partitions.count <= PARTITIONS_MAX &&
+           (s->bytes <= before || bytes_of_all(fs) <= fs->options.bytes_max);
 }
 
 enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fetch_request *in,
@@ -329,10 +353,10 @@ static bool less_worth(const struct fetch_session *a, const struct fetch_session
     return a->partitions.count < b->partitions.count;
 }
 
-static bool has_room(const struct fetch_sessions *fs, size_t size)
+static bool has_room(const struct fetch_sessions *fs, size_t bytes)
 {
     return (int)fs->sessions.count < fs->options.slots_max &&
-           partitions_of_all(fs) + size <= (size_t)fs->options.partitions_max;
+           bytes_of_all(fs) + bytes <= fs->options.bytes_max;
 }
 
 /* Removes one session to make room for one with `size` partitions. Returns false if the existing
@@ -362,10 +386,15 @@ static bool evict(struct fetch_sessions *fs, bool follower, size_t size, int64_t
 static int32_t session_open(struct fetch_sessions *fs, const struct fetch_plan *plan, bool follower,
                             int64_t now_ms)
 {
-    size_t size = (size_t)plan->count;
+    size_t size = (size_t)plan->count, bytes = 0;
+    FOR_EACH (want, plan->wants, plan->count) {
+        if (is_too_long(want->topic))
+            return 0;
+        bytes += bytes_of(want);
+    }
     if (size > PARTITIONS_MAX || fs->options.slots_max <= 0)
         return 0;
-    while (!has_room(fs, size))
+    while (!has_room(fs, bytes))
         if (!evict(fs, follower, size, now_ms))
             return 0;
     struct fetch_session *s = mem_zalloc(sizeof(*s));

@@ -14,11 +14,11 @@
  * This module gets requests and the time, and returns plans and answers. The caller holds its own
  * lock around every call.
  *
- * The cache is full when it has slots_max sessions, or partitions_max partitions in all of them. A
+ * The cache is full when it has slots_max sessions, or when all of them take bytes_max. A
  * new session then replaces another one only by the rules of the KIP. A session that was unused for
  * eviction_ms goes first, then a session that is smaller than the new one. A follower's session may
  * replace a consumer's, never the other way round. A client that gets no session names all
- * partitions in each request.
+ * partitions in each request. A name that is longer than any topic's never gets into a session.
  */
 #pragma once
 
@@ -27,11 +27,14 @@
 #include "proto/messages.h"
 #include "replication/watch.h"
 
+/* What a partition in a session counts for bytes_max, besides twice the name of its topic. */
+#define FETCH_SESSION_PARTITION_BYTES 250
+
 struct fetch_sessions;
 
 struct fetch_sessions_options {
     int slots_max;       /* max.incremental.fetch.session.cache.slots */
-    int partitions_max;  /* in all sessions together */
+    size_t bytes_max;    /* of all sessions together */
     int64_t eviction_ms; /* a session unused for longer may be replaced by any other */
     uint64_t seed;       /* for the session ids */
 };

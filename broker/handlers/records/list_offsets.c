@@ -62,11 +62,35 @@ static bool role_is_coming(const struct request *req, const struct list_offsets_
     return false;
 }
 
-static void note_all(struct request *req, const struct list_offsets_request *in, struct map *named)
+/* A topic of the request. */
+struct asked_topic {
+    enum error_code refusal;
+    int32_t number; /* the same for topics of one name */
+};
+
+/* Checks the client's rights, and notes the partitions that it may ask for. A key has the topic's
+ * number, because a name may be long and stand above many partitions. */
+static struct asked_topic *note_all(struct request *req, const struct list_offsets_request *in,
+                                    struct map *named)
 {
-    FOR_EACH (t, in->topics, in->topics_count)
-        FOR_EACH (p, t->partitions, t->partitions_count)
-            named_note(named, named_key(&req->arena, p->partition_index, t->name));
+    thread_assert(&NET);
+    struct asked_topic *all =
+        arena_need(&req->arena, sizeof(*all) * (size_t)MAX(in->topics_count, 0));
+    struct map names = {0};
+    for (int32_t i = 0; i < in->topics_count; i++) {
+        const struct list_offsets_topic *t = &in->topics[i];
+        all[i].refusal = access_check(req, ACL_TOPIC, t->name, ACL_DESCRIBE);
+        if (all[i].refusal != ERR_NONE)
+            continue;
+        const struct asked_topic *same = map_put(&names, t->name, &all[i]);
+        all[i].number = same != NULL ? same->number : i;
+        FOR_EACH (p, t->partitions, t->partitions_count) {
+            int32_t key[] = {all[i].number, p->partition_index};
+            named_note(named, MAP_KEY(key));
+        }
+    }
+    map_deinit(&names);
+    return all;
 }
 
 HANDLER(list_offsets)
@@ -77,14 +101,13 @@ HANDLER(list_offsets)
         return;
     }
     struct map named = {0};
-    note_all(req, in, &named);
+    const struct asked_topic *asked = note_all(req, in, &named);
     out->topics = list_offsets_topic_result_array(&req->arena, in->topics_count);
     out->topics_count = in->topics_count;
     for (int i = 0; i < in->topics_count; i++) {
         const struct list_offsets_topic *t = &in->topics[i];
         const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : NULL;
         struct list_offsets_topic_result *o = &out->topics[i];
-        enum error_code refusal = access_check(req, ACL_TOPIC, t->name, ACL_DESCRIBE);
         o->name = t->name;
         o->partitions = list_offsets_partition_result_array(&req->arena, t->partitions_count);
         o->partitions_count = t->partitions_count;
@@ -92,11 +115,12 @@ HANDLER(list_offsets)
             struct list_offsets_partition_result *p = &o->partitions[k];
             p->partition_index = t->partitions[k].partition_index;
             p->offset = p->timestamp = p->leader_epoch = -1;
-            struct slice key = named_key(&req->arena, p->partition_index, t->name);
-            enum error_code err = refusal;
+            int32_t key[] = {asked[i].number, p->partition_index};
+            enum error_code err = asked[i].refusal;
             if (err == ERR_NONE)
-                err = named_twice(&named, key) ? ERR_INVALID_REQUEST
-                                               : look_up(req, in, topic, &t->partitions[k], p);
+                err = named_twice(&named, MAP_KEY(key))
+                          ? ERR_INVALID_REQUEST
+                          : look_up(req, in, topic, &t->partitions[k], p);
             p->error_code = (int16_t)as_known(err, req->header.api_version);
             if (p->error_code != ERR_NONE)
                 p->offset = p->timestamp = p->leader_epoch = -1;

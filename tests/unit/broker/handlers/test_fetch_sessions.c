@@ -8,7 +8,7 @@
 #include "broker/handlers/records/fetch_sessions.h"
 
 #define EVICTION_MS 120000
-#define PARTITIONS  10 /* in all sessions */
+#define PARTITIONS  10 /* in all sessions, with names of one letter */
 #define BY_NAME     7
 #define BY_ID       13
 
@@ -27,8 +27,11 @@ struct client {
 
 static struct fetch_sessions *cache_of(int slots)
 {
-    struct fetch_sessions_options options = {
-        .slots_max = slots, .partitions_max = PARTITIONS, .eviction_ms = EVICTION_MS, .seed = 1};
+    struct fetch_sessions_options options = {.slots_max = slots,
+                                             .bytes_max = (size_t)PARTITIONS *
+                                                          (FETCH_SESSION_PARTITION_BYTES + 2),
+                                             .eviction_ms = EVICTION_MS,
+                                             .seed = 1};
     return fetch_sessions_new(&options);
 }
 
@@ -392,6 +395,24 @@ static void cache_holds_so_many_partitions_in_however_many_sessions(void **state
     fetch_sessions_free(cache);
 }
 
+static void long_names_count_for_the_size_of_the_cache(void **state)
+{
+    (void)state;
+    char name[200];
+    struct client c;
+    client_init(&c, cache_of(10));
+    memset(name, 'a', sizeof(name));
+    request(&c, 0, 0, "a0a1a2a3", "");
+    FOR_EACH (t, c.in.topics, c.in.topics_count)
+        t->topic = slice_of(name, sizeof(name));
+    assert_int_equal(begin(&c), ERR_NONE);
+    assert_int_equal(end(&c), ERR_NONE);
+    assert_int_equal(c.session_id, 0);
+    assert_int_not_equal(open_session(&c, "a0a1a2a3"), 0);
+    client_deinit(&c);
+    fetch_sessions_free(c.cache);
+}
+
 static void cache_of_no_slots_never_gives_one(void **state)
 {
     (void)state;
@@ -419,6 +440,7 @@ int main(void)
         cmocka_unit_test(unused_session_goes_first_then_a_smaller_settled_one),
         cmocka_unit_test(follower_takes_a_consumers_place_and_never_the_other_way),
         cmocka_unit_test(cache_holds_so_many_partitions_in_however_many_sessions),
+        cmocka_unit_test(long_names_count_for_the_size_of_the_cache),
         cmocka_unit_test(cache_of_no_slots_never_gives_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
