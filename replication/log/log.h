@@ -49,6 +49,9 @@ struct log_config {
     const atomic_bool *canceled;
     /* Only for log_open(): the caller has just found the topic's id in partition.metadata. */
     bool identified;
+    /* Only for log_open(): a damaged log is opened up to its first damage, and the rest is set
+     * aside. All of the log is read for that. */
+    bool salvage;
     bool delete_enabled;  /* cleanup.policy has delete */
     bool compact_enabled; /* cleanup.policy has compact */
     /* preallocate: a new segment reserves its disk blocks at once. */
@@ -67,8 +70,8 @@ struct log_config log_config_default(void);
  * <dir>.<id>-stray.
  *
  * After an unclean stop, everything from the recovery point on is read. Checksums are checked, a
- * torn end is cut off, and the indexes and the producer state are rebuilt. The log then counts as
- * flushed up to the recovery point.
+ * torn end is cut off, and the indexes and the producer state are rebuilt. What is more than a torn
+ * end is set aside (log_cut.h). The log then counts as flushed up to the recovery point.
  *
  * `clean` tells that the log folder had a clean-shutdown marker. `recovery_point` comes from the
  * checkpoint; 0 means unknown. On success the caller owns *log and passes it to log_close(). After
@@ -83,6 +86,17 @@ struct log_config log_config_default(void);
 enum error_code log_open(const char *dir, const struct fs *fs, const struct log_config *config,
                          struct uuid topic_id, bool clean, int64_t recovery_point, int64_t now_ms,
                          struct log **log) MUST_CHECK;
+
+struct log_peek {
+    int64_t end_offset; /* 0 if there is no log */
+    int32_t last_epoch; /* leader epoch of the last batch; -1: there is no batch */
+};
+
+/* Tells how far the log goes that log_open() would open with config->salvage. It reads all of the
+ * log, and changes nothing. A compaction that was cut short is only finished by log_open(), so try
+ * that first. 0, -ECANCELED, or another -errno. */
+int log_peek(const char *dir, const struct fs *fs, const struct log_config *config,
+             struct log_peek *out) MUST_CHECK;
 
 /* Closes the files, but does not flush them. For a clean stop, call log_flush_begin(),
  * log_flush_sync() and log_flush_end() before. */

@@ -12,11 +12,14 @@
 
 #define COPY_CHUNK (1024 * 1024)
 
-static int copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,
-                      struct fs_file to)
+int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,
+                   const char *path)
 {
+    struct fs_file to;
+    int err = fs->open(fs->arg, path, FS_CREATE, &to);
+    if (err != 0)
+        return err;
     uint8_t *chunk = mem_alloc(COPY_CHUNK);
-    int err = 0;
     for (int64_t at = position; err == 0 && at < end;) {
         size_t size = (size_t)MIN(end - at, (int64_t)COPY_CHUNK);
         int64_t got = fs->read(fs->arg, from, chunk, size, at);
@@ -27,29 +30,27 @@ static int copy_bytes(const struct fs *fs, struct fs_file from, int64_t position
         at += MAX(got, (int64_t)0);
     }
     free(chunk);
-    return err == 0 ? fs->sync(fs->arg, to) : err;
+    if (err == 0)
+        err = fs->sync(fs->arg, to);
+    fs->close(fs->arg, to);
+    return err;
 }
 
 /* Copies the batches from `offset` on, if their segment also has earlier batches. */
 static int copy_end(const struct log *log, struct segment *seg, int64_t offset, const char *aside)
 {
     struct batch_header h;
-    struct fs_file to;
     int64_t position;
     char path[FS_PATH_MAX + 32];
     int found = segment_find(seg, offset, &position, &h);
     if (found <= 0)
         return found;
     snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", aside, h.base_offset);
-    int err = log->fs->open(log->fs->arg, path, FS_CREATE, &to);
-    if (err != 0)
-        return err;
-    err = segment_acquire(seg);
+    int err = segment_acquire(seg);
     if (err == 0) {
-        err = copy_bytes(log->fs, seg->log.file, position, seg->size, to);
+        err = log_copy_bytes(log->fs, seg->log.file, position, seg->size, path);
         segment_release(seg);
     }
-    log->fs->close(log->fs->arg, to);
     return err;
 }
 

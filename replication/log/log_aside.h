@@ -16,3 +16,7 @@
  * to keep.
  *   ERR_KAFKA_STORAGE_ERROR  the records are not safe: do not truncate */
 enum error_code log_set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX]) MUST_CHECK;
+
+/* Copies [position, end) of a file into a new file, and syncs that. 0 or -errno. */
+int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,
+                   const char *path) MUST_CHECK;

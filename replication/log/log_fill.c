@@ -58,13 +58,3 @@ int log_unfill_if_quiet(struct log *log, int64_t now_ms)
 {
     return now_ms - log->fill.since_ms > BUSY_MS ? log_unfill(log) : 0;
 }
-
-bool log_fill_follows(struct segment *seg)
-{
-    uint8_t next[BATCH_HEADER_SIZE];
-    if (segment_acquire(seg) != 0)
-        return false;
-    int64_t got = seg->fs->read(seg->fs->arg, seg->log.file, next, sizeof(next), seg->size);
-    segment_release(seg);
-    return got > 0 && memcmp(next, ZEROS, (size_t)got) == 0;
-}

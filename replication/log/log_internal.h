@@ -142,8 +142,6 @@ void log_fill(struct log *log, int64_t written_bytes, int64_t now_ms);
 /* These cut the zeros off, without a sync. 0 or -errno. */
 int log_unfill(struct log *log) MUST_CHECK;
 int log_unfill_if_quiet(struct log *log, int64_t now_ms) MUST_CHECK;
-/* Returns true if the file has zeros where the next batch would begin. */
-bool log_fill_follows(struct segment *seg);
 
 /* Lets `next`, which has the same records as `log`, take its place. The folder of `next` is renamed
  * to `dir`. `next` takes over what the records do not tell: epochs without records, and how far the

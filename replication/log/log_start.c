@@ -26,6 +26,14 @@ int log_read_number(const struct fs *fs, const char *dir, const char *name, int6
     return err == -ENOENT ? 0 : err;
 }
 
+int log_write_number(const struct fs *fs, const char *dir, const char *name, int64_t number)
+{
+    char path[FS_PATH_MAX], text[64];
+    snprintf(path, sizeof(path), "%s/%s", dir, name);
+    snprintf(text, sizeof(text), "0\n%" PRId64 "\n", number);
+    return fs_write_text(fs, path, text);
+}
+
 struct first {
     int64_t kept;
     /* The last segment that retention deleted, or -1. Its file is removed only after the
@@ -47,7 +55,7 @@ static int note_segment(void *arg, const char *name)
 int log_start_is_whole(const struct fs *fs, const char *dir, int64_t noted)
 {
     struct first first = {INT64_MAX, -1};
-    char path[FS_PATH_MAX], text[64];
+    char path[FS_PATH_MAX];
     int64_t start, cut_to;
     struct fs_file file;
     snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", dir, noted);
@@ -66,8 +74,6 @@ int log_start_is_whole(const struct fs *fs, const char *dir, int64_t noted)
     if (first.deleted < noted && cut_to > noted)
         return 0;
     /* Opening the log removes the files that show this, so the log start is stored first. */
-    snprintf(path, sizeof(path), "%s/" LOG_START_FILE, dir);
-    snprintf(text, sizeof(text), "0\n%" PRId64 "\n", first.kept);
-    err = fs_write_text(fs, path, text);
+    err = log_write_number(fs, dir, LOG_START_FILE, first.kept);
     return err != 0 ? err : 1;
 }

@@ -13,6 +13,10 @@
 int log_read_number(const struct fs *fs, const char *dir, const char *name, int64_t missing,
                     int64_t *number) MUST_CHECK;
 
+/* Writes such a file, durably. 0 or -errno. */
+int log_write_number(const struct fs *fs, const char *dir, const char *name,
+                     int64_t number) MUST_CHECK;
+
 /* Call this before the log is opened. `noted` is the first segment's offset as last noted in the
  * checkpoints. Retention or truncation may have raised it since; the folder shows that. Returns 1,
  * 0 if records are missing, or -errno. */

@@ -5,6 +5,7 @@
 
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_start.h"
 
 /* Notes a truncation, because the checkpoint may have a recovery point above `offset`. Without the
  * note, records that are appended after the truncation would be taken for flushed. */
@@ -13,10 +14,8 @@ static int note_truncation(struct log *log, int64_t offset)
     log->truncation_told = false;
     if (offset >= log->checkpoint_bound)
         return 0;
-    char path[FS_PATH_MAX], text[64];
-    log_path(log, LOG_TRUNCATION_FILE, path);
-    snprintf(text, sizeof(text), "0\n%" PRId64 "\n", MIN(offset, log->flushed_end_offset));
-    int err = fs_write_text(log->fs, path, text);
+    int err = log_write_number(log->fs, log->dir, LOG_TRUNCATION_FILE,
+                               MIN(offset, log->flushed_end_offset));
     log->truncation_noted = log->truncation_noted || err == 0;
     return err;
 }

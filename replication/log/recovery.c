@@ -9,8 +9,8 @@
  * point. Its first flush syncs the rest, including the folder, before any more records count. So a
  * start does not have to wait for the disk for each partition.
  *
- * A torn end at or above the recovery point is cut off, with everything after it. Damage below the
- * recovery point is never repaired by cutting, because those records were durable and may have been
+ * At or above the recovery point, the log is cut at the first damage (log_cut.h). Below it, the log
+ * is cut only if the caller asks for that, because those records were durable and may have been
  * acknowledged.
  */
 #include <errno.h>
@@ -22,6 +22,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "replication/log/compact.h"
+#include "replication/log/log_cut.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
@@ -123,14 +124,12 @@ static enum error_code take_folder(struct log *log, int64_t now_ms)
 /* --- Scanning a segment --- */
 
 static int check_batch(struct segment *seg, int64_t position, const struct batch_header *h,
-                       int64_t expected_offset, int64_t crc_from, uint8_t *chunk)
+                       const struct segment_bounds *bounds, int64_t crc_from, uint8_t *chunk)
 {
-    if (h->base_offset < expected_offset || h->last_offset_delta < 0 ||
-        batch_last_offset(h) - seg->base_offset > INT32_MAX)
-        return -EBADMSG;
-    if (batch_last_offset(h) < crc_from)
-        return 0;
-    int err = segment_acquire(seg);
+    int err = segment_check_offsets(seg, position, h, bounds);
+    if (err != 0 || batch_last_offset(h) < crc_from)
+        return err;
+    err = segment_acquire(seg);
     if (err != 0)
         return err;
     err = segment_check_crc(seg, position, h, chunk);
@@ -155,6 +154,9 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t crc_fro
 {
     struct batch_header h;
     int64_t position = 0, file_size = seg->size;
+    size_t next = log_segment_floor(log, seg->base_offset) + 1;
+    int64_t end_max =
+        next < log->segments.count ? log->segments.items[next]->base_offset : INT64_MAX;
     uint8_t *chunk = mem_alloc(SEGMENT_CRC_CHUNK);
     log->txns_from = MIN(log->txns_from, seg->base_offset);
     bool forget = log->has_indexes || file_size > 0;
@@ -170,7 +172,9 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t crc_fro
         if (found <= 0)
             err = found;
         else
-            err = check_batch(seg, position, &h, seg->end_offset, crc_from, chunk);
+            err = check_batch(seg, position, &h,
+                              &(struct segment_bounds){seg->end_offset, end_max, file_size},
+                              crc_from, chunk);
         seg->size = position;
         if (err != 0 || found == 0)
             break;
@@ -277,20 +281,6 @@ static int load_segment(struct log *log, struct segment *seg, bool *damaged)
     return err;
 }
 
-/* Removes the segments from `keep` on, because they come after a truncation. */
-static int drop_segments(struct log *log, size_t keep)
-{
-    while (log->segments.count > keep) {
-        struct segment *seg = log->segments.items[log->segments.count - 1];
-        int err = segment_remove(seg);
-        if (err != 0)
-            return err;
-        log->segments.count--;
-        segment_unref(seg);
-    }
-    return 0;
-}
-
 static enum error_code corrupt(const struct segment *seg, int64_t recovery_point)
 {
     LOG_ERROR("log is damaged below its recovery point",
@@ -300,29 +290,20 @@ static enum error_code corrupt(const struct segment *seg, int64_t recovery_point
     return ERR_CORRUPT_MESSAGE;
 }
 
-/* Cuts off what is damaged in segment i, and removes the segments after it. This is synced.
- * Otherwise a power cut could bring the old records back, after others that were written
- * meanwhile. */
-static enum error_code cut_behind(struct log *log, size_t i, int64_t file_size)
+/* Cuts off what is damaged in segment i, and the segments after it. */
+static enum error_code cut_behind(struct log *log, size_t i)
 {
-    struct segment *seg = log->segments.items[i];
-    if (i + 1 < log->segments.count || !log_fill_follows(seg))
-        LOG_WARN("cut torn tail",
-                 "segment=%s offset=%" PRId64 " bytes=%" PRId64 " later_segments=%zu", seg->path,
-                 seg->end_offset, file_size - seg->size, log->segments.count - i - 1);
-    int err = drop_segments(log, i + 1);
-    if (err == 0)
-        err = segment_acquire(seg);
-    if (err == 0) {
-        file_cache_wrote(seg->files, &seg->log);
-        err = log->fs->truncate(log->fs->arg, seg->log.file, seg->size);
-        if (err == 0)
-            err = segment_sync(seg);
-        segment_release(seg);
-    }
-    if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, log->dir);
+    const struct segment *seg = log->segments.items[i];
+    struct log_place at = {seg->base_offset, seg->size, seg->end_offset, -1};
+    while (log->segments.count > i + 1)
+        segment_unref(log->segments.items[--log->segments.count]);
+    int err = log_cut_files(log, &at);
     return err == 0 ? ERR_NONE : log_disk_error(log, "cut torn tail", err);
+}
+
+static struct survey survey_of(const struct log *log)
+{
+    return (struct survey){.fs = log->fs, .dir = log->dir, .config = &log->config};
 }
 
 /* Returns the first segment to read again. If the recovery point is the first offset of a segment,
@@ -349,12 +330,15 @@ static enum error_code recover_segment(struct log *log, size_t i, bool clean,
 
     int64_t next =
         i + 1 < log->segments.count ? log->segments.items[i + 1]->base_offset : seg->end_offset;
-    bool gap = next > seg->end_offset && next <= log->config.cleaned_offset;
-    if (!damaged && (next == seg->end_offset || gap))
+    struct survey survey = survey_of(log);
+    int whole = next == seg->end_offset ? 1 : survey_gap_is_whole(&survey, seg->end_offset, next);
+    if (whole < 0)
+        return open_error(log, "recover segment", whole);
+    if (!damaged && whole)
         return ERR_NONE;
     if (!scan || seg->end_offset < recovery_point || next < seg->end_offset)
         return corrupt(seg, recovery_point);
-    return cut_behind(log, i, file_size);
+    return cut_behind(log, i);
 }
 
 /* Marks the files as written, so that the first flush syncs them. The earlier process may not have
@@ -592,6 +576,28 @@ static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost
     return ERR_NONE;
 }
 
+/* Cuts the folder to its whole beginning. The note of the truncation tells later starts that the
+ * checkpoint's recovery point is too high. */
+static int salvage(struct log *log, bool swap_failed, int64_t recovery_point)
+{
+    char path[FS_PATH_MAX];
+    struct survey survey = survey_of(log);
+    struct surveyed found;
+    int64_t noted;
+    survey.checksums = true;
+    int err = survey_run(&survey, &found);
+    if (err == 0 && found.end.segment >= 0 && (found.damaged || swap_failed))
+        err = log_cut_files(log, &found.end);
+    log_path(log, COMPACT_SWAP_FILE, path);
+    if (err == 0 && swap_failed)
+        err = log->fs->remove(log->fs->arg, path);
+    if (err == 0)
+        err = log_read_number(log->fs, log->dir, LOG_TRUNCATION_FILE, INT64_MAX, &noted);
+    if (err == 0 && found.end.end_offset < MIN(recovery_point, noted))
+        err = log_write_number(log->fs, log->dir, LOG_TRUNCATION_FILE, found.end.end_offset);
+    return err;
+}
+
 static enum error_code open_folder(struct log *log, bool clean, int64_t recovery_point,
                                    int64_t now_ms)
 {
@@ -601,6 +607,8 @@ static enum error_code open_folder(struct log *log, bool clean, int64_t recovery
     if (code != ERR_NONE)
         return code;
     int err = compact_finish_swap(log->fs, log->dir);
+    if (log->config.salvage && (err == 0 || err == -EBADMSG))
+        err = salvage(log, err != 0, recovery_point);
     if (err == -EBADMSG) {
         LOG_ERROR("a compaction cannot be finished, segments are missing",
                   "dir=%s next=\"replica stays offline, its data is kept\"", log->dir);
@@ -613,7 +621,7 @@ static enum error_code open_folder(struct log *log, bool clean, int64_t recovery
     if (err == 0)
         err = load_epochs(log, &epochs_lost);
     if (err != 0)
-        return log_disk_error(log, "open", err);
+        return open_error(log, "open", err);
     log->truncation_noted = truncated_to != INT64_MAX;
     int64_t scan_from = MIN(recovery_point, truncated_to);
     code = recover_segments(log, clean, scan_from, now_ms);
@@ -638,9 +646,9 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
     mutex_init(&log->start_lock);
     log_path(log, LOG_EPOCHS_FILE, path);
     epochs_init(&log->epochs, fs, path);
-    enum error_code err = open_folder(log, clean, recovery_point, now_ms);
+    enum error_code err = open_folder(log, clean && !config->salvage, recovery_point, now_ms);
     log->config.canceled = NULL;
-    log->config.identified = false;
+    log->config.identified = log->config.salvage = false;
     if (err == ERR_KAFKA_STORAGE_ERROR && !log->failed && fs_is_short(log->refused))
         err = ERR_REPLICA_NOT_AVAILABLE;
     if (err == ERR_NONE)

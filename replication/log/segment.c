@@ -9,8 +9,6 @@
 
 #include "proto/base/crc32c.h"
 
-#define CRC_FROM 21 /* the checksum covers the batch from its attributes on */
-
 static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex"};
 
 static void name_indexes(struct segment *seg)
@@ -153,10 +151,10 @@ int segment_create(struct segment *seg)
     return err;
 }
 
-int segment_header_at(struct segment *seg, int64_t position, struct batch_header *h)
+static int header_at(struct segment *seg, int64_t position, int64_t size, struct batch_header *h)
 {
     uint8_t bytes[BATCH_HEADER_SIZE];
-    if (position >= seg->size)
+    if (position >= size)
         return 0;
     int err = segment_acquire(seg);
     if (err != 0)
@@ -168,7 +166,15 @@ int segment_header_at(struct segment *seg, int64_t position, struct batch_header
     err = batch_header_decode(slice_of(bytes, (size_t)got), h);
     if (err != 0)
         return err;
-    return position + batch_size(h) <= seg->size ? 1 : -EBADMSG;
+    /* Sums of offsets must not overflow. */
+    bool possible =
+        h->base_offset >= 0 && h->base_offset < INT64_MAX - INT32_MAX && h->last_offset_delta >= 0;
+    return possible && position + batch_size(h) <= size ? 1 : -EBADMSG;
+}
+
+int segment_header_at(struct segment *seg, int64_t position, struct batch_header *h)
+{
+    return header_at(seg, position, seg->size, h);
 }
 
 int segment_check_crc(const struct segment *seg, int64_t position, const struct batch_header *h,
@@ -176,7 +182,7 @@ int segment_check_crc(const struct segment *seg, int64_t position, const struct 
 {
     uint32_t crc = 0;
     int64_t end = position + batch_size(h);
-    for (int64_t at = position + CRC_FROM; at < end;) {
+    for (int64_t at = position + SEGMENT_CRC_FROM; at < end;) {
         size_t size = (size_t)MIN(end - at, (int64_t)SEGMENT_CRC_CHUNK);
         int64_t got = seg->fs->read(seg->fs->arg, seg->log.file, chunk, size, at);
         if (got < 0)
@@ -187,6 +193,39 @@ int segment_check_crc(const struct segment *seg, int64_t position, const struct 
         at += got;
     }
     return crc == h->crc ? 0 : -EBADMSG;
+}
+
+/* Like segment_check_crc(), for a single batch. */
+static int check_one_crc(struct segment *seg, int64_t position, const struct batch_header *h)
+{
+    int err = segment_acquire(seg);
+    if (err != 0)
+        return err;
+    uint8_t *chunk = mem_alloc(SEGMENT_CRC_CHUNK);
+    err = segment_check_crc(seg, position, h, chunk);
+    free(chunk);
+    segment_release(seg);
+    return err;
+}
+
+int segment_check_offsets(struct segment *seg, int64_t position, const struct batch_header *h,
+                          const struct segment_bounds *bounds)
+{
+    struct batch_header next;
+    if (h->base_offset < bounds->offset || h->last_offset_delta < 0 ||
+        h->base_offset - seg->base_offset > INT32_MAX - h->last_offset_delta)
+        return -EBADMSG;
+    if (h->base_offset == bounds->offset)
+        return 0;
+    position += batch_size(h);
+    int found = header_at(seg, position, bounds->size, &next);
+    if (found > 0 && next.base_offset >= batch_next_offset(h))
+        return 0;
+    /* The next header counts only if it belongs to a batch, and is no torn write. */
+    int err = found > 0 ? check_one_crc(seg, position, &next) : found;
+    if (err != 0 && err != -EBADMSG)
+        return err;
+    return (found > 0 && err == 0) || batch_next_offset(h) > bounds->end_offset_max ? -EBADMSG : 0;
 }
 
 int segment_write(struct segment *seg, const uint8_t *bytes, size_t size, int *cut_error)

@@ -83,8 +83,21 @@ int segment_header_at(struct segment *seg, int64_t position, struct batch_header
 /* Reads a batch and checks its checksum. The segment is acquired. `chunk` has room for
  * SEGMENT_CRC_CHUNK bytes. 0, -EBADMSG, or another -errno. */
 #define SEGMENT_CRC_CHUNK (64 * 1024)
+#define SEGMENT_CRC_FROM  21 /* the checksum covers the batch from its attributes on */
 int segment_check_crc(const struct segment *seg, int64_t position, const struct batch_header *h,
                       uint8_t *chunk) MUST_CHECK;
+
+struct segment_bounds {
+    int64_t offset;         /* end offset of the batch before */
+    int64_t end_offset_max; /* the segment's last batch ends here at the latest */
+    int64_t size;           /* of the segment */
+};
+
+/* Checks a batch's offsets, which its checksum does not cover. Compaction leaves gaps. So a batch
+ * after a gap is only damaged if it reaches into the next one. Needs no lock. 0, -EBADMSG, or
+ * another -errno. */
+int segment_check_offsets(struct segment *seg, int64_t position, const struct batch_header *h,
+                          const struct segment_bounds *bounds) MUST_CHECK;
 /* Finds the first batch with last offset >= `offset`. Returns 1 with its position and header, 0 if
  * there is none (*position is then the end), -EBADMSG, or another -errno. */
 int segment_find(struct segment *seg, int64_t offset, int64_t *position,

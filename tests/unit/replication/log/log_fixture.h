@@ -163,10 +163,36 @@ static int folder_setup(void **state)
     return 0;
 }
 
+/* Counts the folders that were set aside from the test's folder. */
+struct strays {
+    bool remove;
+    int count;
+    char last[FS_PATH_MAX];
+};
+
+static inline int stray_found(void *arg, const char *name)
+{
+    struct strays *strays = arg;
+    const char *own = strrchr(test_folder, '/') + 1;
+    if (strncmp(name, own, strlen(own)) != 0 || name[strlen(own)] != '.')
+        return 0;
+    strays->count++;
+    snprintf(strays->last, sizeof(strays->last), "/tmp/%s", name);
+    return strays->remove ? log_remove_folder(&fs_real, strays->last) : 0;
+}
+
+static inline struct strays strays_of(bool remove)
+{
+    struct strays strays = {.remove = remove};
+    assert_int_equal(fs_real.list(NULL, "/tmp", stray_found, &strays), 0);
+    return strays;
+}
+
 static inline int folder_teardown(void **state)
 {
     (void)state;
     file_cache_unref(faults.fs.files);
+    (void)strays_of(true);
     return log_remove_folder(&fs_real, test_folder);
 }
 
