@@ -156,6 +156,8 @@ int settings_gather(struct settings *s, const struct args *a)
     for (size_t i = 0; i < ARRAY_COUNT(SHORT_FORMS); i++)
         if ((value = arg(a, SHORT_FORMS[i][0])) != NULL)
             settings_put(s, SHORT_FORMS[i][1], value);
+    if (status == STATUS_DONE)
+        status = settings_check(s);
     protocol_choose(s, a);
     return status;
 }

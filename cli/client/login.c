@@ -177,12 +177,6 @@ int login_rules_read(struct login_rules *r, const struct settings *s)
         protocol = "PLAINTEXT";
     bool encrypted = strcasecmp(protocol, "SSL") == 0 || strcasecmp(protocol, "SASL_SSL") == 0;
     bool sasl = strncasecmp(protocol, "SASL_", 5) == 0;
-    if (!encrypted && strcasecmp(protocol, "PLAINTEXT") != 0 &&
-        strcasecmp(protocol, "SASL_PLAINTEXT") != 0)
-        return say(STATUS_USAGE,
-                   "security.protocol=%s is not known: use PLAINTEXT, SSL, SASL_PLAINTEXT or "
-                   "SASL_SSL",
-                   protocol);
     int status = encrypted ? tls_read(r, s) : STATUS_DONE;
     return status == STATUS_DONE && sasl ? credentials_read(r, s) : status;
 }

@@ -25,6 +25,13 @@ static const char *const ALIASES[][2] = {
     {"queue.buffering.max.ms", "linger.ms"},
 };
 
+/* Settings whose value is one of some words, in any letter case. */
+static const char *const WORDS[][2] = {
+    {"security.protocol", "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL"},
+    {"ssl.endpoint.identification.algorithm", "https none"},
+    {"isolation.level", "read_committed read_uncommitted"},
+};
+
 static const char *name_of(const char *key)
 {
     if (strncmp(key, "topic.", 6) == 0) /* kcat's way to name a topic's property */
@@ -67,16 +74,49 @@ static struct setting *find(const struct settings *s, const char *key)
     return NULL;
 }
 
+/* Drops the blanks around a value, as Java's clients do. A password may have some. */
+static char *value_of(const char *key, const char *text)
+{
+    struct slice value = slice_from_text(text);
+    bool whole = strstr(key, "password") != NULL;
+    while (!whole && value.size > 0 && isspace(value.data[0]))
+        value = slice_of(value.data + 1, value.size - 1);
+    while (!whole && value.size > 0 && isspace(value.data[value.size - 1]))
+        value.size--;
+    return slice_to_text(value);
+}
+
 void settings_put(struct settings *s, const char *key, const char *value)
 {
     struct setting *old = find(s, name_of(key));
     if (old == NULL) {
-        struct setting new = {mem_strdup(name_of(key)), mem_strdup(value)};
+        struct setting new = {mem_strdup(name_of(key)), value_of(key, value)};
         vec_push(&s->list, new);
         return;
     }
     free(old->value);
-    old->value = mem_strdup(value);
+    old->value = value_of(key, value);
+}
+
+static bool is_one_of(const char *words, const char *value)
+{
+    struct slice rest = slice_from_text(words), word;
+    while (slice_next(&rest, ' ', &word))
+        if (word.size == strlen(value) &&
+            strncasecmp((const char *)word.data, value, word.size) == 0)
+            return true;
+    return false;
+}
+
+int settings_check(const struct settings *s)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(WORDS); i++) {
+        const char *value = setting(s, WORDS[i][0]);
+        if (value != NULL && !is_one_of(WORDS[i][1], value))
+            return say(STATUS_USAGE, "%s=%s is not known. Use one of: %s", WORDS[i][0], value,
+                       WORDS[i][1]);
+    }
+    return STATUS_DONE;
 }
 
 int settings_put_pair(struct settings *s, const char *pair)

@@ -15,7 +15,7 @@ struct settings {
     VEC(struct setting) list;
 };
 
-/* Later values replace earlier ones. */
+/* Later values replace earlier ones. Blanks around a value are dropped, except in passwords. */
 void settings_put(struct settings *s, const char *key, const char *value);
 /* Reads "key=value". Returns an exit status. */
 int settings_put_pair(struct settings *s, const char *pair) MUST_CHECK;
@@ -25,6 +25,8 @@ bool setting_is_used(const char *key);
 int settings_read(struct settings *s, const char *path) MUST_CHECK;
 /* Reads ~/.config/millrace/NAME.properties. Returns an exit status. */
 int settings_read_profile(struct settings *s, const char *name) MUST_CHECK;
+/* Refuses unknown words where a mistake would turn a protection off. Returns an exit status. */
+int settings_check(const struct settings *s) MUST_CHECK;
 
 /* Returns NULL if there is no such setting, or if it is empty. */
 const char *setting(const struct settings *s, const char *key);
