@@ -27,29 +27,47 @@ int record_json_bytes(struct arena *arena, const struct json *in, struct slice *
         *out = in->text;
         return 0;
     }
-    int rc = coded != NULL && coded->kind == JSON_STRING && base64_decode(coded->text, &bytes)
-                 ? 0
-                 : -EINVAL;
+    bool alone = coded != NULL && in->first->next == NULL;
+    int rc =
+        alone && coded->kind == JSON_STRING && base64_decode(coded->text, &bytes) ? 0 : -EINVAL;
     if (rc == 0)
         *out = arena_copy(arena, buffer_slice(&bytes));
     buffer_deinit(&bytes);
     return rc;
 }
 
+/* Finds the name and the value of the header that begins at a list's item. Returns the header's
+ * last item, or NULL if it has no known form. */
+static const struct json *header_find(const struct json *item, const struct json **name,
+                                      const struct json **value)
+{
+    if (item->kind != JSON_LIST && item->kind != JSON_MAP) {
+        *name = item;
+        *value = item->next;
+        return item->next;
+    }
+    const struct json *second = item->first != NULL ? item->first->next : NULL;
+    *name = item->kind == JSON_MAP ? json_get(item, "key") : item->first;
+    *value = item->kind == JSON_MAP ? json_get(item, "value") : second;
+    return *name != NULL && *value != NULL && second->next == NULL ? item : NULL;
+}
+
 int record_json_headers(struct arena *arena, const struct json *in, struct buffer *out)
 {
     int count = 0;
-    const struct json *at = in != NULL && in->kind == JSON_LIST ? in->first : NULL;
-    for (; at != NULL; at = at->next, count++) {
-        const struct json *name = at->kind == JSON_LIST ? at->first : at;
-        const struct json *value = name != NULL ? name->next : NULL;
+    if (in == NULL || in->kind == JSON_NULL)
+        return 0;
+    if (in->kind != JSON_LIST && in->kind != JSON_MAP)
+        return -EINVAL;
+    for (const struct json *at = in->first; at != NULL; at = at->next, count++) {
+        const struct json key = {.kind = JSON_STRING, .text = at->key}, *name = &key, *value = at;
         struct slice bytes;
-        if (value == NULL || name->kind != JSON_STRING ||
-            record_json_bytes(arena, value, &bytes) < 0)
+        if (in->kind == JSON_LIST)
+            at = header_find(at, &name, &value);
+        if (at == NULL || name->kind != JSON_STRING || record_json_bytes(arena, value, &bytes) < 0)
             return -EINVAL;
         record_headers_add(out, name->text);
         record_headers_add(out, bytes);
-        at = at->kind == JSON_LIST ? at : value;
     }
     return count;
 }

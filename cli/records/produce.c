@@ -7,9 +7,9 @@
 
 #include "cli/commands.h"
 #include "cli/records/format.h"
+#include "cli/records/json_line.h"
 #include "cli/records/producer.h"
 #include "proto/base/clock.h"
-#include "proto/json.h"
 #include "proto/record_json.h"
 
 #define READ_BYTES (256 << 10)
@@ -76,39 +76,24 @@ static int line_take(struct input *in, struct slice line)
     return add(in, clock_wall_ms(), key, value, buffer_slice(&in->headers), in->headers_count);
 }
 
-/* Makes a record of a line that `consume --json` or kcat -J printed. */
+/* The options' key counts for a line without one, and their headers come first. */
 static int json_take(struct input *in, struct slice line)
 {
     struct arena arena;
     struct buffer headers = {0};
-    struct slice key, value;
+    struct json_line record;
     while (line.size > 0 && isspace(line.data[0]))
         line = slice_of(line.data + 1, line.size - 1);
     if (line.size == 0)
         return STATUS_DONE;
     arena_init(&arena, 0);
-    const struct json *map = json_read(&arena, line);
-    int count = -EINVAL, status;
-    if (map != NULL && map->kind == JSON_MAP) {
-        const struct json *payload = json_get(map, "value");
-        payload = payload != NULL ? payload : json_get(map, "payload");
-        if (record_json_bytes(&arena, json_get(map, "key"), &key) == 0 &&
-            record_json_bytes(&arena, payload, &value) == 0)
-            count = record_json_headers(&arena, json_get(map, "headers"), &headers);
-    }
-    if (count < 0) {
-        status = say(STATUS_USAGE,
-                     "line %lld is no record: it needs {\"key\":…,\"value\":…}, each "
-                     "a string, null or {\"base64\":…}",
-                     (long long)in->line);
-    } else {
-        const struct json *time = json_get(map, "timestamp");
-        time = time != NULL ? time : json_get(map, "ts");
-        char *digits = slice_to_text(time != NULL ? time->text : SLICE_NULL);
-        int64_t ms = digits != NULL ? strtoll(digits, NULL, 10) : clock_wall_ms();
-        free(digits);
-        status = add(in, ms, key, value, buffer_slice(&headers), count);
-    }
+    buffer_append_slice(&headers, buffer_slice(&in->headers));
+    const char *why = json_line_read(&arena, line, clock_wall_ms(), &headers, &record);
+    int status =
+        why != NULL
+            ? say(STATUS_USAGE, "line %lld is not a JSON record: %s", (long long)in->line, why)
+            : add(in, record.timestamp, record.has_key ? record.key : in->fixed_key, record.value,
+                  buffer_slice(&headers), in->headers_count + record.headers_count);
     buffer_deinit(&headers);
     arena_deinit(&arena);
     return status;

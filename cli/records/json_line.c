@@ -1,0 +1,126 @@
+/*
+ * A line is written by hand, or exported by `consume --json`, the console, kcat or rpk. An exported
+ * line has an offset. Its other members tell where the record was, and its time is the record's
+ * own, however odd. In other lines both are more likely a mistake.
+ */
+#include "cli/records/json_line.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/position.h"
+#include "proto/record_json.h"
+
+#define SECONDS_FROM      946684800LL       /* the year 2000 in seconds */
+#define MILLISECONDS_FROM 100000000000LL    /* the year 1973 in milliseconds */
+#define MICROSECONDS_FROM 100000000000000LL /* the year 1973 in microseconds */
+#define NO_TIME           -1
+#define AS_VALUE          "To send each line as a value, leave out --json"
+
+enum member { KEY, VALUE, TIME, HEADERS, PLACE };
+
+static const struct {
+    const char *name;
+    enum member member;
+} MEMBERS[] = {{"key", KEY},         {"value", VALUE}, {"payload", VALUE},
+               {"timestamp", TIME},  {"ts", TIME},     {"headers", HEADERS},
+               {"partition", PLACE}, {"topic", PLACE}, {"tstype", PLACE}};
+
+static const char *members_find(struct arena *arena, const struct json *map, bool exported,
+                                const struct json *found[PLACE])
+{
+    const struct json *unknown = NULL;
+    for (const struct json *at = map->first; at != NULL; at = at->next) {
+        size_t i = 0;
+        while (i < ARRAY_COUNT(MEMBERS) && !slice_equals_text(at->key, MEMBERS[i].name))
+            i++;
+        if (i == ARRAY_COUNT(MEMBERS))
+            unknown = at;
+        if (i == ARRAY_COUNT(MEMBERS) || MEMBERS[i].member == PLACE)
+            continue;
+        if (found[MEMBERS[i].member] != NULL)
+            return (const char *)arena_printf(arena, "\"%s\" repeats an earlier member",
+                                              MEMBERS[i].name)
+                .data;
+        found[MEMBERS[i].member] = at;
+    }
+    if (found[VALUE] == NULL)
+        return "it has no \"value\". A tombstone needs \"value\":null. " AS_VALUE;
+    if (unknown == NULL || exported)
+        return NULL;
+    struct buffer name = {0};
+    json_text(&name, unknown->key);
+    struct slice why = arena_printf(arena, "the member " SLICE_FMT " would be lost. " AS_VALUE,
+                                    SLICE_ARG(buffer_slice(&name)));
+    buffer_deinit(&name);
+    return (const char *)why.data;
+}
+
+/* Reads 1700000000000, or 1.7e12. A fraction of a millisecond is cut off. */
+static bool number_read(struct slice text, int64_t *ms)
+{
+    const char *from = (const char *)text.data, *to = from + text.size;
+    char *end;
+    if (text.size == 0 || strspn(from, "0123456789+-.eE") != text.size)
+        return false;
+    errno = 0;
+    *ms = strtoll(from, &end, 10);
+    if (end == to)
+        return errno == 0;
+    double real = strtod(from, &end);
+    if (end != to || real < 0 || real >= (double)MICROSECONDS_FROM)
+        return false;
+    *ms = (int64_t)real;
+    return true;
+}
+
+static bool date_read(struct arena *arena, struct slice text, int64_t *ms)
+{
+    struct range range = {0};
+    const char *position = (const char *)arena_printf(arena, "@" SLICE_FMT, SLICE_ARG(text)).data;
+    if (text.size < sizeof("2026-02-14") - 1 || text.data[4] != '-' ||
+        range_read(position, 0, &range) != 0 || range.to.kind != POSITION_NONE)
+        return false;
+    *ms = range.from.value;
+    return range.from.kind == POSITION_TIME;
+}
+
+static const char *time_read(struct arena *arena, const struct json *in, bool exported, int64_t *ms)
+{
+    if (in == NULL || in->kind == JSON_NULL)
+        return NULL;
+    bool has_text = in->kind == JSON_NUMBER || in->kind == JSON_STRING;
+    if (has_text && date_read(arena, in->text, ms))
+        return NULL;
+    if (!has_text || !number_read(arena_copy(arena, in->text), ms) || *ms < NO_TIME)
+        return "its time must be milliseconds since 1970, or such as \"2026-02-14T10:30:00Z\"";
+    if (!exported && *ms >= SECONDS_FROM && *ms < MILLISECONDS_FROM)
+        return "its time seems to be in seconds. Write milliseconds, or \"2026-02-14T10:30:00Z\"";
+    if (!exported && *ms >= MICROSECONDS_FROM)
+        return "its time is too large. Write milliseconds, or \"2026-02-14T10:30:00Z\"";
+    return NULL;
+}
+
+const char *json_line_read(struct arena *arena, struct slice text, int64_t now_ms,
+                           struct buffer *headers, struct json_line *out)
+{
+    const struct json *found[PLACE] = {0}, *map = json_read(arena, text);
+    *out = (struct json_line){.timestamp = now_ms};
+    if (map == NULL || map->kind != JSON_MAP)
+        return "it needs the form {\"key\":…,\"value\":…}. " AS_VALUE;
+    const struct json *cut = json_get(map, "cut");
+    bool exported = json_get(map, "offset") != NULL;
+    const char *why = members_find(arena, map, exported, found);
+    if (why != NULL)
+        return why;
+    if (cut != NULL && cut->kind == JSON_TRUE)
+        return "the console has cut it short. Download the records instead";
+    out->has_key = found[KEY] != NULL;
+    if (record_json_bytes(arena, found[KEY], &out->key) < 0 ||
+        record_json_bytes(arena, found[VALUE], &out->value) < 0)
+        return "key and value must each be a string, null or {\"base64\":…}";
+    out->headers_count = record_json_headers(arena, found[HEADERS], headers);
+    if (out->headers_count < 0)
+        return "\"headers\" must be such as [[\"name\",\"value\"]] or {\"name\":\"value\"}";
+    return time_read(arena, found[TIME], exported, &out->timestamp);
+}

@@ -1,0 +1,16 @@
+/* Reads a record from one line of JSON. What the record could not keep is refused. */
+#pragma once
+
+#include "proto/json.h"
+
+struct json_line {
+    struct slice key, value; /* in the arena, or in the line */
+    bool has_key;            /* the line has that member; it may be null */
+    int64_t timestamp;
+    int32_t headers_count;
+};
+
+/* Appends the record's headers to `headers`. A line without a time gets now_ms. Returns NULL, or
+ * what is wrong with the line. */
+const char *json_line_read(struct arena *arena, struct slice text, int64_t now_ms,
+                           struct buffer *headers, struct json_line *out) MUST_CHECK;

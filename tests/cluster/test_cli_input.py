@@ -1,0 +1,130 @@
+"""The command line understands its input, or refuses it. It never does something else."""
+import json
+import subprocess
+import time
+
+import pytest
+
+from cluster_fixtures import clusters
+from commands import BINARY
+
+USAGE, UNREACHED = 2, 3
+MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
+TIME_MS = 1700000000000
+
+
+@pytest.fixture(scope="module")
+def node(request, tmp_path_factory):
+    """One node. Its second port takes passwords without TLS."""
+    made = clusters(tmp_path_factory.mktemp("input"), lambda: request.session.testsfailed)
+    cluster = next(made)(0, sasl_enabled_mechanisms="PLAIN")
+    cluster.settings["listener.name.sasl_plaintext.plain.sasl.jaas.config"] = (
+        f'{MODULE} required user_ann="p ";')
+    cluster.settings["listeners"] = (
+        f"PLAINTEXT://127.0.0.1:{cluster.port},SASL_PLAINTEXT://127.0.0.1:{cluster.port + 10},"
+        f"CONTROLLER://127.0.0.1:{cluster.port + 1000}")
+    yield cluster.up(1)
+    next(made, None)
+
+
+def run(*words, stdin=""):
+    return subprocess.run([BINARY, *map(str, words)], input=stdin, capture_output=True, text=True,
+                          timeout=60, check=False)
+
+
+def list_topics(node, tmp_path, lines):
+    file = tmp_path / "client.properties"
+    file.write_text(f"sasl.mechanism=PLAIN\nsasl.username=ann\nsasl.password=p \n{lines}\n")
+    return run("topic", "list", "-F", file, "-b", f"127.0.0.1:{node.port + 10}")
+
+
+def test_blanks_around_values_are_dropped_except_in_passwords(node, tmp_path):
+    done = list_topics(node, tmp_path, "security.protocol=sasl_plaintext \t\n"
+                                       "sasl.mechanism=PLAIN \nsasl.username=ann\t")
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("protocol, status", [
+    ("SASL_SSL ", UNREACHED), ("SASL_SSL\t", UNREACHED), ("SASL_SSL # live", USAGE),
+    ("SASL_TLS", USAGE), ("SASL_SSL\nssl.endpoint.identification.algorithm=http", USAGE)])
+def test_a_client_that_asks_for_tls_never_goes_without_it(node, tmp_path, protocol, status):
+    done = list_topics(node, tmp_path, f"security.protocol={protocol}")
+    assert done.returncode == status, done.stderr
+
+
+def test_an_option_for_a_login_does_not_hide_an_unknown_protocol(node):
+    done = run("topic", "list", "-X", "security.protocol=TLS", "--user", "ann", "-X",
+               "sasl.password=p ", "-X", "sasl.mechanism=PLAIN",
+               "-b", f"127.0.0.1:{node.port + 10}")
+    assert done.returncode == USAGE and "security.protocol=TLS is not known" in done.stderr
+
+
+def stored(node, topic):
+    printed = run("consume", topic, "-e", "--json", "-b", node.bootstrap()).stdout
+    return [json.loads(line) for line in printed.splitlines()]
+
+
+REFUSED = {
+    '{"id":7,"item":"tea"}': "leave out --json",
+    '{"key":"a","data":"x"}': '"value":null',
+    '{"Key":"a","value":"x"}': '"Key" would be lost',
+    '{"value":"x","value":"y"}': "repeats",
+    '{"value":"x","payload":"y"}': "repeats",
+    '{"value":{"base64":"eA==","more":1}}': "a string, null",
+    '{"value":"x","offset":1,"cut":true}': "cut it short",
+    '{"value":"x","timestamp":1700000000}': "in seconds",
+    '{"value":"x","timestamp":1700000000.5}': "in seconds",
+    '{"value":"x","timestamp":1700000000000000}': "too large",
+    '{"value":"x","timestamp":99999999999999999999}': "milliseconds",
+    '{"value":"x","timestamp":-5}': "milliseconds",
+    '{"value":"x","timestamp":"yesterday"}': "milliseconds",
+    '{"value":"x","timestamp":"2023-11-14 noon"}': "milliseconds",
+    '{"value":"x","timestamp":{"ms":1}}': "milliseconds",
+    '{"value":"x","headers":"trace=1"}': '"headers"',
+    '{"value":"x","headers":[["a","1","2"]]}': '"headers"',
+    '{"value":"x","headers":[{"name":"a","value":"1"}]}': '"headers"',
+    '{"value":"x","headers":[{}]}': '"headers"',
+    '{"value":"x","headers":{"a":1}}': '"headers"',
+}
+
+
+def test_a_line_that_cannot_be_stored_as_written_is_refused(node):
+    topic = node.create_topic("refused", replicas=1)
+    for line, words in REFUSED.items():
+        done = run("produce", topic, "--json", "-b", node.bootstrap(), stdin=line)
+        assert done.returncode == USAGE and words in done.stderr, (line, done.stderr)
+    assert stored(node, topic) == []
+
+
+PAIR = {"headers": [["a", "1"]]}
+READ = {
+    '{"key":"a","value":null}': {"key": "a", "value": None},
+    '{"value":"x","timestamp":1.7e12}': {"timestamp": TIME_MS},
+    '{"value":"x","timestamp":"1700000000000"}': {"timestamp": TIME_MS},
+    '{"value":"x","timestamp":"2023-11-14T23:13:20+01:00"}': {"timestamp": TIME_MS},
+    '{"value":"x","timestamp":0}': {"timestamp": 0},
+    '{"payload":"x","ts":1700000000,"offset":3,"broker":1}': {"timestamp": 1700000000},
+    '{"value":"x","headers":{"a":"1"}}': PAIR,
+    '{"value":"x","headers":["a","1"]}': PAIR,
+    '{"value":"x","headers":[{"key":"a","value":"1"}]}': PAIR,
+    '{"value":"x","headers":null,"timestamp":null}': {"headers": []},
+}
+
+
+def test_the_forms_of_other_tools_are_read(node):
+    topic = node.create_topic("read", replicas=1, retention_ms="-1")
+    began_ms = int(time.time() * 1000)
+    done = run("produce", topic, "--json", "-b", node.bootstrap(), stdin="\n".join(READ))
+    assert done.returncode == 0, done.stderr
+    records = stored(node, topic)
+    assert [{key: record[key] for key in wanted}
+            for record, wanted in zip(records, READ.values())] == list(READ.values())
+    assert records[-1]["timestamp"] >= began_ms
+
+
+def test_options_for_a_key_and_headers_count_with_json(node):
+    topic = node.create_topic("options", replicas=1)
+    run("produce", topic, "--json", "-k", "k", "-H", "b=2", "-b", node.bootstrap(),
+        stdin='{"value":"x","headers":{"a":"1"}}\n{"key":null,"value":"y"}')
+    assert [(record["key"], record["headers"]) for record in stored(node, topic)] == [
+        ("k", [["b", "2"], ["a", "1"]]), (None, [["b", "2"]])]
