@@ -105,7 +105,7 @@ static bool greet(struct pair *p)
     int32_t node = tls_conn_node(p->tls);
     if (node < 0 && tls_is_optional(p->relay->connects))
         complain(p, "a node will be refused once TLS is required",
-                 "its certificate is not trusted, or names no node, as CN=node-ID does");
+                 "its certificate is not trusted, or " TLS_NO_NODE);
     uint32_t proof = htonl((uint32_t)node);
     evbuffer_add(p->to_own, &proof, sizeof(proof));
     p->open = true;

@@ -116,6 +116,9 @@ static int believe(const struct tls *t, SSL_CTX *context)
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), pack.certificates[i]) != 1 ||
             (!t->connects && SSL_CTX_add_client_CA(context, pack.certificates[i]) != 1))
             error = "a certificate is not valid";
+    /* As in Java, an authority in the truststore counts without the authority above it. */
+    if (pack.count > 0)
+        X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
     tls_pack_deinit(&pack);
     return error == NULL ? 0
                          : refuse(t, given != NULL ? CONFIG_SSL_TRUSTED : CONFIG_SSL_TRUSTSTORE,
@@ -131,8 +134,9 @@ static int believe_all(int good, X509_STORE_CTX *check)
 /* Nothing is sent to a server that is not a node. */
 static int believe_nodes(int good, X509_STORE_CTX *check)
 {
+    const SSL *ssl = X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx());
     if (good != 1 || X509_STORE_CTX_get_error_depth(check) > 0 ||
-        tls_node_of(X509_STORE_CTX_get_current_cert(check)) >= 0)
+        tls_node_of(SSL_get_SSL_CTX(ssl), X509_STORE_CTX_get_current_cert(check)) >= 0)
         return good;
     X509_STORE_CTX_set_error(check, X509_V_ERR_APPLICATION_VERIFICATION);
     return 0;
@@ -206,6 +210,7 @@ static SSL_CTX *context_new(const struct tls *t)
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_id_context(context, (const unsigned char *)"millrace", 8);
+    tls_node_subjects_set(context, config_text(t->config, CONFIG_NODE_SUBJECTS));
     ask_for_certificates(t, context);
     if (allow_versions(t, context) == 0 && allow_ciphers(t, context) == 0 &&
         show(t, context) == 0 && believe(t, context) == 0)
@@ -282,7 +287,7 @@ static struct tls_conn *conn_new(struct tls *t, int fd)
 int32_t tls_node_behind(struct tls *nodes, const struct tls_conn *c)
 {
     mutex_lock(&nodes->lock);
-    int32_t id = tls_conn_node_by(c, SSL_CTX_get_cert_store(nodes->context));
+    int32_t id = tls_conn_node_by(c, nodes->context);
     look_when_due(nodes);
     mutex_unlock(&nodes->lock);
     return id;

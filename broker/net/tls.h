@@ -16,6 +16,10 @@
 #include "broker/config/config.h"
 #include "proto/base/buffer.h"
 
+#define TLS_NO_NODE                                                                                \
+    "its certificate names no node: it needs the subject CN=node-ID, or one of "                   \
+    "controller.node.subjects, and must be valid for servers and for clients"
+
 struct ssl_st;
 struct tls;
 struct tls_conn;
@@ -59,6 +63,8 @@ int32_t tls_conn_node(const struct tls_conn *c);
 /* The same on a listener for clients. `nodes` has the authorities that sign nodes' certificates
  * (tls_new_for_nodes()). */
 int32_t tls_node_behind(struct tls *nodes, const struct tls_conn *c);
+/* Appends the subject of a peer for which one of these two has returned an id. */
+void tls_node_subject(const struct tls_conn *c, struct buffer *out);
 /* Appends the subject of the other side's certificate. Returns false if it was not asked for one,
  * has none, or has one that is not trusted. */
 bool tls_conn_subject(const struct tls_conn *c, struct buffer *out) MUST_CHECK;

@@ -84,7 +84,7 @@ static ssize_t refused(struct tls_conn *c, int waiting_errno)
     if (errno == EPROTO && c->error[0] == '\0') {
         long check = SSL_get_verify_result(c->ssl);
         const char *why = check == X509_V_ERR_APPLICATION_VERIFICATION
-                              ? "its certificate names no node, as CN=node-ID does"
+                              ? TLS_NO_NODE
                               : X509_verify_cert_error_string(check);
         const char *reason = ERR_reason_error_string(ERR_peek_error());
         snprintf(c->error, sizeof(c->error), "TLS: %s%s%s", reason != NULL ? reason : "failed",
@@ -109,23 +109,6 @@ bool tls_is_open(const struct tls_conn *c)
     return SSL_is_init_finished(c->ssl);
 }
 
-int32_t tls_node_of(X509 *certificate)
-{
-    static const char PREFIX[] = "node-";
-    char text[32], again[32];
-    X509_NAME *subject = X509_get_subject_name(certificate);
-    int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
-        return -1; /* with two CNs, the two sides could use different ones */
-    int size = X509_NAME_get_text_by_NID(subject, NID_commonName, text, sizeof(text));
-    if (size < (int)sizeof(PREFIX) || strncmp(text, PREFIX, sizeof(PREFIX) - 1) != 0)
-        return -1;
-    long id = strtol(text + sizeof(PREFIX) - 1, NULL, 10);
-    snprintf(again, sizeof(again), "%s%ld", PREFIX, id);
-    bool whole = (size_t)size == strlen(text) && strcmp(text, again) == 0;
-    return whole && id >= 0 && id < INT32_MAX ? (int32_t)id : -1;
-}
-
 /* Returns NULL if there is none that is trusted. */
 static X509 *certificate_of(const struct tls_conn *c)
 {
@@ -136,15 +119,20 @@ static X509 *certificate_of(const struct tls_conn *c)
 int32_t tls_conn_node(const struct tls_conn *c)
 {
     X509 *certificate = certificate_of(c);
-    return certificate != NULL ? tls_node_of(certificate) : -1;
+    return certificate != NULL ? tls_node_of(SSL_get_SSL_CTX(c->ssl), certificate) : -1;
 }
 
-int32_t tls_conn_node_by(const struct tls_conn *c, X509_STORE *trusted)
+int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes)
 {
     X509 *certificate = SSL_get0_peer_certificate(c->ssl);
-    int32_t id = certificate != NULL ? tls_node_of(certificate) : -1;
+    if (certificate == NULL)
+        return -1;
+    /* A broker shows the certificate of its CONTROLLER port, or its own for this listener. */
+    int32_t id = tls_node_of(nodes, certificate);
+    id = id >= 0 ? id : tls_node_of(SSL_get_SSL_CTX(c->ssl), certificate);
     if (id < 0)
         return -1;
+    X509_STORE *trusted = SSL_CTX_get_cert_store(nodes);
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     CHECK(check != NULL);
     bool good =
@@ -161,6 +149,11 @@ bool tls_conn_subject(const struct tls_conn *c, struct buffer *out)
     if (certificate != NULL)
         tls_subject_text(X509_get_subject_name(certificate), out);
     return certificate != NULL;
+}
+
+void tls_node_subject(const struct tls_conn *c, struct buffer *out)
+{
+    tls_subject_text(X509_get_subject_name(SSL_get0_peer_certificate(c->ssl)), out);
 }
 
 ssize_t tls_peek(struct tls_conn *c, void *out, size_t size)

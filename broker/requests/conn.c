@@ -393,6 +393,15 @@ static bool size_check(struct conn *c, int32_t size)
     return false;
 }
 
+static bool is_registered(const struct conn *c, int32_t node)
+{
+    struct image *img = quorum_image(c->all->parts.quorum);
+    bool known =
+        node == c->all->parts.self->id || (img != NULL && image_find_broker(img, node) != NULL);
+    image_unref(img);
+    return known;
+}
+
 /* Takes the principal from the certificate. Runs when the first frame begins, because the TLS
  * handshake is over then. Returns false if the connection was closed. */
 static bool identify(struct conn *c)
@@ -405,7 +414,10 @@ static bool identify(struct conn *c)
     if (node >= 0) { /* nodes have no passwords */
         login_free(c->login);
         c->login = NULL;
-        buffer_printf(&name, "CN=node-%d", node);
+        tls_node_subject(c->tls, &name);
+        /* A new broker connects again, and this node knows it by then. */
+        if (!listener_is_controller(c->listener) && !is_registered(c, node))
+            conn_close(c, "its certificate is for a node that is not a broker of this cluster");
     } else if (shown && c->login == NULL &&
                !principal_rules_apply(listener_rules(c->listener), buffer_slice(&subject), &name)) {
         conn_close(c, "no rule in ssl.principal.mapping.rules fits its certificate");

@@ -7,19 +7,23 @@ def openssl(*words):
 
 
 class Authority:
-    def __init__(self, folder, name="authority"):
+    def __init__(self, folder, name="authority", above=None):
+        """`above` is the Authority that signs this one. Without it, this is a root."""
         folder.mkdir(parents=True, exist_ok=True)
         self.folder, self.name = folder, name
         self.file, self._key = folder / f"{name}.pem", folder / f"{name}.key"
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                "-keyout", self._key, "-out", self.file, "-subj", f"/CN={name}", "-days", 30)
+                "-keyout", self._key, "-out", self.file, "-subj", f"/CN={name}", "-days", 30,
+                *(["-CA", above.file, "-CAkey", above._key] if above else []))
 
-    def sign(self, name, hosts="IP:127.0.0.1,DNS:localhost", days=30):
-        """Returns a PEM file with certificate and key. The file is replaced atomically."""
+    def sign(self, name, hosts="IP:127.0.0.1,DNS:localhost", days=30, before="", uses=None):
+        """Returns a PEM file with certificate and key. The file is replaced atomically. `before`
+        has the subject's other parts, such as /O=Acme, and `uses` its extended key usage."""
         asked, key, signed = (self.folder / f"{name}.{end}" for end in ("csr", "key", "crt"))
         openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                "-keyout", key, "-out", asked, "-subj", f"/CN={name}",
-                "-addext", f"subjectAltName={hosts}")
+                "-keyout", key, "-out", asked, "-subj", f"{before}/CN={name}",
+                "-addext", f"subjectAltName={hosts}",
+                *(["-addext", f"extendedKeyUsage={uses}"] if uses else []))
         openssl("x509", "-req", "-in", asked, "-CA", self.file, "-CAkey", self._key, "-days", days,
                 "-copy_extensions", "copy", "-out", signed)
         both, made = self.folder / f"{name}.pem", self.folder / f"{name}.new"
