@@ -37,6 +37,12 @@ static int on_recovery_threads(void *arg)
     return threads;
 }
 
+static struct age on_age(void *arg)
+{
+    struct node *n = arg;
+    return self_age(&n->self);
+}
+
 /* Splits "a,b" into copies of its parts. Returns their number. */
 static int split(const char *list, char **out, int max)
 {
@@ -92,6 +98,7 @@ static int replicas_begin(struct node *n, char **dirs, int count,
         .callbacks = *callbacks,
     };
     options.callbacks.recovery_threads = on_recovery_threads;
+    options.callbacks.age = on_age;
     return replicas_open(&options, &fs_real, &n->replicas) == ERR_NONE ? 0 : -EIO;
 }
 

@@ -2,6 +2,7 @@
 #include "broker/self.h"
 
 #include "proto/base/clock.h"
+#include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
 void self_init(struct self *s, int32_t id)
@@ -10,13 +11,13 @@ void self_init(struct self *s, int32_t id)
     s->incarnation = rng_system_uuid();
     atomic_store(&s->broker_epoch, -1);
     atomic_store(&s->fenced, true);
-    mutex_init(&s->stamps_lock);
+    mutex_init(&s->clock_lock);
     (void)self_stamp_ms(s); /* the clock detects jumps from now on */
 }
 
 void self_deinit(struct self *s)
 {
-    mutex_deinit(&s->stamps_lock);
+    mutex_deinit(&s->clock_lock);
 }
 
 bool self_has_lease(const struct self *s)
@@ -31,10 +32,53 @@ bool self_lease_may_return(const struct self *s, int64_t session_ms)
            late_ms >= 0 && late_ms < session_ms;
 }
 
+void self_hear_time(struct self *s, struct clock_vote vote)
+{
+    mutex_lock(&s->clock_lock);
+    int64_t now_ms = clock_monotonic_ms(), wall_ms = clock_wall_ms();
+    node_clock_hear(&s->clock, vote, now_ms, wall_ms);
+    int64_t offset_ms = node_clock_offset_ms(&s->clock, now_ms, wall_ms);
+    bool far = offset_ms != 0 && !node_clock_agrees(&s->clock, now_ms, wall_ms);
+    bool changed = far != s->clock_was_far;
+    s->clock_was_far = far;
+    mutex_unlock(&s->clock_lock);
+    if (changed && far)
+        LOG_WARN("the wall clock is far from the majority's",
+                 "ahead_ms=%lld next=\"this node expires nothing until its clock is set right\"",
+                 (long long)offset_ms);
+    else if (changed)
+        LOG_INFO("the wall clock agrees with the majority's again", "ahead_ms=%lld",
+                 (long long)offset_ms);
+}
+
+int64_t self_wall_ms(struct self *s)
+{
+    mutex_lock(&s->clock_lock);
+    int64_t wall_ms = node_clock_wall_ms(&s->clock, clock_monotonic_ms(), clock_wall_ms());
+    mutex_unlock(&s->clock_lock);
+    return wall_ms;
+}
+
 int64_t self_stamp_ms(struct self *s)
 {
-    mutex_lock(&s->stamps_lock);
-    int64_t stamp_ms = stamp_clock_ms(&s->stamps, clock_monotonic_ms(), clock_wall_ms());
-    mutex_unlock(&s->stamps_lock);
+    mutex_lock(&s->clock_lock);
+    int64_t stamp_ms = node_clock_stamp_ms(&s->clock, clock_monotonic_ms(), clock_wall_ms());
+    mutex_unlock(&s->clock_lock);
     return stamp_ms;
+}
+
+struct age self_age(struct self *s)
+{
+    mutex_lock(&s->clock_lock);
+    struct age age = node_clock_age(&s->clock, clock_monotonic_ms(), clock_wall_ms());
+    mutex_unlock(&s->clock_lock);
+    return age;
+}
+
+int64_t self_clock_offset_ms(struct self *s)
+{
+    mutex_lock(&s->clock_lock);
+    int64_t offset_ms = node_clock_offset_ms(&s->clock, clock_monotonic_ms(), clock_wall_ms());
+    mutex_unlock(&s->clock_lock);
+    return offset_ms;
 }

@@ -9,7 +9,7 @@
 
 #include "proto/base/slice.h"
 #include "proto/base/thread.h"
-#include "replication/log/age_clock.h"
+#include "replication/node_clock.h"
 
 struct self {
     int32_t id;              /* constant */
@@ -23,8 +23,9 @@ struct self {
     _Atomic bool resigned;     /* leaving: it answers for no group any more */
     _Atomic bool stopping;
 
-    struct mutex stamps_lock;
-    struct age_clock stamps; /* guarded by stamps_lock */
+    struct mutex clock_lock;
+    struct node_clock clock; /* guarded by clock_lock */
+    bool clock_was_far;      /* guarded by clock_lock */
 };
 
 /* Begins fenced and unregistered, with a new incarnation. */
@@ -40,6 +41,14 @@ bool self_has_lease(const struct self *s);
  * fenced it, as far as it knows, and would not have done so within session_ms. */
 bool self_lease_may_return(const struct self *s, int64_t session_ms);
 
-/* Returns the time for the metadata, and for comparisons with times there. It is the wall clock,
- * but a jump of that clock takes effect only after an hour. Any thread. */
+/* --- The time. See replication/node_clock.h. Any thread. --- */
+
+void self_hear_time(struct self *s, struct clock_vote vote);
+/* The wall clock, or the majority's time if the wall clock is far from that. */
+int64_t self_wall_ms(struct self *s);
+/* The time for the metadata. It is self_wall_ms(), but a jump takes effect only after an hour. */
 int64_t self_stamp_ms(struct self *s);
+/* The time by which stored things expire. */
+struct age self_age(struct self *s);
+/* How far the wall clock is ahead of the majority's; 0 if that is not known. */
+int64_t self_clock_offset_ms(struct self *s);

@@ -107,6 +107,14 @@ groups:
             {{ $value | humanizeDuration }}."
           description: The node takes a new file without a restart.
 
+      - alert: MillraceClockDisagrees
+        expr: millrace_clock_agrees == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No majority of the brokers agrees with the clock of {{ $labels.instance }}."
+          description: The broker expires nothing, so disks fill. Check the time on all machines.
+
       - alert: MillraceMetadataLarge
         expr: millrace_metadata_bytes > 0.5 * millrace_metadata_bytes_max
         for: 10m

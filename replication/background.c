@@ -5,12 +5,19 @@
  * alone cannot change it any more. While no replica is busy, the checkpoints stay as they are.
  */
 #include "proto/base/clock.h"
-#include "replication/log/age_clock.h"
 #include "replication/log/log_internal.h"
+#include "replication/partition_retention.h"
 #include "replication/replicas_internal.h"
 
 #define TICK_MS       250
 #define TICK_EMPTY_MS 1000 /* while there are no replicas */
+
+struct age replicas_age(const struct replicas *rs)
+{
+    const struct replicas_callbacks *callbacks = &rs->options.callbacks;
+    return callbacks->age != NULL ? callbacks->age(callbacks->arg)
+                                  : (struct age){clock_wall_ms(), true};
+}
 
 void replica_set_busy(struct replica_entry *e)
 {
@@ -36,7 +43,7 @@ static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
 /* With `checkpointed`, the checkpoints were written since retention last ran. Only then may the
  * files of deleted segments be removed. Until then, the next start needs them to see why the log
  * begins later. */
-static void tick_one(struct replica *r, int64_t age_ms, bool checkpointed)
+static void tick_one(struct replica *r, struct age age, bool checkpointed)
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
@@ -44,13 +51,14 @@ static void tick_one(struct replica *r, int64_t age_ms, bool checkpointed)
     int64_t now_ms = clock_monotonic_ms();
     bool removed = e->removed;
     if (r->partition != NULL) {
+        partition_check_starts(r->partition, age);
         partition_tick(r->partition, now_ms, &fx);
         replica_effects(e, &fx);
         if (!e->flushing && flush_is_due(e))
             flush_queue(e);
         int err = e->owner->dirs[e->log_dir].checkpoints_error;
         if (checkpointed && (err == 0 || fs_is_full(err))) /* a full disk needs the room first */
-            log_remove_deleted(partition_log(r->partition), age_ms);
+            log_remove_deleted(partition_log(r->partition), age.ms);
     }
     e->busy = false;
     if (needs_ticks(e, now_ms))
@@ -61,7 +69,7 @@ static void tick_one(struct replica *r, int64_t age_ms, bool checkpointed)
 }
 
 /* Returns whether any replica was busy. */
-static bool tick_busy(struct replicas *rs, int64_t age_ms, bool checkpointed)
+static bool tick_busy(struct replicas *rs, struct age age, bool checkpointed)
 {
     mutex_lock(&rs->busy_lock);
     struct replica_keys busy = rs->busy;
@@ -71,7 +79,7 @@ static bool tick_busy(struct replicas *rs, int64_t age_ms, bool checkpointed)
         const struct replica_key *key = &busy.keys.items[i];
         struct replica *r = replicas_find(rs, key->topic_id, key->index);
         if (r != NULL)
-            tick_one(r, age_ms, checkpointed);
+            tick_one(r, age, checkpointed);
         replica_unref(r);
     }
     bool any = busy.keys.count > 0;
@@ -81,13 +89,12 @@ static bool tick_busy(struct replicas *rs, int64_t age_ms, bool checkpointed)
 
 static void retention_one(void *arg, struct replica *r)
 {
-    const int64_t *age_ms = arg;
+    const struct age *age = arg;
     mutex_lock(&r->lock);
     if (r->partition != NULL && !atomic_load(&ENTRY(r)->owner->stopping)) {
         struct log *log = partition_log(r->partition);
         size_t segments = log->segments.count;
-        if (log_apply_retention(log, *age_ms, partition_high_watermark(r->partition)) > 0 ||
-            log->segments.count != segments)
+        if (partition_apply_retention(r->partition, *age) > 0 || log->segments.count != segments)
             ENTRY(r)->as_closed = false;
         replica_changed(ENTRY(r));
     }
@@ -113,26 +120,25 @@ static void first_tick_ask(void *arg, struct replica *r)
 void background_run(void *arg)
 {
     struct replicas *rs = arg;
-    struct age_clock clock = {0};
     int64_t checkpoint_ms = clock_monotonic_ms(), retention_ms = checkpoint_ms;
     bool changed = true; /* since the checkpoints were written */
     replicas_each(rs, first_tick_ask, NULL);
     while (!rest_for(&rs->rest, tick_ms(rs))) {
         int64_t now_ms = clock_monotonic_ms();
-        int64_t age_ms = age_clock_ms(&clock, now_ms, clock_wall_ms());
+        struct age age = replicas_age(rs);
         bool asked = atomic_exchange(&rs->checkpoint_now, false);
-        changed = tick_busy(rs, age_ms, false) || changed || asked;
+        changed = tick_busy(rs, age, false) || changed || asked;
         reserve_tick(rs);
         dirs_check(rs);
         if (asked || now_ms - checkpoint_ms >= rs->options.checkpoint_interval_ms) {
             checkpoint_ms = now_ms;
             dirs_glance(rs);
             changed = changed && !checkpoints_write(rs);
-            changed = tick_busy(rs, age_ms, true) || changed;
+            changed = tick_busy(rs, age, true) || changed;
         }
         if (now_ms - retention_ms >= rs->options.retention_check_interval_ms) {
             retention_ms = now_ms;
-            replicas_each(rs, retention_one, &age_ms);
+            replicas_each(rs, retention_one, &age);
         }
     }
 }

@@ -142,13 +142,13 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
 static void cleaner_run(void *arg)
 {
     struct cleaner *cleaner = arg;
-    struct age_clock clock = {0};
-    (void)age_clock_ms(&clock, clock_monotonic_ms(), clock_wall_ms());
     bool stop = rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms));
     while (!stop) {
-        int64_t now_ms = age_clock_ms(&clock, clock_monotonic_ms(), clock_wall_ms());
+        struct age age = replicas_age(cleaner->replicas);
+        int64_t now_ms = age.ms;
         struct choice choice = {.now_ms = now_ms, .ratio = -1};
-        replicas_each(cleaner->replicas, consider, &choice);
+        if (age.expires)
+            replicas_each(cleaner->replicas, consider, &choice);
         int err =
             choice.replica != NULL ? compact_replica(cleaner, choice.replica, now_ms) : -ENOENT;
         replica_unref(choice.replica);

@@ -107,6 +107,12 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id)
     return NULL;
 }
 
+bool isr_must_start_over(const struct partition *p, const struct follower *f)
+{
+    return follower_lacks_start(p, f) && !in_maximal_isr(p, f->node_id) &&
+           !partition_is_under_min_isr(p);
+}
+
 /* As in Apache Kafka, a follower was caught up at the time of this fetch if it asks for the
  * leader's end offset. If it asks for what was the end offset at its previous fetch, it was caught
  * up at that time. */
@@ -180,6 +186,13 @@ bool partition_is_replicated(const struct partition *p)
     return true;
 }
 
+/* Whether a member lacks the beginning of the log, and writes can go on without it. */
+static bool is_dispensable(const struct partition *p, const struct follower *f)
+{
+    return follower_lacks_start(p, f) && in_isr(p, f->node_id) && !partition_is_under_min_isr(p) &&
+           !partition_is_at_min_isr(p);
+}
+
 bool partition_is_settled(const struct partition *p, int64_t now_ms)
 {
     if (p->role != PARTITION_LEADER)
@@ -187,6 +200,8 @@ bool partition_is_settled(const struct partition *p, int64_t now_ms)
     for (int i = 0; i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
         if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS)
+            return false;
+        if (follower_start_is_unchecked(p, f) || is_dispensable(p, f))
             return false;
     }
     return !p->proposed && partition_is_replicated(p);
@@ -251,6 +266,8 @@ static bool is_in_sync(const struct partition *p, const struct follower *f)
     /* It must not show deleted records if it becomes the next leader. */
     if (f->log_start_offset < log_start_offset(p->log))
         return false;
+    if (isr_must_start_over(p, f))
+        return false;
     return MUTANT(MUTANT_EXPAND_BELOW_EPOCH) || f->end_offset >= p->epoch_start_offset;
 }
 
@@ -276,6 +293,9 @@ void isr_shrink(struct partition *p, int64_t now_ms, struct partition_effects *f
     proposal_init(p);
     for (int i = 0; i < p->state.isr_count; i++) {
         const struct follower *f = isr_find_follower(p, p->state.isr[i]);
+        /* One at a time, so that the ISR stays large enough. */
+        if (f != NULL && p->proposal.isr_count == i && is_dispensable(p, f))
+            continue;
         if (p->state.isr[i] == p->node_id || f == NULL || is_caught_up(p, f, now_ms) ||
             f->end_offset == log_end_offset(p->log))
             proposal_add(p, p->state.isr[i]);

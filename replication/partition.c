@@ -246,7 +246,12 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         return ERR_NONE;
 
     f->broker_epoch = fetch->broker_epoch;
-    f->log_start_offset = fetch->log_start_offset;
+    follower_note_start(f, fetch->log_start_offset);
+    if (isr_must_start_over(p, f)) {
+        f->end_offset = -1;
+        f->caught_up_ms = FOLLOWER_NEVER;
+        return ERR_OFFSET_OUT_OF_RANGE;
+    }
     isr_note_fetch(p, f, fetch->fetch_offset, now_ms);
     isr_advance_watermark(p, now_ms, fx);
     isr_expand(p, f, now_ms, fx);

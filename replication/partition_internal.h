@@ -27,6 +27,8 @@ struct follower {
     int64_t fetch_leader_end; /* the leader's end offset at that time */
     int refusals;             /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
+    int64_t checked_start;    /* its log start when partition_check_starts() last looked */
+    bool deleted_early;       /* what that found */
 };
 
 struct partition {
@@ -57,6 +59,13 @@ struct partition {
 
 bool node_in(const int32_t *nodes, int count, int32_t node_id);
 
+/* --- partition_retention.c --- */
+
+void follower_note_start(struct follower *f, int64_t log_start_offset);
+bool follower_start_is_unchecked(const struct partition *p, const struct follower *f);
+/* Whether it has deleted records that the leader has, and that retention must keep. */
+bool follower_lacks_start(const struct partition *p, const struct follower *f);
+
 /* --- isr.c --- */
 
 /* Call this in a new leader epoch: it forgets what was known of the followers. */
@@ -65,6 +74,9 @@ void isr_reset(struct partition *p, int64_t now_ms);
  * the ISR has to catch up again before it can return. */
 void isr_update(struct partition *p, const struct partition_state *before);
 struct follower *isr_find_follower(struct partition *p, int32_t node_id);
+/* Whether a follower has to copy the log anew, because it lacks the beginning. It does so only
+ * while no election can count on it. */
+bool isr_must_start_over(const struct partition *p, const struct follower *f);
 /* Notes the position from which a follower fetched. */
 void isr_note_fetch(struct partition *p, struct follower *f, int64_t fetch_offset, int64_t now_ms);
 /* Raises the high watermark as far as the maximal ISR allows. */

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "replication/cleaner.h"
+#include "replication/log/age_clock.h"
 #include "replication/partition.h"
 #include "replication/scrubber.h"
 #include "replication/traffic.h"
@@ -41,6 +42,8 @@ struct replicas_callbacks {
     /* How many threads may open the logs of one log folder. Called again and again while
      * replicas_load() runs. NULL: options.recovery_threads is used. */
     int (*recovery_threads)(void *arg);
+    /* The time for retention and compaction. Called on any thread. NULL: the wall clock. */
+    struct age (*age)(void *arg);
 };
 
 struct mover_options {

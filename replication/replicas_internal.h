@@ -243,6 +243,7 @@ void watches_fire_follower(struct replica_entry *e, int32_t follower);
 void watcher_unpark(struct waiter *waiter);
 
 /* background.c. The thread's function; `arg` is struct replicas. */
+struct age replicas_age(const struct replicas *rs);
 void background_run(void *arg);
 /* Asks for a tick, and for new checkpoints. The replica's lock is held. */
 void replica_set_busy(struct replica_entry *e);

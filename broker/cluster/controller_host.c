@@ -6,6 +6,7 @@
 
 #include "broker/cluster/first_topics.h"
 #include "broker/cluster/sizes.h"
+#include "coord/controller/clocks.h"
 #include "coord/controller/controller.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -28,6 +29,7 @@ struct controller_host {
     struct first_topics first_topics; /* for parts.thread only */
     struct mutex lock;
     struct controller *controller; /* guarded by lock */
+    struct clocks clocks;          /* guarded by lock */
     bool active;                   /* guarded by lock */
     bool stopped;                  /* guarded by lock */
 };
@@ -170,8 +172,10 @@ void controller_host_status_changed(struct controller_host *h)
     struct image *img = quorum_image(h->parts.quorum);
     bool leads = status.leader && img != NULL && !h->stopped;
     bool activate = leads && !h->active;
-    if (activate)
+    if (activate) {
         controller_activate(h->controller, img, clock_monotonic_ms());
+        clocks_activate(&h->clocks, clock_monotonic_ms());
+    }
     h->active = leads;
     mutex_unlock(&h->lock);
     image_unref(img);
@@ -203,6 +207,23 @@ static void hear(struct controller_host *h, const struct controller_hello *hello
         tick_early(h);
 }
 
+static void compare_clocks(struct controller_host *h, const struct broker_hello_request *in,
+                           struct broker_hello_response *out)
+{
+    struct image *img = quorum_image(h->parts.quorum);
+    int32_t own_id = (int32_t)config_number(h->parts.config, CONFIG_NODE_ID);
+    mutex_lock(&h->lock);
+    int64_t now_ms = clock_monotonic_ms();
+    clocks_hear(&h->clocks, own_id, clock_wall_ms(), now_ms);
+    clocks_hear(&h->clocks, in->node_id, in->wall_ms, now_ms);
+    struct clock_vote vote =
+        img != NULL ? clocks_vote(&h->clocks, img, now_ms) : (struct clock_vote){0};
+    mutex_unlock(&h->lock);
+    image_unref(img);
+    out->clocks = vote.clocks;
+    out->wall_ms = vote.wall_ms;
+}
+
 void controller_host_answer(struct controller_host *h, const struct broker_hello_request *in,
                             uint64_t connection, struct arena *arena,
                             struct broker_hello_response *out)
@@ -232,6 +253,8 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     struct controller_answer answer;
     struct quorum_status status;
     hear(h, &hello, &answer);
+    if (answer.error_code == ERR_NONE)
+        compare_clocks(h, in, out);
     quorum_status(h->parts.quorum, &status);
     out->error_code = (int16_t)answer.error_code;
     out->broker_epoch = answer.broker_epoch;

@@ -87,6 +87,7 @@ static void hello_after(struct link *l, int64_t delay_ms)
 static void hello_accepted(struct link *l, const struct broker_hello_response *r)
 {
     struct self *self = l->parts.self;
+    self_hear_time(self, (struct clock_vote){r->clocks, r->wall_ms});
     atomic_store(&self->broker_epoch, r->broker_epoch);
     if (r->broker_epoch >= 0)
         replicas_set_broker_epoch(l->parts.replicas, r->broker_epoch);
@@ -232,6 +233,7 @@ static void hello(struct link *l)
     in.applied_index = wiring_index(parts->wiring);
     in.clean_epoch = replicas_clean_epoch(parts->replicas);
     in.level = LEVEL_NOW;
+    in.wall_ms = clock_wall_ms();
     in.new_disk = replicas_disk_is_new(parts->replicas);
     const struct image_broker *former =
         img != NULL ? image_find_broker(img, parts->self->id) : NULL;

@@ -24,7 +24,7 @@ struct expiry {
     struct slice *ids;
     int count;
     int next;
-    int64_t now_ms; /* self_stamp_ms() at the start */
+    int64_t now_ms; /* self_age() at the start */
 };
 
 /* --- Commands --- */
@@ -309,9 +309,12 @@ int64_t groups_expire(struct groups *gs, int64_t now_ms)
     if (gs->expiry == NULL && now_ms < gs->expiry_due_ms)
         return gs->expiry_due_ms;
     if (gs->expiry == NULL) {
-        gs->expiry = mem_zalloc(sizeof(*gs->expiry));
+        struct age age = self_age(gs->parts.self);
         gs->expiry_due_ms = now_ms + interval_ms;
-        gs->expiry->now_ms = self_stamp_ms(gs->parts.self);
+        if (!age.expires)
+            return gs->expiry_due_ms;
+        gs->expiry = mem_zalloc(sizeof(*gs->expiry));
+        gs->expiry->now_ms = age.ms;
         gs->expiry->quorum = gs->parts.quorum;
         arena_init(&gs->expiry->arena, 0);
         scans_run(gs->parts.scans, list_ids, gs->expiry);

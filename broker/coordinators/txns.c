@@ -219,10 +219,11 @@ static void time_out(struct txns *ts, const struct txn *t)
     submit(ts, t->id, &command);
 }
 
-static void forget(struct txns *ts, const struct txn *t, int64_t now_ms)
+static void forget(struct txns *ts, const struct txn *t, struct age age)
 {
     struct buffer command = {0};
-    if (now_ms - t->updated_ms < config_number(ts->parts.config, CONFIG_TXN_ID_EXPIRATION_MS))
+    if (!age.expires ||
+        age.ms - t->updated_ms < config_number(ts->parts.config, CONFIG_TXN_ID_EXPIRATION_MS))
         return;
     command_encode_forget_txn(&command, &(struct forget_txn){t->id, t->updated_ms});
     submit(ts, t->id, &command);
@@ -278,7 +279,7 @@ static void forget_idle(void *arg)
             if (img->slots[image_slot_of(stored->id)].node_id != ts->parts.self->id ||
                 txn_decode(stored->id, stored->value, &t) != 0)
                 continue;
-            forget(ts, t, self_stamp_ms(ts->parts.self));
+            forget(ts, t, self_age(ts->parts.self));
             txn_free(t);
         }
     }

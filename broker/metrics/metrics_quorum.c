@@ -117,6 +117,18 @@ static void size_print(const struct metrics_parts *from, struct exposition *e)
                (double)bytes_max);
 }
 
+static void clock_print(const struct metrics_parts *from, struct exposition *e)
+{
+    if (atomic_load(&from->self->broker_epoch) < 0)
+        return; /* only registered brokers hear the time */
+    metric_one(e, "millrace_clock_agrees", "gauge",
+               "1 if this broker's clock agrees with the majority's. At 0, it expires nothing.",
+               self_age(from->self).expires);
+    metric_one(e, "millrace_clock_offset_seconds", "gauge",
+               "How far this broker's clock is ahead of the majority's; 0 if that is not known.",
+               (double)self_clock_offset_ms(from->self) / 1000);
+}
+
 void metrics_quorum_print(const struct metrics_parts *from, struct exposition *e)
 {
     struct quorum_status status;
@@ -131,4 +143,5 @@ void metrics_quorum_print(const struct metrics_parts *from, struct exposition *e
     image_unref(img);
     raft_print(from, &status, e);
     size_print(from, e);
+    clock_print(from, e);
 }

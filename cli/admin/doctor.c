@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_vote.h"
 #include "proto/json.h"
 
 #define CLOCKS_MS        10000 /* the largest accepted difference between clocks */
@@ -188,7 +189,26 @@ static int clock_ask(struct doctor *d, struct channel *channel, int64_t *theirs_
     return STATUS_DONE;
 }
 
-static int clocks_check(struct doctor *d)
+struct broker_clock {
+    int32_t node_id;
+    int64_t ahead_ms; /* of the clock here */
+};
+
+static void outliers_tell(struct doctor *d, const struct broker_clock *clocks, size_t count)
+{
+    FOR_EACH (clock, clocks, count) {
+        size_t near = 0;
+        FOR_EACH (other, clocks, count)
+            near += llabs(other->ahead_ms - clock->ahead_ms) <= CLOCK_FAR_MS;
+        if (2 * near <= count)
+            doctor_tell(d, FINDING_BAD, "clock",
+                        "Millrace expires nothing by such a clock, so disks fill. Set it right.",
+                        "no majority of the brokers agrees with the clock of broker %d",
+                        clock->node_id);
+    }
+}
+
+static int clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t *count)
 {
     bool agree = false, apart = false;
     for (size_t i = 0; i < d->cluster->nodes.count; i++) {
@@ -198,6 +218,8 @@ static int clocks_check(struct doctor *d)
         int64_t apart_ms = llabs(clock_wall_ms() - theirs_ms);
         if (status != STATUS_DONE)
             return status;
+        if (theirs_ms > 0)
+            clocks[(*count)++] = (struct broker_clock){node->id, theirs_ms - clock_wall_ms()};
         agree = agree || (theirs_ms > 0 && apart_ms <= CLOCKS_MS);
         if (theirs_ms <= 0 || apart_ms <= CLOCKS_MS)
             continue;
@@ -211,6 +233,16 @@ static int clocks_check(struct doctor *d)
     if (agree && !apart)
         doctor_tell(d, FINDING_GOOD, "clock", NULL, "the clocks agree");
     return STATUS_DONE;
+}
+
+static int clocks_check(struct doctor *d)
+{
+    struct broker_clock *clocks = mem_alloc((d->cluster->nodes.count + 1) * sizeof(*clocks));
+    size_t count = 0;
+    int status = clocks_compare(d, clocks, &count);
+    outliers_tell(d, clocks, count);
+    free(clocks);
+    return status;
 }
 
 static void disk_check(struct doctor *d, int32_t node_id,

@@ -66,4 +66,5 @@ enum mutant {
     MUTANT_FORMER_DECIDES = 61,       /* a replaced coordinator begins and ends transactions */
     MUTANT_TIMED_OUT_HAPPENS = 62,    /* a command that timed out is sent again, however late */
     MUTANT_CUTS_TRUSTED = 63,         /* it is not checked that replaced Raft entries are gone */
+    MUTANT_OWN_CLOCK_DECIDES = 75,    /* a node expires things whatever the other clocks say */
 };

@@ -20,6 +20,7 @@ request
   level                int16       tag=0 default=1
   former_epoch         int64       tag=1
   new_disk             bool        tag=2
+  wall_ms              int64       tag=10 default=-1
 
 response
   error_code       int16
@@ -28,3 +29,5 @@ response
   leader_id        int32  default=-1
   should_shutdown  bool
   lease_ms         int32
+  clocks           int32  tag=10 default=-1
+  wall_ms          int64  tag=11

@@ -10,6 +10,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The time that decides how old things are, and whether anything may expire by it. */
+struct age {
+    int64_t ms;
+    bool expires;
+};
+
 /* All zero: the clock was not read yet. */
 struct age_clock {
     bool read;

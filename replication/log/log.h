@@ -302,6 +302,11 @@ void log_each_aborted(struct log *log, int64_t offset, int64_t end_offset,
  * watermark). Returns how many were deleted. Also closes the active segment when segment.ms has
  * passed. Here and below, now_ms is the time of age_clock.h. */
 int log_apply_retention(struct log *log, int64_t now_ms, int64_t end_offset_max);
+/* The same, but only what `expiry` names is deleted because of its age. */
+struct log_expiry {
+    bool records, producers;
+};
+int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct log_expiry expiry);
 /* Removes the files of segments that were deleted file_delete_delay_ms ago. */
 void log_remove_deleted(struct log *log, int64_t now_ms);
 /* Writes the producer snapshot and the indexes for a clean stop. */

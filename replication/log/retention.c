@@ -18,14 +18,15 @@ int log_delete_first(struct log *log, int64_t now_ms)
 }
 
 static const char *reason_to_go(const struct log *log, const struct segment *seg, int64_t now_ms,
-                                int64_t size_bytes)
+                                int64_t size_bytes, bool by_age)
 {
     const struct log_config *config = &log->config;
     if (seg->end_offset <= log->start_offset)
         return "start";
     if (!config->delete_enabled)
         return NULL;
-    if (config->retention_ms >= 0 && now_ms - segment_newest_ms(seg) > config->retention_ms)
+    if (by_age && config->retention_ms >= 0 &&
+        now_ms - segment_newest_ms(seg) > config->retention_ms)
         return "time";
     if (config->retention_bytes >= 0 && size_bytes - seg->size >= config->retention_bytes)
         return "size";
@@ -33,7 +34,7 @@ static const char *reason_to_go(const struct log *log, const struct segment *seg
 }
 
 /* Begins a new segment if segment.ms has passed, or if all records of the active one are past
- * retention. */
+ * retention or below the log start. */
 static void roll_if_old(struct log *log, int64_t now_ms)
 {
     struct segment *active = log_active(log);
@@ -47,16 +48,22 @@ static void roll_if_old(struct log *log, int64_t now_ms)
     int64_t age_ms = log_segment_age_max_ms(log);
     if (log->config.compact_enabled) /* the active segment is never compacted */
         age_ms = MIN(age_ms, log->config.max_compaction_lag_ms);
-    if (now_ms - since > age_ms || expired)
+    if (now_ms - since > age_ms || expired || active->end_offset <= log->start_offset)
         if (log_roll(log, log_end_offset(log), now_ms) != ERR_NONE)
             LOG_WARN("could not roll segment", "dir=%s", log->dir);
 }
 
 int log_apply_retention(struct log *log, int64_t now_ms, int64_t end_offset_max)
 {
+    return log_retain(log, now_ms, end_offset_max, (struct log_expiry){true, true});
+}
+
+int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct log_expiry expiry)
+{
     if (log->failed)
         return 0;
-    producers_expire(&log->producers, now_ms, log->config.producer_id_expiration_ms);
+    if (expiry.producers)
+        producers_expire(&log->producers, now_ms, log->config.producer_id_expiration_ms);
     if (log_unfill_if_quiet(log, now_ms) != 0)
         LOG_WARN("could not give back preallocated blocks", "segment=%s", log_active(log)->path);
     roll_if_old(log, now_ms);
@@ -65,7 +72,7 @@ int log_apply_retention(struct log *log, int64_t now_ms, int64_t end_offset_max)
     while (log->segments.count > 1) {
         const struct segment *seg = log->segments.items[0];
         int64_t size = seg->size, base = seg->base_offset;
-        const char *reason = reason_to_go(log, seg, now_ms, size_bytes);
+        const char *reason = reason_to_go(log, seg, now_ms, size_bytes, expiry.records);
         if (reason == NULL || seg->end_offset > end_offset_max ||
             seg->end_offset > log->flushed_end_offset)
             break;

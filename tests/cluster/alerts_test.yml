@@ -5,6 +5,18 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: millrace_clock_agrees{job="millrace",instance="a"}
+        values: 1 0x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceClockDisagrees", alertstate="firing", instance="a",
+              job="millrace", severity="warning"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: >-
           kafka_controller_kafkacontroller_activecontrollercount{job="millrace",instance="a"}
         values: 0x10

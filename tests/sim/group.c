@@ -94,7 +94,7 @@ void group_committed(struct sim *s, const struct message *m)
 void group_check_stamp(struct sim *s, int64_t commit_time_ms)
 {
     int64_t off_ms = commit_time_ms - WALL_MS - s->now_ms;
-    if (off_ms > RETENTION_MS / 2 || off_ms < -RETENTION_MS / 2)
+    if ((off_ms > RETENTION_MS / 2 && !s->stamps_may_be_late) || off_ms < -RETENTION_MS / 2)
         fail(s, "an offset was committed with a time that is wrong by %lld hours",
              (long long)off_ms / 3600000);
 }
@@ -106,7 +106,8 @@ void group_expire(struct sim *s, int n)
     if (node->wired == NULL || node->wired->slots[slot].node_id != n || node->committed.offset < 0)
         return;
     struct group_offset_age age = {SLICE(TOPIC), node->committed.time_ms, -1};
-    if (!group_offset_expired(NULL, 0, &age, node_stamp_ms(s, n), RETENTION_MS))
+    struct age now = node_age(s, n);
+    if (!now.expires || !group_offset_expired(NULL, 0, &age, now.ms, RETENTION_MS))
         return;
     struct command_partition row = {SLICE(TOPIC), 0};
     struct delete_offsets c = {slot, node->wired->slots[slot].epoch, SLICE(GROUP), &row, 1};

@@ -6,29 +6,9 @@
 #include "tests/sim/harm.h"
 #include "tests/sim/node.h"
 
-int64_t node_wall_ms(const struct sim *s, int n)
-{
-    return WALL_MS + s->now_ms + s->nodes[n].wall_ahead_ms;
-}
-
-int64_t node_stamp_ms(struct sim *s, int n)
-{
-    return stamp_clock_ms(&s->nodes[n].stamps, s->now_ms, node_wall_ms(s, n));
-}
-
 /* --- Start and stop --- */
 
 #define CHECKPOINT_MS 250
-
-/* The error of the wall clock at a start: none, or some hours in sim_txn. It is never years,
- * because a node trusts its clock at the start and would expire stored data at once. */
-static int64_t wall_at_start(struct sim *s)
-{
-    static const int64_t hours[] = {0, 0, 3, -3, 30, -30};
-    if (!s->plan.txns || s->plan.every_ms[FAULT_CLOCK] == 0)
-        return 0;
-    return hours[rng_below(&s->txn, ARRAY_COUNT(hours))] * 3600 * 1000;
-}
 
 uint64_t node_connection(const struct sim *s, int n)
 {
@@ -62,10 +42,7 @@ void node_start(struct sim *s, int n)
     bool trust = MUTANT(MUTANT_TRUST_STALE_MARKER) && node->sequence > 0;
     bool excused = disk_is_faulty(node->disk);
     node->incarnation++;
-    node->wall_ahead_ms = wall_at_start(s);
-    node->age = node->stamps = (struct age_clock){0};
-    (void)node_stamp_ms(s, n);
-    (void)age_clock_ms(&node->age, s->now_ms, node_wall_ms(s, n));
+    clock_start(s, n);
     node->folder = folder_open(&node->fs, n, trust, node_wall_ms(s, n));
     if (node->folder == NULL && !excused)
         fail(s, "node %d cannot read its log folder", n);
@@ -311,6 +288,7 @@ static void hello_send(struct sim *s, int n)
     const struct image_broker *former =
         node->applied != NULL ? image_find_broker(node->applied, n) : NULL;
     node->hello_ms = s->now_ms;
+    m->time.wall_ms = node_wall_ms(s, n);
     m->endpoint =
         (struct image_endpoint){SLICE("PLAINTEXT"), SLICE("host"), (int32_t)(9000 + n), 0};
     m->hello = (struct controller_hello){
@@ -359,6 +337,7 @@ static void take(struct sim *s, int n, struct message *m)
         replica_flushed(s, r, m);
         break;
     case MSG_WELCOME:
+        clock_welcome(s, n, m->time);
         welcome_take(s, n, m);
         break;
     case MSG_ENTRY:

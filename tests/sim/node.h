@@ -13,12 +13,12 @@
 
 #define WALL_MS (INT64_C(20000) * 24 * 3600 * 1000) /* the wall clock when the simulation begins */
 
-/* node.c */
+/* clocks.c */
 int64_t node_wall_ms(const struct sim *s, int n);
 /* The timestamp that the node writes into the metadata. */
 int64_t node_stamp_ms(struct sim *s, int n);
 
-/* Crashes the node and restores what its disk lost of this replica. */
+/* node.c: crashes the node and restores what its disk lost of this replica. */
 void node_put_back(struct sim *s, struct replica *r);
 
 /* replica.c */

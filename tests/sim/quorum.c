@@ -196,6 +196,8 @@ void quorum_hello(struct sim *s, const struct message *m)
     hello.broker.endpoints_count = 1;
     answer->incarnation = m->from_incarnation;
     controller_hello(s->controller, s->img, s->now_ms, &hello, &answer->answer, &fx);
+    if (answer->answer.error_code == ERR_NONE)
+        answer->time = clock_hello(s, m);
     propose_effects(s, &fx);
     post(s, answer);
 }
@@ -226,6 +228,7 @@ static void controller_begin(struct sim *s)
     s->controller_down = false;
     s->controller_term++;
     controller_activate(s->controller, s->img, s->now_ms);
+    clocks_activate(&s->clocks, s->now_ms);
 }
 
 static bool all_active(const struct sim *s)
@@ -290,6 +293,7 @@ void quorum_init(struct sim *s)
 
 void quorum_deinit(struct sim *s)
 {
+    clocks_deinit(&s->clocks);
     FOR_EACH (p, s->pipeline.items, s->pipeline.count)
         buffer_deinit(&p->batch);
     vec_deinit(&s->pipeline);

@@ -317,17 +317,14 @@ static void tick(struct sim *s, struct replica *r)
 
 static void retention(struct sim *s, struct replica *r)
 {
-    struct log *log = partition_log(r->partition);
-    int64_t now_ms = age_clock_ms(&s->nodes[r->node].age, s->now_ms, node_wall_ms(s, r->node));
-    (void)log_apply_retention(log, now_ms, partition_high_watermark(r->partition));
+    partition_check_starts(r->partition, node_age(s, r->node));
+    (void)partition_apply_retention(r->partition, node_age(s, r->node));
 }
 
 void replica_remove_deleted(struct sim *s, struct replica *r)
 {
-    struct node *node = &s->nodes[r->node];
     if (!r->offline)
-        log_remove_deleted(partition_log(r->partition),
-                           age_clock_ms(&node->age, s->now_ms, node_wall_ms(s, r->node)));
+        log_remove_deleted(partition_log(r->partition), node_age(s, r->node).ms);
 }
 
 static const struct image_partition *wired_partition(const struct node *node, int index)

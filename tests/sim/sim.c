@@ -76,17 +76,10 @@ static void crash_step(struct sim *s)
     }
 }
 
-/* A wall clock jumps forward or back, by hours, days or years. */
 static void clock_step(struct sim *s)
 {
-    static const int64_t hours[] = {3, 30, 10 * 365 * 24};
-    if (!due(s, FAULT_CLOCK))
-        return;
-    int n = any_node(s);
-    int64_t ms = hours[rng_below(&s->faults, ARRAY_COUNT(hours))] * 3600 * 1000;
-    s->nodes[n].wall_ahead_ms += rng_below(&s->faults, 2) == 0 ? ms : -ms;
-    s->seen.clock_jumps++;
-    trace(s, "node %d: the wall clock is %lld ms ahead", n, (long long)s->nodes[n].wall_ahead_ms);
+    if (due(s, FAULT_CLOCK))
+        clock_jump(s, any_node(s));
 }
 
 static void pause_step(struct sim *s)

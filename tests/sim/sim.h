@@ -16,13 +16,14 @@
  */
 #pragma once
 
+#include "coord/controller/clocks.h"
 #include "coord/controller/controller.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/mutant.h"
 #include "proto/base/vec.h"
-#include "replication/log/age_clock.h"
-#include "replication/partition.h"
+#include "replication/node_clock.h"
+#include "replication/partition_retention.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/folder.h"
 #include "tests/sim/journal.h"
@@ -153,7 +154,8 @@ struct message {
     struct controller_hello hello;
     struct image_endpoint endpoint;
     struct controller_answer answer;
-    struct image *img; /* holds a reference */
+    struct clock_vote time; /* a hello has only wall_ms */
+    struct image *img;      /* holds a reference */
     struct batch_results results;
     struct txn_request txn;
     int64_t taken_ms[RESULTS_MAX]; /* when the node took each command of a batch */
@@ -214,10 +216,11 @@ struct node {
     bool lossy;    /* it may have lost data, and is not in sync again yet */
     bool new_disk; /* it started with an empty disk */
     int64_t wall_ahead_ms;
-    struct age_clock age, stamps;
-    int64_t clean_epoch; /* broker epoch of the clean stop found at this start; -1: none */
-    int64_t stop_epoch;  /* broker epoch that it will record if it stops cleanly */
-    struct disk *image;  /* a copy of its disk, made when it was down; NULL: none */
+    struct node_clock clock;
+    bool heard_true_time; /* the first majority that it heard since its start was right */
+    int64_t clean_epoch;  /* broker epoch of the clean stop found at this start; -1: none */
+    int64_t stop_epoch;   /* broker epoch that it will record if it stops cleanly */
+    struct disk *image;   /* a copy of its disk, made when it was down; NULL: none */
     /* quorum */
     VEC(struct queued) queue;
     int batch_count; /* commands at the head of the queue that are in flight; 0: none */
@@ -309,6 +312,9 @@ struct sim {
     int64_t index;
     VEC(struct proposed) pipeline;
     struct controller *controller;
+    struct clocks clocks;
+    bool all_clocks_jumped;
+    bool stamps_may_be_late; /* a node stored a time without knowing the true one */
     bool controller_down;
     int64_t controller_back_ms, controller_term, controller_sequence;
     uint64_t connections;
@@ -398,6 +404,14 @@ void node_take(struct sim *s, int n, struct message *m);
 uint64_t node_connection(const struct sim *s, int n);
 /* Whether the node's current incarnation is registered in the image. */
 bool node_registered(const struct sim *s, int n, const struct image *img);
+
+/* clocks.c */
+struct age node_age(struct sim *s, int n);
+void clock_start(struct sim *s, int n);
+void clock_jump(struct sim *s, int n);
+/* The controller's answer to the time in a hello. */
+struct clock_vote clock_hello(struct sim *s, const struct message *hello);
+void clock_welcome(struct sim *s, int n, struct clock_vote vote);
 
 /* submit.c: queues a command for the metadata log, and takes ownership of its bytes. */
 struct queued *node_submit(struct sim *s, int n, enum command_kind kind, struct buffer *command);

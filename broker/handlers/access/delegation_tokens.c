@@ -8,7 +8,6 @@
 #include "broker/requests/scans.h"
 #include "broker/requests/submissions.h"
 #include "coord/metadata/command.h"
-#include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
 #define USER            SLICE("User")
@@ -114,6 +113,21 @@ static void created(struct request *req, void *arg, enum error_code err, struct 
     out->hmac = slice_of(c->proof.hmac, sizeof(c->proof.hmac));
 }
 
+/* A new token's time also removes the tokens that expired long before. One clock must not do that
+ * alone, so the client has to try again. */
+static enum error_code check_clock(struct request *req)
+{
+    int count;
+    const struct image_token *tokens = image_tokens(req->image, &count);
+    struct self *self = &req->node->self;
+    if (self_age(self).expires)
+        return ERR_NONE;
+    FOR_EACH (token, tokens, count)
+        if (!delegation_is_known(token, self_wall_ms(self)))
+            return ERR_REQUEST_TIMED_OUT;
+    return ERR_NONE;
+}
+
 static void create(struct request *req, struct creation *c, int64_t life_ms)
 {
     struct delegation_rules rules = delegation_rules_of(req->parts->config);
@@ -122,7 +136,7 @@ static void create(struct request *req, struct creation *c, int64_t life_ms)
     c->token.id = slice_from_text(c->id);
     c->proof = delegation_proof_of(rules.secret, c->token.id);
     c->token.fingerprint = slice_of(c->proof.fingerprint, sizeof(c->proof.fingerprint));
-    delegation_set_times(&c->token, &rules, life_ms, clock_wall_ms());
+    delegation_set_times(&c->token, &rules, life_ms, self_wall_ms(&req->node->self));
     command_encode_create_token(&command, &(struct create_token){c->token});
     submit(req, &command, created, c);
 }
@@ -144,6 +158,8 @@ HANDLER(create_delegation_token)
         err = check_owner(req, out->principal_type, out->principal_name);
     if (err == ERR_NONE)
         err = renewers_read(req, in, &c->token);
+    if (err == ERR_NONE)
+        err = check_clock(req);
     out->error_code = (int16_t)err;
     if (err == ERR_NONE)
         create(req, c, in->max_lifetime_ms);
@@ -174,7 +190,7 @@ static enum error_code find_renewable(struct request *req, struct slice hmac,
     enum error_code err = check_client(req);
     if (err != ERR_NONE)
         return err;
-    *token = delegation_find(req->image, hmac, clock_wall_ms());
+    *token = delegation_find(req->image, hmac, self_wall_ms(&req->node->self));
     if (*token == NULL)
         return ERR_DELEGATION_TOKEN_NOT_FOUND;
     return delegation_may_renew(*token, user_of(req)) ? ERR_NONE
@@ -194,7 +210,7 @@ static void expire_after(struct request *req, struct slice hmac, int64_t period_
         return;
     }
     struct buffer command = {0};
-    struct expire_token c = {.id = token->id, .time_ms = clock_wall_ms()};
+    struct expire_token c = {.id = token->id, .time_ms = self_wall_ms(&req->node->self)};
     c.expiry_ms = period_ms < 0 ? -1 : delegation_expiry_ms(token, period_ms, c.time_ms);
     *answer.expiry_ms = period_ms < 0 ? c.time_ms : c.expiry_ms;
     struct expiry *kept = arena_need(&req->arena, sizeof(*kept));
@@ -272,7 +288,7 @@ static void describe_all(struct request *req)
 {
     struct describe_delegation_token_response *out = req->out;
     struct slice secret = delegation_rules_of(req->parts->config).secret;
-    int64_t now_ms = clock_wall_ms();
+    int64_t now_ms = self_wall_ms(&req->node->self);
     int count;
     const struct image_token *tokens = image_tokens(req->image, &count);
     out->tokens = describe_delegation_token_token_array(&req->arena, count);

@@ -159,10 +159,7 @@ static enum error_code follower_note(struct request *req, const struct fetch_sta
     if (st->replica_id < 0 || st->followed)
         return ERR_NONE;
     struct follower_fetch position = position_of(st, w);
-    enum error_code err = replica_follower_fetched(req->node->replicas, r, &position);
-    /* partition_read() finds this error, too, and also returns the log's start. The follower needs
-     * both. */
-    return err == ERR_OFFSET_OUT_OF_RANGE ? ERR_NONE : err;
+    return replica_follower_fetched(req->node->replicas, r, &position);
 }
 
 static struct replica_read read_wanted(const struct request *req, const struct fetch_state *st,
@@ -211,8 +208,13 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
     if (replica_throttle_leader_waits(throttle, topic, w->partition, st->replica_id))
         want.bytes_max = -1;
     err = follower_note(req, st, r, w);
-    if (err == ERR_NONE)
+    if (err == ERR_OFFSET_OUT_OF_RANGE) { /* the follower needs the log's start, too */
+        want.bytes_max = -1;
         err = replica_read(r, &want, &read, &o->preferred_read_replica);
+        err = err == ERR_NONE ? ERR_OFFSET_OUT_OF_RANGE : err;
+    } else if (err == ERR_NONE) {
+        err = replica_read(r, &want, &read, &o->preferred_read_replica);
+    }
     round->failed = round->failed || o->preferred_read_replica >= 0;
     aborted_fill(req, &aborted, o);
     if (err == ERR_NONE && read.log.unread)

@@ -146,8 +146,9 @@ static enum error_code append(struct request *req, const struct image_topic *top
     struct validate_rules rules;
     struct validated v = {0};
     struct slice batch = SLICE_NULL;
-    int64_t now_ms = clock_wall_ms();
     replica_rules(r, &rules);
+    /* A time that the broker writes into records decides when they expire. */
+    int64_t now_ms = rules.log_append_time ? self_wall_ms(&req->node->self) : clock_wall_ms();
     rules.produce_version = req->header.api_version;
     err = validate_produce(in->records, &rules, now_ms, &req->arena, &scratch->inflated, &v);
     if (err == ERR_NONE)

@@ -1,4 +1,5 @@
 #include "replicas_fixture.h"
+#include "replication/node_clock.h"
 #include "tests/unit/await.h"
 
 #define UPDATES 300
@@ -30,6 +31,20 @@ int64_t clock_wall_ms(void)
     return read_us(CLOCK_REALTIME) / 1000 + atomic_load(&wall_ahead_ms);
 }
 
+/* As on a single node, which is its own majority. */
+static struct age on_age(void *arg)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct node_clock clock;
+    (void)arg;
+    pthread_mutex_lock(&lock);
+    int64_t now_ms = clock_monotonic_ms(), wall_ms = clock_wall_ms();
+    node_clock_hear(&clock, (struct clock_vote){1, wall_ms}, now_ms, wall_ms);
+    struct age age = node_clock_age(&clock, now_ms, wall_ms);
+    pthread_mutex_unlock(&lock);
+    return age;
+}
+
 /* --- Replicas with a cleaner --- */
 
 static const struct cleaner_options EAGER = {
@@ -47,7 +62,7 @@ static struct replicas *start_with(const struct cleaner_options *cleaner)
         .checkpoint_interval_ms = 20,
         .retention_check_interval_ms = 3600000,
         .cleaner = *cleaner,
-        .callbacks = {.replica_failed = on_failed},
+        .callbacks = {.replica_failed = on_failed, .age = on_age},
     };
     assert_int_equal(replicas_open(&options, &gate.fs, &rs), ERR_NONE);
     assert_true(replicas_load(rs));

@@ -1,0 +1,14 @@
+/* What the active controller tells a broker about the time. coord/controller/clocks.h counts the
+ * vote, and replication/node_clock.h uses it. */
+#pragma once
+
+#include <stdint.h>
+
+#define CLOCK_FAR_MS (60 * 1000) /* clocks that differ by more do not agree */
+
+struct clock_vote {
+    /* How many clocks agree on `wall_ms`. 0: they are no majority. -1: the controller runs older
+     * software, which compares no clocks. */
+    int32_t clocks;
+    int64_t wall_ms;
+};

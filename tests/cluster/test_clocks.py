@@ -1,0 +1,157 @@
+"""No clock decides alone: a node with a wrong clock deletes and expires nothing."""
+import contextlib
+import json
+import pathlib
+import sqlite3
+import subprocess
+
+import pytest
+
+import metrics
+from commands import BINARY
+from load import read_messages
+from messages import ask
+from millrace_cluster import until
+from raw import api, groups
+from raw.records import batch, batches, now_ms
+
+FAKETIME = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketime.so.1"))
+MONTH_S = 30 * 86400
+QUICK = {"log_retention_check_interval_ms": 100, "offsets_retention_check_interval_ms": 100,
+         "log_cleaner_backoff_ms": 50, "log_segment_bytes": 1 << 20}
+
+
+class Clock:
+    """The wall clock of one node."""
+
+    def __init__(self, folder):
+        self.file, self.pids, self.server = folder / "clock", folder / "pids", folder / "server"
+        self.server.write_text(
+            f"#!/bin/sh\necho $$ >>'{self.pids}'\nLD_PRELOAD={FAKETIME} "
+            f"FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_TIMESTAMP_FILE='{self.file}' "
+            f"FAKETIME_CACHE_DURATION=1 exec '{BINARY}' \"$@\"\n")
+        self.server.chmod(0o755)
+        self.pids.touch()
+
+    def set(self, seconds):
+        self.file.with_suffix(".new").write_text(f"{seconds:+d}\n")
+        self.file.with_suffix(".new").rename(self.file)
+
+    def restart(self, cluster, node, seconds):
+        cluster.stop(node)
+        self.set(seconds)
+        cluster.start(node, env={"MILLRACE": str(self.server)})
+
+
+@pytest.fixture
+def clock(tmp_path):
+    made = Clock(tmp_path)
+    yield made
+    for pid in made.pids.read_text().split():  # a killed process leaves these behind
+        for name in f"faketime_shm_{pid}", f"sem.faketime_sem_{pid}":
+            pathlib.Path("/dev/shm", name).unlink(missing_ok=True)
+
+
+def write(cluster, topic, partition, count=1, age_ms=0):
+    """Each record fills a segment."""
+    with cluster.connect(cluster.leader(topic, partition)) as conn:
+        for _ in range(count):
+            records = batch([bytes(600_000)], timestamps=[now_ms() - age_ms])
+            assert api.produce(conn, topic, records, partition=partition).error == 0
+
+
+def first_offset(cluster, node, topic, partition):
+    return int(min(cluster.data(node).glob(f"{topic}-{partition}/*.log")).stem)
+
+
+def await_retention(cluster, node):
+    """Waits for two whole rounds of retention on this node. Size needs no clock."""
+    for _ in range(3):
+        before = first_offset(cluster, node, "sized", 0)
+        write(cluster, "sized", 0, 2)
+        until(lambda: first_offset(cluster, node, "sized", 0) > before, what="retention by size")
+
+
+def lead(cluster, topic, node):
+    """Returns the partition of three that prefers this node, once the node leads it."""
+    cluster.await_isr(topic, 3)
+    index, = (i for i, p in cluster.seen_by(node, topic).items() if p.replicas[0] == node)
+    with cluster.connect(node) as conn:
+        ask(conn, "ElectLeaders", 2, election_type=0, timeout_ms=10000,
+            topic_partitions=[{"topic": topic, "partitions": [index]}])
+    until(lambda: all(cluster.seen_by(n, topic)[index].leader == node for n in cluster.live()))
+    return index
+
+
+def agrees(cluster, node):
+    return metrics.value(metrics.scrape(cluster, node), "millrace_clock_agrees")
+
+
+def rows(cluster, node, sql):
+    with contextlib.closing(sqlite3.connect(cluster.data(node) / "quorum/metadata.db")) as db:
+        return db.execute(sql).fetchall()
+
+
+def commit(cluster, group, topic):
+    def attempt():
+        with cluster.connect(cluster.coordinator(group)) as conn:
+            return groups.offset_commit(conn, group, topic, 1) == 0
+    until(attempt, what=f"a commit of {group}")
+
+
+def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluster, clock):
+    cluster = make_cluster(3, **QUICK)
+    cluster.create_topic("kept", 3)
+    cluster.create_topic("sized", retention_bytes="1", retention_ms="-1")
+    for partition in range(3):
+        write(cluster, "kept", partition, 2)
+    for group in range(12):
+        commit(cluster, f"group-{group}", "kept")
+    clock.restart(cluster, 3, MONTH_S)
+    led = lead(cluster, "kept", 3)
+    until(lambda: any(cluster.coordinator(f"group-{group}") == 3 for group in range(12)))
+    await_retention(cluster, 3)
+    assert len(read_messages(cluster.bootstrap(), "kept", 3, reset="earliest")) == 6
+    assert [first_offset(cluster, 3, "kept", partition) for partition in range(3)] == [0, 0, 0]
+    assert rows(cluster, 3, "SELECT count(*) FROM group_offsets") == [(12,)]
+
+    assert [agrees(cluster, node) for node in (1, 2, 3)] == [1, 1, 0]
+    doctor = subprocess.run([BINARY, "doctor", "--json", "-b", cluster.address(1)], check=False,
+                            capture_output=True, text=True, timeout=60)
+    named, = (finding["text"] for finding in map(json.loads, doctor.stdout.splitlines())
+              if "majority" in finding["text"])
+    assert "broker 3" in named and doctor.returncode == 1
+
+    clock.set(0)
+    cluster.create_topic("old", 3)
+    old = lead(cluster, "old", 3)
+    write(cluster, "old", old, age_ms=MONTH_S * 1000)
+    until(lambda: all(first_offset(cluster, node, "old", old) == 1 for node in (1, 2, 3)))
+    assert agrees(cluster, 3) == 1 and first_offset(cluster, 3, "kept", led) == 0
+
+
+def test_node_that_is_a_month_behind_stores_the_time_of_the_majority(make_cluster, clock):
+    cluster = make_cluster(3, **QUICK)
+    cluster.create_topic("stamped", 3, message_timestamp_type="LogAppendTime")
+    clock.restart(cluster, 3, -MONTH_S)
+    led = lead(cluster, "stamped", 3)
+    began_ms = now_ms() - 60_000
+    write(cluster, "stamped", led)
+    stored, = batches(min(cluster.data(3).glob(f"stamped-{led}/*.log")).read_bytes())
+    assert stored.max_timestamp > began_ms
+    group = until(lambda: next((name for name in map(str, range(12))
+                                if cluster.coordinator(name) == 3), None))
+    commit(cluster, group, "stamped")
+    assert rows(cluster, 3, f"SELECT commit_time_ms > {began_ms} FROM group_offsets") == [(1,)]
+
+
+def test_cluster_of_two_expires_records_also_while_one_is_down(make_cluster):
+    cluster = make_cluster(2, min_insync_replicas=1, **QUICK)
+    cluster.create_topic("old", replicas=2)
+    write(cluster, "old", 0, age_ms=MONTH_S * 1000)
+    until(lambda: all(first_offset(cluster, node, "old", 0) == 1 for node in (1, 2)))
+    left = cluster.controller()
+    cluster.stop(3 - left)
+    cluster.await_leader("old", other_than=3 - left)
+    write(cluster, "old", 0, age_ms=MONTH_S * 1000)
+    until(lambda: first_offset(cluster, left, "old", 0) == 2)
