@@ -30,6 +30,8 @@
 #include "broker/requests/scans.h"
 #include "broker/requests/server.h"
 #include "broker/service.h"
+#include "broker/verify/checksummer.h"
+#include "broker/verify/patrol.h"
 #include "broker/web_port.h"
 #include "broker/why/facts.h"
 #include "proto/base/clock.h"
@@ -441,6 +443,9 @@ int node_start(struct node *n)
         return rc;
     coordinators_start(n);
     n->inspector = inspector_new(n->quorum, n->replicas);
+    n->checksummer = checksummer_new(&n->config, n->replicas);
+    n->patrol = patrol_start(&(struct patrol_parts){&n->config, n->self.id, n->quorum, n->peers,
+                                                    net_data_thread(&n->net, 0)});
     rc = events_begin(n);
     if (rc == 0)
         rc = web_port_start(n, &n->web_port);
@@ -503,6 +508,8 @@ void node_stop(struct node *n)
     events_stop(n->events); /* its readers use the groups */
     peers_stop(n->facts->peers);
     inspector_free(n->inspector);
+    patrol_stop(n->patrol);
+    checksummer_free(n->checksummer);
     groups_stop(n->groups);
     txns_stop(n->txns);
     scans_stop(n->scans); /* groups and transactions use it */

@@ -33,6 +33,8 @@ struct suspects;
 struct replica_throttle;
 struct metrics;
 struct inspector;
+struct checksummer;
+struct patrol;
 struct web_port;
 
 struct node {
@@ -70,6 +72,8 @@ struct node {
     struct telemetry *telemetry;
     struct metrics *metrics;            /* counters */
     struct inspector *inspector;        /* answers the consoles of all nodes */
+    struct checksummer *checksummer;    /* reads replicas for comparisons */
+    struct patrol *patrol;              /* compares them in the background; NULL: it does not */
     struct web_port *web_port;          /* the HTTP port; NULL: none */
     struct barrier barrier;             /* waits until every broker has a change */
     struct controller_host *controller; /* runs the controller while this node leads the quorum */

@@ -69,6 +69,7 @@ int web_port_start(struct node *n, struct web_port **out)
                                   .telemetry = n->telemetry,
                                   .peers = n->peers,
                                   .wiring = n->wiring,
+                                  .patrol = n->patrol,
                                   .net = &n->net,
                                   .scans = n->scans,
                                   .partitions =

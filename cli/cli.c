@@ -29,8 +29,10 @@ bool cli_knows(int argc, char **argv)
 {
     if (argc < 2 || !is_noun(argv[1]))
         return false;
-    if (strcmp(argv[1], "cluster") == 0) /* the other forms begin with a node's file */
-        return argc > 2 && command_find(argv[1], argv[2]) != NULL && (argc == 3 || *argv[3] == '-');
+    if (strcmp(argv[1], "cluster") == 0) { /* the other forms begin with a node's file */
+        const struct command *c = argc > 2 ? command_find(argv[1], argv[2]) : NULL;
+        return c != NULL && (*c->words != '\0' || argc == 3 || *argv[3] == '-');
+    }
     return strcmp(argv[1], "config") != 0 || (argc > 2 && command_find(argv[1], argv[2]) != NULL);
 }
 

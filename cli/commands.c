@@ -144,6 +144,8 @@ const struct command COMMANDS[] = {
      "Do the ACLs allow it, and which of them decide?", run_acl, false},
     {"cluster", "status", "", 0, 0, NULL, "Brokers and partitions, as a client sees them.",
      run_cluster_status, false},
+    {"cluster", "verify", "[TOPIC ...]", 0, MANY, NULL,
+     "Are all replicas equal? Reads all their records.", run_cluster_verify, false},
     {"events", NULL, "", 0, 0, EVENTS, "Failovers, rebalances, and who changed what.", run_events,
      false},
     {"why", "topic", "TOPIC", 1, 1, WHY_TOPIC, "Why is it offline, behind, or so large?", run_why,

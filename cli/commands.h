@@ -13,8 +13,9 @@ int run_topic_grow(struct cluster *c, const struct args *a);
 int run_topic_delete(struct cluster *c, const struct args *a);
 /* topic_empty.c */
 int run_topic_empty(struct cluster *c, const struct args *a);
-/* status.c */
+/* status.c, verify.c */
 int run_cluster_status(struct cluster *c, const struct args *a);
+int run_cluster_verify(struct cluster *c, const struct args *a);
 /* config.c */
 int run_config_get(struct cluster *c, const struct args *a);
 int run_config_set(struct cluster *c, const struct args *a);

@@ -98,6 +98,14 @@ groups:
           summary: Partitions of {{ $labels.job }} may have lost records that were committed.
           description: A replica leads that was not in sync.
 
+      - alert: MillraceReplicasUnequal
+        expr: millrace_partitions_with_unequal_replicas > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} found {{ $value }} partitions with unequal replicas."
+          description: Run millrace cluster verify. It names the replicas and the offsets.
+
       - alert: MillraceCertificateExpires
         expr: millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

@@ -17,6 +17,7 @@ struct quorum;
 struct replicas;
 struct server;
 struct groups;
+struct patrol;
 struct peers;
 struct telemetry;
 struct wiring;
@@ -34,6 +35,7 @@ struct metrics_parts {
     struct telemetry *telemetry;
     struct peers *peers; /* connections to other brokers */
     struct wiring *wiring;
+    const struct patrol *patrol;
     const struct net *net; /* the threads that serve clients */
     struct scans *scans;   /* reads the metadata's tables */
     bool partitions;       /* metrics.partitions: there are series for single partitions */

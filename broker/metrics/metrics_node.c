@@ -7,6 +7,7 @@
 #include "broker/net/tls.h"
 #include "broker/requests/server.h"
 #include "broker/requests/strangers.h"
+#include "broker/verify/patrol.h"
 #include "replication/reads.h"
 
 /* Kafka has network threads and request handlers. Here the same threads do both. */
@@ -173,6 +174,17 @@ static void replicas_print(const struct metrics_parts *from, struct exposition *
         replicas_logs_left(from->replicas));
 }
 
+static void comparisons_print(const struct metrics_parts *from, struct exposition *e)
+{
+    struct patrol_counts counts = patrol_counts(from->patrol);
+    metric_one(e, "millrace_partitions_compared_total", "counter",
+               "How often this broker compared the replicas of a partition.",
+               (double)counts.compared);
+    metric_one(e, "millrace_partitions_with_unequal_replicas", "gauge",
+               "Partitions in which this broker found a replica that differs or is damaged.",
+               (double)counts.different);
+}
+
 static void dir_print(const struct metrics_parts *from, struct exposition *e, const char *name,
                       const char *help, bool free)
 {
@@ -210,5 +222,6 @@ void metrics_node_print(const struct metrics_parts *from, struct exposition *e)
     strangers_print(from, e);
     certificates_print(from, e);
     replicas_print(from, e);
+    comparisons_print(from, e);
     dirs_print(from, e);
 }

@@ -12,6 +12,7 @@
 
 #include "cli/client/login.h"
 #include "proto/base/clock.h"
+#include "proto/comparison.h"
 #include "proto/errors.h"
 #include "proto/frame.h"
 #include "proto/messages.h"
@@ -155,13 +156,12 @@ int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void 
     return rc > 0 ? decode(c, arena_copy(arena, buffer_slice(&c->in)), arena, out) : rc;
 }
 
-/* ApiVersions does not list Millrace's own requests. They came with level 3 of its feature. */
-static bool has_events(const struct api_versions_response *versions)
+int channel_level(const struct channel *c)
 {
-    FOR_EACH (f, versions->supported_features, versions->supported_features_count)
+    FOR_EACH (f, c->versions->supported_features, c->versions->supported_features_count)
         if (slice_equals_text(f->name, "millrace.version"))
-            return f->max_version >= 3;
-    return false;
+            return f->max_version;
+    return 0;
 }
 
 int16_t channel_version(const struct channel *c, int16_t api_key, int16_t version_max)
@@ -169,8 +169,11 @@ int16_t channel_version(const struct channel *c, int16_t api_key, int16_t versio
     const struct api_info *api = api_find(api_key);
     if (c->versions == NULL)
         return -1;
+    /* ApiVersions does not list Millrace's own requests. Each came with a level. */
     if (api_key == API_LIST_EVENTS || api_key == API_EXPLAIN)
-        return has_events(c->versions) ? 0 : -1;
+        return channel_level(c) >= 3 ? 0 : -1;
+    if (api_key == API_CHECKSUM_REPLICA)
+        return channel_level(c) >= COMPARISON_LEVEL ? 0 : -1;
     FOR_EACH (it, c->versions->api_keys, c->versions->api_keys_count) {
         int16_t version = MIN(MIN(it->max_version, api->version_max), version_max);
         if (it->api_key == api_key)

@@ -43,6 +43,8 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
 /* NULL is allowed. */
 void channel_close(struct channel *c);
 
+/* The highest metadata level that the broker knows; 0: it is not Millrace. */
+int channel_level(const struct channel *c);
 /* The newest version that both sides know, and at most version_max; -1: there is none. */
 int16_t channel_version(const struct channel *c, int16_t api_key, int16_t version_max);
 

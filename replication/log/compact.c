@@ -67,10 +67,16 @@ static size_t cleanable_count(struct log *log, int64_t now_ms, int64_t high_wate
     return count;
 }
 
+static bool is_compared(const struct log *log)
+{
+    return log->compared_until_ms != 0 && clock_monotonic_ms() < log->compared_until_ms;
+}
+
 double log_dirty_ratio(struct log *log, int64_t now_ms, int64_t high_watermark)
 {
     int64_t total = 0, dirty = 0, oldest_ms = INT64_MAX;
-    if (log->failed || !log->config.compact_enabled || log->compaction != NULL || log->uncleanable)
+    if (log->failed || !log->config.compact_enabled || log->compaction != NULL ||
+        log->uncleanable || is_compared(log))
         return -1;
     size_t count = cleanable_count(log, now_ms, high_watermark);
     for (size_t i = 0; i < count; i++) {
@@ -429,7 +435,7 @@ enum error_code compaction_swap(struct compaction *c, struct log *log)
     struct compact_note note = {.base = c->cleaned->base_offset,
                                 .end = last->end_offset,
                                 .has_txns = c->cleaned->txns.entries.count > 0};
-    if (at < 0) {
+    if (at < 0 || is_compared(log)) {
         c->given_up = true;
         drop_cleaned(c);
         return ERR_NONE;
@@ -439,6 +445,7 @@ enum error_code compaction_swap(struct compaction *c, struct log *log)
     if (err != 0)
         return swap_failed(c, log, err, noted);
 
+    log->swaps++;
     segment_renamed(c->cleaned);
     c->cleaned->created_ms = last->segment->created_ms;
     atomic_store(&c->cleaned->named, true);

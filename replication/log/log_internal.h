@@ -61,6 +61,8 @@ struct log {
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */
     bool uncleanable;              /* compaction found damage, and is not tried again */
     int64_t cleaned_offset;        /* everything below it was compacted */
+    uint64_t swaps;                /* how often compaction has replaced segments */
+    int64_t compared_until_ms;     /* monotonic; compaction waits for a comparison of replicas */
     int64_t checkpoint_bound;      /* the largest recovery point that may be on disk */
     bool fresh;            /* never flushed: nothing in its folder is durable yet, or needs to be */
     bool truncation_noted; /* the file that lowers the recovery point exists */

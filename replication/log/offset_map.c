@@ -39,7 +39,7 @@ static void sip_word(struct sip *s, uint64_t word)
     s->v[0] ^= word;
 }
 
-static void hash_key(const uint64_t secret[2], struct slice key, uint64_t hash[2])
+void offset_map_hash(const uint64_t secret[2], struct slice key, uint64_t hash[2])
 {
     struct sip s = {
         {secret[0] ^ UINT64_C(0x736f6d6570736575), secret[1] ^ UINT64_C(0x646f72616e646f6d) ^ 0xee,
@@ -81,7 +81,7 @@ void offset_map_deinit(struct offset_map *m)
 static struct offset_map_slot *slot_of(const struct offset_map *m, struct slice key,
                                        uint64_t hash[2])
 {
-    hash_key(m->secret, key, hash);
+    offset_map_hash(m->secret, key, hash);
     size_t at = hash[0] % m->slots_count;
     for (size_t i = 0; i < m->slots_count; i++) {
         struct offset_map_slot *slot = &m->slots[at];

@@ -25,3 +25,5 @@ void offset_map_deinit(struct offset_map *m);
 void offset_map_put(struct offset_map *m, struct slice key, int64_t offset);
 /* Returns -1 if the key is not in the map. */
 int64_t offset_map_find(const struct offset_map *m, struct slice key);
+/* The hash function. `hash` may be the same array as `secret`, to chain several pieces. */
+void offset_map_hash(const uint64_t secret[2], struct slice key, uint64_t hash[2]);

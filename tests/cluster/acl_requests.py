@@ -229,4 +229,5 @@ REQUESTS = {
     "unregister_controller": case(controller_id=9),
     "list_events": of_subjects(),
     "explain": of_subjects(),
+    "checksum_replica": of_topic(lambda t: {"topic_id": t["topic_id"]}, exists=True),
 }

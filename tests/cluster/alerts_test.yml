@@ -5,6 +5,18 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: millrace_partitions_with_unequal_replicas{job="millrace",instance="a"}
+        values: 0 1x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceReplicasUnequal", alertstate="firing", instance="a",
+              job="millrace", severity="critical"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: millrace_clock_agrees{job="millrace",instance="a"}
         values: 1 0x20
     promql_expr_test:

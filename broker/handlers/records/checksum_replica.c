@@ -1,0 +1,19 @@
+/* ChecksumReplica: one step of a comparison of replicas. */
+#include "broker/node.h"
+#include "broker/requests/access.h"
+#include "broker/verify/checksummer.h"
+
+HANDLER(checksum_replica)
+{
+    thread_assert(&NET);
+    const struct image_topic *topic =
+        req->image != NULL ? image_find_topic_by_id(req->image, in->topic_id) : NULL;
+    /* A checksum tells whether a guess at the records is right. */
+    enum error_code err =
+        topic != NULL ? access_check(req, ACL_TOPIC, topic->name, ACL_READ) : ERR_UNKNOWN_TOPIC_ID;
+    out->error_code = (int16_t)err;
+    if (err == ERR_NONE)
+        checksummer_reply(req->node->checksummer, req);
+    else
+        request_reply(req);
+}
