@@ -11,6 +11,8 @@
  * Software that knows only version 1 cannot keep such a large database anyway. So it never gets a
  * snapshot in version 2 that it could have used in version 1.
  */
+#include "coord/database/snapshot.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <lz4.h>
@@ -243,7 +245,7 @@ int database_pin_encode(struct database_pin *pin, void **data, size_t *size)
 
 /* --- Decoding --- */
 
-static bool checksum_right(struct slice bytes)
+bool database_snapshot_checksum_right(struct slice bytes)
 {
     if (bytes.size < SNAPSHOT_HEADER + SNAPSHOT_TRAILER)
         return false;
@@ -282,7 +284,7 @@ static bool unpack_pieces(struct slice packed, unsigned char *to, uint64_t size)
  * one. */
 static unsigned char *unpack(struct slice bytes, int64_t *raw_size)
 {
-    if (!checksum_right(bytes) || memcmp(bytes.data, "MRS1", 4) != 0)
+    if (!database_snapshot_checksum_right(bytes) || memcmp(bytes.data, "MRS1", 4) != 0)
         return NULL;
     uint64_t version = wire_load(bytes.data + 4, 4);
     uint64_t size = wire_load(bytes.data + 8, 8), packed = wire_load(bytes.data + 16, 8);

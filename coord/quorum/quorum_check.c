@@ -13,7 +13,8 @@
  * again at every start. When it does not reach that entry, tools that read metadata.db are told so.
  *
  * log.cuts has one line, index and term, for each end of the log that was being cut off
- * (quorum_log.h).
+ * (quorum_log.h). log.promises has the Raft id, term, vote and last index (promises.h). In it and
+ * in log.end, a checksum follows the numbers. A damaged note counts as none.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -28,11 +29,15 @@
 #include "coord/quorum/quorum_segments.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/text_checksum.h"
 
 #define NOTE          "log.end"
 #define NOTE_EVERY_MS 1000
 #define CUTS          "log.cuts"
 #define CUTS_BYTES    4096
+#define PROMISES      "log.promises"
+#define NUMBERS       4 /* in a note */
+#define NOTE_BYTES    128
 
 struct log_end {
     raft_id raft_id;
@@ -41,22 +46,40 @@ struct log_end {
     uint64_t changed; /* the last entry that changed the database */
 };
 
+/* All numbers are 0 if there is no note. */
+static enum text_checksum numbers_read(const char *dir, const char *name, uint64_t out[NUMBERS])
+{
+    char path[4096], text[NOTE_BYTES], *rest = text;
+    snprintf(path, sizeof(path), "%s/%s", dir, name);
+    (void)file_read_text(path, text, sizeof(text));
+    enum text_checksum found = text_checksum_check(text);
+    for (int i = 0; i < NUMBERS; i++)
+        out[i] = found == TEXT_DAMAGED ? 0 : strtoull(rest, &rest, 10);
+    return found;
+}
+
+static void numbers_format(const uint64_t n[NUMBERS], char text[NOTE_BYTES])
+{
+    char checksum[TEXT_CHECKSUM_SIZE];
+    int size = snprintf(text, NOTE_BYTES, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 "\n", n[0],
+                        n[1], n[2], n[3]);
+    text_checksum_make(text, checksum);
+    memcpy(text + size, checksum, sizeof(checksum));
+}
+
 static struct log_end note_read(const char *dir)
 {
-    char path[4096], line[128] = "", *rest = line;
-    struct log_end out;
-    snprintf(path, sizeof(path), "%s/" NOTE, dir);
-    FILE *file = fopen(path, "re");
-    if (file != NULL) {
-        if (fgets(line, sizeof(line), file) == NULL)
-            line[0] = '\0';
-        fclose(file);
-    }
-    out.raft_id = strtoull(rest, &rest, 10); /* 0: there is no note */
-    out.index = strtoull(rest, &rest, 10);
-    out.closed = strtoull(rest, &rest, 10);
-    out.changed = strtoull(rest, &rest, 10);
-    return out;
+    uint64_t n[NUMBERS];
+    (void)numbers_read(dir, NOTE, n);
+    return (struct log_end){n[0], n[1], n[2], n[3]};
+}
+
+static struct promises promises_read(const char *dir)
+{
+    uint64_t n[NUMBERS];
+    if (numbers_read(dir, PROMISES, n) != TEXT_INTACT)
+        return (struct promises){0};
+    return (struct promises){n[0], n[1], n[2], n[3]};
 }
 
 raft_id check_noted_id(const struct quorum *q)
@@ -92,7 +115,7 @@ struct note {
 static void note_write(uv_work_t *work)
 {
     struct note *n = CONTAINER_OF(work, struct note, work);
-    char path[4096], temporary[4096];
+    char path[4096], temporary[4096], text[NOTE_BYTES];
     snprintf(path, sizeof(path), "%s/" NOTE, n->q->dir);
     snprintf(temporary, sizeof(temporary), "%s/" NOTE ".new", n->q->dir);
     (void)segments_mend(n->q->raft_dir, 0, 0);
@@ -100,8 +123,8 @@ static void note_write(uv_work_t *work)
     FILE *file = fopen(temporary, "we");
     if (file == NULL)
         return;
-    bool ok = fprintf(file, "%llu %" PRIu64 " %" PRIu64 " %" PRIu64 "\n", n->end.raft_id,
-                      n->end.index, n->end.closed, n->end.changed) > 0;
+    numbers_format((uint64_t[]){n->end.raft_id, n->end.index, n->end.closed, n->end.changed}, text);
+    bool ok = fputs(text, file) >= 0;
     if (fclose(file) != 0 || !ok || file_replace(temporary, path) != 0)
         unlink(temporary);
 }
@@ -129,6 +152,41 @@ void check_note(struct quorum *q)
     q->noted_index = safe;
     q->noted_ms = now_ms;
     CHECK(uv_queue_work(&q->loop, &n->work, note_write, note_written) == 0);
+}
+
+static int overwrite(FILE *file, const char *text, size_t size, bool sync)
+{
+    rewind(file);
+    if (fwrite(text, size, 1, file) != 1 || fflush(file) != 0)
+        return -errno;
+    return sync ? file_sync(file) : 0;
+}
+
+static int promises_store(struct quorum_log *log, const char *path, bool sync)
+{
+    const struct promises *p = &log->promises;
+    char text[NOTE_BYTES] = "";
+    if (log->promises_file == NULL)
+        log->promises_file = fopen(path, "we");
+    if (log->promises_file == NULL)
+        return -errno;
+    numbers_format((uint64_t[]){p->id, p->term, p->vote, p->index}, text);
+    return overwrite(log->promises_file, text, sizeof(text), sync);
+}
+
+void check_promises_write(struct quorum *q, bool sync)
+{
+    char path[4096];
+    if (q->log.promises.id == 0 || q->log.promises_failed)
+        return; /* the id is set when the log is loaded */
+    snprintf(path, sizeof(path), "%s/" PROMISES, q->dir);
+    int err = promises_store(&q->log, path, sync);
+    if (err == 0)
+        return;
+    q->log.promises_failed = true;
+    unlink(path);
+    LOG_WARN("could not note how far the raft log is stored, going on without the note",
+             "path=%s error=\"%s\"", path, strerror(-err));
 }
 
 /* --- Entries that are cut off --- */
@@ -170,10 +228,7 @@ int check_cuts_write(const struct quorum_log *log, bool sync)
         if (used >= sizeof(text))
             return -ENOSPC; /* the disk has not written anything for about a hundred leaders */
     }
-    rewind(log->notes);
-    if (fwrite(text, sizeof(text), 1, log->notes) != 1 || fflush(log->notes) != 0)
-        return -errno;
-    return sync ? file_sync(log->notes) : 0;
+    return overwrite(log->notes, text, sizeof(text), sync);
 }
 
 /* --- Looking --- */
@@ -250,8 +305,15 @@ static const char *judge(const struct quorum *q, const struct loaded *l)
         return "the snapshot is damaged";
     if (is_shifted(q, l))
         return "entries that others replaced are still in it";
-    if (noted.raft_id != q->marker.raft_id)
-        return NULL;
+    struct promises promised = promises_read(q->dir);
+    const char *broken = promises_broken(
+        &promised, &(struct promises){q->marker.raft_id, l->term, l->voted_for, last});
+    if (broken != NULL)
+        return broken;
+    if (noted.raft_id != q->marker.raft_id) {
+        bool other = noted.raft_id != 0 && noted.raft_id == promised.id && q->marker.raft_id != 0;
+        return other && last > 1 ? "quorum.properties is older than the log" : NULL;
+    }
     if (last < noted.index)
         return "entries at the end are lost";
     uint64_t closed = closed_end(q->raft_dir, UINT64_MAX);

@@ -123,6 +123,15 @@ bool entries_refusal_is_late(const struct quorum *q, const struct raft_message *
            raft_match_index(&q->raft, message->server_id, &match) == 0 && result->rejected <= match;
 }
 
+bool entries_are_lacking(const struct quorum *q, const struct raft_message *message)
+{
+    const struct raft_append_entries_result *result = &message->append_entries_result;
+    raft_index match;
+    return result->rejected > 0 && result->term == q->raft.current_term &&
+           raft_match_index(&q->raft, message->server_id, &match) == 0 &&
+           MIN(result->rejected - 1, result->last_log_index) < match;
+}
+
 static bool votes_in(const struct raft_configuration *conf, raft_id id)
 {
     FOR_EACH (server, conf->servers, (int)conf->n) {

@@ -265,6 +265,21 @@ int fsm_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
     return 0;
 }
 
+static void barrier_done(struct raft_barrier *req, int status)
+{
+    (void)status;
+    free(req);
+}
+
+/* libraft checks with every entry whether a snapshot is due. So this proposes one. */
+void fsm_snapshot_provoke(struct quorum *q)
+{
+    struct raft_barrier *req = mem_zalloc(sizeof(*req));
+    raft_set_snapshot_threshold(&q->raft, 1);
+    if (raft_barrier(&q->raft, req, barrier_done) != 0)
+        free(req);
+}
+
 void fsm_init(struct quorum *q)
 {
     q->metadata = metadata_new();

@@ -155,6 +155,7 @@ struct join {
 struct members {
     bool changing;         /* a configuration change is on its way */
     int64_t lead_since_ms; /* a voter's silence is counted from this time at the earliest */
+    int64_t complained_ms; /* when a member that lost entries was last logged */
     struct raft_transfer transfer;
 };
 
@@ -163,6 +164,9 @@ struct peer {
     raft_id id;
     int64_t heard_ms; /* -1: never */
     raft_index told;  /* the commit index that it was told */
+    /* Since when, and until when, it has only refused entries that it had acknowledged. 0: it has
+     * not. */
+    int64_t lacks_since_ms, lacks_until_ms;
 };
 
 /* Where a member was reached, or may be. */
@@ -256,6 +260,8 @@ struct quorum {
     VEC(struct peer) peers;
     struct snapshot_job snapshot;
     raft_term snapshot_read_term; /* term of the snapshot that libraft is sending */
+    bool snapshot_read_damaged;   /* its checksum is wrong */
+    bool snapshot_wanted;         /* instead of a damaged one */
     int snapshots;                /* number of snapshots written */
     int64_t log_bytes;            /* bytes applied since the last snapshot */
 
@@ -305,6 +311,9 @@ void marker_write(const char *dir, const struct quorum_marker *marker);
 /* Locks the folder. Returns a descriptor, or -errno after logging it. */
 int marker_lock(const char *dir) MUST_CHECK;
 bool marker_folder_empty(const char *dir);
+/* Reads the beginning of a file as a string, which is empty if the file cannot be opened. Returns 0
+ * or -errno, and logs nothing. */
+int file_read_text(const char *path, char *text, size_t size);
 /* These write to disk. They return 0 or -errno. */
 int file_sync(FILE *file) MUST_CHECK;
 int folder_sync(const char *dir) MUST_CHECK;
@@ -337,6 +346,8 @@ void raft_side_tell(struct quorum *q); /* tells followers what is committed */
 int raft_side_apply(struct quorum *q, struct raft_apply *req, const struct raft_buffer *buf,
                     raft_apply_cb cb) MUST_CHECK;
 int64_t raft_side_heard_ms(const struct quorum *q, raft_id id); /* -1: never */
+/* On the leader: whether the member no longer has entries that it acknowledged in this term. */
+bool raft_side_has_lost(const struct quorum *q, raft_id id);
 /* raft_side_hurry() makes elections begin soon. raft_side_calm() ends that when a leader is known
  * or the time is over. */
 void raft_side_hurry(struct quorum *q);
@@ -356,6 +367,8 @@ const char *places_find(const struct quorum *q, const struct raft_server *server
 /* quorum_entries.c. Takes the memory that the message owns. */
 void entries_recv(struct quorum *q, struct raft_io *io, struct raft_message message);
 bool entries_refusal_is_late(const struct quorum *q, const struct raft_message *message);
+/* Whether an answer says that its sender lacks an entry that it acknowledged in this term. */
+bool entries_are_lacking(const struct quorum *q, const struct raft_message *message);
 /* Removes entries from a message to `to` that this member must not get yet. */
 void entries_hold_back(const struct quorum *q, raft_id to, struct raft_append_entries *a);
 
@@ -368,6 +381,8 @@ void vote_tick(struct quorum *q);
 
 /* quorum_fsm.c */
 void fsm_init(struct quorum *q);
+/* On the leader: has a snapshot taken now. */
+void fsm_snapshot_provoke(struct quorum *q);
 int fsm_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,
                      const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb);
 

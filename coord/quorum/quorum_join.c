@@ -260,6 +260,12 @@ static void join_cluster(struct quorum *q)
 {
     if (!same_cluster(q))
         return;
+    /* Until the others have a leader without this node, the damaged log may be the only one with
+     * some committed entries. */
+    if (q->join.damaged && q->join.leader_address[0] == '\0') {
+        complain(q, reason_to_wait(q));
+        return;
+    }
     if (q->join.damaged)
         damaged_log_aside(q);
     snprintf(q->marker.cluster_id, sizeof(q->marker.cluster_id), "%s", q->join.cluster_id);
@@ -285,12 +291,15 @@ static void round_done(struct quorum *q)
             complain(q, reason_to_wait(q));
         }
     } else if (j->phase == JOIN_IDLE && j->leader_address[0] != '\0' && same_cluster(q)) {
-        if (j->restored == q->marker.restored)
+        if (j->restored == q->marker.restored) {
+            LOG_INFO("the quorum's leader sends nothing to this node, asking to join again",
+                     "leader=%s", j->leader_address);
             j->phase = JOIN_ASKING;
-        else
+        } else {
             complain(q, "the leader has another metadata log: if the cluster was restored, stop "
                         "this node, remove the folder quorum/raft, and start it again; if the "
                         "leader lost its disk, stop the leader");
+        }
     } else if (j->phase == JOIN_IDLE && j->leader_address[0] == '\0' &&
                clock_monotonic_ms() - j->waiting_since_ms >= COMPLAIN_MS) {
         complain(q, "no majority of voters finds a leader");
@@ -685,7 +694,7 @@ int join_start(struct quorum *q)
     } else {
         q->join.phase = JOIN_PROBING;
         q->join.lost = lost;
-        q->join.complained_ms = clock_monotonic_ms();
+        q->join.complained_ms = clock_monotonic_ms() - (lost ? COMPLAIN_MS - LEADERLESS_MS : 0);
         if (q->join.lost)
             LOG_WARN("the raft log is gone, joining as a new member", "dir=%s", q->raft_dir);
     }

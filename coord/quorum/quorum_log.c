@@ -25,6 +25,7 @@ struct append_wrap {
     raft_io_append_cb cb;
     struct quorum *q;
     raft_index cut; /* index at which the log was cut before this append; 0: it was not cut */
+    raft_index last;
 };
 
 /* --- Descriptors --- */
@@ -93,6 +94,24 @@ static void notes_write(struct quorum *q, bool sync)
         write_failed(strerror(-err));
 }
 
+/* Call it before entries behind `index` are removed. */
+static void promises_lower(struct quorum *q, raft_index index)
+{
+    if (index >= q->log.promises.index)
+        return;
+    q->log.promises.index = index;
+    check_promises_write(q, true);
+}
+
+/* The entries up to `index` were written. A cut or a snapshot may be about to replace them. */
+static void promises_raise(struct quorum *q, raft_index index)
+{
+    if (q->log.cuts.count > 0 || index >= q->log.next)
+        return;
+    q->log.promises.index = index;
+    check_promises_write(q, false);
+}
+
 static void cut_confirm(struct quorum *q, raft_index index)
 {
     int err = segments_check_cut(q->raft_dir, index);
@@ -122,6 +141,8 @@ static void append_done(struct raft_io_append *req, int status)
         write_failed(raft_strerror(status));
     if (status == 0 && wrap->cut != 0)
         cut_confirm(wrap->q, wrap->cut);
+    if (status == 0)
+        promises_raise(wrap->q, wrap->last);
     log_take(wrap->q);
     wrap->cb(wrap->inner, status);
     free(wrap);
@@ -137,6 +158,7 @@ static int append_wrapped(struct raft_io *io, struct raft_io_append *req,
     wrap->req.data = wrap;
     log->cut = false;
     log->next += n;
+    wrap->last = log->next - 1;
     log->term = entries[n - 1].term;
     log_lend(q);
     int rv = log->io_append(io, &wrap->req, entries, n, append_done);
@@ -158,6 +180,7 @@ static int truncate_wrapped(struct raft_io *io, raft_index index)
         log_lend(q);
         log->cut = true;
     }
+    promises_lower(q, index - 1);
     log->next = index;
     return log->io_truncate(io, index);
 }
@@ -171,6 +194,8 @@ static int load_wrapped(struct raft_io *io, raft_term *term, raft_id *vote,
     if (rv == 0) {
         q->log.next = *start + *count;
         q->log.term = *count > 0 ? (*list)[*count - 1].term : 0;
+        q->log.promises = (struct promises){q->marker.raft_id, *term, *vote, q->log.next - 1};
+        check_promises_write(q, true);
     }
     return rv;
 }
@@ -181,6 +206,11 @@ static int set_term_wrapped(struct raft_io *io, raft_term term)
     struct quorum *q = ((struct raft *)io->data)->data;
     log_lend(q);
     int rv = q->log.io_set_term(io, term);
+    if (rv == 0 && term != q->log.promises.term) {
+        q->log.promises.term = term;
+        q->log.promises.vote = 0;
+        check_promises_write(q, false);
+    }
     log_take(q);
     return rv;
 }
@@ -190,6 +220,10 @@ static int set_vote_wrapped(struct raft_io *io, raft_id id)
     struct quorum *q = ((struct raft *)io->data)->data;
     log_lend(q);
     int rv = q->log.io_set_vote(io, id);
+    if (rv == 0) {
+        q->log.promises.vote = id;
+        check_promises_write(q, false);
+    }
     log_take(q);
     return rv;
 }
@@ -260,6 +294,7 @@ int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
                               .trailing = trailing,
                               .first = first};
     if (trailing == 0) {
+        promises_lower(q, snapshot->index);
         q->log.next = snapshot->index + 1;
         q->log.term = snapshot->term;
     }
@@ -329,6 +364,8 @@ void log_deinit(struct quorum *q)
     vec_deinit(&q->log.cuts);
     if (q->log.notes != NULL)
         fclose(q->log.notes);
+    if (q->log.promises_file != NULL)
+        fclose(q->log.promises_file);
     for (int i = 0; i < LOG_SPARE && q->log.spare[i] > 0; i++)
         close(q->log.spare[i]);
 }

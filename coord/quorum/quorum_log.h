@@ -18,6 +18,7 @@
 #include <raft.h>
 #include <stdio.h>
 
+#include "coord/quorum/promises.h"
 #include "proto/base/vec.h"
 
 #define LOG_SPARE 8 /* a snapshot needs three, a log file needs two */
@@ -35,6 +36,9 @@ struct quorum_log {
     bool cut;                 /* the log was cut since the last append */
     VEC(struct log_cut) cuts; /* cuts that are not confirmed yet, the oldest first */
     FILE *notes;
+    struct promises promises;
+    FILE *promises_file;
+    bool promises_failed; /* the node goes on without the note */
     struct raft_tracer tracer;
     int spare[LOG_SPARE]; /* reserved descriptors; 0: given up */
     int64_t complained_ms;
@@ -70,3 +74,6 @@ FILE *check_cuts_open(const char *dir) MUST_CHECK;
 /* Overwrites the notes in place, which needs no disk space. sync: wait until they are on disk.
  * Returns 0 or -errno. */
 int check_cuts_write(const struct quorum_log *log, bool sync) MUST_CHECK;
+/* Notes log->promises in the same way. The first call opens the file. If the disk refuses, the note
+ * is removed. */
+void check_promises_write(struct quorum *q, bool sync);

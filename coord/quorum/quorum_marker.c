@@ -12,8 +12,10 @@
 
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/logging.h"
+#include "proto/base/text_checksum.h"
 
-#define MARKER "quorum.properties"
+#define MARKER       "quorum.properties"
+#define MARKER_BYTES 2048
 
 static int read_failed(const char *path, int err)
 {
@@ -22,16 +24,28 @@ static int read_failed(const char *path, int err)
     return -err;
 }
 
+int file_read_text(const char *path, char *text, size_t size)
+{
+    FILE *file = fopen(path, "re");
+    text[0] = '\0';
+    if (file == NULL)
+        return -errno;
+    text[fread(text, 1, size - 1, file)] = '\0';
+    int err = ferror(file) ? -EIO : 0;
+    fclose(file);
+    return err;
+}
+
 int marker_read(const char *dir, struct quorum_marker *out)
 {
-    char path[4096], line[512];
+    char path[4096], text[MARKER_BYTES], *rest = text, *line;
     *out = (struct quorum_marker){.node_id = -1};
     snprintf(path, sizeof(path), "%s/" MARKER, dir);
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return errno == ENOENT ? 0 : read_failed(path, errno);
-    while (fgets(line, sizeof(line), file) != NULL) {
-        line[strcspn(line, "\r\n")] = '\0';
+    int err = file_read_text(path, text, sizeof(text));
+    if (err != 0)
+        return err == -ENOENT ? 0 : read_failed(path, -err);
+    bool damaged = text_checksum_check(text) == TEXT_DAMAGED;
+    while ((line = strsep(&rest, "\r\n")) != NULL) {
         char *value = strchr(line, '=');
         if (value == NULL)
             continue;
@@ -49,13 +63,11 @@ int marker_read(const char *dir, struct quorum_marker *out)
         else if (strcmp(line, "address") == 0)
             snprintf(out->address, sizeof(out->address), "%s", value);
     }
-    int err = ferror(file) ? EIO : 0;
-    fclose(file);
-    if (err == 0 && (out->raft_id == 0 || raft_id_node(out->raft_id) != out->node_id)) {
+    if (damaged || out->raft_id == 0 || raft_id_node(out->raft_id) != out->node_id) {
         LOG_ERROR("the marker of the quorum folder is damaged", "path=%s", path);
         *out = (struct quorum_marker){.node_id = -1, .damaged = true};
     }
-    return err ? read_failed(path, err) : 0;
+    return 0;
 }
 
 int file_sync(FILE *file)
@@ -77,18 +89,23 @@ int folder_sync(const char *dir)
  * could vote twice in a term. */
 static int write_file(const char *dir, const struct quorum_marker *m)
 {
-    char path[4096], temporary[4096];
+    char path[4096], temporary[4096], checksum[TEXT_CHECKSUM_SIZE];
+    struct buffer text = {0};
     snprintf(path, sizeof(path), "%s/" MARKER, dir);
     snprintf(temporary, sizeof(temporary), "%s/" MARKER ".new", dir);
     FILE *file = fopen(temporary, "we");
     if (file == NULL)
         return -errno;
-    fprintf(file, "node.id=%d\nraft.id=%llu\ncluster.id=%s\naddress=%s\n", m->node_id, m->raft_id,
-            m->cluster_id, m->address);
+    buffer_printf(&text, "node.id=%d\nraft.id=%llu\ncluster.id=%s\naddress=%s\n", m->node_id,
+                  m->raft_id, m->cluster_id, m->address);
     if (m->restored != 0)
-        fprintf(file, "restored=%" PRIu64 "\n", m->restored);
+        buffer_printf(&text, "restored=%" PRIu64 "\n", m->restored);
     if (m->restoring)
-        fprintf(file, "restoring=%s\n", m->from_file ? "file" : "log");
+        buffer_printf(&text, "restoring=%s\n", m->from_file ? "file" : "log");
+    buffer_append(&text, "", 1);
+    text_checksum_make((const char *)text.data, checksum);
+    fprintf(file, "%s%s", checksum, (const char *)text.data);
+    buffer_deinit(&text);
     bool ok = file_sync(file) == 0;
     ok = fclose(file) == 0 && ok;
     if (!ok || rename(temporary, path) != 0)

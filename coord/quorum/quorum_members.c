@@ -13,6 +13,7 @@
 #include "proto/base/logging.h"
 
 #define WANTED_TIMEOUT_MS 5000
+#define COMPLAIN_MS       10000
 
 struct change_request {
     struct raft_change req;
@@ -148,6 +149,33 @@ enum join_status members_asked(struct quorum *q, const struct transport_hello *h
     return status;
 }
 
+/*
+ * A member that was started from an old copy of its folder lacks entries that it had acknowledged.
+ * libraft never sends those again. So the member is removed. It asks to be added, as every removed
+ * member does, and votes again when it has caught up. Returns true if a change was begun.
+ */
+static bool forgetful_remove(struct quorum *q)
+{
+    FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
+        if (!raft_side_has_lost(q, s->id))
+            continue;
+        bool spared = s->role != RAFT_VOTER || can_be_spared(q, s);
+        int64_t now_ms = clock_monotonic_ms();
+        if (spared || now_ms - q->members.complained_ms >= COMPLAIN_MS) {
+            q->members.complained_ms = now_ms;
+            LOG_ERROR("a node lacks metadata that it had stored: was it started from an old copy?",
+                      "node=%d next=\"%s\"", raft_id_node(s->id),
+                      spared ? "it joins the quorum again"
+                             : "it joins the quorum again when all other voters run");
+        }
+        if (spared) {
+            change(q, MEMBER_REMOVE, s->id, NULL, "it lost entries");
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- Votes --- */
 
 static struct voters_member member_of(const struct quorum *q, const struct image *img,
@@ -230,7 +258,7 @@ static void voters_step_take(struct quorum *q, const struct voters_change *c)
 void members_turn(struct quorum *q)
 {
     if (!q->ready || !q->formed || q->stopping || q->options.restore || q->members.changing ||
-        q->transferring || raft_state(&q->raft) != RAFT_LEADER)
+        q->transferring || raft_state(&q->raft) != RAFT_LEADER || forgetful_remove(q))
         return;
     struct image *img = image_cell_get(q->cell);
     int wanted = voters_wanted(img);

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "coord/database/snapshot.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -15,6 +16,7 @@
 #define TICK_MS_MAX        500 /* quorum_turn() has other work to do */
 #define HURRY_MS_MAX       1000
 #define PEERS_MAX          64
+#define LACKING_MS         2000 /* a late refusal is not followed by others for so long */
 
 /* Time for sending a snapshot to a follower and loading it into the follower's database. */
 #define INSTALL_MS_MIN       10000
@@ -44,6 +46,22 @@ int64_t raft_side_heard_ms(const struct quorum *q, raft_id id)
 {
     const struct peer *peer = peer_find(q, id);
     return peer != NULL ? peer->heard_ms : -1;
+}
+
+static void answer_note(struct quorum *q, const struct raft_message *message)
+{
+    struct peer *peer = peer_get(q, message->server_id);
+    peer->lacks_until_ms = entries_are_lacking(q, message) ? peer->heard_ms : 0;
+    if (peer->lacks_until_ms == 0 || peer->lacks_since_ms < q->members.lead_since_ms)
+        peer->lacks_since_ms = peer->lacks_until_ms;
+}
+
+bool raft_side_has_lost(const struct quorum *q, raft_id id)
+{
+    const struct peer *peer = peer_find(q, id);
+    return peer != NULL && peer->lacks_since_ms >= q->members.lead_since_ms &&
+           peer->lacks_until_ms - peer->lacks_since_ms >= LACKING_MS &&
+           clock_monotonic_ms() - peer->lacks_until_ms < LACKING_MS / 2;
 }
 
 /* --- libraft's clock --- */
@@ -93,6 +111,8 @@ static void recv_wrapped(struct raft_io *io, struct raft_message *message)
     struct quorum *q = ((struct raft *)io->data)->data;
     thread_assert(&QUORUM);
     peer_get(q, message->server_id)->heard_ms = clock_monotonic_ms();
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+        answer_note(q, message);
     if (message->type == RAFT_INSTALL_SNAPSHOT && q->snapshot.active) {
         raft_configuration_close(&message->install_snapshot.conf);
         raft_free(message->install_snapshot.data.base);
@@ -115,6 +135,18 @@ struct snapshot_get_wrap {
     struct raft_io *io;
     int failures;
 };
+
+/* The file may have been damaged since it was written. Its receiver would stop, and would get the
+ * same file again after each start. */
+static bool snapshot_is_damaged(struct quorum *q, const struct raft_snapshot *snapshot)
+{
+    if (database_snapshot_checksum_right(slice_of(snapshot->bufs[0].base, snapshot->bufs[0].len)))
+        return false;
+    LOG_ERROR("the metadata snapshot is damaged, taking a new one", "dir=%s index=%llu",
+              q->raft_dir, snapshot->index);
+    q->snapshot_wanted = true;
+    return true;
+}
 
 /*
  * When a snapshot cannot be read, libraft 0.22.1 frees memory that it never set. The file may be
@@ -141,6 +173,7 @@ static void snapshot_got(struct raft_io_snapshot_get *req, struct raft_snapshot 
         }
     } else {
         q->snapshot_read_term = snapshot->term;
+        q->snapshot_read_damaged = snapshot_is_damaged(q, snapshot);
         wrap->cb(wrap->inner, snapshot, 0); /* this sends the snapshot */
     }
     free(wrap);
@@ -185,7 +218,7 @@ static int send_snapshot(struct quorum *q, struct raft_io_send *req, struct raft
                          raft_io_send_cb cb)
 {
     const struct raft *raft = &q->raft;
-    if (raft->state != RAFT_LEADER)
+    if (raft->state != RAFT_LEADER || q->snapshot_read_damaged)
         return RAFT_CANCELED;
     message.install_snapshot.last_term = q->snapshot_read_term;
     /* Time until libraft sends the snapshot again. */
@@ -493,5 +526,9 @@ void raft_side_turn(struct quorum *q)
     check_note(q);
     if (q->log_bytes > SNAPSHOT_LOG_BYTES && !q->snapshot.active)
         raft_set_snapshot_threshold(&q->raft, 1);
+    if (q->snapshot_wanted && q->ready && !q->snapshot.active && !q->in_flight.active) {
+        q->snapshot_wanted = false;
+        fsm_snapshot_provoke(q);
+    }
     reassure(q);
 }

@@ -87,22 +87,6 @@ int restore_begin(struct quorum *q)
     return err == 0 ? raft_side_start(q) : err;
 }
 
-static void barrier_done(struct raft_barrier *req, int status)
-{
-    (void)status;
-    free(req);
-}
-
-/* libraft checks with every entry whether a snapshot is due. So this proposes one. */
-static void snapshot_provoke(struct quorum *q)
-{
-    struct raft_barrier *req = mem_zalloc(sizeof(*req));
-    raft_set_snapshot_threshold(&q->raft, 1);
-    q->options.snapshot_trailing = TRAILING;
-    if (raft_barrier(&q->raft, req, barrier_done) != 0)
-        free(req);
-}
-
 void restore_turn(struct quorum *q)
 {
     struct restore *r = &q->restore;
@@ -116,7 +100,8 @@ void restore_turn(struct quorum *q)
         fsm_reload(q);
         r->edited = true;
         r->snapshots = q->snapshots;
-        snapshot_provoke(q);
+        q->options.snapshot_trailing = TRAILING;
+        fsm_snapshot_provoke(q);
     } else if (q->snapshots > r->snapshots) {
         q->marker.restoring = q->marker.from_file = false;
         marker_write(q->dir, &q->marker);

@@ -173,7 +173,7 @@ def test_c68_node_that_waits_for_others_does_not_replace_a_good_snapshot(make_cl
     noted = cluster.data(2) / "quorum" / "log.end"
     changed = "SELECT value FROM cluster WHERE key='applied_index'"
     last = int(command(cluster, "sql", changed, through=2).stdout.split()[1])
-    until(lambda: int(noted.read_text().split()[-1]) >= last, what="a note of it")
+    until(lambda: int(noted.read_text().split()[3]) >= last, what="a note of it")
     assert command(cluster, "snapshot", file, through=2).returncode == 0
     good = file.read_bytes()
     for node in (1, 2, 3):

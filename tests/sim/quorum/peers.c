@@ -59,7 +59,13 @@ int folder_replace(const char *dir, const char *aside)
 
 const char *check_log(const struct quorum *q)
 {
-    (void)q;
+    const struct raft_disk *d = &running->disk;
+    raft_index last = MAX(d->start_index + d->entries.count - 1, d->snapshot.index);
+    const char *broken = promises_broken(
+        &d->promises, &(struct promises){q->marker.raft_id, d->term, d->vote, last});
+    /* These disks lose nothing that was synced, so the note must not promise more. */
+    if (broken != NULL)
+        fail("node %d breaks a promise: %s", running->id, broken);
     if (!disk_is_shifted(&running->disk))
         return NULL;
     world->seen.shifted++;
@@ -81,6 +87,14 @@ int check_cuts_write(const struct quorum_log *log, bool sync)
     FOR_EACH (cut, log->cuts.items, log->cuts.count)
         vec_push(&running->disk.cuts, *cut);
     return 0;
+}
+
+/* Assumes the worst: a write that promises more survives a crash, also without a sync. */
+void check_promises_write(struct quorum *q, bool sync)
+{
+    struct promises *kept = &running->disk.promises;
+    if (!running->dying && (sync || q->log.promises.index >= kept->index))
+        *kept = q->log.promises;
 }
 
 int segments_check_cut(const char *dir, uint64_t index)

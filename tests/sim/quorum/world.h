@@ -86,6 +86,7 @@ struct raft_disk {
     raft_index next_index;    /* once `ops` are done */
     bool uncut;               /* a truncation failed: appends go after the old entries */
     VEC(struct log_cut) cuts; /* the file log.cuts */
+    struct promises promises; /* the file log.promises */
     uint64_t number;
     int64_t busy_until_ms;
 };

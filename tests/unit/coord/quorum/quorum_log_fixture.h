@@ -153,6 +153,8 @@ static inline bool was_said(const struct place *p, const char *text)
 static inline const char *damage(struct place *p)
 {
     struct quorum q = {.dir = p->dir, .raft_dir = p->raft_dir};
-    q.marker.raft_id = raft_id_of(1, 0);
+    assert_int_equal(marker_read(p->dir, &q.marker), 0);
+    if (q.marker.raft_id == 0) /* log_open() writes no marker */
+        q.marker.raft_id = raft_id_of(1, 0);
     return check_log(&q);
 }

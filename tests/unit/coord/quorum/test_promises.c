@@ -1,0 +1,123 @@
+/* The note of what a node has promised, and the checksums of the notes beside the log. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/coord/quorum/quorum_log_fixture.h"
+
+#define VOTE 3
+
+static void votes_and_writes(const char *dir)
+{
+    struct quorum *q = log_open(dir);
+    marker_write(dir, &q->marker);
+    CHECK(q->io.set_term(&q->io, NEW_TERM) == 0 && q->io.set_vote(&q->io, VOTE) == 0);
+    write_entries(q, 2, NEW_TERM, 3);
+    write_entries(q, 5, NEW_TERM, 1);
+}
+
+static void flip(const struct place *p, const char *name, long bit)
+{
+    char path[128];
+    unsigned char byte;
+    snprintf(path, sizeof(path), "%s/%s", p->dir, name);
+    int fd = open(path, O_RDWR);
+    assert_int_equal(pread(fd, &byte, 1, bit / 8), 1);
+    byte ^= (unsigned char)(1 << bit % 8);
+    assert_int_equal(pwrite(fd, &byte, 1, bit / 8), 1);
+    close(fd);
+}
+
+static long bits_of(const struct place *p, const char *name)
+{
+    char path[128], text[512];
+    snprintf(path, sizeof(path), "%s/%s", p->dir, name);
+    assert_int_equal(file_read_text(path, text, sizeof(text)), 0);
+    return 8 * (long)strlen(text);
+}
+
+static void a_log_must_keep_what_the_note_promises(void **unused)
+{
+    (void)unused;
+    const struct promises noted = {.id = 2, .term = 7, .vote = VOTE, .index = 20};
+    const struct promises kept[] = {
+        noted, {2, 7, VOTE, 21}, {2, 8, 0, 10}, {.id = 5, .term = 1, .index = 1}};
+    const struct promises broken[] = {{2, 6, VOTE, 20},
+                                      {2, 7, 0, 20},
+                                      {2, 7, VOTE + 1, 20},
+                                      {2, 7, VOTE, 19},
+                                      {2, 7 + (1ULL << 40), VOTE, 20}};
+    FOR_EACH (log, kept, ARRAY_COUNT(kept))
+        assert_null(promises_broken(&noted, log));
+    FOR_EACH (log, broken, ARRAY_COUNT(broken)) {
+        assert_non_null(promises_broken(&noted, log));
+        assert_null(promises_broken(&(struct promises){0}, log));
+    }
+}
+
+static void a_vote_that_its_file_lost_is_noticed(void **unused)
+{
+    (void)unused;
+    struct place p;
+    int noticed = 0;
+    place_make(&p);
+    assert_int_equal(end_of(votes_and_writes, p.dir, p.log), 0);
+    const char *const files[] = {"raft/metadata1", "raft/metadata2"}; /* libraft reads the newer */
+    FOR_EACH (file, files, ARRAY_COUNT(files)) {
+        flip(&p, *file, 24 * 8);
+        noticed += damage(&p) != NULL;
+        flip(&p, *file, 24 * 8);
+    }
+    assert_int_equal(noticed, 1);
+    assert_null(damage(&p));
+    place_remove(&p);
+}
+
+static void a_damaged_note_does_not_condemn_a_whole_log(void **unused)
+{
+    (void)unused;
+    struct place p;
+    place_make(&p);
+    assert_int_equal(end_of(votes_and_writes, p.dir, p.log), 0);
+    for (long bit = 0, bits = bits_of(&p, "log.promises"); bit < bits; bit++) {
+        flip(&p, "log.promises", bit);
+        assert_null(damage(&p));
+        flip(&p, "log.promises", bit);
+    }
+    place_remove(&p);
+}
+
+static void a_marker_with_a_flipped_bit_is_right_or_damaged(void **unused)
+{
+    (void)unused;
+    struct place p;
+    struct quorum_marker found, m = {.node_id = 1,
+                                     .raft_id = raft_id_of(1, 77),
+                                     .cluster_id = "cluster",
+                                     .address = "a:1",
+                                     .restored = 5};
+    place_make(&p);
+    marker_write(p.dir, &m);
+    for (long bit = 0, bits = bits_of(&p, "quorum.properties"); bit < bits; bit++) {
+        flip(&p, "quorum.properties", bit);
+        assert_int_equal(marker_read(p.dir, &found), 0);
+        assert_true(found.damaged || (found.raft_id == m.raft_id && found.restored == m.restored &&
+                                      strcmp(found.cluster_id, m.cluster_id) == 0 &&
+                                      strcmp(found.address, m.address) == 0));
+        flip(&p, "quorum.properties", bit);
+    }
+    place_remove(&p);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_log_must_keep_what_the_note_promises),
+        cmocka_unit_test(a_vote_that_its_file_lost_is_noticed),
+        cmocka_unit_test(a_damaged_note_does_not_condemn_a_whole_log),
+        cmocka_unit_test(a_marker_with_a_flipped_bit_is_right_or_damaged),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
