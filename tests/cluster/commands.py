@@ -19,6 +19,12 @@ def command(cluster, name, *words, through=1, timeout_s=120):
                           capture_output=True, text=True, timeout=timeout_s, check=False)
 
 
+def verify(cluster, timeout_s=120):
+    """millrace cluster verify, for all topics."""
+    return subprocess.run([BINARY, "cluster", "verify", "-b", cluster.address(cluster.live()[-1])],
+                          capture_output=True, text=True, timeout=timeout_s, check=False)
+
+
 def status(cluster, node=1):
     """Returns the node's view of the cluster status; empty while the node cannot answer."""
     return command(cluster, "status", through=node).stdout
