@@ -268,8 +268,10 @@ bool comparison_next(struct comparison *c, int64_t now_ms)
         return c->question.step == COMPARISON_SURVEY ? take_survey(c) : take_sums(c);
     if (need == NEED_RANGE)
         return ask_next_range(c);
-    if (need == NEED_RELEASE)
-        return ask_release(c) || finish(c);
+    if (need == NEED_RELEASE) {
+        ask_release(c); /* a pause and a survey follow, also if there is nothing to release */
+        return true;
+    }
     if (need == NEED_SURVEY) {
         c->surveys++;
         return ask_survey(c);
