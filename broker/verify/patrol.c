@@ -44,7 +44,8 @@ struct patrol {
     bool stopped;
     int64_t pass_ms; /* when all partitions are due */
     VEC(struct place) due;
-    struct map doubts; /* struct place -> struct doubt */
+    size_t planned, equal; /* partitions of this pass */
+    struct map doubts;     /* struct place -> struct doubt */
     VEC(struct line *) lines;
     bool comparing;
     struct place place;
@@ -84,8 +85,10 @@ static void conclude(struct patrol *p)
 {
     struct image *img = quorum_image(p->parts.quorum);
     const struct image_topic *topic = image_find_topic_by_id(img, p->place.topic_id);
-    bool doubtful = false, different = false;
+    bool equal = true, doubtful = false, different = false;
     FOR_EACH (r, p->comparison.replicas.items, topic != NULL ? p->comparison.replicas.count : 0) {
+        equal = equal && r->verdict == VERDICT_EQUAL;
+        /* A broker that does not scrub refuses the next time, too. */
         doubtful = doubtful || (r->verdict != VERDICT_EQUAL && r->verdict != VERDICT_REFUSED);
         different = different || verdict_is_difference(r->verdict);
         if (verdict_is_difference(r->verdict))
@@ -98,6 +101,7 @@ static void conclude(struct patrol *p)
     image_unref(img);
     doubt_set(p, p->place, doubtful, different);
     p->compared++;
+    p->equal += equal;
     comparison_deinit(&p->comparison);
     p->comparing = false;
 }
@@ -111,6 +115,8 @@ static void go_on(struct patrol *p)
         return;
     }
     conclude(p);
+    if (p->due.count == 0)
+        LOG_INFO("compared replicas", "partitions=%zu equal=%zu", p->planned, p->equal);
     wake_in(p, p->due.count > 0 ? BETWEEN_MS : MAX(MIN(p->interval_ms, AGAIN_MS), REST_MS));
 }
 
@@ -179,9 +185,14 @@ static void begin_next(struct patrol *p, const struct image *img)
 
 static void plan(struct patrol *p, const struct image *img)
 {
-    MAP_FOR_EACH (entry, &p->doubts)
-        vec_push(&p->due, ((const struct doubt *)entry->value)->place);
-    if (clock_monotonic_ms() < p->pass_ms)
+    bool all = clock_monotonic_ms() >= p->pass_ms;
+    MAP_FOR_EACH (entry, &p->doubts) {
+        const struct doubt *doubt = entry->value;
+        const struct image_partition *part = partition_at(img, doubt->place);
+        if (all || part == NULL || part->isr_count == part->replicas_count)
+            vec_push(&p->due, doubt->place);
+    }
+    if (!all)
         return;
     p->pass_ms = clock_monotonic_ms() + p->interval_ms;
     FOR_EACH (topic, img->topics, img->topics_count) {
@@ -201,8 +212,11 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd, (void)what;
     thread_assert(&NET);
     struct image *img = quorum_image(p->parts.quorum);
-    if (!p->comparing && p->due.count == 0 && img != NULL && level_of(img) >= COMPARISON_LEVEL)
+    if (!p->comparing && p->due.count == 0 && img != NULL && level_of(img) >= COMPARISON_LEVEL) {
         plan(p, img);
+        p->planned = p->due.count;
+        p->equal = 0;
+    }
     if (p->comparing)
         ask_all(p, img);
     else if (p->due.count > 0)

@@ -4,7 +4,7 @@
  * at its log.scrub.bytes.per.second.
  *
  * The first pass waits an hour at most after the start. Partitions that differed, or that could not
- * be compared fully, are tried again every ten minutes.
+ * be compared fully, are tried again every ten minutes while all their replicas are in sync.
  */
 #pragma once
 

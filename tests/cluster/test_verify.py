@@ -12,6 +12,7 @@ import pytest
 from confluent_kafka import Producer
 
 from commands import BINARY
+from guarded import AUTHORIZER
 from metrics import scrape, value
 from millrace_cluster import until
 from raw import api, records
@@ -206,3 +207,29 @@ def test_rate_progress_and_the_comparison_in_the_background(make_cluster):
     cluster.start(node)
     until(lambda: value(scrape(cluster, leader), UNEQUAL) == 0, 40)
     assert not findings(cluster, topic)
+
+
+def test_with_acls_nodes_compare_and_clients_need_rights(make_cluster):
+    cluster = make_cluster(0, authorizer_class_name=AUTHORIZER, log_scrub_interval_ms=500)
+    cluster.run("--secure", "up", 3)
+    cluster.up(3)
+    folder = cluster.dir / "certificates"
+
+    def run(name, *words):
+        pem = folder / f"{name}.pem"
+        return subprocess.run([BINARY, *words, "-b", cluster.address(1), "--cert", pem,
+                               "--key", pem, "--ca", folder / "authority.pem"],
+                              capture_output=True, text=True, timeout=60, check=False)
+
+    def allow(*words):
+        assert run("node-1", "acl", "allow", "CN=client", *words).returncode == 0
+
+    assert run("node-1", "topic", "create", "t", "-r", "3").returncode == 0
+    allow("describe", "--topic", "t")
+    allow("describe", "--cluster")
+    refused = run("client", "cluster", "verify")
+    assert refused.returncode == 4 and "needs Read on the topic" in refused.stderr
+    allow("read", "--topic", "t")
+    until(lambda: "1 equal" in run("client", "cluster", "verify").stdout)
+    until(lambda: any("compared replicas partitions=1 equal=1" in cluster.log(node)
+                      for node in cluster.ids()))
