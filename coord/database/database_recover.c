@@ -14,6 +14,7 @@ static const char TAKE_OVER[] =
     "UPDATE partitions SET leader=-1, last_known_leader=-1, leader_epoch=leader_epoch+10000,"
     " partition_epoch=partition_epoch+10000;"
     "UPDATE slots SET node_id=-1, epoch=epoch+10000;"
+    "INSERT OR IGNORE INTO cluster VALUES('next_producer_id', 0);"
     "UPDATE cluster SET value=value+1000000000 WHERE key='next_producer_id';";
 
 void database_take_over(struct database *s, int32_t node_id, bool own_log)
