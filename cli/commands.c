@@ -90,6 +90,9 @@ static const struct option EVENTS[] = {
     {0, "since", "TIME", "all from this time on, as in 2h or 2026-02-14T10:30"},
     {'n', "count", "COUNT", "so many of the newest; 50 without --since"},
     {0}};
+static const struct option DUMP[] = {{0, "from", "OFFSET", "begin at this offset"},
+                                     {0, "to", "OFFSET", "end before this offset"},
+                                     {0}};
 static const struct option WHY_TOPIC[] = {{'p', "partition", "NUMBER", "only this partition"}, {0}};
 
 #define MANY INT16_MAX
@@ -112,6 +115,8 @@ const struct command COMMANDS[] = {
     {"produce", NULL, "TOPIC [FILE ...]", 1, MANY, PRODUCE,
      "Sends lines, files, or what consume --json printed.", run_produce, false},
     {"consume", NULL, "TOPIC ...", 1, MANY, CONSUME, "Prints records.", run_consume, false},
+    {"dump", NULL, "FOLDER", 1, 1, DUMP, "Prints the records in a stray or a backup's folder.",
+     run_dump, true},
     {"group", "list", "[TEXT]", 0, 1, GROUP_LIST, "The groups, or those with TEXT in the name.",
      run_group_list, false},
     {"group", "describe", "GROUP ...", 1, MANY, NULL, "Members, offsets and lag.",

@@ -29,6 +29,8 @@ int run_group_reset(struct cluster *c, const struct args *a);
 int run_group_delete(struct cluster *c, const struct args *a);
 /* consume.c */
 int run_consume(struct cluster *c, const struct args *a);
+/* dump.c */
+int run_dump(struct cluster *c, const struct args *a);
 /* produce.c */
 int run_produce(struct cluster *c, const struct args *a);
 /* After this, the first Ctrl-C or SIGTERM only interrupts a wait, and does not end the process. */
