@@ -190,3 +190,17 @@ int batch_builder_finish(struct batch_builder *b, int codec, int level,
 /* Appends the marker that ends a transaction of (producer_id, producer_epoch) to `out`. */
 void batch_build_control(struct buffer *out, int64_t producer_id, int16_t producer_epoch,
                          const struct control_record *marker, int64_t timestamp);
+
+/* The same for a marker that names the start of its transaction. That is the batch's base
+ * timestamp, while the record has its usual time. So clients see no difference. -1: it names
+ * none. */
+void batch_build_named_control(struct buffer *out, int64_t producer_id, int16_t producer_epoch,
+                               const struct control_record *marker, int64_t timestamp,
+                               int64_t txn_start_ms);
+
+/* Returns -1 if the marker does not name it, or if compaction has replaced it by the horizon. */
+static inline int64_t batch_txn_start_ms(const struct batch_header *h)
+{
+    bool named = !batch_has_delete_horizon(h) && h->base_timestamp != h->max_timestamp;
+    return named ? h->base_timestamp : -1;
+}

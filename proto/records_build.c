@@ -137,6 +137,13 @@ int batch_builder_finish(struct batch_builder *b, int codec, int level, struct b
 void batch_build_control(struct buffer *out, int64_t producer_id, int16_t producer_epoch,
                          const struct control_record *marker, int64_t timestamp)
 {
+    batch_build_named_control(out, producer_id, producer_epoch, marker, timestamp, -1);
+}
+
+void batch_build_named_control(struct buffer *out, int64_t producer_id, int16_t producer_epoch,
+                               const struct control_record *marker, int64_t timestamp,
+                               int64_t txn_start_ms)
+{
     uint8_t key[4], value[6];
     put_u16(put_u16(key, 0), (uint16_t)marker->type);
     put_u32(put_u16(value, 0), (uint32_t)marker->coordinator_epoch);
@@ -145,9 +152,14 @@ void batch_build_control(struct buffer *out, int64_t producer_id, int16_t produc
     batch_builder_init(&b);
     b.header.producer_id = producer_id;
     b.header.producer_epoch = producer_epoch;
-    b.header.attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL;
+    if (txn_start_ms >= 0) {
+        b.header.attributes = BATCH_HORIZON; /* so that the builder keeps the base timestamp */
+        b.header.base_timestamp = txn_start_ms;
+        timestamp += timestamp == txn_start_ms;
+    }
     batch_builder_append(&b, timestamp, slice_of(key, sizeof(key)), slice_of(value, sizeof(value)),
                          SLICE_NULL, 0);
+    b.header.attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL;
     CHECK(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, out) == 0);
     batch_builder_deinit(&b);
 }

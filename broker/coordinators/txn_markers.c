@@ -338,6 +338,8 @@ static void marker_fill(const struct txn_markers *ms, const struct image *img,
                                  ? e->slot_epoch
                                  : marker_epoch(&ms->epochs, image_slot_of(t->id), e->slot_epoch);
     out->transaction_version = marker.version;
+    /* In version 1, nothing else tells a restore to which transaction a marker belongs. */
+    out->txn_start_ms = marker.version < 2 && level_of(img) >= LEVEL_TXN_STARTS ? t->start_ms : -1;
     out->topics = arena_need(arena, sizeof(*out->topics));
 }
 

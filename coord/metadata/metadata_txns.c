@@ -54,6 +54,12 @@ static enum error_code settle(struct apply *a, const struct txn *t, int64_t prod
     return ERR_NONE;
 }
 
+static void begin(const struct apply *a, struct txn *t, int64_t now_ms)
+{
+    bool grows = t->state != TXN_ONGOING && level_of(a->m->img) >= LEVEL_TXN_STARTS;
+    txn_begin(t, grows && now_ms <= t->start_ms ? t->start_ms + 1 : now_ms);
+}
+
 static struct txn_ids txn_ids(struct apply *a)
 {
     return (struct txn_ids){&a->m->next_producer_id, level_of(a->m->img) >= LEVEL_EPOCHS_END};
@@ -149,7 +155,7 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
             return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     bool changed = t->state != TXN_ONGOING;
-    txn_begin(t, c->now_ms);
+    begin(a, t, c->now_ms);
     FOR_EACH (p, c->partitions, c->partitions_count)
         changed = txn_add_partition(t, partition_of(p)) || changed;
     if (!slice_is_null(c->group))
@@ -191,7 +197,7 @@ enum error_code apply_commit_txn_offsets(struct apply *a, const struct commit_tx
     if (!has && !c->add)
         return ERR_INVALID_TXN_STATE;
     if (!has) {
-        txn_begin(t, c->now_ms);
+        begin(a, t, c->now_ms);
         txn_add_group(t, c->commit.group);
         store(a, t);
     }

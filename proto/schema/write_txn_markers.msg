@@ -12,6 +12,7 @@ request
       partition_indexes  []int32
     coordinator_epoch    int32
     transaction_version  int8      2+  ignorable
+    txn_start_ms         int64     tag=10000 default=-1  # our own; see batch_txn_start_ms()
 
 response
   markers                []marker_result

@@ -297,7 +297,10 @@ int64_t log_time_at(struct log *log, int64_t offset)
         found = segment_find(log->segments.items[i], offset, &position, &h);
     if (found < 0)
         (void)log_read_error(log, "read a timestamp", found);
-    return found <= 0 ? -1 : batch_is_log_append_time(&h) ? h.max_timestamp : h.base_timestamp;
+    if (found <= 0)
+        return -1;
+    return batch_is_log_append_time(&h) || batch_is_control(&h) ? h.max_timestamp
+                                                                : h.base_timestamp;
 }
 
 int64_t log_max_timestamp(struct log *log, int64_t *offset)

@@ -2,7 +2,7 @@
 """Compare proto/schema with the message definitions inside Kafka's client jar.
 
 Every message, field, type, version range, null, tag, default and ignorable mark must be the same,
-in the same order. Schemas of our own (private keys) have no counterpart and are left out.
+in the same order. Our own schemas and fields (private keys and tags) are left out.
 """
 import json
 import pathlib
@@ -16,6 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "proto"))
 import gen  # noqa: E402
 
+PRIVATE_TAG_MIN = 10000
 PRIVATE_KEY_MIN = 20000
 
 
@@ -65,9 +66,10 @@ class Comparison:
 
     def fields_of(self, where, struct, theirs, common, within):
         theirs = [f for f in theirs if cut(f["versions"], within)]
-        names = [f.name for f in struct.fields]
+        fields = [f for f in struct.fields if f.tag is None or f.tag < PRIVATE_TAG_MIN]
+        names = [f.name for f in fields]
         self.equal(where, "fields", names, [gen.snake_case(f["name"]) for f in theirs])
-        for ours, their in zip(struct.fields, theirs):
+        for ours, their in zip(fields, theirs):
             self.field(f"{where}.{ours.name}", ours, their, common, within)
 
     def field(self, where, ours, their, common, within):

@@ -3,7 +3,6 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
-#include "proto/base/clock.h"
 #include "proto/records.h"
 #include "replication/log/log_txn.h"
 
@@ -35,7 +34,8 @@ static enum error_code write_marker(struct request *req, struct replica *r,
                              .strict = in->transaction_version >= 2};
     struct partition_append_result result;
     struct buffer batch = {0};
-    batch_build_control(&batch, in->producer_id, in->producer_epoch, &marker, clock_wall_ms());
+    batch_build_named_control(&batch, in->producer_id, in->producer_epoch, &marker,
+                              self_wall_ms(&req->node->self), in->txn_start_ms);
     CHECK(batch_header_decode(buffer_slice(&batch), &c.header) == 0);
     enum error_code err =
         replica_append_checked(r, batch.data, batch.size, &c.header, -1, check, &c, &result);
