@@ -7,22 +7,23 @@
 
 #include "broker/backup/backup.h"
 #include "broker/backup/restore.h"
+#include "broker/backup/verify.h"
 #include "broker/node.h"
 #include "broker/requests/descriptors.h"
 #include "proto/base/logging.h"
 
 static const struct option BACKUP[] = {{"link-dest", required_argument, NULL, 'l'}, {0}};
-static const struct option RESTORE[] = {{"first", required_argument, NULL, 'f'},
-                                        {"uncut", no_argument, NULL, 'u'},
-                                        {"uncut-compacted", no_argument, NULL, 'c'},
-                                        {"with", required_argument, NULL, 'w'},
-                                        {0}};
+static const struct option RESTORE[] = {
+    {"first", required_argument, NULL, 'f'}, {"skip-damaged", no_argument, NULL, 's'},
+    {"uncut", no_argument, NULL, 'u'},       {"uncut-compacted", no_argument, NULL, 'c'},
+    {"with", required_argument, NULL, 'w'},  {0}};
 
 static int usage(void)
 {
     fputs("usage: millrace backup FILE.properties FOLDER [--link-dest EARLIER_BACKUP]\n"
+          "       millrace backup verify FOLDER\n"
           "       millrace restore FILE.properties FOLDER [--first BACKUP] [--with BACKUP]...\n"
-          "                        [--uncut | --uncut-compacted]\n",
+          "                        [--uncut | --uncut-compacted] [--skip-damaged]\n",
           stderr);
     return EXIT_FAILURE;
 }
@@ -52,6 +53,8 @@ int backup_command(int argc, char **argv)
             restore.uncut = true;
         else if (option == 'c')
             restore.uncut_compacted = true;
+        else if (option == 's')
+            restore.skip_damaged = true;
         else if (option == 'w')
             vec_push(&restore.with, optarg);
         else
@@ -62,10 +65,12 @@ int backup_command(int argc, char **argv)
         return usage();
     }
     const char *dir = restore.dir = argv[optind + 1];
-    struct config c;
-    config_init(&c);
     log_set_level(LOG_LEVEL_ERROR);
     descriptors_raise(); /* all segments of a partition are open at once */
+    if (!restores && strcmp(argv[optind], "verify") == 0)
+        return earlier != NULL ? usage() : verify_run(dir) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    struct config c;
+    config_init(&c);
     int rc = config_read_file(&c, argv[optind]);
     if (rc == 0)
         rc = config_read_environment(&c, environ);

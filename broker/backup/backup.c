@@ -10,7 +10,9 @@
 #include "broker/backup/places.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
+#include "replication/copy/checksums.h"
 #include "replication/copy/live_dir.h"
+#include "replication/copy/noted_ends.h"
 #include "replication/replicas.h"
 
 struct backup {
@@ -41,11 +43,18 @@ static int open_sources(struct backup *b, int32_t node_id)
 static int take_metadata(struct backup *b, int32_t node_id)
 {
     snprintf(b->unfinished, sizeof(b->unfinished), "%s/" BACKUP_METADATA ".unfinished", b->dir);
+    struct noted_ends *ends = noted_ends_new(b->places.log_dirs.items, b->places.log_dirs.count);
     int64_t taken_ms = clock_wall_ms();
     int err = quorum_backup(b->places.quorum, b->unfinished);
     if (err == 0)
         err = backup_file_begin(b->unfinished, node_id, taken_ms);
-    return err == 0 ? backup_file_read(b->unfinished, &b->file) : err;
+    if (err == 0)
+        err = backup_file_read(b->unfinished, &b->file);
+    FOR_EACH (log, b->file.logs.items, b->file.logs.count)
+        log->end_before =
+            noted_ends_get(ends, slice_from_text(log->topic), log->partition, log->topic_id);
+    noted_ends_free(ends);
+    return err;
 }
 
 static const char *reason_of(int err)
@@ -66,7 +75,8 @@ static const char *reason_of(int err)
 static int take_log(struct backup *b, struct backup_log *log)
 {
     char from[FS_PATH_MAX], to[FS_PATH_MAX], earlier[FS_PATH_MAX];
-    struct log_copy copy = {.fs = &fs_real, .from = from, .to = to, .topic_id = log->topic_id};
+    struct log_copy copy = {
+        .fs = &fs_real, .from = from, .to = to, .topic_id = log->topic_id, .to_backup = true};
     struct log_copied copied = {0};
     int err = -ENOENT;
     place_of_log(b->dir, log, to);
@@ -85,6 +95,8 @@ static int take_log(struct backup *b, struct backup_log *log)
         if (copied.write_failed)
             return place_report(err, "write", to);
     }
+    if (copied.earlier_is_damaged)
+        fprintf(stderr, "millrace: %s is damaged, so not all of it was linked\n", earlier);
     log->copied = err == 0;
     log->bytes = copied.bytes;
     b->failures += err != 0;
@@ -94,6 +106,18 @@ static int take_log(struct backup *b, struct backup_log *log)
     return 0;
 }
 
+static int write_checksum(const struct backup *b)
+{
+    struct checksums sums = {0};
+    uint32_t crc;
+    int err = checksum_of_file(&fs_real, b->unfinished, &crc);
+    checksums_add(&sums, BACKUP_METADATA, crc);
+    if (err == 0)
+        err = checksums_write(&fs_real, b->dir, &sums);
+    checksums_deinit(&sums);
+    return err;
+}
+
 static int finish(const struct backup *b)
 {
     char path[FS_PATH_MAX];
@@ -101,7 +125,9 @@ static int finish(const struct backup *b)
     int err = backup_file_finish(b->unfinished, &b->file);
     if (err != 0)
         return err;
-    err = fs_real.sync_dir(NULL, b->dir);
+    err = write_checksum(b);
+    if (err == 0)
+        err = fs_real.sync_dir(NULL, b->dir);
     if (err == 0)
         err = fs_real.rename(NULL, b->unfinished, path);
     if (err == 0)

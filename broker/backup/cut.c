@@ -2,17 +2,43 @@
  * was true when the metadata was taken, so the last such offset is never before that moment. */
 #include "broker/backup/cut.h"
 
-#define CLOCKS_APART_MS 60000 /* the metadata may be from another machine than the log */
+#define CLOCKS_APART_MS  60000 /* the metadata may be from another machine than the log */
+#define FILE_TIME_LAG_MS 10    /* the kernel takes the times of files from a coarse clock */
+
+/*
+ * A marker of older software does not name its transaction, so only times can tell. A wrong cut
+ * loses all later records. So the marker counts as later only if every witness says so.
+ */
+static bool seems_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
+                        int64_t written_ms)
+{
+    int64_t taken_ms = cut->metadata->taken_ms;
+    if (h->base_offset < cut->end_before)
+        return false;
+    if (written_ms + (cut->same_node ? FILE_TIME_LAG_MS : CLOCKS_APART_MS) < taken_ms)
+        return false;
+    if (h->max_timestamp > written_ms + CLOCKS_APART_MS)
+        return false; /* the leader's clock was wrong */
+    return h->max_timestamp >= taken_ms && (t == NULL || h->max_timestamp > t->updated_ms);
+}
 
 /* Whether a batch of a transaction was written after the metadata was taken. */
-static bool is_later(const struct backup_file *metadata, const struct txn *t,
-                     const struct batch_header *h)
+static bool is_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
+                     int64_t written_ms)
 {
-    if (t != NULL ? h->producer_epoch > t->epoch : h->producer_id >= metadata->next_producer_id)
+    if (t != NULL ? h->producer_epoch > t->epoch
+                  : h->producer_id >= cut->metadata->next_producer_id)
         return true;
-    /* From version 2 on, each transaction has its own epoch. Before, only the clock tells. */
-    bool epoch_tells = t != NULL && (t->version >= 2 || h->producer_epoch < t->epoch);
-    return !epoch_tells && batch_is_control(h) && h->max_timestamp >= metadata->taken_ms;
+    if (!batch_is_control(h) || (t != NULL && h->producer_epoch < t->epoch))
+        return false;
+    /* Here start_ms is a number that grows with each transaction of an epoch. A producer that is
+     * not in the metadata was forgotten before. */
+    int64_t start_ms = batch_txn_start_ms(h);
+    if (start_ms >= 0)
+        return t != NULL &&
+               (start_ms > t->start_ms || (start_ms == t->start_ms && t->state == TXN_ONGOING));
+    /* From version 2 on, each transaction has its own epoch. */
+    return (t == NULL || t->version < 2) && seems_later(cut, t, h, written_ms);
 }
 
 static bool will_be_ended(const struct txn *t, const struct backup_log *log)
@@ -21,11 +47,11 @@ static bool will_be_ended(const struct txn *t, const struct backup_log *log)
            txn_has_partition(t, (struct txn_partition){log->topic_id, log->partition});
 }
 
-static void see_transactional(struct cut *cut, const struct batch_header *h)
+static void see_transactional(struct cut *cut, const struct batch_header *h, int64_t written_ms)
 {
     const struct txn *t = map_find(&cut->metadata->txns, MAP_KEY(h->producer_id));
     /* Compacted records stay, because the older values of their keys are gone. */
-    if (cut->end_offset >= cut->log->cleaned_offset && is_later(cut->metadata, t, h)) {
+    if (cut->end_offset >= cut->log->cleaned_offset && is_later(cut, t, h, written_ms)) {
         cut->decided = true;
     } else if (batch_is_control(h)) {
         map_remove(&cut->unknown, MAP_KEY(h->producer_id));
@@ -39,13 +65,13 @@ static void see_transactional(struct cut *cut, const struct batch_header *h)
     }
 }
 
-void cut_see(struct cut *cut, const struct batch_header *h)
+void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
 {
     if (cut->seen_bytes == 0)
         cut->end_offset = h->base_offset;
     cut->seen_bytes += batch_size(h);
     if (!cut->decided && batch_is_transactional(h))
-        see_transactional(cut, h);
+        see_transactional(cut, h, written_ms);
     if (!cut->decided && cut->unknown.count == 0) {
         cut->bytes = cut->seen_bytes;
         cut->end_offset = batch_next_offset(h);

@@ -12,18 +12,20 @@
 #include "proto/records.h"
 #include "replication/copy/log_copy.h"
 
-/* The caller sets the first two fields and zeroes the others. */
+/* The caller sets the first four fields and zeroes the others. */
 struct cut {
     const struct backup_file *metadata;
     const struct backup_log *log;
+    int64_t end_before; /* records below it are older than the metadata */
+    bool same_node;     /* the log and the metadata are from one backup */
     struct map unknown; /* producers with an open transaction that no coordinator would end */
     bool decided;
     int64_t seen_bytes;
     int64_t bytes, end_offset; /* what is kept of the batches so far */
 };
 
-/* Call this for each batch of the log, in order. */
-void cut_see(struct cut *cut, const struct batch_header *h);
+/* Call this for each batch of the log, in order. written_ms is the time of its file. */
+void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms);
 /* Whether compaction may have removed older values in favor of records that the cut removes. Those
  * keys would have no value left. */
 bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied);

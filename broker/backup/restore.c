@@ -10,6 +10,7 @@
 
 #include "broker/backup/cut.h"
 #include "broker/backup/places.h"
+#include "broker/backup/verify.h"
 #include "broker/cluster/folders.h"
 #include "proto/base/rng.h"
 #include "replication/copy/log_copy.h"
@@ -20,6 +21,7 @@ struct restoring {
     struct backup_file own, first;
     char own_path[FS_PATH_MAX], first_path[FS_PATH_MAX];
     char joined_path[FS_PATH_MAX]; /* a copy of first_path joined with the others; "": none */
+    int damages;
 };
 
 /* --- Before anything is written --- */
@@ -33,11 +35,24 @@ static int read_file(const char *backup, char path[FS_PATH_MAX], struct backup_f
     return backup_file_read(path, out);
 }
 
+static int bear_damage(struct restoring *r, int err)
+{
+    if (err != -EBADMSG)
+        return err;
+    r->damages++;
+    if (r->options->skip_damaged)
+        return 0;
+    fprintf(stderr, "millrace: use another backup, or add --skip-damaged to restore the rest\n");
+    return err;
+}
+
 static int read_files(struct restoring *r)
 {
     const char *first = r->options->first != NULL ? r->options->first : r->options->dir;
     snprintf(r->own_path, FS_PATH_MAX, "%s/" BACKUP_METADATA, r->options->dir);
     int err = backup_file_read(r->own_path, &r->own);
+    if (err == 0)
+        err = bear_damage(r, verify_metadata(r->options->dir));
     return err == 0 ? read_file(first, r->first_path, &r->first) : err;
 }
 
@@ -201,9 +216,52 @@ static int disk_end(const struct restoring *r, size_t disk)
 
 /* --- The logs --- */
 
+/* One pass over a log of the backup. */
+struct pass {
+    struct cut cut;
+    struct log_copied copied;
+    int64_t next_offset; /* -1: no batch was seen */
+    int64_t gap_bytes;   /* where the first gap is that compaction does not explain */
+};
+
+static struct pass pass_of(const struct restoring *r, const struct backup_log *log)
+{
+    const struct backup_log *first = backup_file_find(&r->first, log->topic, log->partition);
+    bool known = first != NULL && uuid_equal(first->topic_id, log->topic_id);
+    struct cut cut = {.metadata = &r->first,
+                      .log = log,
+                      .end_before = known ? first->end_before : 0,
+                      .same_node = r->own.node_id == r->first.node_id};
+    return (struct pass){.cut = cut, .next_offset = -1, .gap_bytes = INT64_MAX};
+}
+
 static void on_batch(void *arg, const struct batch_header *h)
 {
-    cut_see(arg, h);
+    struct pass *p = arg;
+    int64_t expected = p->next_offset >= 0 ? p->next_offset : p->copied.end_offset;
+    if (h->base_offset > MAX(expected, p->cut.log->cleaned_offset))
+        p->gap_bytes = MIN(p->gap_bytes, p->cut.seen_bytes);
+    p->next_offset = batch_next_offset(h);
+    cut_see(&p->cut, h, p->copied.written_ms);
+}
+
+/* Copies the log again, as far as the pass before found it sound. */
+static int keep_beginning(const struct restoring *r, struct backup_log *log,
+                          const struct log_copy *copy, struct pass *p)
+{
+    int64_t bytes = MIN(p->copied.sound_bytes, p->gap_bytes);
+    bool with_start = !p->copied.start_is_damaged;
+    *p = pass_of(r, log);
+    int err = log_copy_beginning(copy, bytes, with_start, &p->copied);
+    cut_deinit(&p->cut);
+    if (err != 0)
+        return p->copied.write_failed ? place_report(err, "write", copy->to)
+                                      : place_report(err, "read", copy->from);
+    log->cleaned_offset = MIN(log->cleaned_offset, p->copied.end_offset);
+    printf("%s-%d is damaged. It keeps %" PRId64 " of its %" PRId64
+           " bytes, and ends at offset %" PRId64 ".\n",
+           log->topic, log->partition, p->copied.bytes, log->bytes, p->copied.end_offset);
+    return 0;
 }
 
 static int keep_or_refuse(const struct restoring *r, const struct backup_log *log)
@@ -221,41 +279,34 @@ static int keep_or_refuse(const struct restoring *r, const struct backup_log *lo
     return -EINVAL;
 }
 
-static int restore_log(const struct restoring *r, const struct backup_log *log)
+static int restore_log(struct restoring *r, struct backup_log *log)
 {
     char from[FS_PATH_MAX], to[FS_PATH_MAX];
-    struct cut cut = {.metadata = &r->first, .log = log};
+    struct pass p = pass_of(r, log);
     struct log_copy copy = {.fs = &fs_real,
                             .from = from,
                             .to = to,
                             .topic_id = log->topic_id,
+                            .from_backup = true,
                             .each = on_batch,
-                            .arg = &cut};
-    struct log_copied copied;
+                            .arg = &p};
     place_of_log(r->options->dir, log, from);
     place_of_log(r->places.log_dirs.items[disk_of(r, log)], log, to);
-    int err = log_copy(&copy, &copied);
-    cut_deinit(&cut);
-    if (err == -EBADMSG || (err == 0 && copied.bytes != log->bytes)) {
-        fprintf(stderr,
-                "millrace: %s is damaged: %" PRId64 " of its %" PRId64 " bytes could be read\n",
-                from, copied.bytes, log->bytes);
-        return -EBADMSG;
-    }
-    if (err != 0)
-        return copied.write_failed ? place_report(err, "write", to)
-                                   : place_report(err, "read", from);
-    if (cut.bytes == copied.bytes || r->options->uncut)
-        return 0;
-    if (cut_loses_keys(&cut, &copied))
+    int err = verify_copy(&copy, log, &p.copied);
+    cut_deinit(&p.cut);
+    if (err == -EBADMSG && bear_damage(r, err) == 0)
+        err = keep_beginning(r, log, &copy, &p);
+    if (err != 0 || p.cut.bytes == p.copied.bytes || r->options->uncut)
+        return err;
+    if (cut_loses_keys(&p.cut, &p.copied))
         return keep_or_refuse(r, log);
     printf("%s-%d ends at offset %" PRId64 ", not %" PRId64
            ": a transaction there is newer than the metadata.\n",
-           log->topic, log->partition, cut.end_offset, copied.end_offset);
-    return place_report(log_copy_shorten(&fs_real, to, cut.bytes), "write", to);
+           log->topic, log->partition, p.cut.end_offset, p.copied.end_offset);
+    return place_report(log_copy_shorten(&fs_real, to, p.cut.bytes), "write", to);
 }
 
-static int fill(const struct restoring *r, const struct config *c)
+static int fill(struct restoring *r, const struct config *c)
 {
     bool is_first = r->own.node_id == r->first.node_id;
     int err = 0;
@@ -268,6 +319,8 @@ static int fill(const struct restoring *r, const struct config *c)
         err = r->options->take_over(c, metadata_path(r));
     for (size_t i = 0; err == 0 && i < r->places.log_dirs.count; i++)
         err = disk_end(r, i);
+    if (err == 0 && r->damages > 0)
+        printf("The backup is damaged. `millrace dump` can read the records behind the damage.\n");
     if (err != 0)
         fprintf(stderr, "millrace: empty this node's folders before you try again\n");
     else if (is_first)

@@ -4,15 +4,20 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "coord/database/database_internal.h"
 
 #define FORMAT 1
+#define ENDS                                                                                       \
+    " backup_ends(topic_id BLOB, partition INTEGER, end_before INTEGER,"                           \
+    " PRIMARY KEY(topic_id, partition)) WITHOUT ROWID"
 
 static const char TABLES[] =
     "CREATE TABLE backup(format INTEGER, node_id INTEGER, taken_ms INTEGER);"
     "CREATE TABLE backup_logs(topic_id BLOB, partition INTEGER, disk INTEGER, bytes INTEGER,"
-    " cleaned_offset INTEGER, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;";
+    " cleaned_offset INTEGER, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    "CREATE TABLE" ENDS ";";
 
 /* `of` is the file of the backup: "main", or "other" if it is attached. */
 #define NODE(of)             "(SELECT node_id FROM " of ".backup)"
@@ -32,12 +37,16 @@ static const char HEAD[] = "SELECT format, node_id, taken_ms,"
                            " (SELECT value FROM cluster WHERE key='cluster_id'),"
                            " (SELECT count(*) FROM brokers), (SELECT count(*) FROM partitions)"
                            " FROM backup";
-static const char LOGS[] =
-    "SELECT name, topic_id, partition," OWN_IN_SYNC ", disk, bytes, cleaned_offset"
-    " FROM partitions JOIN topics USING(topic_id) LEFT JOIN backup_logs USING(topic_id, partition)"
-    " WHERE" NODE_IS_IN("main", "replicas") "ORDER BY name, partition";
+#define LOGS(end_before, join)                                                                     \
+    "SELECT name, topic_id, partition," OWN_IN_SYNC ", disk, bytes, cleaned_offset," end_before    \
+    " FROM partitions JOIN topics USING(topic_id)"                                                 \
+    " LEFT JOIN backup_logs USING(topic_id, partition)" join                                       \
+    " WHERE" NODE_IS_IN("main", "replicas") "ORDER BY name, partition"
+static const char LOGS_WITH_ENDS[] =
+    LOGS("end_before", " LEFT JOIN backup_ends USING(topic_id, partition)");
+static const char LOGS_WITHOUT_ENDS[] = LOGS("0", "");
 static const char LACKING[] =
-    "SELECT name, topic_id, partition, 1, NULL, 0, 0"
+    "SELECT name, topic_id, partition, 1, NULL, 0, 0, 0"
     " FROM main.partitions JOIN main.topics USING(topic_id) WHERE" OTHER_LACKS
     " ORDER BY name, partition";
 
@@ -82,17 +91,25 @@ int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms)
     return change(path, &sql);
 }
 
+static void insert_begin(struct buffer *sql, const char *table, const struct backup_log *log)
+{
+    buffer_printf(sql, "INSERT INTO %s VALUES(x'", table);
+    FOR_EACH (byte, log->topic_id.bytes, sizeof(log->topic_id.bytes))
+        buffer_printf(sql, "%02x", *byte);
+    buffer_printf(sql, "', %d, ", log->partition);
+}
+
 int backup_file_finish(const char *path, const struct backup_file *file)
 {
     struct buffer sql = {0};
     FOR_EACH (log, file->logs.items, file->logs.count) {
+        insert_begin(&sql, "backup_ends", log);
+        buffer_printf(&sql, "%" PRId64 ");", log->end_before);
         if (!log->copied)
             continue;
-        buffer_printf(&sql, "INSERT INTO backup_logs VALUES(x'");
-        FOR_EACH (byte, log->topic_id.bytes, sizeof(log->topic_id.bytes))
-            buffer_printf(&sql, "%02x", *byte);
-        buffer_printf(&sql, "', %d, %d, %" PRId64 ", %" PRId64 ");", log->partition, log->disk,
-                      log->bytes, log->cleaned_offset);
+        insert_begin(&sql, "backup_logs", log);
+        buffer_printf(&sql, "%d, %" PRId64 ", %" PRId64 ");", log->disk, log->bytes,
+                      log->cleaned_offset);
     }
     buffer_printf(&sql, "%s", COPIES_LEAD("main"));
     return change(path, &sql);
@@ -145,7 +162,8 @@ static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
                              .in_sync = sqlite3_column_int(row, 3) != 0,
                              .copied = sqlite3_column_type(row, 4) != SQLITE_NULL,
                              .bytes = sqlite3_column_int64(row, 5),
-                             .cleaned_offset = sqlite3_column_int64(row, 6)};
+                             .cleaned_offset = sqlite3_column_int64(row, 6),
+                             .end_before = sqlite3_column_int64(row, 7)};
     log.disk = sqlite3_column_int(row, 4);
     if (id.size != sizeof(log.topic_id) || log.disk < 0 || name.size == 0 ||
         memchr(name.data, '/', name.size) != NULL)
@@ -177,6 +195,11 @@ static const char *read_rows(sqlite3 *db, const char *sql, row_reader *read,
     return sqlite3_finalize(row) == SQLITE_OK ? wrong : sqlite3_errmsg(db);
 }
 
+static bool has_ends(sqlite3 *db)
+{
+    return sqlite3_exec(db, "SELECT 1 FROM backup_ends LIMIT 0", NULL, NULL, NULL) == SQLITE_OK;
+}
+
 int backup_file_read(const char *path, struct backup_file *out)
 {
     sqlite3 *db = NULL;
@@ -187,7 +210,7 @@ int backup_file_read(const char *path, struct backup_file *out)
     if (wrong == NULL)
         wrong = read_rows(db, HEAD, read_head, out);
     if (wrong == NULL)
-        wrong = read_rows(db, LOGS, read_log, out);
+        wrong = read_rows(db, has_ends(db) ? LOGS_WITH_ENDS : LOGS_WITHOUT_ENDS, read_log, out);
     if (wrong == NULL)
         wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
     if (wrong != NULL)
@@ -208,6 +231,22 @@ int backup_file_lacking(const char *path, const char *other, struct backup_file 
         fprintf(stderr, "millrace: cannot compare %s with %s: %s\n", other, path, wrong);
     sqlite3_close(db);
     return wrong == NULL ? 0 : -EBADMSG;
+}
+
+static int compare_logs(const void *a, const void *b)
+{
+    const struct backup_log *x = a, *y = b;
+    int order = strcmp(x->topic, y->topic);
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+const struct backup_log *backup_file_find(const struct backup_file *file, const char *topic,
+                                          int32_t partition)
+{
+    struct backup_log key = {.topic = (char *)topic, .partition = partition};
+    if (file->logs.count == 0)
+        return NULL;
+    return bsearch(&key, file->logs.items, file->logs.count, sizeof(key), compare_logs);
 }
 
 void backup_file_deinit(struct backup_file *file)

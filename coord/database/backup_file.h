@@ -1,6 +1,7 @@
 /*
- * The file metadata.sqlite of a backup: a snapshot of the cluster's metadata, and two more tables.
- * `backup` says which node made it and when, `backup_logs` what was copied.
+ * The file metadata.sqlite of a backup: a snapshot of the cluster's metadata, and three more
+ * tables. `backup` says which node made it and when, `backup_logs` what was copied, and
+ * `backup_ends` what the logs had before the snapshot. Backups of older versions lack the last one.
  *
  * Functions that fail print the reason to standard error and return -errno.
  */
@@ -18,6 +19,7 @@ struct backup_log {
     int disk; /* its place in log.dirs */
     int64_t bytes;
     int64_t cleaned_offset;
+    int64_t end_before; /* records below it are older than the snapshot */
 };
 
 struct backup_file {
@@ -38,6 +40,9 @@ int backup_file_read(const char *path, struct backup_file *out) MUST_CHECK;
 /* Notes the logs that were copied. Where a copy is in sync, it becomes the only replica in sync. So
  * it leads after a restore from this file, whatever records the other nodes have. */
 int backup_file_finish(const char *path, const struct backup_file *file) MUST_CHECK;
+/* Returns NULL if the node had no such replica. */
+const struct backup_log *backup_file_find(const struct backup_file *file, const char *topic,
+                                          int32_t partition);
 int backup_file_copy(const char *from, const char *to) MUST_CHECK;
 /* Lets the copies of another node's backup lead as well, where `path` has that node in sync. */
 int backup_file_join(const char *path, const char *other) MUST_CHECK;

@@ -14,6 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/crc32c.h"
+#include "replication/copy/checksums.h"
 #include "replication/log/compact.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/partition_metadata.h"
@@ -32,6 +34,15 @@ struct listing {
     bool swapping; /* a compaction is replacing files */
 };
 
+struct copying {
+    const struct log_copy *c;
+    struct log_copied *out;
+    int64_t bytes_max;
+    struct checksums found;   /* of the files so far */
+    struct checksums wanted;  /* of a backup that is read */
+    struct checksums earlier; /* of c->earlier */
+};
+
 static void name_segment(const char *dir, int64_t base_offset, char path[FS_PATH_MAX])
 {
     snprintf(path, FS_PATH_MAX, "%s/%020" PRId64 ".log", dir, base_offset);
@@ -40,6 +51,19 @@ static void name_segment(const char *dir, int64_t base_offset, char path[FS_PATH
 static int of_target(int err, struct log_copied *out)
 {
     out->write_failed = out->write_failed || err != 0;
+    return err;
+}
+
+static const char *last_name(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
+/* Notes the first damaged file. */
+static int damage_in(const char *name, int err, struct log_copied *out)
+{
+    if (err != 0 && !out->write_failed && out->damaged_file[0] == '\0')
+        snprintf(out->damaged_file, sizeof(out->damaged_file), "%s", name);
     return err;
 }
 
@@ -94,7 +118,7 @@ static int listing_open(const struct log_copy *c, struct listing *l)
     }
     if (err == 0)
         err = listing_confirm(c, l);
-    return err == -ENOENT ? -EAGAIN : err;
+    return err == -ENOENT && !c->from_backup ? -EAGAIN : err;
 }
 
 /* --- One segment --- */
@@ -127,74 +151,156 @@ static int read_chunk(const struct fs *fs, const struct held *seg, int64_t posit
 }
 
 /* *whole is true if the file has nothing but batches. */
-static int copy_batches(const struct log_copy *c, const struct held *seg, struct fs_file target,
-                        bool *whole, struct log_copied *out)
+static int copy_batches(struct copying *k, const struct held *seg, struct fs_file target,
+                        bool *whole, uint32_t *crc)
 {
+    const struct log_copy *c = k->c;
     struct buffer chunk = {0};
     struct batch_header h;
-    int64_t position = 0, left = seg->status.st_size;
+    int64_t position = 0, left = MIN((int64_t)seg->status.st_size, k->bytes_max - k->out->bytes);
     int err = 0;
     while (err == 0 && left > 0) {
         err = read_chunk(c->fs, seg, position, MIN(left, CHUNK_BYTES), &chunk);
         if (err == 0 && batch_header_decode(buffer_slice(&chunk), &h) == 0 &&
             batch_size(&h) > CHUNK_BYTES && batch_size(&h) <= left)
             err = read_chunk(c->fs, seg, position, batch_size(&h), &chunk);
-        size_t size = take_batches(c, buffer_slice(&chunk), out);
+        size_t size = take_batches(c, buffer_slice(&chunk), k->out);
         if (size == 0)
             break;
-        err = of_target(fs_write_at(c->fs, target, chunk.data, size, position), out);
+        *crc = crc32c(*crc, chunk.data, size);
+        if (c->to != NULL)
+            err = of_target(fs_write_at(c->fs, target, chunk.data, size, position), k->out);
         position += (int64_t)size;
         left -= (int64_t)size;
     }
     buffer_deinit(&chunk);
-    out->bytes += position;
+    k->out->bytes += position;
     *whole = left == 0;
     return err;
 }
 
-/* `next` is NULL for the last segment. */
-static int copy_segment(const struct log_copy *c, const struct held *seg, const struct held *next,
-                        struct log_copied *out)
+/* Copies the batches to a new file, if there is a target. */
+static int copy_to_file(struct copying *k, const struct held *seg, bool *whole, uint32_t *crc)
 {
     /* The time stays: it is the age of records without a timestamp, and rsync compares it. */
     const struct timespec times[] = {seg->status.st_atim, seg->status.st_mtim};
+    const struct fs *fs = k->c->fs;
     char path[FS_PATH_MAX];
-    struct fs_file target;
-    bool whole;
-    name_segment(c->to, seg->base_offset, path);
-    int err = of_target(c->fs->open(c->fs->arg, path, FS_CREATE_NEW, &target), out);
+    struct fs_file target = FS_FILE_NONE;
+    if (k->c->to == NULL)
+        return copy_batches(k, seg, target, whole, crc);
+    name_segment(k->c->to, seg->base_offset, path);
+    int err = of_target(fs->open(fs->arg, path, FS_CREATE_NEW, &target), k->out);
     if (err != 0)
         return err;
-    int64_t records_before = out->records;
-    out->end_offset = out->closed_end = seg->base_offset;
-    err = copy_batches(c, seg, target, &whole, out);
-    int64_t offsets = (next != NULL ? next->base_offset : out->end_offset) - seg->base_offset;
-    if (out->records - records_before < offsets)
-        out->compacted_ms = MAX(out->compacted_ms, (int64_t)seg->status.st_mtim.tv_sec * 1000);
+    err = copy_batches(k, seg, target, whole, crc);
     (void)futimens(target.fd, times);
     if (err == 0)
-        err = of_target(c->fs->sync(c->fs->arg, target), out);
-    c->fs->uncache(c->fs->arg, target, 0, seg->status.st_size);
-    c->fs->close(c->fs->arg, target);
-    if (err != 0 || next == NULL || out->end_offset == next->base_offset)
-        return err;
-    out->gaps_end = next->base_offset;
-    return whole && out->end_offset < next->base_offset ? 0 : -EBADMSG;
+        err = of_target(fs->sync(fs->arg, target), k->out);
+    fs->uncache(fs->arg, target, 0, seg->status.st_size);
+    fs->close(fs->arg, target);
+    return err;
+}
+
+/* The next file that the backup must have; NULL: there is none, or no list. */
+static const struct file_checksum *next_wanted(const struct copying *k)
+{
+    size_t at = k->found.files.count;
+    return at < k->wanted.files.count ? &k->wanted.files.items[at] : NULL;
+}
+
+/* `next` is NULL for the last segment. */
+static int copy_segment(struct copying *k, const struct held *seg, const struct held *next)
+{
+    const struct file_checksum *wanted = next_wanted(k);
+    struct log_copied *out = k->out;
+    char path[FS_PATH_MAX];
+    bool whole = false;
+    uint32_t crc = 0;
+    name_segment(k->c->from, seg->base_offset, path);
+    const char *name = last_name(path);
+    if (k->wanted.files.count > 0 && (wanted == NULL || strcmp(wanted->name, name) != 0))
+        return damage_in(wanted != NULL ? wanted->name : name, -EBADMSG, out);
+    int64_t records_before = out->records;
+    out->end_offset = out->closed_end = seg->base_offset;
+    out->written_ms =
+        (int64_t)seg->status.st_mtim.tv_sec * 1000 + seg->status.st_mtim.tv_nsec / 1000000;
+    int err = copy_to_file(k, seg, &whole, &crc);
+    checksums_add(&k->found, name, crc);
+    int64_t offsets = (next != NULL ? next->base_offset : out->end_offset) - seg->base_offset;
+    if (out->records - records_before < offsets)
+        out->compacted_ms = MAX(out->compacted_ms, out->written_ms);
+    bool differs = wanted != NULL && wanted->crc != crc;
+    if (!differs || !whole) /* otherwise any of its batches may be the damaged one */
+        out->sound_bytes = out->bytes;
+    if (err == 0 && differs)
+        err = -EBADMSG;
+    if (err == 0 && next != NULL && out->end_offset != next->base_offset) {
+        out->gaps_end = next->base_offset;
+        err = whole && out->end_offset < next->base_offset ? 0 : -EBADMSG;
+    }
+    return damage_in(name, err, out);
+}
+
+/* Reads a file of the earlier copy. If that has no checksums, the node's file is the measure. */
+static bool is_sound(struct copying *k, const struct held *seg, const char *path, uint32_t *crc)
+{
+    const struct file_checksum *noted = checksums_find(&k->earlier, last_name(path));
+    char live[FS_PATH_MAX];
+    uint32_t live_crc;
+    if (checksum_of_file(k->c->fs, path, crc) != 0)
+        return false;
+    if (noted != NULL)
+        return noted->crc == *crc;
+    name_segment(k->c->from, seg->base_offset, live);
+    return checksum_of_file(k->c->fs, live, &live_crc) == 0 && live_crc == *crc;
 }
 
 /* The earlier copy must have the next segment, too. Then this one was closed, and was checked. */
-static bool link_segment(const struct log_copy *c, const struct held *seg, const struct held *next)
+static bool link_segment(struct copying *k, const struct held *seg, const struct held *next)
 {
+    const struct log_copy *c = k->c;
     char from[FS_PATH_MAX], to[FS_PATH_MAX];
     struct stat old;
+    uint32_t crc;
     name_segment(c->earlier, next->base_offset, from);
     if (access(from, F_OK) != 0)
         return false;
     name_segment(c->earlier, seg->base_offset, from);
     name_segment(c->to, seg->base_offset, to);
-    return stat(from, &old) == 0 && old.st_ino != seg->status.st_ino &&
-           old.st_size == seg->status.st_size && old.st_mtim.tv_sec == seg->status.st_mtim.tv_sec &&
-           old.st_mtim.tv_nsec == seg->status.st_mtim.tv_nsec && link(from, to) == 0;
+    if (stat(from, &old) != 0 || old.st_ino == seg->status.st_ino ||
+        old.st_size != seg->status.st_size || old.st_mtim.tv_sec != seg->status.st_mtim.tv_sec ||
+        old.st_mtim.tv_nsec != seg->status.st_mtim.tv_nsec)
+        return false;
+    if (!is_sound(k, seg, from, &crc)) {
+        k->out->earlier_is_damaged = true;
+        return false;
+    }
+    if (link(from, to) != 0)
+        return false;
+    checksums_add(&k->found, last_name(to), crc);
+    k->out->bytes += seg->status.st_size;
+    return true;
+}
+
+static int copy_segments(struct copying *k, bool links)
+{
+    struct listing l = {0};
+    int err = listing_open(k->c, &l);
+    for (size_t i = 0; err == 0 && i < l.segments.count; i++) {
+        const struct held *seg = &l.segments.items[i];
+        int64_t left = k->bytes_max - k->out->bytes;
+        bool last = i + 1 == l.segments.count || left <= seg->status.st_size;
+        const struct held *next = last ? NULL : seg + 1;
+        if (!links || last || !link_segment(k, seg, next))
+            err = copy_segment(k, seg, next);
+        if (last)
+            break;
+    }
+    listing_close(k->c->fs, &l);
+    if (err == 0 && next_wanted(k) != NULL)
+        err = damage_in(next_wanted(k)->name, -EBADMSG, k->out);
+    return err;
 }
 
 /* --- The folder --- */
@@ -219,54 +325,117 @@ static int32_t newest_epoch(const struct log_copy *c)
     return epoch;
 }
 
-static int copy_text(const struct log_copy *c, const char *name, struct log_copied *out)
+static int put_text(const struct log_copy *c, const char *name, const char *text,
+                    struct log_copied *out)
 {
-    char path[FS_PATH_MAX], *text;
-    snprintf(path, sizeof(path), "%s/%s", c->from, name);
-    int err = fs_read_text(c->fs, path, &text, TEXT_BYTES_MAX);
-    if (err != 0)
-        return err == -ENOENT ? 0 : err;
+    char path[FS_PATH_MAX];
+    if (c->to == NULL)
+        return 0;
     snprintf(path, sizeof(path), "%s/%s", c->to, name);
-    err = fs_put_text(c->fs, path, text);
-    free(text);
+    int err = fs_put_text(c->fs, path, text);
     return of_target(err == 0 ? fs_sync_path(c->fs, path) : err, out);
 }
 
-static int copy_files(const struct log_copy *c, struct log_copied *out)
+/* A file that is missing has the checksum of an empty one. */
+static int copy_text(struct copying *k, const char *name)
 {
-    struct listing l = {0};
+    const struct file_checksum *wanted = checksums_find(&k->wanted, name);
+    char path[FS_PATH_MAX], *text;
+    snprintf(path, sizeof(path), "%s/%s", k->c->from, name);
+    int err = fs_read_text(k->c->fs, path, &text, TEXT_BYTES_MAX);
+    uint32_t crc = err == 0 ? crc32c(0, text, strlen(text)) : 0;
+    checksums_add(&k->found, name, crc);
+    if (err == 0) {
+        err = put_text(k->c, name, text, k->out);
+        free(text);
+    }
+    err = err == -ENOENT && !k->out->write_failed ? 0 : err;
+    return damage_in(name, err == 0 && wanted != NULL && wanted->crc != crc ? -EBADMSG : err,
+                     k->out);
+}
+
+/* Goes on after damage in the small files, to find out how many batches are sound. */
+static int copy_from_backup(struct copying *k)
+{
+    const struct log_copy *c = k->c;
+    int errors[5];
+    errors[0] = damage_in(CHECKSUMS_FILE, checksums_read(c->fs, c->from, &k->wanted), k->out);
+    errors[1] = damage_in(LOG_METADATA_FILE, check_topic(c, c->from), k->out);
+    errors[2] = copy_text(k, LOG_METADATA_FILE);
+    errors[3] = copy_text(k, LOG_START_FILE);
+    errors[4] = copy_segments(k, false);
+    k->out->start_is_damaged = errors[3] != 0;
+    for (size_t i = ARRAY_COUNT(errors); i-- > 0;)
+        if (errors[i] != 0)
+            return errors[i];
+    return 0;
+}
+
+static int copy_from_node(struct copying *k)
+{
+    const struct log_copy *c = k->c;
     int32_t epoch = newest_epoch(c);
     bool links = c->earlier != NULL && check_topic(c, c->earlier) == 0;
-    int err = copy_text(c, LOG_METADATA_FILE, out);
+    if (links && checksums_read(c->fs, c->earlier, &k->earlier) != 0)
+        k->out->earlier_is_damaged = true;
+    int err = copy_text(k, LOG_METADATA_FILE);
     if (err == 0)
-        err = copy_text(c, LOG_START_FILE, out);
+        err = copy_text(k, LOG_START_FILE);
     if (err == 0)
-        err = listing_open(c, &l);
-    for (size_t i = 0; err == 0 && i < l.segments.count; i++) {
-        const struct held *seg = &l.segments.items[i];
-        const struct held *next = i + 1 < l.segments.count ? seg + 1 : NULL;
-        if (links && next != NULL && link_segment(c, seg, next))
-            out->bytes += seg->status.st_size;
-        else
-            err = copy_segment(c, seg, next, out);
-    }
-    listing_close(c->fs, &l);
+        err = copy_segments(k, links);
     if (err == 0 && (newest_epoch(c) != epoch || check_topic(c, c->from) != 0))
         err = -EAGAIN;
-    return err == 0 ? of_target(c->fs->sync_dir(c->fs->arg, c->to), out) : err;
+    if (err == 0 && c->to_backup)
+        err = of_target(checksums_write(c->fs, c->to, &k->found), k->out);
+    return err;
+}
+
+/* Makes the copy durable, or removes it after an error. */
+static int copying_end(struct copying *k, int err)
+{
+    const struct log_copy *c = k->c;
+    checksums_deinit(&k->found);
+    checksums_deinit(&k->wanted);
+    checksums_deinit(&k->earlier);
+    if (c->to == NULL)
+        return err;
+    if (err == 0)
+        err = of_target(c->fs->sync_dir(c->fs->arg, c->to), k->out);
+    int left = err != 0 ? of_target(log_remove_folder(c->fs, c->to), k->out) : 0;
+    return left != 0 ? left : err;
 }
 
 int log_copy(const struct log_copy *c, struct log_copied *out)
 {
+    struct copying k = {.c = c, .out = out, .bytes_max = INT64_MAX};
     *out = (struct log_copied){0};
-    int err = check_topic(c, c->from);
+    int err = c->from_backup ? 0 : check_topic(c, c->from);
+    if (err == 0 && c->to != NULL && mkdir(c->to, 0755) != 0)
+        err = of_target(-errno, out);
+    if (err != 0)
+        return err;
+    return copying_end(&k, c->from_backup ? copy_from_backup(&k) : copy_from_node(&k));
+}
+
+int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
+                       struct log_copied *out)
+{
+    struct copying k = {.c = c, .out = out, .bytes_max = bytes};
+    char path[FS_PATH_MAX];
+    *out = (struct log_copied){0};
+    int err = of_target(log_remove_folder(c->fs, c->to), out);
     if (err == 0 && mkdir(c->to, 0755) != 0)
         err = of_target(-errno, out);
     if (err != 0)
         return err;
-    err = copy_files(c, out);
-    int left = err != 0 ? of_target(log_remove_folder(c->fs, c->to), out) : 0;
-    return left != 0 ? left : err;
+    snprintf(path, sizeof(path), "%s/" LOG_METADATA_FILE, c->to);
+    err = partition_metadata_put(c->fs, c->to, c->topic_id, 0);
+    err = of_target(err == 0 ? fs_sync_path(c->fs, path) : err, out);
+    if (err == 0 && with_start)
+        err = copy_text(&k, LOG_START_FILE);
+    if (err == 0 && bytes > 0)
+        err = copy_segments(&k, false);
+    return copying_end(&k, err);
 }
 
 int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes)

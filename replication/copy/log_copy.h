@@ -12,10 +12,13 @@
 struct log_copy {
     const struct fs *fs; /* real files */
     const char *from;
-    const char *to; /* is created */
+    const char *to; /* is created; NULL: the files are only read */
     struct uuid topic_id;
-    /* An earlier copy, or NULL. Closed segments that have not changed become hard links to it. */
+    /* An earlier copy, or NULL. Closed segments that have not changed become hard links to it,
+     * unless they are damaged there. */
     const char *earlier;
+    bool to_backup;   /* the copy gets checksums (checksums.h) */
+    bool from_backup; /* the files are compared with their checksums, if they have any */
     /* Sees each batch that is copied, in order. May be NULL. */
     void (*each)(void *arg, const struct batch_header *h);
     void *arg;
@@ -29,14 +32,25 @@ struct log_copied {
     /* When the newest segment with missing offsets was written, or 0. Links are not looked at. */
     int64_t compacted_ms;
     int64_t records;
-    bool write_failed; /* the error is one of the target */
+    int64_t written_ms; /* when the segment that is being copied was last written */
+    /* After damage in a backup: the first damaged file or "", and how many bytes of batches come
+     * before the damage. */
+    char damaged_file[40];
+    int64_t sound_bytes;
+    bool start_is_damaged;
+    bool earlier_is_damaged; /* a segment was copied, because its earlier copy differs */
+    bool write_failed;       /* the error is one of the target */
 };
 
 /* Makes the copy durable, but not its name in the parent folder. After an error there is no copy.
  *   -ENOENT    this topic has no such folder
  *   -EAGAIN    the node replaced or cut segments meanwhile
- *   -EBADMSG   a closed segment is damaged, or was being cut */
+ *   -EBADMSG   a closed segment is damaged, or was being cut; any file of a backup is */
 int log_copy(const struct log_copy *c, struct log_copied *out) MUST_CHECK;
+
+/* Copies the first `bytes` of the batches of a damaged backup. The folder may be missing. */
+int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
+                       struct log_copied *out) MUST_CHECK;
 
 /* Keeps the first `bytes` of the batches in a copy, durably. 0 or -errno. */
 int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes) MUST_CHECK;

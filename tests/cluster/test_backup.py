@@ -1,5 +1,6 @@
 """Backups of running nodes, and clusters that are restored from them."""
 import contextlib
+import os
 import pathlib
 import re
 import shutil
@@ -9,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+import manual
 from backups import BINARY, lose_everything, millrace, restore
 from commands import await_voters
 from load import Load, check_history, read_all, read_messages
@@ -79,6 +81,48 @@ def test_later_backup_links_the_closed_segments_and_is_private(saved, tmp_path):
     assert (tmp_path / "new").stat().st_mode & 0o077 == 0
 
 
+def flip_bit(file, position):
+    """Keeps the file's time, as a bad disk does."""
+    status, content = file.stat(), bytearray(file.read_bytes())
+    content[position] ^= 1
+    file.write_bytes(content)
+    os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns))
+
+
+def verify(folder):
+    done = subprocess.run([BINARY, "backup", "verify", folder], capture_output=True, text=True,
+                          check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+def test_verify_finds_any_damage_in_any_file(saved, tmp_path):
+    """Bytes 7 and 15 of a segment are outside the batch's checksum."""
+    copy = shutil.copytree(saved.backups[1], tmp_path / "copy")
+    harms = [lambda file, at=at: flip_bit(file, min(at, file.stat().st_size - 1))
+             for at in (2, 7, 15, 100)]
+    harms += [lambda file: file.write_bytes(b""), lambda file: os.truncate(file, 2), os.unlink]
+    for file in [*copy.glob("trimmed-0/*"), copy / "metadata.sqlite", copy / "checksums"]:
+        content = file.read_bytes()
+        for harm in harms[:-1] if file.name == "checksums" else harms:  # older backups have none
+            harm(file)
+            status, said = verify(copy)
+            assert status == 1 and file.name in said, (file, harms.index(harm), said)
+            file.write_bytes(content)
+    assert verify(copy)[0] == 0
+
+
+@pytest.mark.parametrize("has_checksums", [True, False])
+def test_damaged_file_is_not_linked(saved, tmp_path, has_checksums):
+    old = shutil.copytree(saved.backups[1], tmp_path / "old")
+    segments = sorted(old.glob("trimmed-0/*.log"))
+    flip_bit(segments[-2], 15)
+    if not has_checksums:
+        (old / "trimmed-0/checksums").unlink()
+    said = millrace("backup", saved.cluster, 1, tmp_path / "new", "--link-dest", old)
+    assert [file.stat().st_nlink for file in segments[-3:]] == [2, 1, 1]
+    assert "trimmed-0 is damaged" in said and verify(tmp_path / "new")[0] == 0
+
+
 def test_nothing_is_overwritten(saved):
     cluster, folder = saved.cluster, saved.backups[2]
     assert "must be new or empty" in millrace("backup", cluster, 2, folder, status=1)
@@ -88,6 +132,7 @@ def test_nothing_is_overwritten(saved):
 def test_one_topic_comes_back_by_the_steps_of_the_manual(saved, tmp_path):
     cluster, port = saved.cluster, port_block()
     text = (ROOT / "deploy" / "backup.md").read_text().partition("## Getting one topic back")[2]
+    text = text.partition("\n## ")[0]
     for old, new in (("1:19092", f"1:{port}"), ("1:19093", f"1:{port + 1}"), ("/srv/", ""),
                      ("/backup/monday", f"'{saved.backups[1]}'"),
                      ("produce orders", f"produce again -b {cluster.bootstrap()}")):
@@ -142,6 +187,7 @@ def test_replica_that_a_backup_lacks_does_not_erase_the_good_copy(saved, tmp_pat
     partition, = (p for p in range(3) if not (first / f"pairs-{p}").exists())
     copy = shutil.copytree(saved.backups[node], tmp_path / "copy")
     with contextlib.closing(sqlite3.connect(copy / "metadata.sqlite")) as db, db:
+        (copy / "checksums").unlink()
         db.execute("DELETE FROM backup_logs WHERE partition=? AND topic_id IN (SELECT topic_id"
                    " FROM topics WHERE CAST(name AS TEXT)='pairs')", [partition])
     lose_everything(cluster)
@@ -175,3 +221,26 @@ def test_node_does_not_start_from_a_damaged_backup(saved, tmp_path, harm):
     assert "trimmed-0 is damaged" in said
     with pytest.raises(ScriptFailed, match="restore into a log folder has not finished"):
         saved.cluster.start(2)
+
+
+@pytest.mark.parametrize("harm", [flip, lambda file: flip_bit(file, 4), os.unlink],
+                         ids=["value", "offset", "missing"])
+def test_rest_of_a_damaged_backup_comes_back_by_the_steps_of_the_manual(saved, tmp_path, harm):
+    cluster, copy = saved.cluster, shutil.copytree(saved.backups[2], tmp_path / "copy")
+    _, (restore_rest,), (dump,) = manual.blocks("backup.md", "Checking a backup")
+    harm(copy / "trimmed-0" / f"{2:020}.log")
+    flip_bit(copy / "orders-0/partition.metadata", 25)
+    shutil.rmtree(copy / "empty-0")
+    lose_everything(cluster)
+    said = manual.run(restore_rest, cluster, 2, {"/backup/tuesday": copy})
+    assert re.search(r"trimmed-0 is damaged. It keeps .* ends at offset 2\.", said)
+    cluster.start(2)
+    cluster.up_again()
+    for topic in "orders", "trimmed", "empty":
+        cluster.await_isr(topic, 3)
+    check_history(saved.acks, read_all(cluster.bootstrap(), "orders", 3))
+    assert read(cluster, "trimmed") == [(1, b"b")]
+    manual.run(dump, cluster, 2, {"/backup/tuesday": copy, "orders": "trimmed", "5000": 2},
+               status=int(harm is flip))
+    keys = [key for _, key in read(cluster, "trimmed")]
+    assert keys == ([b"b", b"d"] if harm in (flip, os.unlink) else [b"b", b"c", b"d"])

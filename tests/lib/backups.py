@@ -9,11 +9,14 @@ from millrace_cluster import ROOT, Cluster
 BINARY = os.environ.get("MILLRACE") or ROOT / "build/gcc/millrace"
 
 
-def millrace(verb: str, cluster: Cluster, node: int, *words: object, status: int = 0) -> str:
-    """Runs the command with the node's configuration. Returns stdout and stderr."""
+def millrace(verb: str, cluster: Cluster, node: int, *words: object, status: int = 0,
+             ahead_s: int = 0) -> str:
+    """Runs the command with the node's configuration. Returns stdout and stderr. Its clock is
+    wrong by `ahead_s`."""
     properties = cluster.dir / f"node-{node}" / "server.properties"
-    done = subprocess.run([BINARY, verb, properties, *map(str, words)], capture_output=True,
-                          text=True, timeout=120, check=False)
+    clock = ["faketime", "-f", f"{ahead_s:+d}"] if ahead_s else []
+    done = subprocess.run([*clock, BINARY, verb, properties, *map(str, words)], text=True,
+                          capture_output=True, timeout=120, check=False)
     assert done.returncode == status, done.stdout + done.stderr
     return done.stdout + done.stderr
 

@@ -10,34 +10,47 @@
 #define TAKEN_MS 1000
 #define REFUSED  (-1)
 
+/* What else tells the age of a marker. */
+static struct witness {
+    int64_t written_ms, end_before, updated_ms;
+} witness = {.written_ms = TAKEN_MS + 1};
+
 /*
- * The metadata has producer 1 with epoch 5. Returns how many batches are kept, or REFUSED if the
- * cut may lose keys. Each batch is written as a letter and an epoch:
+ * The metadata has producer 1 with epoch 5, whose last transaction began at 7. Returns how many
+ * batches are kept, or REFUSED if the cut may lose keys. Each batch is a letter and an epoch:
  *   p  plain records          r  records of producer 1
  *   n  records of a producer that the metadata does not know    N  its marker
  *   m  a marker of producer 1, with a timestamp before the metadata was taken    M  after it
+ *   F  the same, a day later
+ *   s  a marker of producer 1 and epoch 5; the digit is the start of its transaction
  */
 static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const char *batches)
 {
     struct backup_file metadata = {.taken_ms = TAKEN_MS, .next_producer_id = 2};
     struct backup_log log = {.cleaned_offset = cleaned};
-    struct cut cut = {.metadata = &metadata, .log = &log};
+    struct cut cut = {
+        .metadata = &metadata, .log = &log, .end_before = witness.end_before, .same_node = true};
     struct txn *t = txn_new(SLICE("t"));
     t->producer_id = 1;
     t->epoch = 5;
     t->state = state;
+    t->start_ms = 7;
+    t->updated_ms = witness.updated_ms;
     t->version = version;
     txn_add_partition(t, (struct txn_partition){0});
     map_put(&metadata.txns, MAP_KEY(t->producer_id), t);
     for (size_t i = 0; i < strlen(batches); i += 3) {
         char kind = batches[i];
-        int control = strchr("mMN", kind) != NULL ? BATCH_CONTROL : 0;
+        int control = strchr("mMNsF", kind) != NULL ? BATCH_CONTROL : 0;
         struct batch_header h = {.base_offset = (int64_t)i / 3, .length = 88, .records_count = 1};
         h.attributes = (int16_t)(kind == 'p' ? 0 : BATCH_TRANSACTIONAL | control);
         h.producer_id = strchr("nN", kind) != NULL ? 2 : 1;
         h.producer_epoch = (int16_t)(batches[i + 1] - '0');
         h.max_timestamp = strchr("mN", kind) != NULL ? TAKEN_MS - 1 : TAKEN_MS + 1;
-        cut_see(&cut, &h);
+        h.max_timestamp += kind == 'F' ? 86400000 : 0;
+        h.base_timestamp = kind == 's' ? batches[i + 1] - '0' : h.max_timestamp;
+        h.producer_epoch = kind == 's' ? 5 : h.producer_epoch;
+        cut_see(&cut, &h, witness.written_ms);
     }
     assert_int_equal(cut.bytes, 100 * cut.end_offset);
     bool loses = cut_loses_keys(&cut, &(struct log_copied){0});
@@ -82,6 +95,31 @@ static void overlapping_transactions_do_not_pull_the_cut_into_compacted_records(
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 3, "p0 r5 p0 n0 M6"), REFUSED);
 }
 
+static void marker_that_names_its_transaction_needs_no_clock(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 s6 r5 s7 p0"), 5);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 s7 p0 r5 s8 p0"), 3);
+    assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 s7 p0"), 3);
+    assert_int_equal(kept(TXN_ONGOING, 1, 0, "r5 s6 r5 p0 s7 p0"), 4);
+}
+
+static void older_marker_stays_if_any_witness_says_so(void **state)
+{
+    (void)state;
+    const struct witness usual = witness;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 F5 p0"), 3);
+    witness.written_ms = TAKEN_MS - 100;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 M5 p0"), 3);
+    witness = usual;
+    witness.end_before = 2;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 M5 p0 r5 M5"), 3);
+    witness = usual;
+    witness.updated_ms = TAKEN_MS + 1;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 M5 p0"), 3);
+    witness = usual;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -89,6 +127,8 @@ int main(void)
         cmocka_unit_test(later_transaction_goes_from_its_first_record_on),
         cmocka_unit_test(open_transaction_loses_its_marker_and_is_left_to_its_coordinator),
         cmocka_unit_test(compacted_records_stay),
+        cmocka_unit_test(marker_that_names_its_transaction_needs_no_clock),
+        cmocka_unit_test(older_marker_stays_if_any_witness_says_so),
         cmocka_unit_test(overlapping_transactions_do_not_pull_the_cut_into_compacted_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
