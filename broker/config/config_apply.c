@@ -99,7 +99,8 @@ static bool is_cut_off(const char *value)
 }
 
 /* Replaces the value by its usual form. */
-static int check_value(struct config_given *g, const struct config_name *name)
+static int check_value(const struct config *c, struct config_given *g,
+                       const struct config_name *name)
 {
     char right[400];
     struct topic_config allowed = config_rule(name), *rule = &allowed;
@@ -110,7 +111,9 @@ static int check_value(struct config_given *g, const struct config_name *name)
         return config_refuse_given(g, secret, "\\n\\ at the end of each of its lines but the last");
     /* A text that has no default can be left empty. */
     bool not_set = *g->value == '\0' && config_is_text(name->key) && rule->default_value == NULL;
-    char *usual = not_set ? mem_strdup("") : config_value_usual(rule, g->value);
+    char *usual = not_set ? mem_strdup("") : config_former_value(c, g, name);
+    if (usual == NULL)
+        usual = config_value_usual(rule, g->value);
     if (usual == NULL) {
         config_value_right(rule, right, sizeof(right));
         return config_refuse_given(g, secret, right);
@@ -190,7 +193,7 @@ static int take(struct config *c, struct config_given *g)
         name = config_name_find(config_name(override.key));
     if (name == NULL)
         return take_unknown(g);
-    int rc = check_value(g, name);
+    int rc = check_value(c, g, name);
     if (rc == 0 && for_listener) {
         override.text = mem_strdup(g->value);
         vec_push(&c->overrides, override);

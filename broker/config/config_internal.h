@@ -25,6 +25,11 @@ bool config_is_text(enum config_key key);
 /* Checks a value, and returns it in its usual form, which the caller frees: words in their usual
  * letter case, lists without blanks, whole numbers. Returns NULL if it is not allowed. */
 char *config_value_usual(const struct topic_config *rule, const char *value) MUST_CHECK;
+#define CONFIG_UNEXPECTED "a configuration value may not mean what you expect"
+/* For a value that only an earlier version allowed, this logs CONFIG_UNEXPECTED and returns
+ * the value that counts instead, which the caller frees. Otherwise it returns NULL. */
+char *config_former_value(const struct config *c, const struct config_given *g,
+                          const struct config_name *name) MUST_CHECK;
 /* Writes what would be allowed. */
 void config_value_right(const struct topic_config *rule, char *out, size_t size);
 

@@ -320,8 +320,10 @@ static int addresses_check(const struct config *c)
         return config_refuse(c, CONFIG_CONNECTIONS_PER_IP_OVERRIDES,
                              "address:count, with commas between several; no names of hosts");
     if (config_number(c, CONFIG_CONNECTIONS_PER_IP) == 0 && *overrides == '\0')
-        return config_refuse(c, CONFIG_CONNECTIONS_PER_IP,
-                             "1 or more, or max.connections.per.ip.overrides as well");
+        LOG_WARN(CONFIG_UNEXPECTED,
+                 "key=%s value=\"0\" meaning=\"no client can connect, unless "
+                 "max.connections.per.ip.overrides names its address\"",
+                 config_name(CONFIG_CONNECTIONS_PER_IP));
     return 0;
 }
 

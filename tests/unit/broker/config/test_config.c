@@ -50,10 +50,9 @@ static void assert_all_refused(struct config *c, const char *const *settings, si
 static void a_number_is_checked_in_each_unit(void **state)
 {
     static const char *const WRONG[] = {
-        "log.retention.hours=30 days", "log.retention.hours=\"168\"",    "log.retention.hours=1e9",
-        "log.retention.hours=0",       "log.retention.hours=",           "log.retention.minutes=0",
-        "log.retention.ms=0",          "log.roll.hours=weekly",          "log.roll.hours=0",
-        "log.roll.jitter.hours=-1",    "log.retention.hours=2147483648",
+        "log.retention.hours=30 days", "log.retention.hours=\"168\"", "log.retention.hours=1e9",
+        "log.retention.hours=0",       "log.retention.hours=",        "log.retention.minutes=0",
+        "log.roll.hours=weekly",       "log.retention.ms=-2",         "log.roll.ms=0",
     };
     struct config *c = *state;
     assert_all_refused(c, WRONG, ARRAY_COUNT(WRONG));
@@ -62,6 +61,21 @@ static void a_number_is_checked_in_each_unit(void **state)
     assert_int_equal(apply(c, "log.retention.minutes=-1|log.roll.hours=2"), 0);
     assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
     assert_int_equal(config_number(c, CONFIG_ROLL_MS), 7200000);
+}
+
+static void values_of_the_first_version_keep_their_meaning(void **state)
+{
+    struct config *c = *state;
+    assert_int_equal(apply(c, "log.retention.ms=0|log.roll.hours=-1|log.roll.jitter.hours=-1|"
+                              "compression.type=none|log.cleanup.policy="),
+                     0);
+    assert_int_equal(config_number(c, CONFIG_RETENTION_MS), 0);
+    assert_int_equal(config_number(c, CONFIG_ROLL_MS), 0);
+    assert_int_equal(config_number(c, CONFIG_ROLL_JITTER_MS), 0);
+    assert_string_equal(config_text(c, CONFIG_COMPRESSION_TYPE), "producer");
+    assert_string_equal(config_text(c, CONFIG_CLEANUP_POLICY), "");
+    assert_int_equal(apply(c, "log.retention.hours=0|log.retention.minutes=-7"), 0);
+    assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
 }
 
 static void the_smaller_unit_counts_in_any_order(void **state)
@@ -92,17 +106,13 @@ static void words_are_checked_and_may_have_any_letter_case(void **state)
     static const char *const WRONG[] = {
         "log.cleanup.policy=remove",
         "log.cleanup.policy=delete;compact",
-        "log.cleanup.policy=",
         "log.dirs= , ",
         "compression.type=zip",
-        "compression.type=",
         "log.message.timestamp.type=append",
-        "ssl.client.auth=",
         "ssl.client.auth=yes",
         "ssl.enabled.protocols=SSLv3",
-        "ssl.endpoint.identification.algorithm=none",
+        "ssl.endpoint.identification.algorithm=http",
         "log.cleaner.min.cleanable.ratio=0,5",
-        "log.cleaner.min.cleanable.ratio=50",
         "replica.selector.class=Mine",
         "log.preallocate=yes",
         "log.dirs=\"/data\"",
@@ -273,6 +283,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CONFIG_TEST(a_number_is_checked_in_each_unit),
+        CONFIG_TEST(values_of_the_first_version_keep_their_meaning),
         CONFIG_TEST(the_smaller_unit_counts_in_any_order),
         CONFIG_TEST(each_unit_can_come_from_the_environment),
         CONFIG_TEST(words_are_checked_and_may_have_any_letter_case),

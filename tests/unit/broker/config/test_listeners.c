@@ -253,7 +253,6 @@ static void limits_of_addresses_are_checked(void **state)
     (void)state;
     assert_wrong(PLAIN "|max.connections.per.ip.overrides=10.0.0.1;5");
     assert_wrong(PLAIN "|max.connections.per.ip.overrides=host:5");
-    assert_wrong(PLAIN "|max.connections.per.ip=0");
     assert_right(PLAIN
                  "|max.connections.per.ip=0|max.connections.per.ip.overrides=10.0.0.1:5, ::1:7");
 }
