@@ -9,6 +9,7 @@ from guarded import acl, create_acls
 from load import Load, check_history, read_all
 from machines import machines
 from millrace_cluster import ROOT
+from releases import RELEASES, server
 from test_upgrade import levels, raise_level
 
 MANUAL = (ROOT / "deploy" / "security.md").read_text()
@@ -21,7 +22,7 @@ def begin(cluster, settings=""):
     for node in 1, 2, 3:
         cluster.configure(node, f"min.insync.replicas=2\n{settings}")
         cluster.place(node, cluster.listener)
-    cluster.start(1, 2, 3, binary=os.environ["MILLRACE_BEFORE"])
+    cluster.start(1, 2, 3, binary=server(RELEASES[0]))
     cluster.create_topic(TOPIC, PARTITIONS)
 
 

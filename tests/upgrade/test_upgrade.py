@@ -1,10 +1,9 @@
-"""A cluster of the earlier version is upgraded node by node under load, rolled back, and upgraded
+"""A cluster of each released version is upgraded node by node under load, rolled back, and upgraded
 again. While both versions run, they must derive the same metadata from the same log."""
-import os
 import time
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource,
                                    NewPartitions, NewTopic)
 
@@ -14,10 +13,11 @@ from messages import ask
 from millrace_cluster import SLOWER, ScriptFailed, until
 from raw import api, wire
 from raw.wire import Reader, Writer
+from releases import RELEASES, server
 from same_metadata import assert_same_metadata
 
-BEFORE = {"MILLRACE": os.environ["MILLRACE_BEFORE"]}
 LEVEL = "millrace.version"
+USERS_AND_EVENTS = 3  # the first level whose software has them, and the console
 UNSUPPORTED_VERSION, INVALID_UPDATE_VERSION = 35, 95
 
 
@@ -61,6 +61,7 @@ class Admin:
         for finish in (producer.commit_transaction, producer.abort_transaction):
             producer.begin_transaction()
             producer.produce(topic, b"x", partition=1)
+            producer.flush(30 * SLOWER)
             finish(30 * SLOWER)
 
 
@@ -86,7 +87,7 @@ def raise_level(cluster, level):
 
 
 def set_password(cluster):
-    """Returns the error code. Older software does not support users."""
+    """Returns the error code. Users need the level USERS_AND_EVENTS."""
     with cluster.connect(1) as conn:
         answer = ask(conn, "AlterUserScramCredentials", 0, upsertions=[
             {"name": "alice", "mechanism": 1, "iterations": 4096, "salt": b"salt",
@@ -94,18 +95,22 @@ def set_password(cluster):
     return answer["results"][0]["error_code"]
 
 
+def is_first_release(cluster, node):
+    return levels(cluster, node)[0] < USERS_AND_EVENTS
+
+
 def check_events(cluster, new, old):
-    """ListEvents reports a node of the earlier version as unavailable, and does not query it."""
+    """ListEvents reports a node without events as unavailable, and does not query it."""
     with cluster.connect(new) as conn:
         told = ask(conn, "ListEvents", 0)
-    assert told["events"] and old in told["unavailable"]
+    assert told["events"] and (old in told["unavailable"]) == is_first_release(cluster, old)
     assert "key 20009" not in cluster.log(old)
 
 
 def check_console(cluster, new, old):
-    """The console also skips the old node and shows no figures for it."""
+    """The console also skips such a node and shows no figures for it."""
     sizes = {broker["id"]: broker["size_bytes"] for broker in Api(cluster, new).all("brokers")}
-    assert sizes[new] > 0 and sizes[old] is None
+    assert sizes[new] > 0 and (sizes[old] is None) == is_first_release(cluster, old)
     assert "key 20020" not in cluster.log(old)
 
 
@@ -119,20 +124,26 @@ def go_over(cluster, topic, load, admin, env):
         if node != cluster.ids()[-1]:
             admin.act()
             assert_same_metadata(cluster)
-            new, old = (node + 1, node) if env == BEFORE else (node, node + 1)
+            new, old = (node + 1, node) if env else (node, node + 1)
             check_events(cluster, new, old)
             check_console(cluster, new, old)
 
 
+@pytest.fixture(params=RELEASES, ids=lambda release: release[:7])
+def before(request):
+    """The environment that starts nodes of a released version."""
+    return {"MILLRACE": server(request.param)}
+
+
 @pytest.fixture
-def old_cluster(make_cluster):
+def old_cluster(make_cluster, before):
     cluster = make_cluster(0)
-    cluster.run("up", 3, env=BEFORE)
+    cluster.run("up", 3, env=before)
     type(cluster).live_ones.append(cluster)
     return cluster
 
 
-def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster):
+def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster, before):
     cluster = old_cluster
     topic = cluster.create_topic("loaded", 6, min_insync_replicas="2")
     admin = Admin(cluster)
@@ -140,22 +151,47 @@ def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster):
     with Load(cluster.bootstrap(), topic, 6, rate=200) as load:
         load.await_acks()
         go_over(cluster, topic, load, admin, None)
-        go_over(cluster, topic, load, admin, BEFORE)
+        go_over(cluster, topic, load, admin, before)
         go_over(cluster, topic, load, admin, None)
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(cluster.bootstrap(), topic, 6))
-    check_raise(cluster)
+    check_raise(cluster, before)
 
 
-def check_raise(cluster):
+def test_all_that_a_release_wrote_is_there_after_a_crash_of_all_nodes(old_cluster):
+    cluster = old_cluster
+    topic = cluster.create_topic("loaded", 6, min_insync_replicas="2", segment_ms="200")
+    made = Admin(cluster).act()
+    with Load(cluster.bootstrap(), topic, 6, rate=500) as load:
+        until(lambda: len(list(cluster.data(1).glob(f"{topic}-0/*.log"))) > 2, what="segments")
+    for node in cluster.ids():
+        cluster.kill(node)
+    cluster.up_again()
+    cluster.await_isr(topic, 3)
+    cluster.await_isr(made, 3)
+    check_history(load.acks, read_all(cluster.bootstrap(), topic, 6))
+    assert_same_metadata(cluster)
+    assert len(cluster.seen_by(1, made)) == 4
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "committer",
+                         "enable.partition.eof": True, "enable.auto.commit": False, "log_level": 2})
+    assert consumer.committed([TopicPartition(made, 0)], 30 * SLOWER)[0].offset == 0
+    consumer.assign([TopicPartition(made, 1, 0)])
+    committed, last = consumer.poll(30 * SLOWER), consumer.poll(30 * SLOWER)
+    assert committed.value() == b"x" and last.error().code() == KafkaError._PARTITION_EOF
+    consumer.close()
+    assert not [line for node in cluster.ids() for line in cluster.log(node).splitlines()
+                if " ERROR " in line]
+
+
+def check_raise(cluster, before):
     """Raises the level, if there is a higher one. It cannot be lowered again, and the old software
     refuses to start."""
     known, used = levels(cluster, 1)
     if known == used:
         return
-    assert set_password(cluster) == UNSUPPORTED_VERSION
+    assert set_password(cluster) == (UNSUPPORTED_VERSION if used < USERS_AND_EVENTS else 0)
     cluster.stop(3)
-    cluster.start(3, env=BEFORE)
+    cluster.start(3, env=before)
     assert raise_level(cluster, known) == INVALID_UPDATE_VERSION
     cluster.stop(3)
     cluster.start(3)
@@ -165,5 +201,5 @@ def check_raise(cluster):
     assert raise_level(cluster, used) == INVALID_UPDATE_VERSION
     cluster.stop(3)
     with pytest.raises(ScriptFailed, match="needs newer software"):
-        cluster.start(3, env=BEFORE)
+        cluster.start(3, env=before)
     cluster.start(3)

@@ -1,0 +1,24 @@
+"""The released versions: their servers and their sources."""
+import functools
+import pathlib
+import subprocess
+
+HERE = pathlib.Path(__file__).resolve().parent
+RELEASES = (HERE / "before").read_text().split()  # the newest first
+
+
+def output(*words):
+    return subprocess.run(words, cwd=HERE.parents[1], stdout=subprocess.PIPE, text=True,
+                          check=True).stdout
+
+
+@functools.cache
+def server(release):
+    return output(HERE / "build", release).strip()
+
+
+def sources(release, *patterns):
+    """Returns the text of the release's files that match."""
+    files = output("git", "ls-tree", "-r", "--name-only", release, "broker").split()
+    return "".join(output("git", "show", f"{release}:{file}") for file in files
+                   if any(pathlib.PurePath(file).match(pattern) for pattern in patterns))

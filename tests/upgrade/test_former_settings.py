@@ -1,0 +1,85 @@
+"""A setting with which a released version served also starts today's server. The values come from
+each release's own table of keys, and the release itself says which of them it takes."""
+import concurrent.futures
+import re
+import subprocess
+import tempfile
+import threading
+
+from commands import BINARY
+from millrace_cluster import SLOWER
+from ports import port_block
+from releases import RELEASES, server, sources
+
+LIMITS = {"INT32_MAX": 2**31 - 1, "INT32_MAX - 1": 2**31 - 2, "INT64_MAX": 2**63 - 1}
+IN_ANY_UNIT = [-2, -1, 0, 1, 2**31 - 1, 2**31]  # the first release checked no hours or minutes
+# They delete all records of people who meant "no limit". The manual on upgrading names them.
+REFUSED = {"log.retention.hours=0", "log.retention.minutes=0"}
+# With them a node would use other ports, be none of its voters, or not log that it has started.
+OF_THE_TEST = {"listeners", "node.id", "broker.id", "log.level"}
+SERVES = re.compile(r"started.*node_id")
+WORKERS = 8
+
+
+def edge_values(release):
+    """Yields key=value for the ends of each range, each word, "none", and nothing."""
+    table = re.sub(r'"\s+"', "", sources(release, "config.def"))
+    for kind, key, rest in re.findall(r'(?m)^([A-Z]+)\(\w+, "([^"]+)"([^)]*)\)', table):
+        fields = [field.strip() for field in re.split(r", |,\n", rest)]
+        if kind in ("INT", "REAL", "LIMIT"):
+            values = [LIMITS.get(end) or int(end) for end in fields[-2:]]
+            values += [n for n in (-1, 0) if values[0] < n or kind == "LIMIT"]
+        elif kind == "BOOL":
+            values = ["TRUE" if fields[-1] == "false" else "FALSE"]
+        elif kind == "ALSO":
+            values = IN_ANY_UNIT
+        elif kind == "SHARE" or re.fullmatch(r'"[0-9.]+"', fields[-1]):
+            values = ["", -1, 0, 1, 2]
+        else:
+            words = fields[-1].strip('"').split() if kind in ("WORD", "LIST") else []
+            values = ["", "none", *(word for word in words if word != "NULL")]
+        yield from (f"{key}={value}" for value in values if key not in OF_THE_TEST)
+    for key in re.findall(r'\{"([a-z.]+)", CONFIG_\w+, \d+\}', sources(release, "config.c")):
+        yield from (f"{key}={value}" for value in IN_ANY_UNIT)
+
+
+def start(binary, folder, port, setting):
+    """Starts a node with one setting. Returns whether it came to serve, and its log until then."""
+    with tempfile.TemporaryDirectory(dir=folder) as home:
+        with open(f"{home}/server.properties", "w", encoding="utf-8") as file:
+            file.write(f"node.id=1\ncontroller.quorum.voters=1@127.0.0.1:{port + 1000}\n"
+                       f"listeners=PLAINTEXT://127.0.0.1:{port},"
+                       f"CONTROLLER://127.0.0.1:{port + 1000}\n"
+                       f"log.dir.reserve.bytes=0\n{setting}\n")
+        with subprocess.Popen([binary, "server", "server.properties"], cwd=home, text=True,
+                              stderr=subprocess.PIPE, stdout=subprocess.DEVNULL) as node:
+            limit = threading.Timer(10 * SLOWER, node.kill)
+            limit.start()
+            log = ""
+            for line in node.stderr:
+                log += line
+                if SERVES.search(line):
+                    break
+            limit.cancel()
+            node.kill()
+    return bool(SERVES.search(log)), log
+
+
+def test_every_edge_value_that_a_release_served_with_starts_the_server(tmp_path):
+    cases = {}
+    for release in RELEASES:
+        found = set(edge_values(release))
+        assert len(found) > 200, "the table of keys has a form that this test does not know"
+        for setting in found:
+            cases.setdefault(setting, []).append(release)
+    base = port_block()
+
+    def broken(number):
+        port = base + number
+        return [f"{setting}: {log[-300:]}" for setting in sorted(cases)[number::WORKERS]
+                for serves, log in [start(BINARY, tmp_path, port, setting)]
+                if not serves and any(start(server(release), tmp_path, port, setting)[0]
+                                      for release in cases[setting])]
+    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
+        found = [line for lines in pool.map(broken, range(WORKERS)) for line in lines]
+    assert {line.split(":")[0] for line in found} == REFUSED, "\n".join(found)
