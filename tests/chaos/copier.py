@@ -3,7 +3,12 @@ include the group's offsets. Some transactions are aborted on purpose. Some prod
 in the middle of a transaction and then try to commit it.
 
 librdkafka may hang in send_offsets_to_transaction() after the group coordinator has gone away. A
-copier that is stuck for long is replaced by one with the same transactional id."""
+copier that is stuck for long is replaced by one with the same transactional id.
+
+librdkafka may also go back by itself. For a partition without a committed offset it asks for the
+beginning. If a seek comes before the answer, it asks again later, and goes to the beginning then.
+A copier reports such a jump and seeks again. Any other jump back may be a broker's fault, so its
+records are copied and the check finds them twice."""
 import collections
 import random
 import threading
@@ -30,6 +35,9 @@ class Copier(threading.Thread):
         self.random = random.Random(f"{copy.seed}-{number}")
         self.producer, self.disturbed, self.told = None, False, collections.Counter()
         self.number, self.moved_s = number, time.monotonic()
+        self.next = {}  # by partition: the offset that should come next, since the assignment
+        self.unsure = set()  # partitions with a seek while they had no committed offset
+        self.done = {}  # by partition: the last offset that this copier has committed
         self.consumer = Consumer({
             **copy.common, "group.id": copy.group, "enable.auto.commit": False,
             "auto.offset.reset": "earliest", "max.poll.interval.ms": 10000 * SLOWER,
@@ -52,8 +60,22 @@ class Copier(threading.Thread):
                 self._recover(failed.args[0])
         self.consumer.close()
 
-    def _on_revoke(self, _consumer, _partitions):
+    def _on_revoke(self, _consumer, partitions):
         self.disturbed = True
+        for p in partitions:
+            self.next.pop(p.partition, None)
+            self.unsure.discard(p.partition)
+
+    def _note(self, message):
+        partition, offset = message.partition(), message.offset()
+        expected = self.next.get(partition, 0)
+        if offset < expected:
+            own = partition in self.unsure and offset == 0
+            self.copy.jumps.append(f"{self.id} went from {partition}/{expected} to {offset}, "
+                                   + ("by librdkafka's own seek" if own else "for no known reason"))
+            self.unsure.discard(partition)
+            self.disturbed = self.disturbed or own
+        self.next[partition] = offset + 1
 
     def _producer(self):
         made = Producer({**self.copy.common, "transactional.id": self.id,
@@ -71,6 +93,7 @@ class Copier(threading.Thread):
         while time.monotonic() < end:
             for m in self.consumer.consume(100, 0.05):
                 if m.error() is None:
+                    self._note(m)
                     messages.append(m)
                 else:
                     self.told[str(m.error())] += 1
@@ -85,9 +108,9 @@ class Copier(threading.Thread):
         self.producer.begin_transaction()
         for m in messages:
             self.producer.produce(self.copy.target, m.value(), m.key(), partition=m.partition())
-        self.producer.send_offsets_to_transaction(
-            [p for p in self.consumer.position(self.consumer.assignment()) if p.offset >= 0],
-            self.consumer.consumer_group_metadata(), 10)
+        offsets = [p for p in self.consumer.position(self.consumer.assignment()) if p.offset >= 0]
+        self.producer.send_offsets_to_transaction(offsets, self.consumer.consumer_group_metadata(),
+                                                  10)
         if self.random.random() < REPLACED:
             self._replace()
         elif self.random.random() < ABORTED:
@@ -96,6 +119,7 @@ class Copier(threading.Thread):
             self._rewind()
         else:
             self._commit()
+            self.done.update((p.partition, p.offset) for p in offsets)
 
     def _commit(self):
         while True:
@@ -138,13 +162,23 @@ class Copier(threading.Thread):
                 for p in self.consumer.committed(mine, 5) if mine else ():
                     if p.error is not None:  # an open transaction holds the offset; do not use 0
                         raise KafkaException(p.error)
-                    p.offset = max(p.offset, 0)
-                    self.consumer.seek(p)
+                    self._seek(p)
                 return
             except KafkaException as failed:
                 if failed.args[0].code() == KafkaError._STATE:
                     return  # the partition was revoked; its new owner starts at the commit
                 time.sleep(0.05)
+
+    def _seek(self, committed):
+        partition, done = committed.partition, self.done.get(committed.partition, 0)
+        if committed.offset < 0:
+            self.unsure.add(partition)
+        committed.offset = max(committed.offset, 0)
+        if committed.offset < done:
+            self.copy.wrong.append(f"{self.id} committed {partition}/{done}, and the broker later "
+                                   f"said {committed.offset}")
+        self.consumer.seek(committed)
+        self.next[partition] = committed.offset
 
 
 class Copy(threading.Thread):
@@ -157,7 +191,7 @@ class Copy(threading.Thread):
                        "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200,
                        "topic.metadata.refresh.interval.ms": 1000}
         self.committed = self.aborted = self.fenced = self.stuck = 0
-        self.wrong, self.failures = [], []
+        self.wrong, self.failures, self.jumps = [], [], []
         self.stopping = threading.Event()
         self.members = [Copier(self, n) for n in range(members)]
 
