@@ -22,6 +22,7 @@
 
 struct txns {
     struct coordinator_parts parts; /* constant */
+    struct txn_late *late;          /* constant */
     /* for `parts.thread` only */
     struct event *timer;
     struct txn_markers *markers;
@@ -65,6 +66,42 @@ enum error_code txns_check(const struct txns *ts, const struct request *req, str
         return ERR_COORDINATOR_NOT_AVAILABLE;
     return req->image->slots[image_slot_of(id)].node_id == ts->parts.self->id ? ERR_NONE
                                                                               : ERR_NOT_COORDINATOR;
+}
+
+static bool is_late(struct txns *ts, const struct request *req,
+                    const struct command_txn_producer *producer, struct slice group)
+{
+    thread_assert(&NET);
+    bool to_group = !slice_is_null(group);
+    int slot = image_slot_of(to_group ? group : producer->transactional_id);
+    if (req->image == NULL || req->image->slots[slot].node_id != ts->parts.self->id)
+        return false; /* it is refused anyway */
+    struct txn_arrival arrival = {.channel = to_group ? TXN_TO_GROUP : TXN_TO_COORDINATOR,
+                                  .transactional_id = producer->transactional_id,
+                                  .producer_id = producer->producer_id,
+                                  .epoch = producer->epoch,
+                                  .slot = slot,
+                                  .slot_epoch = req->image->slots[slot].epoch,
+                                  .connected_us = req->conn->opened_us};
+    return txn_late_note(ts->late, &arrival, clock_monotonic_us());
+}
+
+void txns_note(struct txns *ts, const struct request *req,
+               const struct command_txn_producer *producer)
+{
+    is_late(ts, req, producer, SLICE_NULL);
+}
+
+enum error_code txns_check_late(struct txns *ts, struct request *req,
+                                const struct command_txn_producer *producer, struct slice group)
+{
+    if (!is_late(ts, req, producer, group))
+        return ERR_NONE;
+    LOG_INFO("a transaction's request came on an old connection, closing the connection",
+             "api=%s id=" SLICE_FMT " peer=%s", req->api->name,
+             SLICE_ARG(producer->transactional_id), req->conn->peer);
+    req->close_after = true;
+    return ERR_COORDINATOR_NOT_AVAILABLE;
 }
 
 int64_t txns_slot_epoch(const struct request *req, struct slice id)
@@ -365,6 +402,7 @@ struct txns *txns_start(const struct coordinator_parts *parts)
 {
     struct txns *ts = mem_zalloc(sizeof(*ts));
     ts->parts = *parts;
+    ts->late = txn_late_new();
     net_call_wait(ts->parts.thread, start_run, ts);
     return ts;
 }
@@ -389,6 +427,7 @@ void txns_free(struct txns *ts)
     if (ts == NULL)
         return;
     txn_markers_free(ts->markers);
+    txn_late_free(ts->late);
     txn_ages_deinit(&ts->ages);
     free(ts);
 }

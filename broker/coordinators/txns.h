@@ -17,7 +17,9 @@
 #pragma once
 
 #include "broker/coordinators/parts.h"
+#include "broker/coordinators/txn_late.h"
 #include "broker/requests/request.h"
+#include "coord/metadata/command.h"
 
 struct txns;
 
@@ -33,6 +35,16 @@ void txns_free(struct txns *ts);
  * ERR_NOT_COORDINATOR for another node's id, and ERR_COORDINATOR_NOT_AVAILABLE without a cluster or
  * a lease. */
 enum error_code txns_check(const struct txns *ts, const struct request *req, struct slice id);
+
+/* Notes the connection of a producer's request to the coordinator of its transactions. */
+void txns_note(struct txns *ts, const struct request *req,
+               const struct command_txn_producer *producer) ON(NET);
+/* For a request of transactions version 1 that may be late (txn_late.h). `group` is null for one to
+ * the coordinator of the transaction. For a late request it returns ERR_COORDINATOR_NOT_AVAILABLE,
+ * and the connection is closed after the answer. */
+enum error_code txns_check_late(struct txns *ts, struct request *req,
+                                const struct command_txn_producer *producer, struct slice group)
+    ON(NET) MUST_CHECK;
 
 /* Returns the epoch of the id's slot in the request's image, for commands about the id. It is 0
  * below the level that has it (level.h). */

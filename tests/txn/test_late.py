@@ -1,8 +1,10 @@
-"""A former coordinator's late marker ends no transaction, and a silent leader blocks none."""
+"""A late marker or request ends no transaction, and a silent leader blocks none."""
 import time
 
 import txn
 from millrace_cluster import until
+from raw import groups
+
 
 def on_another_node_than(cluster, topic, node):
     """A partition that this node does not lead."""
@@ -62,3 +64,52 @@ def test_transaction_ends_with_the_next_leader_when_one_falls_silent(cluster, na
     cluster.resume(leader)
     cluster.wanted_down.discard(leader)
     cluster.await_isr(topic, 3)
+
+
+def committed(cluster, group, topic):
+    with cluster.connect(cluster.coordinator(group)) as conn:
+        return groups.fetch_committed(conn, group, {topic: [0]}, 7).offsets[topic, 0].offset
+
+
+def succeed(request):
+    """The transaction before may still be ending."""
+    until(lambda: request() == 0, what="an answer without an error")
+
+
+def test_offsets_from_an_older_connection_do_not_replace_the_next_ones(cluster, topic, name):
+    with txn.Raw(cluster, name) as producer, cluster.connect(cluster.coordinator(name)) as old:
+        assert producer.add_group(name) == 0
+        assert producer.commit_offset(name, topic, 2, over=old) == 0
+        assert producer.commit_offset(name, topic, 4) == 0
+        assert producer.end(commit=True) == 0, "each coordinator may have its own connection"
+        succeed(lambda: producer.add_group(name))
+        assert producer.commit_offset(name, topic, 8) == 0
+        assert producer.commit_offset(name, topic, 4, over=old) == txn.NOT_AVAILABLE
+        assert old.is_closed()
+        assert producer.end(commit=True) == 0
+    assert committed(cluster, name, topic) == 8
+
+
+def test_an_end_from_an_older_connection_does_not_commit_the_next_transaction(cluster, topic, name):
+    with txn.Raw(cluster, name) as producer, producer.conn as old:
+        assert producer.add(topic) == 0
+        assert producer.produce(topic, b"first").error == 0
+        new = producer.conn = cluster.connect(txn.coordinator(cluster, name))
+        assert producer.end(commit=True) == 0
+        succeed(lambda: producer.add(topic))
+        assert producer.produce(topic, b"second").error == 0
+        producer.conn = old
+        assert producer.end(commit=True) == txn.NOT_AVAILABLE
+        assert old.is_closed()
+        producer.conn = new
+        assert producer.end(commit=False) == 0
+    until(lambda: txn.is_settled(cluster, topic), what="the end of the second")
+    assert txn.read_all(cluster, topic)[0] == ["first"]
+
+
+def test_a_fenced_producers_newer_connection_does_not_refuse_its_successor(cluster, topic, name):
+    with txn.Raw(cluster, name) as former, txn.Raw(cluster, name) as producer:
+        assert producer.add(topic) == 0
+        former.move()
+        assert former.end(commit=True) == txn.INVALID_PRODUCER_EPOCH
+        assert producer.end(commit=True) == 0

@@ -13,7 +13,7 @@ ADD_PARTITIONS, ADD_OFFSETS, END_TXN, WRITE_MARKERS, TXN_COMMIT = 24, 25, 26, 27
 TRANSACTIONAL, READ_COMMITTED = 0x10, 1
 NONE, COORDINATOR_LOADING, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 0, 14, 47, 48
 INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_TIMEOUT, CONCURRENT, FENCED = 49, 50, 51, 90
-ABORTABLE = 120
+NOT_AVAILABLE, ABORTABLE = 15, 120
 
 
 def producer(cluster, txn_id, **config):
@@ -119,8 +119,10 @@ class Raw:
         r.i32()
         return r.i16()
 
-    def commit_offset(self, group, topic, offset, epoch=None):
-        with self.cluster.connect(self.cluster.coordinator(group)) as conn:
+    def commit_offset(self, group, topic, offset, epoch=None, over=None):
+        """`over` is an optional open connection to the group's coordinator."""
+        own = None if over else self.cluster.connect(self.cluster.coordinator(group))
+        with own or contextlib.nullcontext(over) as conn:
             w = Writer().string(self.txn_id).string(group).i64(self.id)
             w.i16(self.epoch if epoch is None else epoch)
             w.array([topic], lambda t: w.string(t).array(

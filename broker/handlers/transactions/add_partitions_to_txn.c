@@ -126,6 +126,8 @@ static void add(struct request *req, struct adding *a)
         results_set(a, (int16_t)err);
     else if (partitions_fill(req, a, &c)) {
         results_set(a, ERR_NONE);
+        if (req->header.api_version < VERSION_BATCHED)
+            txns_note(req->node->txns, req, &c.producer);
         c.slot_epoch = txns_slot_epoch(req, a->in.transactional_id);
         command_encode_add_to_txn(&command, &c);
         a->all->open++;

@@ -44,14 +44,18 @@ HANDLER(end_txn)
     if (access_refuses(req, ACL_TRANSACTIONAL_ID, in->transactional_id, ACL_WRITE,
                        &out->error_code))
         return;
+    struct command_txn_producer producer = {in->transactional_id, in->producer_id,
+                                            in->producer_epoch};
     enum error_code err = txns_check(req->node->txns, req, in->transactional_id);
+    if (err == ERR_NONE && req->header.api_version < VERSION_BUMP)
+        err = txns_check_late(req->node->txns, req, &producer, SLICE_NULL);
     if (err != ERR_NONE) {
         out->error_code = (int16_t)err;
         request_reply(req);
         return;
     }
     struct end_txn c = {
-        .producer = {in->transactional_id, in->producer_id, in->producer_epoch},
+        .producer = producer,
         .commit = in->committed,
         .version = req->header.api_version >= VERSION_BUMP ? 2 : 1,
         .now_ms = self_stamp_ms(&req->node->self),

@@ -5,6 +5,7 @@
  */
 #include "broker/coordinators/groups.h"
 #include "broker/coordinators/offsets_asked.h"
+#include "broker/coordinators/txns.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
 
@@ -34,6 +35,8 @@ OFFSETS_ASKED(txn_offset_commit)
 HANDLER(txn_offset_commit)
 {
     thread_assert(&NET);
+    struct command_txn_producer producer = {in->transactional_id, in->producer_id,
+                                            in->producer_epoch};
     struct offsets_rules rules = {
         .by_id = req->header.api_version >= VERSION_TOPIC_ID,
         .metadata_max = config_number(&req->node->config, CONFIG_OFFSET_METADATA_MAX),
@@ -43,6 +46,8 @@ HANDLER(txn_offset_commit)
     };
     if (rules.refusal == ERR_NONE)
         rules.refusal = access_check(req, ACL_GROUP, in->group_id, ACL_READ);
+    if (rules.refusal == ERR_NONE && req->header.api_version < VERSION_ADDS)
+        rules.refusal = txns_check_late(req->node->txns, req, &producer, in->group_id);
     struct offsets_asked *all = txn_offset_commit_offsets(req, &rules);
     if (rules.refusal != ERR_NONE) {
         request_reply(req);
@@ -50,7 +55,7 @@ HANDLER(txn_offset_commit)
     }
     req->state = all;
     struct commit_txn_offsets c = {
-        .producer = {in->transactional_id, in->producer_id, in->producer_epoch},
+        .producer = producer,
         .add = req->header.api_version >= VERSION_ADDS,
         .now_ms = rules.now_ms,
         .commit = {.group = in->group_id, .offsets = all->right, .offsets_count = all->count},
