@@ -19,7 +19,7 @@ TOPIC, GROUP, SECRET = "orders", "billing", "a-secret-value"
 NOT_ADMINISTRATIVE = re.compile(
     r"(describe|list|sasl)_.*|.*(_describe|heartbeat|fetch|telemetry.*|_txn|share_group_state.*)|"
     r"produce|find_coordinator|(join|sync)_group|api_versions|init_producer_id|explain|"
-    r"offset_for_leader_epoch|txn_offset_commit")
+    r"offset_for_leader_epoch|txn_offset_commit|checksum_replica")
 
 
 def new_topic(name):
