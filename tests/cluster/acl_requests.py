@@ -4,6 +4,7 @@ REQUESTS[api][when] is a Case: `when` is the condition that the list gives, "" w
 versions of a request have the same values; the encoder leaves out what a version does not have.
 """
 import dataclasses
+import itertools
 import typing
 
 from raw.records import batch
@@ -14,6 +15,7 @@ ERRORS = {"TOPIC": 29, "GROUP": 30, "CLUSTER": 31, "TRANSACTIONAL_ID": 53, "USER
 MINE = "mine"  # a group and a transactional id
 OF_TOPIC, OF_BROKER, OF_GROUP = 2, 4, 32
 PREFERRED = 0
+PRODUCER_IDS = itertools.count(1000)
 
 
 def codes(answer):
@@ -97,7 +99,9 @@ def share_state():
 
 
 def producer(**more):
-    return {"transactional_id": MINE, "producer_id": 1, "producer_epoch": 0, **more}
+    """Each is another one: a producer's request on an older connection would close it."""
+    return {"transactional_id": MINE, "producer_id": next(PRODUCER_IDS), "producer_epoch": 0,
+            **more}
 
 
 def operations(answer):
@@ -162,7 +166,7 @@ REQUESTS = {
         "from version 4 on, instead of both": Case(lambda t: {"transactions": [producer(
             topics=[{"name": t["name"], "partitions": [0]}])]}, versions=range(4, 99), alone=True)},
     "add_offsets_to_txn": case(**producer(group_id=MINE)),
-    "end_txn": case(**producer()),
+    "end_txn": of_topic(lambda t: producer()),
     "write_txn_markers": of_topic(lambda t: {"markers": [{"producer_id": 1, "topics": [
         {"name": t["name"], "partition_indexes": [0]}]}]}),
     "txn_offset_commit": of_topic(lambda t: producer(group_id=MINE, topics=offsets(t))),
