@@ -3,12 +3,8 @@
 
 #include <errno.h>
 
-#include "proto/base/clock.h"
-#include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
-#include "replication/partition_internal.h"
-#include "replication/replicas_internal.h"
-#include "replication/scrub.h"
+#include "replication/mending.h"
 
 /* Remembers one range of checked bytes. That is enough, because consumers continue where they
  * stopped. */
@@ -22,24 +18,18 @@ static void note_read(struct segment *seg, int64_t from, int64_t to)
     seg->read_to = to;
 }
 
-/* Whether the log was truncated since it was read. The bytes may then be gone, or others. The
- * replica's lock is held. */
+/* Whether the log was truncated since it was read. The bytes may then be gone, or others. */
 static bool was_cut(struct replica *r, const struct log_read *read) HOLDS(r->lock)
 {
-    return r->partition != NULL && partition_log(r->partition)->truncations != read->truncations;
+    const struct log *log = replica_log(r);
+    return log != NULL && log->truncations != read->truncations;
 }
 
-/* Closes a damaged active segment, because only closed ones can be repaired. If that fails, the
- * next reader tries again. The replica's lock is held. */
-static void close_segment(struct replica *r, const struct segment *seg) HOLDS(r->lock)
+/* Later reads of the damaged batch are checked as well, also if it was whole before. */
+static void note_bad(struct segment *seg, int64_t position)
 {
-    struct log *log = r->partition != NULL ? partition_log(r->partition) : NULL;
-    if (log == NULL || ENTRY(r)->removed || seg != log_active(log))
-        return;
-    enum error_code err = log_roll(log, log_end_offset(log), clock_wall_ms());
-    if (err != ERR_NONE)
-        LOG_WARN("could not close a damaged segment", "segment=%s error=%s", seg->path,
-                 error_name(err));
+    seg->unread_size = MAX(seg->unread_size, position + 1);
+    seg->read_from = seg->read_to = 0;
 }
 
 enum error_code first_read_check(struct replica *r, struct log_read *read)
@@ -49,23 +39,25 @@ enum error_code first_read_check(struct replica *r, struct log_read *read)
                                     .expected_offset = read->first_offset};
     int64_t end = read->range.position + read->range.size;
     int rc;
+    mutex_lock(&r->lock);
+    scrub_begin(&reading, replica_log(r), seg);
+    mutex_unlock(&r->lock);
     do
         rc = scrub_step(seg, &reading, end);
     while (rc > 0);
-    buffer_deinit(&reading.chunk);
 
     mutex_lock(&r->lock);
     bool cut = was_cut(r, read);
     if (rc == 0 && !cut)
         note_read(seg, read->range.position, end);
     else if (!cut)
-        close_segment(r, seg);
-    int64_t size = seg->size;
+        note_bad(seg, reading.position);
     mutex_unlock(&r->lock);
+    if (rc != 0 && !cut && !fs_is_short(rc))
+        replica_found_damage(r, seg, &reading, rc);
+    scrub_reading_deinit(&reading);
     if (rc == 0)
         return ERR_NONE;
-    if (!cut)
-        (void)replica_note_damage(r, seg, size, &reading, rc);
     read->range.size = (int32_t)(reading.position - read->range.position);
     if (read->range.size > 0)
         return ERR_NONE;

@@ -7,6 +7,7 @@
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/log_aside.h"
+#include "replication/log/log_doubt.h"
 #include "replication/partition_internal.h"
 
 #include <stdlib.h>
@@ -220,6 +221,17 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
            (epoch >= 0 && epoch_end < 0 && offset > log_start_offset(p->log));
 }
 
+/* A follower that asks for the same records again may have refused them. They are checked then. */
+static void note_repeat(struct partition *p, struct follower *f, int64_t offset, int64_t now_ms)
+{
+    if (offset != f->end_offset || offset >= f->fetch_leader_end) {
+        f->stuck_ms = now_ms;
+    } else if (now_ms - f->stuck_ms >= FOLLOWER_STUCK_MS) {
+        f->stuck_ms = now_ms;
+        log_doubt_offset(p->log, offset);
+    }
+}
+
 enum error_code partition_follower_fetched(struct partition *p, const struct follower_fetch *fetch,
                                            int64_t now_ms, struct partition_effects *fx)
 {
@@ -252,6 +264,7 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         f->caught_up_ms = FOLLOWER_NEVER;
         return ERR_OFFSET_OUT_OF_RANGE;
     }
+    note_repeat(p, f, fetch->fetch_offset, now_ms);
     isr_note_fetch(p, f, fetch->fetch_offset, now_ms);
     isr_advance_watermark(p, now_ms, fx);
     isr_expand(p, f, now_ms, fx);
@@ -630,6 +643,8 @@ static enum error_code append_fetched(struct partition *p, struct slice records,
      * batch. */
     if (header.base_offset < end)
         err = start_over(p, header.base_offset, "starts_within_a_batch", fx);
+    if (err == ERR_NONE && p->node_id >= 0) /* a copy in another log folder has no leader */
+        err = log_refuse_gap(p->log, &records, now_ms);
     if (err == ERR_NONE)
         err = log_append_as_follower(p->log, records, now_ms);
     if (log_end_offset(p->log) > end)

@@ -17,6 +17,8 @@
 #define FOLLOWER_NEVER (INT64_MIN / 2)
 
 /* What the leader knows of a replica in the current leader epoch. */
+#define FOLLOWER_STUCK_MS 500
+
 struct follower {
     int32_t node_id;
     int64_t broker_epoch;     /* -1: unknown */
@@ -25,7 +27,8 @@ struct follower {
     int64_t caught_up_ms;     /* when it last had the leader's whole log; or FOLLOWER_NEVER */
     int64_t fetch_ms;         /* when it fetched last */
     int64_t fetch_leader_end; /* the leader's end offset at that time */
-    int refusals;             /* refused proposals to add it, since it was last in the ISR */
+    int64_t stuck_ms; /* since when it asks for the same records, or when they were checked */
+    int refusals;     /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
     int64_t checked_start;    /* its log start when partition_check_starts() last looked */
     bool deleted_early;       /* what that found */

@@ -1,6 +1,9 @@
 /* Reads of one replica, each under its lock. */
 #include "replication/reads.h"
 
+#include "replication/log/log_doubt.h"
+#include "replication/replicas_internal.h"
+
 static struct replica_view view_of(struct replica *r)
 {
     struct partition *p = r->partition;
@@ -43,6 +46,15 @@ static enum error_code check_role(const struct partition *p, int32_t current_lea
                     : partition_check_leader(p, current_leader_epoch);
 }
 
+/* Has the scrubber look at what a read has met. Clients do not repeat a request after
+ * ERR_CORRUPT_MESSAGE, but another replica may lead in a moment. */
+static enum error_code after_read(struct replica *r, enum error_code err) HOLDS(r->lock)
+{
+    if (r->partition != NULL && log_take_suspicion(partition_log(r->partition)))
+        atomic_store(&ENTRY(r)->owner->scrub_now, true);
+    return err == ERR_CORRUPT_MESSAGE ? ERR_KAFKA_STORAGE_ERROR : err;
+}
+
 /* Returns the broker from which the consumer should read instead, or -1. */
 static int32_t better_of(const struct partition *p, const struct replica_read *in)
 {
@@ -58,6 +70,8 @@ static enum error_code read_locked(struct partition *p, const struct replica_rea
     enum error_code err = check_role(p, in->current_leader_epoch, in->any_role);
     if (err != ERR_NONE)
         return err;
+    if (in->aborted != NULL && log_is_doubted(partition_log(p)))
+        return ERR_KAFKA_STORAGE_ERROR;
     *better = better_of(p, in);
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;
     err = partition_read(p, in->offset, in->last_fetched_epoch, in->upto, bytes_max,
@@ -73,7 +87,7 @@ enum error_code replica_read(struct replica *r, const struct replica_read *in,
 {
     *better = -1;
     mutex_lock(&r->lock);
-    enum error_code err = read_locked(r->partition, in, out, better);
+    enum error_code err = after_read(r, read_locked(r->partition, in, out, better));
     mutex_unlock(&r->lock);
     return err;
 }
@@ -85,10 +99,14 @@ enum error_code replica_list_offset(struct replica *r, int32_t current_leader_ep
     *out = (struct replica_offset){-1, -1, -1};
     mutex_lock(&r->lock);
     enum error_code err = check_role(r->partition, current_leader_epoch, false);
+    bool by_time = timestamp >= 0 || timestamp == -3;
+    if (err == ERR_NONE && by_time && log_is_doubted(partition_log(r->partition)))
+        err = ERR_KAFKA_STORAGE_ERROR;
     /* The special values below -4 are about tiered records. There are none. */
     if (err == ERR_NONE && timestamp >= -4)
         err = partition_list_offset(r->partition, timestamp, upto, &out->offset, &out->timestamp,
                                     &out->leader_epoch);
+    err = after_read(r, err);
     mutex_unlock(&r->lock);
     return err;
 }

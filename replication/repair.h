@@ -23,6 +23,7 @@ struct repair {
     int64_t segment;       /* base offset of the damaged segment */
     int64_t position;      /* file position of the first damaged batch */
     int64_t offset;        /* offset of that batch */
+    int64_t found_ms;      /* when the damage was found, monotonic */
     int64_t asked_ms;      /* when the leader was asked, monotonic; 0: not yet */
     struct buffer records; /* from the leader; empty: not here yet */
     bool hopeless;         /* the leader's records do not fit */

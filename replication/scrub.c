@@ -5,6 +5,7 @@
 
 #include "proto/base/buffer.h"
 #include "proto/base/ids.h"
+#include "replication/log/index_audit.h"
 
 #define CHUNK_SIZE (256 * 1024)
 #define RETRY_MS   10000
@@ -13,8 +14,9 @@ bool scrub_may_leave(const struct scrub_view *view)
 {
     int min_isr = MIN(view->min_insync_replicas, view->replicas_count);
     bool complete = view->isr_count >= view->replicas_count;
+    bool returns = view->leader == view->node_id && !view->hopeless;
     return view->leader >= 0 && ids_contain(view->isr, view->isr_count, view->node_id) &&
-           view->isr_count > 1 && (complete || view->isr_count > min_isr) &&
+           view->isr_count > 1 && (complete || returns || view->isr_count > min_isr) &&
            view->since_report_ms >= RETRY_MS;
 }
 
@@ -39,17 +41,47 @@ static int check_long(struct segment *seg, struct scrub_reading *reading,
     return segment_check_crc(seg, reading->position, h, piece);
 }
 
-static int check_header(const struct scrub_reading *reading, const struct batch_header *h,
-                        int64_t end)
+void scrub_begin(struct scrub_reading *reading, const struct log *log, const struct segment *seg)
 {
-    bool fits = batch_size(h) <= end - reading->position;
-    return fits && h->base_offset >= reading->expected_offset && h->last_offset_delta >= 0
-               ? 0
-               : -EBADMSG;
+    reading->size = seg->size;
+    reading->end_offset = seg->end_offset;
+    vec_clear(&reading->epochs.entries);
+    if (log == NULL)
+        return;
+    reading->truncations = log->truncations;
+    reading->start_offset = log->start_offset;
+    for (size_t i = 0; !log->epochs_unsure && i < log->epochs.entries.count; i++)
+        vec_push(&reading->epochs.entries, log->epochs.entries.items[i]);
 }
 
-static void passed(struct scrub_reading *reading, const struct batch_header *h)
+void scrub_reading_deinit(struct scrub_reading *reading)
 {
+    buffer_deinit(&reading->chunk);
+    epochs_deinit(&reading->epochs);
+}
+
+bool scrub_is_current(const struct log *log, const struct segment *seg,
+                      const struct scrub_reading *reading)
+{
+    return log != NULL && !log->failed && log->truncations == reading->truncations &&
+           log->segments.items[log_segment_floor(log, seg->base_offset)] == seg;
+}
+
+static int check_header(struct segment *seg, const struct scrub_reading *reading,
+                        const struct batch_header *h, int64_t end)
+{
+    struct segment_bounds bounds = {reading->expected_offset, reading->end_offset, reading->size};
+    if (batch_size(h) > end - reading->position)
+        return -EBADMSG;
+    int err = segment_check_offsets(seg, reading->position, h, &bounds);
+    bool noted = err == 0 && epochs_at(&reading->epochs, batch_last_offset(h)) >= 0;
+    return noted && epochs_contradict(&reading->epochs, reading->start_offset, h) ? -EBADMSG : err;
+}
+
+static void passed(struct scrub_reading *reading, const struct batch_header *h, struct slice batch)
+{
+    if (reading->audit != NULL)
+        index_audit_batch(reading->audit, reading->position, h, batch);
     reading->position += batch_size(h);
     reading->expected_offset = batch_next_offset(h);
 }
@@ -71,9 +103,9 @@ int scrub_step(struct segment *seg, struct scrub_reading *reading, int64_t end)
             return 1; /* the next chunk begins here */
         int err = batch_header_decode(rest, &h);
         if (err == 0)
-            err = check_header(reading, &h, end);
+            err = check_header(seg, reading, &h, end);
         if (err != 0)
-            return -EBADMSG;
+            return err;
         size_t batch = (size_t)batch_size(&h);
         if (batch > rest.size && !first)
             return 1;
@@ -83,7 +115,7 @@ int scrub_step(struct segment *seg, struct scrub_reading *reading, int64_t end)
             err = batch_crc_matches(slice_of(rest.data, batch)) ? 0 : -EBADMSG;
         if (err != 0)
             return err;
-        passed(reading, &h);
+        passed(reading, &h, slice_of(rest.data, batch > rest.size ? 0 : batch));
         if (batch >= rest.size)
             return 1;
         rest = slice_of(rest.data + batch, rest.size - batch);

@@ -1,5 +1,5 @@
 /*
- * Scrubbing checks whether the batches of closed segments are still what was written. This module
+ * Scrubbing checks whether the batches of a segment are still what was written. This module
  * makes the decisions. It is pure, except that it reads segments.
  *
  * A damaged follower asks its leader for the records of the bad batch, and replaces it (repair.h).
@@ -13,7 +13,9 @@
  */
 #pragma once
 
-#include "replication/log/segment.h"
+#include "replication/log/log_internal.h"
+
+struct index_audit;
 
 struct scrub_view {
     int32_t node_id;
@@ -39,17 +41,31 @@ enum scrub_next scrub_decide(const struct scrub_view *view);
 
 /* Whether a damaged replica should ask to leave the ISR now. It must not while it is the only
  * member. If it would leave fewer members than min.insync.replicas, it waits until all replicas are
- * in the ISR. */
+ * in the ISR. A leader that can be repaired does not wait: it is back in a moment, and the others
+ * may be unable to catch up because of its damage. */
 bool scrub_may_leave(const struct scrub_view *view);
 
 /* Microseconds to pause after reading `bytes`, to keep to the rate. */
 int64_t scrub_pause_us(int64_t bytes, int64_t elapsed_us, int64_t bytes_per_second);
 
 struct scrub_reading {
-    int64_t position;        /* of the next batch; with -EBADMSG, of the damaged one */
-    int64_t expected_offset; /* that batch begins at this offset or above it */
+    int64_t position;          /* of the next batch; with -EBADMSG, of the damaged one */
+    int64_t expected_offset;   /* that batch begins at this offset or above it */
+    struct index_audit *audit; /* gets each good batch; may be NULL */
+    /* The segment and its log as they were at scrub_begin(). */
+    int64_t size, end_offset, start_offset, truncations;
+    struct epochs epochs;
     struct buffer chunk;
 };
+
+/* Fills in what the steps need of the segment and its log, which may be NULL. The log's lock is
+ * held. */
+void scrub_begin(struct scrub_reading *reading, const struct log *log, const struct segment *seg);
+void scrub_reading_deinit(struct scrub_reading *reading);
+/* Whether the log still has this segment, and was not truncated. Otherwise the result of the
+ * reading means nothing. `log` may be NULL. Its lock is held. */
+bool scrub_is_current(const struct log *log, const struct segment *seg,
+                      const struct scrub_reading *reading);
 
 /* Checks the batches of [reading->position, end) in a pinned segment, about as many as fit into one
  * chunk. Returns 1 if there is more to read, 0 at the end, -EBADMSG if a batch is damaged, or

@@ -1,4 +1,5 @@
-/* The thread for log.scrub.bytes.per.second. */
+/* The thread that reads segments again: suspects at once, the others at
+ * log.scrub.bytes.per.second. */
 #include "replication/scrubber.h"
 
 #include <errno.h>
@@ -8,15 +9,21 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/log/log_internal.h"
-#include "replication/partition_internal.h"
+#include "replication/log/index_audit.h"
+#include "replication/log/summary.h"
+#include "replication/mending.h"
 #include "replication/replicas_internal.h"
-#include "replication/scrub.h"
 
 #define LOOK_MS 1000 /* pause between two searches for segments that are due */
 /* After a search that finds nothing, one search is skipped for every LOOK_REPLICAS replicas. */
 #define LOOK_REPLICAS 200
-#define SLICE_MS      20 /* longest pause before `stopping` is checked again */
+#define SLICE_MS      20  /* longest pause before `stopping` is checked again */
+#define URGENT_MS     200 /* pause between two steps of a repair */
+
+/* Keys instead of references, which would keep the files of removed replicas. */
+struct keys {
+    VEC(struct replica_key) of;
+};
 
 struct scrubber {
     struct replicas *replicas; /* constant */
@@ -24,9 +31,13 @@ struct scrubber {
     pthread_t thread;
     struct rest rest;
     _Atomic bool stopping;
+    struct keys urgent; /* replicas that are damaged or have a suspect segment */
+    int64_t urgent_ms;  /* when they are served next */
     /* counts of the present pass */
     int64_t segments, bytes, damaged;
 };
+
+static void serve_urgent(struct scrubber *s);
 
 /* Whether the thread must stop reading, because the node stops or `r` was removed. A removed
  * replica's files stay on disk until this thread leaves them. `r` may be NULL. */
@@ -41,10 +52,12 @@ static bool must_stop(const struct scrubber *s, struct replica *r)
     return removed || atomic_load(&s->stopping);
 }
 
-static void pause_us(const struct scrubber *s, struct replica *r, int64_t us)
+/* A pass may take days, and repairs do not wait for it. */
+static void pause_us(struct scrubber *s, struct replica *r, int64_t us)
 {
     int64_t until_us = clock_monotonic_us() + us;
     while (!must_stop(s, r)) {
+        serve_urgent(s);
         int64_t left_us = MIN(until_us - clock_monotonic_us(), SLICE_MS * 1000);
         if (left_us <= 0)
             return;
@@ -55,277 +68,197 @@ static void pause_us(const struct scrubber *s, struct replica *r, int64_t us)
 
 /* --- One segment --- */
 
-static struct log *log_of(struct replica *r) HOLDS(r->lock)
+/* A segment that this process writes is first read when it is closed, or after the interval. */
+static bool is_due(const struct scrubber *s, const struct log *log, struct segment *seg)
 {
-    return r->partition != NULL && !ENTRY(r)->removed ? partition_log(r->partition) : NULL;
+    bool active = seg == log_active(log);
+    if (seg->size == 0 || (!active && seg->end_offset > log->flushed_end_offset))
+        return false;
+    if (active && seg->scrubbed_ms == 0 && seg->unread_size == 0)
+        seg->scrubbed_ms = clock_monotonic_ms();
+    return seg->scrubbed_ms == 0 ||
+           clock_monotonic_ms() - seg->scrubbed_ms >= s->options.interval_ms;
 }
 
-static bool is_due(const struct scrubber *s, const struct log *log, const struct segment *seg)
+/* The first segment from `from` on that is a suspect, or that is due. NULL: there is none, or known
+ * damage has to be repaired first. */
+static struct segment *next_segment(const struct scrubber *s, struct replica *r, bool urgent,
+                                    int64_t from) HOLDS(r->lock)
 {
-    return seg->end_offset <= log->flushed_end_offset && seg->size > 0 &&
-           (seg->scrubbed_ms == 0 ||
-            clock_monotonic_ms() - seg->scrubbed_ms >= s->options.interval_ms);
-}
-
-/* The first closed segment that is due. NULL: there is none, or known damage has to be repaired
- * first. */
-static struct segment *due_segment(const struct scrubber *s, struct replica *r) HOLDS(r->lock)
-{
-    const struct log *log = ENTRY(r)->damaged ? NULL : log_of(r);
-    for (size_t i = 0; log != NULL && i + 1 < log->segments.count; i++)
-        if (is_due(s, log, log->segments.items[i]))
-            return log->segments.items[i];
+    const struct log *log = ENTRY(r)->damaged ? NULL : replica_log(r);
+    for (size_t i = log != NULL ? log_segment_floor(log, from) : 0;
+         log != NULL && i < log->segments.count; i++) {
+        struct segment *seg = log->segments.items[i];
+        if (seg->base_offset >= from && (urgent ? seg->suspect : is_due(s, log, seg)))
+            return seg;
+    }
     return NULL;
 }
 
-/* Returns a pinned segment that is due, or NULL. *size is how much of it to read. */
-static struct segment *take_segment(const struct scrubber *s, struct replica *r, int64_t *size)
+struct visit {
+    struct replica *r;
+    bool urgent; /* it is read without pauses */
+    struct segment *seg;
+    bool active;
+    int32_t index_interval_bytes;
+    struct scrub_reading reading;
+    struct index_audit audit;
+};
+
+/* Pins the next segment. Returns false if there is none. */
+static bool visit_begin(const struct scrubber *s, struct visit *v, int64_t from)
 {
-    mutex_lock(&r->lock);
-    struct segment *seg = due_segment(s, r);
-    if (seg != NULL) {
+    mutex_lock(&v->r->lock);
+    struct segment *seg = v->seg = next_segment(s, v->r, v->urgent, from);
+    bool pinned = seg != NULL && segment_pin(seg) == 0;
+    if (pinned) {
+        const struct log *log = replica_log(v->r);
         seg->scrubbed_ms = clock_monotonic_ms();
-        *size = seg->size;
-        if (segment_pin(seg) != 0)
-            seg = NULL;
+        v->active = seg == log_active(log);
+        v->index_interval_bytes = log->config.index_interval_bytes;
+        v->reading =
+            (struct scrub_reading){.expected_offset = seg->base_offset, .audit = &v->audit};
+        scrub_begin(&v->reading, log, seg);
+        index_audit_init(&v->audit, seg);
     }
-    mutex_unlock(&r->lock);
-    return seg;
+    mutex_unlock(&v->r->lock);
+    return pinned;
 }
 
-static int read_segment(struct scrubber *s, struct replica *r, struct segment *seg, int64_t size,
-                        struct scrub_reading *reading)
+static int read_segment(struct scrubber *s, struct visit *v)
 {
+    struct segment *seg = v->seg;
+    struct scrub_reading *reading = &v->reading;
     int64_t started_us = clock_monotonic_us();
-    int rc;
-    do {
+    int rc = index_audit_load(&v->audit);
+    while (rc >= 0 && reading->position < reading->size && !must_stop(s, v->r)) {
         int64_t before = reading->position;
-        rc = scrub_step(seg, reading, size);
+        rc = scrub_step(seg, reading, reading->size);
         s->bytes += reading->position - before;
-        seg->fs->uncache(seg->fs->arg, seg->log.file, before, reading->position - before);
-        pause_us(s, r,
-                 scrub_pause_us(reading->position, clock_monotonic_us() - started_us,
-                                s->options.bytes_per_second));
-    } while (rc > 0 && !must_stop(s, r));
+        if (!v->urgent && !v->active && reading->position > before) /* others are being read */
+            seg->fs->uncache(seg->fs->arg, seg->log.file, before, reading->position - before);
+        if (!v->urgent)
+            pause_us(s, v->r,
+                     scrub_pause_us(reading->position, clock_monotonic_us() - started_us,
+                                    s->options.bytes_per_second));
+    }
     return MIN(rc, 0);
 }
 
-/* Whether the log still has this segment, with the same size. Otherwise the result of reading it
- * means nothing. The replica's lock is held. */
-static bool is_current(const struct log *log, const struct segment *seg, int64_t size)
+static void rebuild_indexes(struct visit *v)
 {
-    if (log == NULL || seg->size != size)
-        return false;
-    for (size_t i = 0; i + 1 < log->segments.count; i++)
-        if (log->segments.items[i] == seg)
-            return true;
-    return false;
-}
-
-bool replica_note_damage(struct replica *r, const struct segment *seg, int64_t size,
-                         const struct scrub_reading *reading, int err)
-{
-    mutex_lock(&r->lock);
-    bool damaged = is_current(log_of(r), seg, size);
-    if (damaged) {
-        ENTRY(r)->damaged = true;
-        atomic_store(&ENTRY(r)->owner->scrub_now, true);
-        ENTRY(r)->repair = (struct repair){.segment = seg->base_offset,
-                                           .position = reading->position,
-                                           .offset = reading->expected_offset};
-    }
-    mutex_unlock(&r->lock);
-    if (!damaged)
-        return false;
-    LOG_ERROR("a cold segment is damaged",
-              "segment=%s position=%" PRId64 " offset=%" PRId64
-              " reason=\"%s\" next=\"it is repaired when another replica has the records\"",
-              seg->path, reading->position, reading->expected_offset, strerror(-err));
-    return true;
-}
-
-/* The whole segment is good, so its first readers need not check it (first_read.h). */
-static void note_good(struct replica *r, struct segment *seg)
-{
-    mutex_lock(&r->lock);
-    seg->unread_size = 0;
-    mutex_unlock(&r->lock);
-}
-
-/* --- Repairing --- */
-
-void replicas_mend(struct replicas *rs, struct uuid topic_id, int32_t partition, int64_t offset,
-                   struct slice records)
-{
-    struct replica *r = replicas_find(rs, topic_id, partition);
-    if (r == NULL)
+    struct segment *made = NULL;
+    mutex_lock(&v->r->lock);
+    bool closed = replica_close_segment(v->r, v->seg, &v->reading);
+    int64_t size = v->seg->size;
+    mutex_unlock(&v->r->lock);
+    if (!closed)
         return;
-    mutex_lock(&r->lock);
-    struct repair *repair = &ENTRY(r)->repair;
-    if (ENTRY(r)->damaged && repair->offset == offset && repair->records.size == 0)
-        buffer_append_slice(&repair->records, records);
-    mutex_unlock(&r->lock);
-    replica_unref(r);
+    LOG_WARN("rebuilding indexes", "segment=%s", v->seg->path);
+    int err = index_rebuild(v->seg, size, v->index_interval_bytes, &made);
+    mutex_lock(&v->r->lock);
+    bool current = scrub_is_current(replica_log(v->r), v->seg, &v->reading);
+    if (err == 0 && current)
+        err = index_rebuild_swap(replica_log(v->r), v->seg, made);
+    mutex_unlock(&v->r->lock);
+    if (err != 0 && current)
+        LOG_WARN("could not rebuild indexes", "segment=%s reason=\"%s\"", v->seg->path,
+                 strerror(-err));
+    if (segment_remove(made) != 0)
+        LOG_WARN("could not remove unfinished indexes", "segment=%s", v->seg->path);
+    segment_unref(made);
 }
 
-/* Finds and pins the damaged segment. Returns 1, 0 if the segment is gone and the damage with it,
- * or -errno. */
-static int damaged_segment(struct replica *r, struct segment **out) HOLDS(r->lock)
+/* All batches are good, so the segment's first readers need not check them (first_read.h). */
+static void note_good(struct visit *v)
 {
-    struct log *log = log_of(r);
-    *out = NULL;
-    for (size_t i = 0; log != NULL && i + 1 < log->segments.count; i++) {
-        struct segment *seg = log->segments.items[i];
-        if (seg->base_offset != ENTRY(r)->repair.segment)
-            continue;
-        int err = segment_pin(seg);
-        *out = err == 0 ? seg : NULL;
-        return err == 0 ? 1 : err;
+    struct segment *seg = v->seg;
+    index_audit_end(&v->audit);
+    if (v->audit.wrong)
+        rebuild_indexes(v);
+    mutex_lock(&v->r->lock);
+    struct log *log = replica_log(v->r);
+    if (scrub_is_current(log, seg, &v->reading) && !ENTRY(v->r)->damaged) {
+        if (seg->unread_size <= v->reading.size)
+            seg->unread_size = 0;
+        seg->suspect = seg->unchecked = false;
+        if (v->audit.txns_wrong)
+            replica_replay_from(v->r, seg);
+        else if (!v->active && !v->audit.wrong && !seg->summarized &&
+                 segment_indexes_are_stored(seg))
+            summary_store(log, seg);
     }
-    return 0;
-}
-
-/* Writes the leader's records over the damage. The replica's lock is held, so that the segment is
- * not truncated meanwhile. Returns what repair_fit() returns, or -errno. */
-static int64_t put_over(const struct repair *repair, struct segment *seg)
-{
-    int64_t size = repair_fit(seg, repair);
-    if (size <= 0)
-        return size;
-    file_cache_wrote(seg->files, &seg->log);
-    int err =
-        fs_write_at(seg->fs, seg->log.file, repair->records.data, (size_t)size, repair->position);
-    return err != 0 ? err : size;
-}
-
-/* Notes the result of a repair, unless other damage was found meanwhile. */
-static void note_mended(struct replica *r, const struct repair *repair, bool damaged, bool hopeless)
-{
-    struct replica_entry *e = ENTRY(r);
-    mutex_lock(&r->lock);
-    if (e->damaged && e->repair.segment == repair->segment &&
-        e->repair.position == repair->position) {
-        e->damaged = damaged;
-        e->repair.hopeless = hopeless;
-    }
-    mutex_unlock(&r->lock);
-}
-
-static void log_mended(const struct segment *seg, const struct repair *repair, int64_t size,
-                       int err)
-{
-    if (err == 0 && size > 0)
-        LOG_INFO("mended a cold segment",
-                 "segment=%s position=%" PRId64 " offset=%" PRId64 " bytes=%" PRId64, seg->path,
-                 repair->position, repair->offset, size);
-    else
-        LOG_WARN(
-            "could not mend a cold segment",
-            "segment=%s offset=%" PRId64 " reason=\"%s\" next=\"%s\"", seg != NULL ? seg->path : "",
-            repair->offset, err == 0 ? "the leader's records do not fit" : strerror(-err),
-            err == 0 ? "it is fetched again when another replica has the records" : "tried again");
-}
-
-void replica_mend(struct replica *r)
-{
-    struct replica_entry *e = ENTRY(r);
-    struct segment *seg;
-    mutex_lock(&r->lock);
-    int found = damaged_segment(r, &seg);
-    struct repair repair = e->repair;
-    e->repair.records = (struct buffer){0};
-    int64_t size = found > 0 ? put_over(&repair, seg) : found;
-    mutex_unlock(&r->lock);
-    /* Only the log file is synced here. Its indexes have not changed, and flushes sync them. */
-    int err = size > 0 ? file_cache_sync(seg->files, &seg->log) : (int)size;
-    if (err != 0 && err != -EBADMSG)
-        dirs_suspect(e->owner, e->log_dir, err);
-    if (size > 0) {
-        seg->fs->uncache(seg->fs->arg, seg->log.file, repair.position, size);
-        seg->scrubbed_ms = 0;
-    }
-    bool hopeless = found > 0 && size == 0;
-    note_mended(r, &repair, hopeless || err != 0, hopeless);
-    if (found != 0)
-        log_mended(seg, &repair, size, err);
-    if (seg != NULL)
-        segment_unpin(seg);
-    buffer_deinit(&repair.records);
+    mutex_unlock(&v->r->lock);
 }
 
 /* --- One replica --- */
 
-static struct scrub_view view_of(struct replica *r, int64_t now_ms) HOLDS(r->lock)
+static void scrub_replica(struct scrubber *s, struct replica *r, bool urgent)
 {
-    const struct replica_entry *e = ENTRY(r);
-    const struct partition *p = r->partition;
-    return (struct scrub_view){
-        .node_id = p->node_id,
-        .leader = p->state.leader,
-        .isr = p->state.isr,
-        .isr_count = p->state.isr_count,
-        .replicas_count = p->state.replicas_count,
-        .min_insync_replicas = p->config.min_insync_replicas,
-        .hopeless = e->repair.hopeless,
-        .since_report_ms = e->reported_ms == 0 ? INT64_MAX : now_ms - e->reported_ms,
-        .since_asked_ms = e->repair.asked_ms == 0 ? INT64_MAX : now_ms - e->repair.asked_ms};
-}
-
-/* Does the next step for a replica that is known to be damaged. */
-static void heal(struct replica *r)
-{
-    struct replica_entry *e = ENTRY(r);
-    const struct replicas_callbacks *up = &e->owner->options.callbacks;
-    int64_t now_ms = clock_monotonic_ms(), offset = 0;
-    int32_t leader = -1;
-    mutex_lock(&r->lock);
-    enum scrub_next next = SCRUB_WAIT;
-    if (e->damaged && log_of(r) != NULL) {
-        struct scrub_view view = view_of(r, now_ms);
-        next = e->repair.records.size > 0 ? SCRUB_MEND : scrub_decide(&view);
-        leader = view.leader;
-        offset = e->repair.offset;
-    }
-    if (next == SCRUB_LEAVE)
-        e->reported_ms = now_ms;
-    if (next == SCRUB_ASK)
-        e->repair.asked_ms = now_ms;
-    mutex_unlock(&r->lock);
-    if (next == SCRUB_MEND)
-        replica_mend(r);
-    if (next == SCRUB_LEAVE && up->replica_failed != NULL)
-        up->replica_failed(up->arg, r->topic_id, r->index, true);
-    if (next == SCRUB_ASK && up->fetch_for_repair != NULL)
-        up->fetch_for_repair(up->arg, r->topic_id, r->index, leader, offset);
-}
-
-static void scrub_replica(struct scrubber *s, struct replica *r)
-{
-    struct scrub_reading reading = {0};
-    struct segment *seg;
-    int64_t size;
-    while (!must_stop(s, r) && (seg = take_segment(s, r, &size)) != NULL) {
-        reading.position = 0;
-        reading.expected_offset = seg->base_offset;
-        int err = read_segment(s, r, seg, size, &reading);
+    struct visit v = {.r = r, .urgent = urgent};
+    for (int64_t from = 0; !must_stop(s, r) && visit_begin(s, &v, from);) {
+        int err = read_segment(s, &v);
         s->segments++;
+        s->damaged += err == -EBADMSG || err == -EIO;
         if (err == -EBADMSG || err == -EIO)
-            s->damaged += replica_note_damage(r, seg, size, &reading, err);
-        else if (reading.position == size)
-            note_good(r, seg);
-        segment_unpin(seg);
+            replica_found_damage(r, v.seg, &v.reading, err);
+        else if (err == 0 && v.reading.position == v.reading.size)
+            note_good(&v);
+        from = v.seg->base_offset + 1;
+        index_audit_deinit(&v.audit);
+        scrub_reading_deinit(&v.reading);
+        segment_unpin(v.seg);
     }
-    buffer_deinit(&reading.chunk);
-    heal(r);
 }
 
 /* --- All replicas --- */
 
+/* Also ends the doubts about a log that has nothing left to repair. */
+static bool is_urgent(const struct scrubber *s, struct replica *r)
+{
+    mutex_lock(&r->lock);
+    struct log *log = replica_log(r);
+    bool urgent = log != NULL && (ENTRY(r)->damaged || next_segment(s, r, true, 0) != NULL);
+    if (log != NULL && !urgent)
+        log->doubted = false;
+    mutex_unlock(&r->lock);
+    return urgent;
+}
+
+static void consider_urgent(void *arg, struct replica *r)
+{
+    struct scrubber *s = arg;
+    if (is_urgent(s, r))
+        vec_push(&s->urgent.of, replica_key(r->topic_id, r->index));
+}
+
+static void serve_urgent(struct scrubber *s)
+{
+    if (clock_monotonic_ms() < s->urgent_ms)
+        return;
+    if (atomic_exchange(&s->replicas->scrub_now, false)) {
+        vec_clear(&s->urgent.of);
+        replicas_each(s->replicas, consider_urgent, s);
+    }
+    size_t kept = 0;
+    FOR_EACH (key, s->urgent.of.items, (ptrdiff_t)s->urgent.of.count) {
+        struct replica *r = replicas_find(s->replicas, key->topic_id, key->index);
+        if (r == NULL)
+            continue;
+        scrub_replica(s, r, true);
+        replica_heal(r);
+        if (is_urgent(s, r))
+            s->urgent.of.items[kept++] = *key;
+        replica_unref(r);
+    }
+    s->urgent.of.count = kept;
+    s->urgent_ms = clock_monotonic_ms() + URGENT_MS;
+}
+
 struct due {
     const struct scrubber *scrubber;
     int replicas;
-    /* Keys instead of references, which would keep the files of removed replicas. */
-    VEC(struct replica_key) keys;
+    struct keys keys;
 };
 
 static void consider(void *arg, struct replica *r)
@@ -333,10 +266,10 @@ static void consider(void *arg, struct replica *r)
     struct due *due = arg;
     due->replicas++;
     mutex_lock(&r->lock);
-    bool is = ENTRY(r)->damaged || due_segment(due->scrubber, r) != NULL;
+    bool is = next_segment(due->scrubber, r, false, 0) != NULL;
     mutex_unlock(&r->lock);
     if (is)
-        vec_push(&due->keys, replica_key(r->topic_id, r->index));
+        vec_push(&due->keys.of, replica_key(r->topic_id, r->index));
 }
 
 /* Returns how many searches to leave out. */
@@ -346,14 +279,14 @@ static int scrub_all(struct scrubber *s)
     int64_t started_ms = clock_monotonic_ms();
     s->segments = s->bytes = s->damaged = 0;
     replicas_each(s->replicas, consider, &due);
-    FOR_EACH (key, due.keys.items, (ptrdiff_t)due.keys.count) {
+    FOR_EACH (key, due.keys.of.items, (ptrdiff_t)due.keys.of.count) {
         struct replica *r = replicas_find(s->replicas, key->topic_id, key->index);
         if (r != NULL)
-            scrub_replica(s, r);
+            scrub_replica(s, r, false);
         replica_unref(r);
     }
-    int skipped = due.keys.count > 0 ? 0 : due.replicas / LOOK_REPLICAS;
-    vec_deinit(&due.keys);
+    int skipped = due.keys.of.count > 0 ? 0 : due.replicas / LOOK_REPLICAS;
+    vec_deinit(&due.keys.of);
     if (s->segments > 0)
         LOG_INFO("scrubbed",
                  "segments=%" PRId64 " bytes=%" PRId64 " damaged=%" PRId64 " ms=%" PRId64,
@@ -364,16 +297,21 @@ static int scrub_all(struct scrubber *s)
 static void scrubber_run(void *arg)
 {
     struct scrubber *s = arg;
-    int skipped = 0;
+    int64_t look_ms = 0;
+    atomic_store(&s->replicas->scrub_now, true); /* recovery may have found suspects */
     do {
-        if (atomic_exchange(&s->replicas->scrub_now, false) || skipped-- == 0)
-            skipped = scrub_all(s);
-    } while (!rest_for(&s->rest, LOOK_MS));
+        serve_urgent(s);
+        if (s->options.bytes_per_second > 0 && clock_monotonic_ms() >= look_ms) {
+            int skipped = scrub_all(s);
+            look_ms = clock_monotonic_ms() + (int64_t)skipped * LOOK_MS + LOOK_MS / 2;
+        }
+    } while (!rest_for(&s->rest, s->urgent.of.count > 0 ? URGENT_MS : LOOK_MS));
+    vec_deinit(&s->urgent.of);
 }
 
 struct scrubber *scrubber_start(struct replicas *rs, const struct scrubber_options *options)
 {
-    if (options->bytes_per_second <= 0)
+    if (options->interval_ms <= 0)
         return NULL;
     struct scrubber *s = mem_zalloc(sizeof(*s));
     s->replicas = rs;

@@ -1,6 +1,7 @@
 /*
- * The scrubber thread reads the node's closed segments again and again, slowly. If it finds a
- * damaged batch, it has the replica repaired (scrub.h).
+ * The scrubber thread reads the node's segments again and again, slowly, and compares the indexes
+ * with them. A segment in which a reader has met something wrong is read at once. It rebuilds wrong
+ * indexes, and has damaged batches repaired (scrub.h).
  *
  * It reads through the page cache, but does not leave the data there. Lock: it takes only a
  * partition's lock, and does not hold it while it reads.
@@ -14,12 +15,12 @@ struct replicas;
 struct scrubber;
 
 struct scrubber_options {
-    int64_t bytes_per_second; /* log.scrub.bytes.per.second, 0: no scrubbing */
+    int64_t bytes_per_second; /* log.scrub.bytes.per.second, 0: only suspects are read */
     int64_t interval_ms;      /* log.scrub.interval.ms: time between two readings of a segment */
 };
 
-/* Starts the thread. The caller passes the result to scrubber_stop(). Returns NULL when scrubbing
- * is off. */
+/* Starts the thread. The caller passes the result to scrubber_stop(). Returns NULL without an
+ * interval. */
 struct scrubber *scrubber_start(struct replicas *rs, const struct scrubber_options *options);
 /* `s` may be NULL. */
 void scrubber_stop(struct scrubber *s);

@@ -44,7 +44,7 @@ static int refresh(struct live_dir *d, const struct fs *fs)
 }
 
 /* Damage in the last segment looks like the end of the log, and a lost segment like a gap that
- * compaction left. */
+ * Apache Kafka's compaction left. Millrace's own folders have no such gaps. */
 static bool lacks_records(const struct log_copy *c, const struct checkpointed *said,
                           const struct log_copied *copied)
 {
@@ -53,7 +53,7 @@ static bool lacks_records(const struct log_copy *c, const struct checkpointed *s
     if (partition_metadata_read(c->fs, c->to, &id, &made_ms) != 0 ||
         log_read_number(c->fs, c->from, LOG_TRUNCATION_FILE, INT64_MAX, &cut_to) != 0)
         return true;
-    if (copied->gaps_end > said->cleaned_offset)
+    if (copied->gaps_end > (made_ms == 0 ? said->cleaned_offset : 0))
         return true;
     bool same_log = said->first_offset == INT64_MAX || said->made_ms == made_ms;
     return same_log && cut_to == INT64_MAX && copied->end_offset < said->recovery_point;

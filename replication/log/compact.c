@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/log/compact_internal.h"
+#include "replication/log/summary.h"
 
 #define CHUNK_SIZE   (1024 * 1024)
 #define PAUSE_MIN_US 5000
@@ -211,7 +212,7 @@ typedef int batch_step(struct compaction *c, struct slice batch, const struct ba
  * or another -errno. */
 static int each_batch(struct compaction *c, const struct part *part, batch_step *step)
 {
-    int64_t position = 0;
+    int64_t position = 0, offset = part->segment->base_offset;
     int err = segment_acquire(part->segment);
     if (err != 0)
         return err;
@@ -220,8 +221,12 @@ static int each_batch(struct compaction *c, const struct part *part, batch_step 
         struct slice batch, rest = buffer_slice(&c->chunk);
         struct batch_header h;
         int found = 0;
-        while (err == 0 && (found = batch_next(&rest, &batch, &h)) > 0)
-            err = batch_crc_matches(batch) ? step(c, batch, &h) : -EBADMSG;
+        while (err == 0 && (found = batch_next(&rest, &batch, &h)) > 0) {
+            bool whole = h.base_offset >= offset && h.base_offset < part->end_offset &&
+                         batch_last_offset(&h) < part->end_offset && batch_crc_matches(batch);
+            err = whole ? step(c, batch, &h) : -EBADMSG;
+            offset = whole ? batch_next_offset(&h) : offset;
+        }
         if (err == 0 && found < 0)
             err = -EBADMSG;
         position += (int64_t)(c->chunk.size - rest.size);
@@ -455,6 +460,7 @@ enum error_code compaction_swap(struct compaction *c, struct log *log)
     }
     vec_insert(&log->segments, (size_t)at, c->cleaned);
     log_remove_snapshots(log, note.base + 1, note.end);
+    summary_store(log, c->cleaned);
     c->cleaned = NULL;
     return ERR_NONE;
 }

@@ -30,7 +30,7 @@ struct swap {
 static int remove_old(void *arg, const char *name)
 {
     const struct swap *swap = arg;
-    static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex"};
+    static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex", ".summary"};
     for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++) {
         int64_t offset;
         if (!log_parse_name(name, suffixes[i], &offset) || offset <= swap->note.base ||

@@ -193,10 +193,27 @@ int32_t epochs_latest(const struct epochs *e, int64_t *start_offset)
 
 int32_t epochs_at(const struct epochs *e, int64_t offset)
 {
-    for (size_t i = e->entries.count; i > 0; i--)
-        if (e->entries.items[i - 1].start_offset <= offset)
-            return e->entries.items[i - 1].epoch;
-    return -1;
+    size_t low = 0, high = e->entries.count; /* finds the first entry that starts above it */
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (e->entries.items[middle].start_offset <= offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low > 0 ? e->entries.items[low - 1].epoch : -1;
+}
+
+bool epochs_contradict(const struct epochs *e, int64_t start_offset, const struct batch_header *h)
+{
+    return batch_last_offset(h) >= start_offset && h->leader_epoch != -1 &&
+           (h->leader_epoch != epochs_at(e, batch_last_offset(h)) || epochs_split(e, h));
+}
+
+bool epochs_split(const struct epochs *e, const struct batch_header *h)
+{
+    int32_t first = epochs_at(e, h->base_offset);
+    return first >= 0 && first != epochs_at(e, batch_last_offset(h));
 }
 
 void epochs_end(const struct epochs *e, int32_t asked, int64_t log_end_offset, int32_t *epoch,

@@ -189,6 +189,33 @@ static int read_entries(const struct index *ix, struct fs_file file, int64_t fir
     return (size_t)got == size ? 0 : -EIO;
 }
 
+int index_read(const struct index *ix, int64_t count, uint8_t *bytes)
+{
+    struct fs_file file;
+    int err = count > 0 ? ix->fs->open(ix->fs->arg, ix->path, FS_READ, &file) : 0;
+    if (count == 0 || err != 0)
+        return err;
+    err = read_entries(ix, file, 0, count, bytes);
+    ix->fs->close(ix->fs->arg, file);
+    return err;
+}
+
+struct index_entry index_entry_at(const struct index *ix, const uint8_t *bytes, int64_t i)
+{
+    return entry_decode(ix, bytes + (size_t)i * entry_size(ix));
+}
+
+int index_replace(struct index *ix, const struct index *by)
+{
+    int err = ix->fs->rename(ix->fs->arg, by->path, ix->path);
+    if (err != 0)
+        return err;
+    buffer_clear(&ix->pending);
+    ix->count = ix->count_stored = by->count;
+    ix->last = by->last;
+    return 0;
+}
+
 static int floor_in_file(const struct index *ix, struct fs_file file, bool by_value, int64_t wanted,
                          int64_t *at, struct index_entry *found)
 {

@@ -65,6 +65,13 @@ int index_sync(const struct index *ix) MUST_CHECK;
 int index_floor(const struct index *ix, int64_t key, struct index_entry *found) MUST_CHECK;
 int index_floor_value(const struct index *ix, int64_t value, struct index_entry *found) MUST_CHECK;
 
+/* Reads the file's first `count` entries. index_entry_at() decodes one of them. These take no lock,
+ * because they use only what is constant. */
+int index_read(const struct index *ix, int64_t count, uint8_t *bytes) MUST_CHECK;
+struct index_entry index_entry_at(const struct index *ix, const uint8_t *bytes, int64_t i);
+/* Takes over the file of `by`, whose entries are all stored. */
+int index_replace(struct index *ix, const struct index *by) MUST_CHECK;
+
 /* Keeps only the entries with a value below `value_end`, in memory and in the file. The value is a
  * position in an offset index, and an offset in a time index. */
 int index_truncate(struct index *ix, int64_t value_end) MUST_CHECK;

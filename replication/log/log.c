@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "proto/base/logging.h"
+#include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
+#include "replication/log/summary.h"
 
 struct log_config log_config_default(void)
 {
@@ -67,9 +69,12 @@ int64_t log_cleaned_offset(const struct log *log)
 enum error_code log_restore(struct log *log, int64_t start_offset, int64_t cleaned_offset)
 {
     log->cleaned_offset = MIN(cleaned_offset, log_end_offset(log));
-    /* The checkpoint is written later than the log's own file, and may be from before a cut. */
+    /* The checkpoint is written later than the log's own file, and may be from before a cut.
+     * After a clean stop it is not, and the log's file may be an older one. */
     if (log->has_start)
-        return ERR_NONE;
+        return log->was_clean && start_offset <= log_end_offset(log)
+                   ? log_raise_start(log, start_offset)
+                   : ERR_NONE;
     log->start_lowered = start_offset > log_end_offset(log);
     return log_raise_start(log, MIN(start_offset, log_end_offset(log)));
 }
@@ -298,6 +303,10 @@ enum log_producer_check log_check_producer(struct log *log, const struct batch_h
                                            int64_t *base_offset, int64_t *append_time_ms)
 {
     (void)now_ms;
+    if (log->doubted && batch_has_producer(batch)) {
+        *err = ERR_KAFKA_STORAGE_ERROR;
+        return PRODUCER_REFUSED;
+    }
     return producers_check(&log->producers, batch, err, base_offset, append_time_ms);
 }
 
@@ -313,6 +322,10 @@ int log_store_snapshot(struct log *log)
     char path[FS_PATH_MAX];
     log_snapshot_path(log, offset, path);
     int err = producers_store(&log->producers, log->fs, path);
+    struct segment *seg = log->segments.items[log_segment_floor(log, offset - 1)];
+    seg->snapshot_crc = err == 0 && seg->end_offset == offset ? log->producers.snapshot_crc : 0;
+    if (seg == log_active(log) || seg->summarized)
+        summary_store(log, seg);
     if (err != 0)
         return err;
     size_t n = log->snapshots.count;
@@ -347,9 +360,9 @@ enum error_code log_checkpoint(struct log *log)
     if (err == 0 && log_active(log)->filled_size > 0)
         err = log_sync_segment(log_active(log));
     if (err == 0)
-        err = log_store_snapshot(log);
-    if (err == 0)
         err = segment_store_indexes(log_active(log));
+    if (err == 0)
+        err = log_store_snapshot(log);
     if (err == 0)
         err = segment_sync_indexes(log_active(log));
     if (err == 0)
@@ -367,11 +380,11 @@ void log_begin_life(struct log *log)
 int log_store_start(struct log *log, int64_t start_offset, int64_t lives)
 {
     const struct fs *fs = log->fs;
-    char path[FS_PATH_MAX], temporary[FS_PATH_MAX + 64], text[64];
+    char path[FS_PATH_MAX], temporary[FS_PATH_MAX + 64], text[LOG_NUMBER_SIZE];
     log_path(log, LOG_START_FILE, path);
     /* The folder may have a new log by now, which uses a temporary file of its own. */
     snprintf(temporary, sizeof(temporary), "%s.%p-%" PRId64 ".tmp", path, (void *)log, lives);
-    snprintf(text, sizeof(text), "0\n%" PRId64 "\n", start_offset);
+    log_print_number(start_offset, text);
     int err = fs_put_text(fs, temporary, text);
     if (err == 0)
         err = fs_sync_path(fs, temporary);

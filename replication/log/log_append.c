@@ -52,6 +52,7 @@ enum error_code log_roll(struct log *log, int64_t base_offset, int64_t now_ms)
     if (err != 0)
         return log_disk_error(log, "create segment", err);
     atomic_store(&active->sealed, true);
+    active->scrubbed_ms = 0;
     /* Blocks that are not freed only waste space. That also happens if `preallocate` was switched
      * off meanwhile. */
     if (log->config.preallocate && segment_trim(active) != 0)
@@ -219,6 +220,13 @@ static bool epoch_fits(const struct log *log, const struct batch_header *h)
     return h->leader_epoch >= latest || start >= h->base_offset;
 }
 
+/* Whether a batch after a gap reaches into the next one. Its offset is damaged then. */
+static bool overlaps_next(const struct batch_header *h, struct slice rest)
+{
+    struct batch_header next;
+    return batch_header_decode(rest, &next) == 0 && next.base_offset <= batch_last_offset(h);
+}
+
 /* Takes the next whole batch off *rest and checks it. Returns 1, 0 at the end, or -EBADMSG. */
 static int next_checked(const struct log *log, int64_t expected_offset, struct slice *rest,
                         struct slice *batch, struct batch_header *h)
@@ -227,9 +235,9 @@ static int next_checked(const struct log *log, int64_t expected_offset, struct s
     if (found <= 0)
         return found;
     if (h->base_offset < expected_offset || h->last_offset_delta < 0 || !epoch_fits(log, h) ||
-        !batch_crc_matches(*batch))
+        h->base_offset >= INT64_MAX - INT32_MAX || !batch_crc_matches(*batch))
         return -EBADMSG;
-    return 1;
+    return h->base_offset > expected_offset && overlaps_next(h, *rest) ? -EBADMSG : 1;
 }
 
 static enum error_code note_run(struct log *log, struct slice run, int64_t now_ms)
@@ -298,6 +306,9 @@ enum error_code log_append_as_follower(struct log *log, struct slice records, in
         enum error_code err = before_batch(log, &h, &run, now_ms);
         if (err != ERR_NONE)
             return err;
+        int gaps_err = h.base_offset > expected ? log_note_gaps(log) : 0;
+        if (gaps_err != 0)
+            return log_disk_error(log, "note gaps", gaps_err);
         run.size += batch.size;
         expected = batch_next_offset(&h);
     }

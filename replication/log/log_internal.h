@@ -33,6 +33,12 @@ struct log_fill {
     int64_t ahead_bytes;            /* the file grows by this many zeros at a time */
 };
 
+/* A gap in the leader's batches that this follower has refused (log_doubt.h). */
+struct log_gap {
+    int64_t end_offset;
+    int64_t refused_ms;
+};
+
 struct log {
     const struct fs *fs; /* constant */
     char *dir;           /* only log_succeed() changes it */
@@ -69,14 +75,21 @@ struct log {
     bool truncation_told;  /* the checkpoint that is being made is later than all truncations */
     /* The epochs' file lacks the latest epochs, which the next record needs there. */
     bool epochs_behind;
-    int64_t epochs_put;    /* how often the epochs' file was written without a sync */
-    int64_t epochs_synced; /* which of these writes is on disk */
-    bool epochs_noted;     /* recovery: the batches have epochs that the file lacks */
-    bool has_indexes;      /* recovery: the folder had any file named *index */
-    bool has_checkpoints;  /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
-    bool has_epochs;       /* recovery: the same for LOG_EPOCHS_FILE */
-    bool reindexed;        /* recovery: indexes were damaged or missing */
-    int64_t txns_from;     /* recovery: transaction indexes from this offset on are rebuilt */
+    int64_t epochs_put;      /* how often the epochs' file was written without a sync */
+    int64_t epochs_synced;   /* which of these writes is on disk */
+    bool epochs_unsure;      /* the batches' epochs do not ascend, so they cannot be checked */
+    bool has_gaps;           /* LOG_GAPS_FILE exists */
+    bool suspicion, doubted; /* see log_doubt.h */
+    int64_t doubted_offset;  /* -1: none */
+    struct log_gap gap;
+    int64_t epochs_doubted; /* recovery: the first segment that contradicts the epochs */
+    int64_t epochs_from;    /* recovery: the epochs from this offset on are rebuilt */
+    bool was_clean;         /* recovery: the last stop was clean */
+    bool has_indexes;       /* recovery: the folder had any file named *index */
+    bool has_checkpoints;   /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
+    bool has_epochs;        /* recovery: the same for LOG_EPOCHS_FILE */
+    bool reindexed;         /* recovery: indexes were damaged or missing */
+    int64_t txns_from;      /* recovery: transaction indexes from this offset on are rebuilt */
     /* How often it was truncated; a flush that began before the last truncation does not count. */
     int64_t truncations;
     bool failed;      /* everything is refused */
@@ -165,7 +178,10 @@ int log_each_header(struct log *log, int64_t from,
 /* Reads a whole batch into `bytes`, which is cleared first, and checks its checksum. 0, -EBADMSG,
  * or another -errno. */
 int log_load_batch(struct log *log, const struct log_found *found, struct buffer *bytes) MUST_CHECK;
-/* Writes the producer snapshot for the log's end. */
+/* Creates LOG_GAPS_FILE, which the next flush makes durable. 0 or -errno. */
+int log_note_gaps(struct log *log) MUST_CHECK;
+/* Writes the producer snapshot for the log's end, and the summary of the segment that ends
+ * there. */
 int log_store_snapshot(struct log *log) MUST_CHECK;
 /* Removes the producer snapshots with offset >= from and < to. */
 void log_remove_snapshots(struct log *log, int64_t from, int64_t to);
@@ -185,3 +201,6 @@ int log_delete_first(struct log *log, int64_t now_ms) MUST_CHECK;
 #define LOG_TRUNCATION_FILE "truncation-checkpoint"
 #define LOG_EPOCHS_FILE     "leader-epoch-checkpoint"
 #define LOG_METADATA_FILE   "partition.metadata"
+/* The log was copied from a compacted one. Without this file, a gap before the last batch is taken
+ * for damage to its offset. */
+#define LOG_GAPS_FILE "compacted-copy"

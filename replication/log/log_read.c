@@ -4,7 +4,8 @@
 
 #include "replication/log/log_internal.h"
 
-#define SEARCH_BYTES_MAX (256 * 1024 * 1024) /* a batch, inflated, when searching by timestamp */
+#define SEARCH_BYTES_MAX  (256 * 1024 * 1024) /* a batch, inflated, when searching by timestamp */
+#define SKIPPED_BYTES_MAX (16 * 1024 * 1024)  /* of which such a search checks the checksums */
 
 /* Returns the mark of the first batch with last offset >= offset. NULL: it is older than all
  * marks. */
@@ -63,7 +64,7 @@ static int find_stop(struct log *log, struct segment *seg, int64_t start, int64_
     *stop = seg->size;
     if (limit_offset < seg->end_offset) {
         int found = find_batch(log, seg, limit_offset, stop, &base_offset);
-        if (found < 0)
+        if (found < 0 && (found != -EBADMSG || *stop <= start)) /* or it stops at the damage */
             return found;
     }
     if (*stop - start <= limits->bytes_max)
@@ -102,10 +103,12 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     for (size_t i = log_segment_floor(log, offset); found == 0 && i < log->segments.count; i++) {
         seg = log->segments.items[i];
         found = find_batch(log, seg, offset, &start, &base_offset);
+        log->suspicion |= seg->suspect;
     }
     if (found == 0 || (found > 0 && base_offset >= limit))
         return ERR_NONE;
     int err = found < 0 ? found : find_stop(log, seg, start, limit, limits, &stop);
+    log->suspicion |= seg->suspect;
     if (err == 0 && stop <= start)
         return ERR_NONE;
     if (err == 0)
@@ -116,6 +119,10 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     out->truncations = log->truncations;
     out->unread = start < seg->unread_size &&
                   (start < seg->read_from || MIN(stop, seg->unread_size) > seg->read_to);
+    if (offset == log->doubted_offset) {
+        out->unread = true;
+        log->doubted_offset = -1;
+    }
     out->range = (struct file_range){.fd = seg->log.file.fd,
                                      .position = start,
                                      .size = (int32_t)(stop - start),
@@ -128,8 +135,11 @@ int64_t log_read_end_offset(const struct log_read *read)
 {
     struct segment *seg = read->range.owner;
     struct batch_header next;
-    int found = segment_header_at(seg, read->range.position + read->range.size, &next);
-    return found > 0 ? next.base_offset : seg->end_offset;
+    int64_t end = read->range.position + read->range.size, position = end;
+    int found = segment_header_at(seg, end, &next);
+    if (found > 0 && end < seg->unread_size) /* nothing has checked the next batch's offset */
+        found = segment_find(seg, next.base_offset, &position, &next);
+    return found > 0 && position == end ? next.base_offset : seg->end_offset;
 }
 
 /* Returns a position at or before that of `offset`. */
@@ -143,7 +153,8 @@ static int64_t rough_position(struct log *log, struct segment *seg, int64_t offs
         if (mark != NULL)
             return mark->position;
     }
-    return index_floor(&seg->offsets, offset - seg->base_offset, &entry) > 0 ? entry.value : 0;
+    bool found = index_floor(&seg->offsets, offset - seg->base_offset, &entry) > 0;
+    return found ? MIN(entry.value, seg->size) : 0;
 }
 
 int64_t log_bytes_between(struct log *log, int64_t offset, int64_t end_offset)
@@ -209,19 +220,22 @@ static int find_in_batch(struct slice batch, const struct batch_header *h, int64
     return found;
 }
 
-/* Finds where to begin the search in a segment. No record before that position has the
- * timestamp. */
-static int search_start(struct segment *seg, int64_t timestamp, int64_t from, int64_t *position)
+/* Returns an offset below which no record of the segment has the timestamp. An entry of the time
+ * index counts only if its batch has that time. It is an earlier time, because several batches may
+ * have the wanted one. */
+static int64_t search_start(struct segment *seg, int64_t timestamp)
 {
-    struct index_entry time, entry;
-    int64_t offset = from - seg->base_offset;
-    int found = index_floor(&seg->times, timestamp, &time);
-    if (found > 0)
-        offset = MAX(offset, time.value);
-    if (found >= 0)
-        found = index_floor(&seg->offsets, offset, &entry);
-    *position = found > 0 ? entry.value : 0;
-    return MIN(found, 0);
+    struct index_entry time;
+    struct batch_header h;
+    int64_t position;
+    int found = index_floor(&seg->times, MAX(timestamp, 0) - 1, &time);
+    int there = found > 0 ? segment_find(seg, seg->base_offset + time.value, &position, &h) : found;
+    if (there > 0 && h.max_timestamp == time.key)
+        return seg->base_offset + time.value;
+    if (fs_is_short(there))
+        return there;
+    seg->suspect |= found != 0;
+    return seg->base_offset;
 }
 
 struct time_search {
@@ -231,31 +245,43 @@ struct time_search {
     int64_t offset;
     int64_t record_time;
     int32_t leader_epoch;
+    int64_t skipped_bytes;
 };
+
+static int search_batch(struct log *log, struct segment *seg, const struct segment_cursor *at,
+                        struct time_search *search)
+{
+    const struct batch_header *h = &at->header;
+    struct slice batch;
+    if (batch_last_offset(h) < search->from)
+        return 0;
+    if (h->max_timestamp < search->timestamp) { /* that may be the damage */
+        bool check = at->position < seg->unread_size && search->skipped_bytes < SKIPPED_BYTES_MAX;
+        search->skipped_bytes += batch_size(h);
+        return check ? load_batch(log, seg, at->position, h, &batch) : 0;
+    }
+    if (!log->epochs_unsure && epochs_contradict(&log->epochs, log->start_offset, h))
+        return -EBADMSG;
+    search->leader_epoch = h->leader_epoch;
+    int err = load_batch(log, seg, at->position, h, &batch);
+    return err != 0 ? err
+                    : find_in_batch(batch, h, search->timestamp, search->from, &search->offset,
+                                    &search->record_time);
+}
 
 static int search_segment(struct log *log, struct segment *seg, struct time_search *search)
 {
-    struct batch_header h;
-    int64_t position;
-    int found = search_start(seg, search->timestamp, search->from, &position);
-    if (found < 0)
-        return found;
-    while ((found = segment_header_at(seg, position, &h)) > 0) {
-        if (h.base_offset >= search->end_offset)
-            return 0;
-        if (h.max_timestamp >= search->timestamp && batch_last_offset(&h) >= search->from) {
-            struct slice batch;
-            int err = load_batch(log, seg, position, &h, &batch);
-            if (err == 0)
-                err = find_in_batch(batch, &h, search->timestamp, search->from, &search->offset,
-                                    &search->record_time);
-            search->leader_epoch = h.leader_epoch;
-            if (err != 0)
-                return err;
-        }
-        position += batch_size(&h);
+    struct segment_cursor at;
+    int64_t from = search_start(seg, search->timestamp);
+    int found = from < 0 ? (int)from : segment_seek(seg, MAX(from, search->from), &at);
+    for (; found > 0 && at.header.base_offset < search->end_offset;
+         found = segment_step(seg, &at)) {
+        int result = search_batch(log, seg, &at, search);
+        seg->suspect |= result == -EBADMSG;
+        if (result != 0)
+            return result;
     }
-    return found;
+    return MIN(found, 0);
 }
 
 enum error_code log_find_timestamp(struct log *log, int64_t timestamp, int64_t end_offset,
@@ -274,6 +300,7 @@ enum error_code log_find_timestamp(struct log *log, int64_t timestamp, int64_t e
         struct segment *seg = log->segments.items[i];
         if (seg->base_offset < end_offset && seg->max_timestamp >= timestamp)
             found = search_segment(log, seg, &search);
+        log->suspicion |= seg->suspect;
     }
     if (found < 0)
         return log_read_error(log, "find timestamp", found);

@@ -5,11 +5,30 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
 
 #define TEXT_BYTES_MAX 4096
+
+void log_print_number(int64_t number, char text[LOG_NUMBER_SIZE])
+{
+    size_t size = (size_t)snprintf(text, LOG_NUMBER_SIZE, "0\n%" PRId64 "\n", number);
+    snprintf(text + size, LOG_NUMBER_SIZE - size, "%08" PRIx32 "\n", crc32c(0, text, size));
+}
+
+static bool parse_number(const char *text, int64_t *number)
+{
+    char right[LOG_NUMBER_SIZE];
+    if (sscanf(text, "0\n%" SCNd64, number) != 1)
+        return false;
+    log_print_number(*number, right);
+    /* Earlier versions wrote no checksum. */
+    size_t size = strlen(text), before_crc = (size_t)(strchr(right + 2, '\n') + 1 - right);
+    return size >= before_crc && strncmp(text, right, size) == 0;
+}
 
 int log_read_number(const struct fs *fs, const char *dir, const char *name, int64_t missing,
                     int64_t *number)
@@ -18,7 +37,7 @@ int log_read_number(const struct fs *fs, const char *dir, const char *name, int6
     snprintf(path, sizeof(path), "%s/%s", dir, name);
     *number = missing;
     int err = fs_read_text(fs, path, &text, TEXT_BYTES_MAX);
-    if (err == 0 && sscanf(text, "0\n%" SCNd64, number) != 1) {
+    if (err == 0 && !parse_number(text, number)) {
         LOG_WARN("ignoring unreadable checkpoint", "dir=%s file=%s", dir, name);
         *number = missing;
     }
@@ -28,9 +47,9 @@ int log_read_number(const struct fs *fs, const char *dir, const char *name, int6
 
 int log_write_number(const struct fs *fs, const char *dir, const char *name, int64_t number)
 {
-    char path[FS_PATH_MAX], text[64];
+    char path[FS_PATH_MAX], text[LOG_NUMBER_SIZE];
     snprintf(path, sizeof(path), "%s/%s", dir, name);
-    snprintf(text, sizeof(text), "0\n%" PRId64 "\n", number);
+    log_print_number(number, text);
     return fs_write_text(fs, path, text);
 }
 

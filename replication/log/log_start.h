@@ -8,8 +8,12 @@
 
 #include "replication/log/fs.h"
 
-/* Reads a file with one number from a log's folder: a line with the version 0, then the number.
- * *number is `missing` if there is no such file. 0 or -errno. */
+/* A file with one number has three lines: the version 0, the number, and a checksum of both. */
+#define LOG_NUMBER_SIZE 64
+void log_print_number(int64_t number, char text[LOG_NUMBER_SIZE]);
+
+/* Reads such a file from a log's folder. *number is `missing` if there is none, or if it is
+ * damaged. 0 or -errno. */
 int log_read_number(const struct fs *fs, const char *dir, const char *name, int64_t missing,
                     int64_t *number) MUST_CHECK;
 

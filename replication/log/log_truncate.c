@@ -58,7 +58,8 @@ static int sync_all(struct log *log)
         if (err != 0)
             return fs_is_short(err) ? err : fs_error_final(err); /* see log_flush_end() */
     }
-    return log->fs->sync_dir(log->fs->arg, log->dir);
+    int err = log->epochs_put > log->epochs_synced ? fs_sync_path(log->fs, log->epochs.path) : 0;
+    return err != 0 ? err : log->fs->sync_dir(log->fs->arg, log->dir);
 }
 
 static void lower_start(struct log *log)

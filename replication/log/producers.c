@@ -265,7 +265,7 @@ static void entry_encode(uint8_t *at, const struct producer *p, int index)
     wire_store(at + 38, (uint64_t)(newest ? p->txn_first_offset : -1), 8);
 }
 
-int producers_store(const struct producers *ps, const struct fs *fs, const char *path)
+int producers_store(struct producers *ps, const struct fs *fs, const char *path)
 {
     struct buffer bytes = {0};
     size_t count = 0;
@@ -280,7 +280,8 @@ int producers_store(const struct producers *ps, const struct fs *fs, const char 
         for (int i = 0; i < entries_count(entry->value); i++, entry_at += SNAPSHOT_ENTRY_SIZE)
             entry_encode(entry_at, entry->value, i);
     }
-    wire_store(at + 2, crc32c(0, at + SNAPSHOT_CRC_END, size - SNAPSHOT_CRC_END), 4);
+    ps->snapshot_crc = crc32c(0, at + SNAPSHOT_CRC_END, size - SNAPSHOT_CRC_END);
+    wire_store(at + 2, ps->snapshot_crc, 4);
 
     struct fs_file file;
     int err = fs->open(fs->arg, path, FS_CREATE, &file);
@@ -323,7 +324,8 @@ static int decode(struct producers *ps, const uint8_t *bytes, size_t size)
 {
     if (size < SNAPSHOT_HEADER_SIZE || wire_load(bytes, 2) != SNAPSHOT_VERSION)
         return -EBADMSG;
-    if (wire_load(bytes + 2, 4) != crc32c(0, bytes + SNAPSHOT_CRC_END, size - SNAPSHOT_CRC_END))
+    ps->snapshot_crc = (uint32_t)wire_load(bytes + 2, 4);
+    if (ps->snapshot_crc != crc32c(0, bytes + SNAPSHOT_CRC_END, size - SNAPSHOT_CRC_END))
         return -EBADMSG;
     uint64_t count = wire_load(bytes + SNAPSHOT_CRC_END, 4);
     if (count * SNAPSHOT_ENTRY_SIZE != size - SNAPSHOT_HEADER_SIZE)

@@ -51,6 +51,7 @@ struct producers {
     struct map by_id;              /* int64_t -> struct producer */
     VEC(struct producer_txn) txns; /* by first offset */
     int64_t looked_ms;             /* last call of producers_expire(); 0: never */
+    uint32_t snapshot_crc;         /* of the snapshot that was last stored or loaded */
 };
 
 void producers_deinit(struct producers *ps); /* also leaves it empty and valid */
@@ -80,6 +81,6 @@ int64_t producer_last_offset(const struct producer *p);
 void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_ms);
 
 /* Writes a snapshot file without a sync. A torn file is not loaded. */
-int producers_store(const struct producers *ps, const struct fs *fs, const char *path) MUST_CHECK;
+int producers_store(struct producers *ps, const struct fs *fs, const char *path) MUST_CHECK;
 /* Replaces the state by that of a snapshot. -EBADMSG if the file is torn or no snapshot. */
 int producers_load(struct producers *ps, const struct fs *fs, const char *path) MUST_CHECK;

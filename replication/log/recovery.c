@@ -1,7 +1,7 @@
 /*
  * Opens a log. How much of its folder is checked depends on the last stop.
  *
- *   clean stop     sizes, indexes, and the headers after the last index entries
+ *   clean stop     sizes, indexes, summaries, and the headers after the last index entries
  *   unclean stop   the same below the recovery point; the segments from there on are read whole:
  *                  every header, checksums from the recovery point on, indexes built anew
  *
@@ -26,20 +26,31 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
+#include "replication/log/recovery_internal.h"
+#include "replication/log/summary.h"
 
 #define NAME_DIGITS 20
 /* End of the name of an unfinished offset index, which no start reads. */
 #define NOT_WHOLE_YET ".tmp"
 
-/* Returns -ECANCELED if the loading was canceled, otherwise 0. It is called between two batches, so
- * that a stop does not wait for a large log. */
-static int go_on(const struct log *log)
+/* Below the recovery point, checksums are checked where that is cheap, and where the producers'
+ * last batches are. */
+#define SMALL_BATCH_BYTES 4096
+#define NEWEST_BYTES      (8 << 20)
+#define FOLIO_BYTES_MAX   (2 << 20) /* the page cache only drops whole units */
+
+int recovery_go_on(const struct log *log)
 {
     return log->config.canceled != NULL && atomic_load(log->config.canceled) ? -ECANCELED : 0;
 }
 
 static enum error_code open_error(struct log *log, const char *what, int err)
 {
+    if (err == -EBADMSG) {
+        LOG_ERROR("a batch that is needed to open a log is damaged",
+                  "dir=%s next=\"replica stays offline, its data is kept\"", log->dir);
+        return ERR_CORRUPT_MESSAGE;
+    }
     return err == -ECANCELED ? ERR_OPERATION_NOT_ATTEMPTED : log_disk_error(log, what, err);
 }
 
@@ -76,6 +87,12 @@ static int take_file(void *arg, const char *name)
     log->has_checkpoints |=
         strcmp(name, LOG_START_FILE) == 0 || strcmp(name, LOG_TRUNCATION_FILE) == 0;
     log->has_epochs |= strcmp(name, LOG_EPOCHS_FILE) == 0;
+    log->has_gaps |= strcmp(name, LOG_GAPS_FILE) == 0;
+    if (log_parse_name(name, SUMMARY_SUFFIX, &offset)) { /* it is listed after its log file */
+        if (log->segments.count == 0 || log_active(log)->base_offset != offset)
+            return log->fs->remove(log->fs->arg, path);
+        log_active(log)->summarized = true;
+    }
     if (log_parse_name(name, ".snapshot", &offset))
         vec_push(&log->snapshots, offset);
     if (!log_parse_name(name, ".log", &offset))
@@ -123,69 +140,111 @@ static enum error_code take_folder(struct log *log, int64_t now_ms)
 
 /* --- Scanning a segment --- */
 
-static int check_batch(struct segment *seg, int64_t position, const struct batch_header *h,
-                       const struct segment_bounds *bounds, int64_t crc_from, uint8_t *chunk)
+struct scan {
+    struct log *log;
+    struct segment *seg;
+    int64_t recovery_point; /* INT64_MAX after a clean stop */
+    struct segment_bounds bounds;
+    bool uncached;
+    uint8_t *chunk;
+};
+
+/* After a failed sync, Linux keeps the pages that it could not write, and takes them for written.
+ * So what is not known to be on disk is read from there. Pages that wait to be written stay. */
+static void uncache_rest(struct scan *s, int64_t position)
 {
-    int err = segment_check_offsets(seg, position, h, bounds);
-    if (err != 0 || batch_last_offset(h) < crc_from)
-        return err;
-    err = segment_acquire(seg);
+    if (s->uncached || s->seg->end_offset < s->recovery_point || position >= s->bounds.size)
+        return;
+    position -= position % FOLIO_BYTES_MAX;
+    s->log->fs->uncache(s->log->fs->arg, s->seg->log.file, position, 0);
+    s->uncached = true;
+}
+
+/* A bad checksum below the recovery point does not keep the other batches from being served. */
+static int check_batch(struct scan *s, int64_t position, const struct batch_header *h)
+{
+    struct segment *seg = s->seg;
+    bool flushed = batch_last_offset(h) < s->recovery_point;
+    int err = segment_check_offsets(seg, position, h, &s->bounds);
     if (err != 0)
         return err;
-    err = segment_check_crc(seg, position, h, chunk);
-    segment_release(seg);
-    return err;
+    bool newest = position >= s->bounds.size - NEWEST_BYTES &&
+                  (seg == log_active(s->log) || s->bounds.end_offset_max > s->recovery_point);
+    if (flushed && batch_size(h) > SMALL_BATCH_BYTES && !newest) {
+        seg->unchecked = true;
+        return 0;
+    }
+    err = segment_check_crc(seg, position, h, s->chunk);
+    if (err != -EBADMSG || !flushed)
+        return err;
+    seg->unchecked = seg->suspect = s->log->doubted = true;
+    return 0;
 }
 
-/* Notes a batch's epoch if it is later than all known ones. Others cannot be missing, because an
- * epoch is on disk before its first record. Earlier epochs may only be unknown because they are
- * below the log start. The epoch begins at the end of the batch before, because the records between
- * may have been removed by compaction. */
-static void note_epoch(struct log *log, const struct batch_header *h, int64_t end_before)
+static int scan_batches(struct scan *s)
 {
-    if (h->leader_epoch > epochs_latest(&log->epochs, NULL) &&
-        epochs_note(&log->epochs, h->leader_epoch, end_before))
-        log->epochs_noted = true;
-}
-
-/* Reads a segment from its start and builds its indexes. seg->size becomes the size of the valid
- * part. Returns 0 even if a damaged rest follows, or -errno if the disk fails. */
-static int rebuild_segment(struct log *log, struct segment *seg, int64_t crc_from)
-{
+    struct segment *seg = s->seg;
     struct batch_header h;
-    int64_t position = 0, file_size = seg->size;
-    size_t next = log_segment_floor(log, seg->base_offset) + 1;
-    int64_t end_max =
-        next < log->segments.count ? log->segments.items[next]->base_offset : INT64_MAX;
-    uint8_t *chunk = mem_alloc(SEGMENT_CRC_CHUNK);
-    log->txns_from = MIN(log->txns_from, seg->base_offset);
-    bool forget = log->has_indexes || file_size > 0;
-    int err = forget ? index_forget(&seg->offsets) : 0;
-    if (err == 0 && forget)
-        err = index_forget(&seg->times);
-    seg->end_offset = seg->base_offset;
-    seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
-    seg->bytes_since_index = 0;
-    while (err == 0 && (err = go_on(log)) == 0) {
-        seg->size = file_size;
+    int err = 0;
+    for (int64_t position = 0; err == 0 && (err = recovery_go_on(s->log)) == 0;) {
+        uncache_rest(s, position);
+        seg->size = s->bounds.size;
+        s->bounds.offset = seg->end_offset;
         int found = segment_header_at(seg, position, &h);
-        if (found <= 0)
-            err = found;
-        else
-            err = check_batch(seg, position, &h,
-                              &(struct segment_bounds){seg->end_offset, end_max, file_size},
-                              crc_from, chunk);
+        err = found <= 0 ? found : check_batch(s, position, &h);
         seg->size = position;
         if (err != 0 || found == 0)
             break;
-        note_epoch(log, &h, seg->end_offset);
-        err = segment_note(seg, &h, position, log->config.index_interval_bytes);
+        recovery_compare_epoch(s->log, seg, &h);
+        if (h.base_offset > seg->end_offset && seg == log_active(s->log) && !s->log->doubted)
+            err = log_note_gaps(s->log);
+        if (err == 0 || fs_error_passes(err))
+            err = segment_note(seg, &h, position, s->log->config.index_interval_bytes);
         if (fs_error_passes(err))
             err = 0; /* the entry stays in memory */
         position = seg->size;
     }
-    free(chunk);
     return err == -EBADMSG ? 0 : err;
+}
+
+/* Returns where the segment's last batch ends at the latest, if a gap comes before it. A backup has
+ * neither epochs nor LOG_GAPS_FILE, and a folder from Kafka has no recovery point. */
+static int64_t end_offset_max(const struct log *log, const struct segment *seg)
+{
+    size_t next = log_segment_floor(log, seg->base_offset) + 1;
+    if (next < log->segments.count)
+        return log->segments.items[next]->base_offset;
+    if (log->has_gaps || !log->has_epochs || (log->was_clean && log->checkpoint_bound == 0))
+        return INT64_MAX;
+    return MAX(log->checkpoint_bound, log->config.cleaned_offset);
+}
+
+/* Reads a segment from its start and builds its indexes. seg->size becomes the size of the valid
+ * part. Returns 0 even if a damaged rest follows, or -errno if the disk fails. */
+static int rebuild_segment(struct log *log, struct segment *seg, int64_t recovery_point)
+{
+    struct scan scan = {.log = log,
+                        .seg = seg,
+                        .recovery_point = recovery_point,
+                        .bounds = {.end_offset_max = end_offset_max(log, seg), .size = seg->size}};
+    log->txns_from = MIN(log->txns_from, seg->base_offset);
+    bool forget = log->has_indexes || seg->size > 0;
+    int err = forget ? index_forget(&seg->offsets) : 0;
+    if (err == 0 && forget)
+        err = index_forget(&seg->times);
+    vec_clear(&seg->txns.entries);
+    seg->txns.count_stored = 0;
+    seg->end_offset = seg->base_offset;
+    seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
+    seg->bytes_since_index = 0;
+    if (err != 0 || seg->size == 0 || (err = segment_acquire(seg)) != 0)
+        return err;
+    scan.chunk = mem_alloc(SEGMENT_CRC_CHUNK);
+    err = scan_batches(&scan);
+    free(scan.chunk);
+    segment_release(seg);
+    seg->unread_size = seg->size;
+    return err;
 }
 
 /* --- Loading and recovering --- */
@@ -234,6 +293,8 @@ static int store_indexes(struct log *log)
         if (i + 1 == log->segments.count && !is_hidden(seg))
             break;
         err = segment_store_indexes(seg);
+        if (err == 0)
+            summary_store(log, seg);
         if (fs_error_passes(err))
             err = name_index(log, seg, ".index" NOT_WHOLE_YET);
     }
@@ -271,8 +332,11 @@ static int load_segment(struct log *log, struct segment *seg, bool *damaged)
         err = segment_load_tail(seg);
     if (err == 0)
         err = txn_index_load(&seg->txns, seg->base_offset, seg->end_offset);
+    if (err == 0 && seg->summarized)
+        err = summary_load(seg);
     if (err == 0)
-        seg->unread_size = seg->size;
+        err = recovery_compare_epochs(log, seg);
+    seg->unread_size = seg->size;
     if (err == -ENOENT || err == -EBADMSG) {
         seg->size = file_size;
         err = reindex_segment(log, seg);
@@ -321,7 +385,7 @@ static enum error_code recover_segment(struct log *log, size_t i, bool clean,
     int64_t file_size = seg->size;
     bool scan = !clean && i >= recover_from(log, recovery_point);
     bool damaged = false;
-    int err = go_on(log);
+    int err = recovery_go_on(log);
     if (err == 0)
         err = scan ? rebuild_segment(log, seg, recovery_point) : load_segment(log, seg, &damaged);
     if (err != 0)
@@ -406,7 +470,6 @@ struct replay {
     struct log *log;
     int64_t txns_from;
     int64_t now_ms;
-    int64_t end_before; /* end offset of the batch before */
     struct buffer batch;
 };
 
@@ -415,7 +478,7 @@ static int replay_producer(void *arg, const struct log_found *found)
     struct replay *replay = arg;
     const struct batch_header *h = &found->header;
     struct slice batch = SLICE_NULL;
-    int err = go_on(replay->log);
+    int err = recovery_go_on(replay->log);
     if (err == 0 && batch_is_control(h)) {
         err = log_load_batch(replay->log, found, &replay->batch);
         batch = buffer_slice(&replay->batch);
@@ -427,12 +490,12 @@ static int replay_producer(void *arg, const struct log_found *found)
     return fs_error_passes(err) ? 0 : err;
 }
 
-static int replay_epoch(void *arg, const struct log_found *found)
+/* Whether the snapshot that was just loaded is another one than was written for this offset. */
+static bool is_replaced(const struct log *log, int64_t offset)
 {
-    struct replay *replay = arg;
-    note_epoch(replay->log, &found->header, MAX(replay->end_before, replay->log->start_offset));
-    replay->end_before = batch_next_offset(&found->header);
-    return go_on(replay->log);
+    const struct segment *seg = log->segments.items[log_segment_floor(log, offset - 1)];
+    return seg->end_offset == offset && seg->snapshot_crc != 0 &&
+           seg->snapshot_crc != log->producers.snapshot_crc;
 }
 
 /* Loads the newest usable snapshot at or below `upto`. Returns the offset from which the headers
@@ -446,6 +509,10 @@ static int64_t load_snapshot(struct log *log, int64_t upto)
         int64_t offset = log->snapshots.items[log->snapshots.count - 1];
         log_snapshot_path(log, offset, path);
         int err = producers_load(&log->producers, log->fs, path);
+        if (err == 0 && is_replaced(log, offset)) {
+            producers_deinit(&log->producers);
+            err = -EBADMSG;
+        }
         if (err == 0 || fs_is_short(err))
             return err == 0 ? offset : err;
         LOG_WARN("dropping unusable producer snapshot", "path=%s", path);
@@ -485,37 +552,6 @@ static int recover_producers(struct log *log, int64_t now_ms)
     return err == 0 && log->reindexed ? show_indexes(log) : err;
 }
 
-static int load_epochs(struct log *log, bool *lost)
-{
-    int err = log->has_epochs ? epochs_load(&log->epochs) : -ENOENT;
-    *lost = err == -ENOENT || err == -EBADMSG;
-    return *lost ? 0 : err;
-}
-
-/* Removes epochs that start above the log's end, because their records are lost. An epoch that
- * starts at the end has no records yet, and stays. */
-static int settle_epochs(struct log *log, bool lost)
-{
-    size_t count = log->epochs.entries.count;
-    if (lost && log_size_bytes(log) > 0) {
-        LOG_WARN("rebuilding leader epochs", "dir=%s", log->dir);
-        vec_clear(&log->epochs.entries); /* some segments may have been read before others */
-        struct replay replay = {.log = log};
-        int err = log_each_header(log, log->start_offset, replay_epoch, &replay);
-        if (err != 0)
-            return err;
-    }
-    int64_t end = log_end_offset(log);
-    while (log->epochs.entries.count > 0 &&
-           log->epochs.entries.items[log->epochs.entries.count - 1].start_offset > end)
-        log->epochs.entries.count--;
-    if (log->epochs.deferred || (!lost && !log->epochs_noted && count == log->epochs.entries.count))
-        return 0;
-    int err = epochs_store(&log->epochs);
-    /* The old file does no harm, and a full disk must not stop the start. */
-    return fs_error_passes(err) ? 0 : err;
-}
-
 /* Notes how far the log is on disk, as far as that is known, and what else the first flush has to
  * do. */
 static void note_flushed(struct log *log, bool clean, int64_t recovery_point)
@@ -528,6 +564,8 @@ static void note_flushed(struct log *log, bool clean, int64_t recovery_point)
     if (log->fresh || !clean) /* its name, and the removal of other files, may not be durable yet */
         atomic_store(&active->named, false);
     log->flushed_end_offset = clean ? end : MAX(MIN(recovery_point, end), first);
+    /* The epochs of the other records may not be on disk either. */
+    log->epochs_put = log->has_epochs && !log->fresh && log->flushed_end_offset < end;
 }
 
 /* Whether records are missing that were on disk, whatever the last stop was. There is one
@@ -545,19 +583,13 @@ static bool lost_its_end(const struct log *log, int64_t recovery_point, int64_t 
     return true;
 }
 
-static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost,
-                                   int64_t recovery_point, int64_t now_ms)
+static enum error_code finish_open(struct log *log, bool clean, int64_t recovery_point,
+                                   int64_t now_ms)
 {
-    int64_t first, start = -1;
-    int err =
-        log->has_checkpoints ? log_read_number(log->fs, log->dir, LOG_START_FILE, -1, &start) : 0;
-    log->has_start = start >= 0;
-    start = MAX(start, 0);
-    if (err == 0 &&
-        lost_its_end(log, recovery_point, log->segments.count > 0 ? log_end_offset(log) : start))
+    int64_t first, start = log->start_offset;
+    if (lost_its_end(log, recovery_point, log->segments.count > 0 ? log_end_offset(log) : start))
         return ERR_CORRUPT_MESSAGE;
-    if (err == 0 && log->segments.count == 0)
-        err = log_add_segment(log, start, now_ms);
+    int err = log->segments.count == 0 ? log_add_segment(log, start, now_ms) : 0;
     if (err != 0)
         return log_disk_error(log, "open", err);
     first = log->segments.items[0]->base_offset;
@@ -566,7 +598,7 @@ static enum error_code finish_open(struct log *log, bool clean, bool epochs_lost
     note_flushed(log, clean, recovery_point);
     err = clean ? 0 : take_over(log, recovery_point);
     if (err == 0)
-        err = settle_epochs(log, epochs_lost);
+        err = recovery_settle_epochs(log);
     epochs_truncate_start(&log->epochs, log->start_offset);
     if (err == 0)
         err = recover_producers(log, now_ms);
@@ -598,11 +630,27 @@ static int salvage(struct log *log, bool swap_failed, int64_t recovery_point)
     return err;
 }
 
-static enum error_code open_folder(struct log *log, bool clean, int64_t recovery_point,
-                                   int64_t now_ms)
+/* Reads the small files. *truncated_to is INT64_MAX if no truncation is noted. */
+static int load_checkpoints(struct log *log, int64_t *truncated_to)
 {
-    int64_t truncated_to = INT64_MAX;
-    bool epochs_lost = false;
+    int64_t start = -1;
+    *truncated_to = INT64_MAX;
+    int err = log->has_checkpoints
+                  ? log_read_number(log->fs, log->dir, LOG_TRUNCATION_FILE, INT64_MAX, truncated_to)
+                  : 0;
+    if (err == 0 && log->has_checkpoints)
+        err = log_read_number(log->fs, log->dir, LOG_START_FILE, -1, &start);
+    log->has_start = start >= 0;
+    log->start_offset = MAX(start, 0);
+    log->truncation_noted = *truncated_to != INT64_MAX;
+    return err != 0 ? err : recovery_load_epochs(log);
+}
+
+/* *again: the files were cut, and have to be opened again. */
+static enum error_code open_folder(struct log *log, bool clean, int64_t recovery_point,
+                                   int64_t now_ms, bool *again)
+{
+    int64_t truncated_to;
     enum error_code code = log->config.identified ? ERR_NONE : take_folder(log, now_ms);
     if (code != ERR_NONE)
         return code;
@@ -616,17 +664,18 @@ static enum error_code open_folder(struct log *log, bool clean, int64_t recovery
     }
     if (err == 0)
         err = log->fs->list(log->fs->arg, log->dir, take_file, log);
-    if (err == 0 && log->has_checkpoints)
-        err = log_read_number(log->fs, log->dir, LOG_TRUNCATION_FILE, INT64_MAX, &truncated_to);
     if (err == 0)
-        err = load_epochs(log, &epochs_lost);
+        err = load_checkpoints(log, &truncated_to);
     if (err != 0)
         return open_error(log, "open", err);
-    log->truncation_noted = truncated_to != INT64_MAX;
-    int64_t scan_from = MIN(recovery_point, truncated_to);
+    int64_t scan_from = log->checkpoint_bound = MIN(recovery_point, truncated_to);
     code = recover_segments(log, clean, scan_from, now_ms);
+    err = code == ERR_NONE ? recovery_judge_epochs(log, clean ? INT64_MAX : scan_from) : 0;
+    *again = err > 0;
+    if (err != 0)
+        return *again ? ERR_NONE : open_error(log, "check epochs", err);
     if (code == ERR_NONE)
-        code = finish_open(log, clean, epochs_lost, scan_from, now_ms);
+        code = finish_open(log, clean, scan_from, now_ms);
     log->checkpoint_bound = MAX(log->checkpoint_bound, recovery_point);
     return code;
 }
@@ -642,11 +691,18 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
     log->dir = mem_strdup(dir);
     log->topic_id = topic_id;
     log->config = *config;
-    log->txns_from = INT64_MAX;
+    log->txns_from = log->epochs_doubted = INT64_MAX;
+    log->doubted_offset = -1;
     mutex_init(&log->start_lock);
     log_path(log, LOG_EPOCHS_FILE, path);
     epochs_init(&log->epochs, fs, path);
-    enum error_code err = open_folder(log, clean && !config->salvage, recovery_point, now_ms);
+    bool again = false;
+    log->was_clean = clean && !config->salvage;
+    enum error_code err = open_folder(log, log->was_clean, recovery_point, now_ms, &again);
+    if (again) { /* each time with a shorter log */
+        log_close(log);
+        return log_open(dir, fs, config, topic_id, clean, recovery_point, now_ms, out);
+    }
     log->config.canceled = NULL;
     log->config.identified = log->config.salvage = false;
     if (err == ERR_KAFKA_STORAGE_ERROR && !log->failed && fs_is_short(log->refused))

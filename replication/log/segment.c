@@ -1,4 +1,4 @@
-/* The files of a segment, and finding batches in them. */
+/* The files of a segment. segment_walk.c finds batches in them. */
 #include "replication/log/segment.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 
 #include "proto/base/crc32c.h"
 
-static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex"};
+static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex", ".summary"};
 
 static void name_indexes(struct segment *seg)
 {
@@ -195,8 +195,7 @@ int segment_check_crc(const struct segment *seg, int64_t position, const struct 
     return crc == h->crc ? 0 : -EBADMSG;
 }
 
-/* Like segment_check_crc(), for a single batch. */
-static int check_one_crc(struct segment *seg, int64_t position, const struct batch_header *h)
+int segment_check_batch(struct segment *seg, int64_t position, const struct batch_header *h)
 {
     int err = segment_acquire(seg);
     if (err != 0)
@@ -222,7 +221,7 @@ int segment_check_offsets(struct segment *seg, int64_t position, const struct ba
     if (found > 0 && next.base_offset >= batch_next_offset(h))
         return 0;
     /* The next header counts only if it belongs to a batch, and is no torn write. */
-    int err = found > 0 ? check_one_crc(seg, position, &next) : found;
+    int err = found > 0 ? segment_check_batch(seg, position, &next) : found;
     if (err != 0 && err != -EBADMSG)
         return err;
     return (found > 0 && err == 0) || batch_next_offset(h) > bounds->end_offset_max ? -EBADMSG : 0;
@@ -265,49 +264,6 @@ int segment_trim(struct segment *seg)
     return err;
 }
 
-int segment_find(struct segment *seg, int64_t offset, int64_t *position, struct batch_header *h)
-{
-    *position = 0;
-    if (offset >= seg->end_offset) {
-        *position = seg->size;
-        return 0;
-    }
-    struct index_entry entry;
-    /* An index entry has its batch's last offset. So the entry found for `offset` is never after
-     * the wanted batch. */
-    int found = index_floor(&seg->offsets, offset - seg->base_offset, &entry);
-    if (found < 0)
-        return found;
-    if (found > 0)
-        *position = entry.value;
-    for (;;) {
-        found = segment_header_at(seg, *position, h);
-        if (found <= 0 || batch_last_offset(h) >= offset)
-            return found;
-        *position += batch_size(h);
-    }
-}
-
-int segment_boundary(struct segment *seg, int64_t from, int64_t upto, int64_t *boundary)
-{
-    struct batch_header h;
-    struct index_entry entry;
-    *boundary = from;
-    int found = index_floor_value(&seg->offsets, upto, &entry);
-    if (found < 0)
-        return found;
-    if (found > 0)
-        *boundary = MAX(from, entry.value);
-    for (;;) {
-        found = segment_header_at(seg, *boundary, &h);
-        if (found < 0)
-            return found;
-        if (found == 0 || *boundary + batch_size(&h) > upto)
-            return 0;
-        *boundary += batch_size(&h);
-    }
-}
-
 static int index_time(struct segment *seg)
 {
     if (seg->max_timestamp < 0)
@@ -342,6 +298,7 @@ int segment_note(struct segment *seg, const struct batch_header *h, int64_t posi
     seg->bytes_since_index += batch_size(h);
     seg->size = position + batch_size(h);
     seg->end_offset = batch_next_offset(h);
+    seg->snapshot_crc = 0;
     return err;
 }
 
@@ -395,6 +352,7 @@ int segment_cut(struct segment *seg, int64_t size)
     if (err != 0)
         return err;
     seg->size = size;
+    seg->snapshot_crc = 0;
     seg->filled_size = MIN(seg->filled_size, size);
     seg->unread_size = MIN(seg->unread_size, size);
     err = segment_load_tail(seg); /* finds the end offset, which the time index needs */

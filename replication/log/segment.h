@@ -39,6 +39,10 @@ struct segment {
     int64_t unread_size;
     int64_t read_from, read_to;
     int64_t scrubbed_ms; /* when its batches were last checked, monotonic; 0: not yet */
+    bool suspect;        /* something in its files was wrong; the scrubber reads it at once */
+    bool unchecked;      /* recovery used headers whose checksum is unknown or wrong */
+    bool summarized;     /* it has a summary (summary.h), with these checksums; 0: unknown */
+    uint32_t epochs_crc, snapshot_crc;
     /* It is not the last segment any more, so flushes sync its indexes as well. */
     atomic_bool sealed;
     atomic_bool indexed; /* its indexes are on disk and will not change */
@@ -86,6 +90,9 @@ int segment_header_at(struct segment *seg, int64_t position, struct batch_header
 #define SEGMENT_CRC_FROM  21 /* the checksum covers the batch from its attributes on */
 int segment_check_crc(const struct segment *seg, int64_t position, const struct batch_header *h,
                       uint8_t *chunk) MUST_CHECK;
+/* Like segment_check_crc(), for a single batch of a segment that need not be acquired. */
+int segment_check_batch(struct segment *seg, int64_t position,
+                        const struct batch_header *h) MUST_CHECK;
 
 struct segment_bounds {
     int64_t offset;         /* end offset of the batch before */
@@ -98,6 +105,17 @@ struct segment_bounds {
  * another -errno. */
 int segment_check_offsets(struct segment *seg, int64_t position, const struct batch_header *h,
                           const struct segment_bounds *bounds) MUST_CHECK;
+
+struct segment_cursor {
+    int64_t position;
+    struct batch_header header;
+};
+
+/* segment_seek() goes to a batch at or shortly before the one with `offset`, and segment_step() to
+ * the next one. Both check its offsets. They return 1, 0 at the end, -EBADMSG with the position of
+ * the damage, or another -errno. */
+int segment_seek(struct segment *seg, int64_t offset, struct segment_cursor *at) MUST_CHECK;
+int segment_step(struct segment *seg, struct segment_cursor *at) MUST_CHECK;
 /* Finds the first batch with last offset >= `offset`. Returns 1 with its position and header, 0 if
  * there is none (*position is then the end), -EBADMSG, or another -errno. */
 int segment_find(struct segment *seg, int64_t offset, int64_t *position,

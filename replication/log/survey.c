@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
@@ -17,10 +18,11 @@ struct walk {
     VEC(int64_t) bases;
     struct epochs epochs;
     int64_t start_offset;
+    int64_t last_end_max; /* a last batch that follows a gap ends here at the latest */
     struct log_place at;
     struct log_place doubt; /* before the first batch that contradicts the epochs' file */
     int64_t doubts;
-    bool unlisted; /* the file has no epoch for a batch */
+    bool unlisted; /* the file has no epoch for a batch, or two */
     bool disorder; /* an epoch is lower than the one before */
     uint8_t *chunk;
 };
@@ -43,18 +45,18 @@ static int note_base(void *arg, const char *name)
     int64_t base;
     if (log_parse_name(name, ".log", &base) && base >= w->survey->from)
         vec_push(&w->bases, base);
+    if (strcmp(name, LOG_GAPS_FILE) == 0)
+        w->last_end_max = INT64_MAX;
     return 0;
 }
 
 static void compare_epoch(struct walk *w, const struct batch_header *h)
 {
-    int32_t listed = epochs_at(&w->epochs, batch_last_offset(h));
-    if (batch_last_offset(h) < w->start_offset || h->leader_epoch == -1)
+    if (batch_last_offset(h) >= w->start_offset && h->leader_epoch != -1)
+        w->disorder |= h->leader_epoch < w->at.last_epoch;
+    if (!epochs_contradict(&w->epochs, w->start_offset, h))
         return;
-    w->disorder |= h->leader_epoch < w->at.last_epoch;
-    if (h->leader_epoch == listed)
-        return;
-    w->unlisted |= listed < 0;
+    w->unlisted |= epochs_at(&w->epochs, batch_last_offset(h)) < 0 || epochs_split(&w->epochs, h);
     if (w->doubts++ == 0)
         w->doubt = w->at;
 }
@@ -67,7 +69,8 @@ static int walk_batches(struct walk *w, struct segment *seg, int64_t end_offset_
     while ((found = segment_header_at(seg, w->at.position, &h)) > 0) {
         struct segment_bounds bounds = {w->at.end_offset, end_offset_max, seg->size};
         int err = segment_check_offsets(seg, w->at.position, &h, &bounds);
-        if (err == 0 && w->survey->checksums)
+        if (err == 0 &&
+            (w->survey->checksums || epochs_contradict(&w->epochs, w->start_offset, &h)))
             err = segment_check_crc(seg, w->at.position, &h, w->chunk);
         if (err == 0 && canceled != NULL && atomic_load(canceled))
             err = -ECANCELED;
@@ -94,10 +97,10 @@ static int walk_segment(struct walk *w, size_t i)
     int err = segment_acquire(seg);
     if (err == 0) {
         seg->size = s->fs->size(s->fs->arg, seg->log.file);
-        err =
-            seg->size < 0
-                ? (int)seg->size
-                : walk_batches(w, seg, i + 1 < w->bases.count ? w->bases.items[i + 1] : INT64_MAX);
+        err = seg->size < 0
+                  ? (int)seg->size
+                  : walk_batches(w, seg,
+                                 i + 1 < w->bases.count ? w->bases.items[i + 1] : w->last_end_max);
         segment_release(seg);
     }
     segment_unref(seg);
@@ -112,8 +115,10 @@ static int walk_folder(struct walk *w)
         err = log_read_number(s->fs, s->dir, LOG_START_FILE, 0, &w->start_offset);
     if (err == 0)
         err = epochs_load(&w->epochs);
-    if (err == -ENOENT || err == -EBADMSG)
+    if (err == -ENOENT || err == -EBADMSG) {
+        w->last_end_max = INT64_MAX; /* it may be from a backup, which has only batches */
         err = 0;
+    }
     w->at = (struct log_place){-1, 0, w->start_offset, -1};
     for (size_t i = 0; err == 0 && i < w->bases.count; i++)
         err = walk_segment(w, i);
@@ -123,16 +128,22 @@ static int walk_folder(struct walk *w)
 int survey_run(const struct survey *s, struct surveyed *out)
 {
     char path[FS_PATH_MAX];
-    struct walk w = {.survey = s, .chunk = mem_alloc(SEGMENT_CRC_CHUNK)};
+    struct walk w = {.survey = s,
+                     .last_end_max = s->config->cleaned_offset,
+                     .chunk = mem_alloc(SEGMENT_CRC_CHUNK)};
     snprintf(path, sizeof(path), "%s/" LOG_EPOCHS_FILE, s->dir);
     epochs_init(&w.epochs, s->fs, path);
     int err = walk_folder(&w);
     *out = (struct surveyed){.end = w.at, .damaged = err == -EBADMSG, .epochs_from = INT64_MAX};
     if (w.unlisted || (w.doubts > 1 && !w.disorder)) {
+        out->epochs = SURVEY_EPOCHS_FILE_WRONG;
         out->epochs_from = w.doubt.end_offset;
-    } else if (w.doubts > 0) {
+    } else if (w.doubts == 1) {
+        out->epochs = w.disorder ? SURVEY_EPOCHS_BATCH_WRONG : SURVEY_EPOCHS_ONE_WRONG;
         out->end = w.doubt;
         out->damaged = true;
+    } else if (w.doubts > 1) {
+        out->epochs = SURVEY_EPOCHS_UNSURE;
     }
     epochs_deinit(&w.epochs);
     vec_deinit(&w.bases);

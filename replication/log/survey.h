@@ -3,8 +3,8 @@
  *
  * A batch's checksum covers neither its offset nor its leader epoch. Offsets are checked against
  * both neighbours (segment_check_offsets()). Epochs are checked against their file. If only one
- * batch contradicts the file, or the batches contradict each other, the batch is damaged. Otherwise
- * the file is.
+ * batch contradicts the file, that batch is not believed. If several do and agree with each other,
+ * the file is damaged.
  */
 #pragma once
 
@@ -23,13 +23,22 @@ struct survey {
     const char *dir;
     const struct log_config *config;
     int64_t from;   /* segments below this base offset are left out */
-    bool checksums; /* otherwise only the headers are read */
+    bool checksums; /* otherwise only where a batch contradicts the epochs */
+};
+
+enum survey_epochs {
+    SURVEY_EPOCHS_AGREE,
+    SURVEY_EPOCHS_FILE_WRONG,  /* from `epochs_from` on */
+    SURVEY_EPOCHS_BATCH_WRONG, /* the one after `end` */
+    SURVEY_EPOCHS_ONE_WRONG,   /* that batch or the file; both are possible */
+    SURVEY_EPOCHS_UNSURE       /* several batches contradict the file and each other */
 };
 
 struct surveyed {
     struct log_place end;
-    bool damaged;        /* something follows `end` */
-    int64_t epochs_from; /* the epochs' file is wrong from this offset on; INT64_MAX: it is right */
+    bool damaged; /* something follows `end` */
+    enum survey_epochs epochs;
+    int64_t epochs_from; /* INT64_MAX unless the file is wrong */
 };
 
 /* 0, -ECANCELED, or the -errno of a folder that cannot be read. */

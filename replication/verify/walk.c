@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "replication/log/log_internal.h"
+#include "replication/mending.h"
 
 #define CHANGED ERR_FETCH_SESSION_ID_NOT_FOUND
 
@@ -13,11 +14,6 @@ struct place {
     int64_t size;
     bool closed;
 };
-
-static struct log *log_of(struct replica *r) HOLDS(r->lock)
-{
-    return r->partition != NULL && !ENTRY(r)->removed ? partition_log(r->partition) : NULL;
-}
 
 /* If the index leads to no batch, the segment is read from its beginning. */
 static void enter(struct walk *w, const struct log *log, struct segment *seg)
@@ -49,6 +45,7 @@ static enum error_code place_find(struct walk *w, struct log *log, struct place 
             return fs_is_short(err) ? ERR_REPLICA_NOT_AVAILABLE : ERR_KAFKA_STORAGE_ERROR;
         if (!stays)
             enter(w, log, seg);
+        scrub_begin(&w->reading, log, seg);
         *out = (struct place){seg, seg->size, i + 1 < log->segments.count};
         break;
     }
@@ -135,11 +132,7 @@ static enum error_code damaged(struct walk *w, struct replica *r, const struct p
     if (err != -EBADMSG && err != -EIO)
         return ERR_KAFKA_STORAGE_ERROR;
     w->offset = w->reading.expected_offset;
-    mutex_lock(&r->lock);
-    bool known = ENTRY(r)->damaged; /* a repair under way must not begin again */
-    mutex_unlock(&r->lock);
-    if (!known)
-        (void)replica_note_damage(r, at->segment, at->size, &w->reading, err);
+    replica_found_damage(r, at->segment, &w->reading, err);
     return ERR_CORRUPT_MESSAGE;
 }
 
@@ -148,7 +141,7 @@ enum error_code walk_step(struct walk *w, struct replica *r, int64_t to, walk_vi
 {
     struct place at = {0};
     mutex_lock(&r->lock);
-    enum error_code err = place_find(w, log_of(r), &at);
+    enum error_code err = place_find(w, replica_log(r), &at);
     mutex_unlock(&r->lock);
     if (err == ERR_NONE && at.segment == NULL)
         w->offset = to;
@@ -156,7 +149,7 @@ enum error_code walk_step(struct walk *w, struct replica *r, int64_t to, walk_vi
         return err;
     int bad = read_chunk(w, &at);
     mutex_lock(&r->lock);
-    err = note_aborted(w, log_of(r));
+    err = note_aborted(w, replica_log(r));
     mutex_unlock(&r->lock);
     int stopped = err == ERR_NONE ? visit_all(w, to, visit, arg) : 1;
     if (stopped < 0)
@@ -174,7 +167,7 @@ enum error_code walk_step(struct walk *w, struct replica *r, int64_t to, walk_vi
 void walk_deinit(struct walk *w)
 {
     segment_unref(w->segment);
-    buffer_deinit(&w->reading.chunk);
+    scrub_reading_deinit(&w->reading);
     buffer_deinit(&w->batches);
     vec_deinit(&w->aborted);
     *w = (struct walk){0};

@@ -90,6 +90,7 @@ static int scrub(struct segment *seg, struct scrub_reading *reading)
     int rc;
     reading->position = 0;
     reading->expected_offset = seg->base_offset;
+    scrub_begin(reading, NULL, seg);
     assert_int_equal(segment_acquire(seg), 0);
     do
         rc = scrub_step(seg, reading, seg->size);

@@ -177,14 +177,17 @@ static inline int stray_found(void *arg, const char *name)
     if (strncmp(name, own, strlen(own)) != 0 || name[strlen(own)] != '.')
         return 0;
     strays->count++;
-    snprintf(strays->last, sizeof(strays->last), "/tmp/%s", name);
+    snprintf(strays->last, sizeof(strays->last), "%.*s%s", (int)(own - test_folder), test_folder,
+             name);
     return strays->remove ? log_remove_folder(&fs_real, strays->last) : 0;
 }
 
 static inline struct strays strays_of(bool remove)
 {
     struct strays strays = {.remove = remove};
-    assert_int_equal(fs_real.list(NULL, "/tmp", stray_found, &strays), 0);
+    char parent[FS_PATH_MAX];
+    fs_folder_of(test_folder, parent);
+    assert_int_equal(fs_real.list(NULL, parent, stray_found, &strays), 0);
     return strays;
 }
 

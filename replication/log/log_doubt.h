@@ -1,0 +1,25 @@
+/*
+ * What a log does about signs of damage while it is open. It repairs nothing itself: it marks
+ * segments as suspects, and the scrubber reads those at once.
+ *
+ * Lock: the log's.
+ */
+#pragma once
+
+#include "replication/log/log.h"
+
+/* Whether a read has found a suspect since the last call. */
+bool log_take_suspicion(struct log *log);
+
+/* Whether recovery had to use the header of a damaged batch. The producer state, the aborted
+ * transactions and the timestamps may be wrong then, and nothing may be answered from them. */
+bool log_is_doubted(const struct log *log);
+
+/* A follower does not get past `offset`. The next read from there is checked (first_read.h). */
+void log_doubt_offset(struct log *log, int64_t offset);
+
+/* Shortens a leader's answer to what comes before a gap, if this log was never compacted. The topic
+ * may have been compacted before this replica was made. So a gap is accepted if the leader still
+ * sends it after it had time to check its batches.
+ *   ERR_CORRUPT_MESSAGE  the answer begins with a gap that is not accepted */
+enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t now_ms) MUST_CHECK;

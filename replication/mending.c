@@ -1,0 +1,237 @@
+/* What is done about a damaged batch, from finding it until the leader's batches replace it. */
+#include "replication/mending.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "replication/log/index_audit.h"
+#include "replication/partition_internal.h"
+#include "replication/replicas_internal.h"
+#include "replication/scrubber.h"
+
+/* If no other replica takes over in this time, a doubted log answers as well as it can. */
+#define DOUBTED_MS 30000
+
+struct log *replica_log(struct replica *r)
+{
+    return r->partition != NULL && !ENTRY(r)->removed ? partition_log(r->partition) : NULL;
+}
+
+bool replica_close_segment(struct replica *r, const struct segment *seg,
+                           const struct scrub_reading *reading)
+{
+    struct log *log = replica_log(r);
+    if (!scrub_is_current(log, seg, reading))
+        return false;
+    enum error_code err =
+        seg == log_active(log) ? log_roll(log, log_end_offset(log), clock_wall_ms()) : ERR_NONE;
+    if (err != ERR_NONE)
+        LOG_WARN("could not close a damaged segment", "segment=%s error=%s", seg->path,
+                 error_name(err));
+    return err == ERR_NONE;
+}
+
+void replica_replay_from(struct replica *r, const struct segment *seg)
+{
+    LOG_WARN("rebuilding producers and transactions", "segment=%s", seg->path);
+    if (log_replay_from(replica_log(r), seg, clock_wall_ms()) != ERR_NONE)
+        replica_offline(ENTRY(r), "its producers could not be rebuilt");
+}
+
+void replica_found_damage(struct replica *r, const struct segment *seg,
+                          const struct scrub_reading *reading, int err)
+{
+    struct replica_entry *e = ENTRY(r);
+    mutex_lock(&r->lock);
+    /* One repair at a time. Readers run into the same damage again and again. */
+    bool news = !e->damaged && replica_close_segment(r, seg, reading);
+    if (news) {
+        e->damaged = true;
+        atomic_store(&e->owner->scrub_now, true);
+        buffer_deinit(&e->repair.records);
+        e->repair = (struct repair){.segment = seg->base_offset,
+                                    .position = reading->position,
+                                    .offset = reading->expected_offset,
+                                    .found_ms = clock_monotonic_ms()};
+    }
+    mutex_unlock(&r->lock);
+    if (news)
+        LOG_ERROR("a cold segment is damaged",
+                  "segment=%s position=%" PRId64 " offset=%" PRId64
+                  " reason=\"%s\" next=\"it is repaired when another replica has the records\"",
+                  seg->path, reading->position, reading->expected_offset, strerror(-err));
+}
+
+/* --- Repairing --- */
+
+void replicas_mend(struct replicas *rs, struct uuid topic_id, int32_t partition, int64_t offset,
+                   struct slice records)
+{
+    struct replica *r = replicas_find(rs, topic_id, partition);
+    if (r == NULL)
+        return;
+    mutex_lock(&r->lock);
+    struct repair *repair = &ENTRY(r)->repair;
+    if (ENTRY(r)->damaged && repair->offset == offset && repair->records.size == 0)
+        buffer_append_slice(&repair->records, records);
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+}
+
+/* Finds and pins the damaged segment. Returns 1, 0 if the segment is gone and the damage with it,
+ * or -errno. */
+static int damaged_segment(struct replica *r, struct segment **out) HOLDS(r->lock)
+{
+    struct log *log = replica_log(r);
+    *out = NULL;
+    for (size_t i = 0; log != NULL && i + 1 < log->segments.count; i++) {
+        struct segment *seg = log->segments.items[i];
+        if (seg->base_offset != ENTRY(r)->repair.segment)
+            continue;
+        int err = segment_pin(seg);
+        *out = err == 0 ? seg : NULL;
+        return err == 0 ? 1 : err;
+    }
+    return 0;
+}
+
+/* Whether the producer state or the transaction indexes may have been built from a wrong header.
+ * Only recovery and truncations read headers for that, and only those of the last segments. */
+static bool has_misled(const struct log *log, struct segment *seg, const struct repair *repair)
+{
+    struct batch_header own, right;
+    bool replayed =
+        seg->unchecked || log_segment_floor(log, seg->base_offset) + 2 >= log->segments.count;
+    if (!replayed || segment_header_at(seg, repair->position, &own) <= 0 ||
+        batch_header_decode(buffer_slice(&repair->records), &right) != 0)
+        return false;
+    return own.attributes != right.attributes || own.last_offset_delta != right.last_offset_delta ||
+           own.producer_id != right.producer_id || own.producer_epoch != right.producer_epoch ||
+           own.base_sequence != right.base_sequence;
+}
+
+/* Writes the leader's records over the damage. The replica's lock is held, so that the segment is
+ * not truncated meanwhile. Returns what repair_fit() returns, or -errno. */
+static int64_t put_over(const struct repair *repair, struct segment *seg)
+{
+    int64_t size = repair_fit(seg, repair);
+    if (size <= 0)
+        return size;
+    file_cache_wrote(seg->files, &seg->log);
+    int err =
+        fs_write_at(seg->fs, seg->log.file, repair->records.data, (size_t)size, repair->position);
+    return err != 0 ? err : size;
+}
+
+/* Notes the result of a repair, unless other damage was found meanwhile. */
+static void note_mended(struct replica *r, const struct repair *repair, bool damaged, bool hopeless)
+{
+    struct replica_entry *e = ENTRY(r);
+    mutex_lock(&r->lock);
+    if (e->damaged && e->repair.segment == repair->segment &&
+        e->repair.position == repair->position) {
+        e->damaged = damaged;
+        e->repair.hopeless = hopeless;
+    }
+    mutex_unlock(&r->lock);
+}
+
+static void log_mended(const struct segment *seg, const struct repair *repair, int64_t size,
+                       int err)
+{
+    if (err == 0 && size > 0)
+        LOG_INFO("mended a cold segment",
+                 "segment=%s position=%" PRId64 " offset=%" PRId64 " bytes=%" PRId64, seg->path,
+                 repair->position, repair->offset, size);
+    else
+        LOG_WARN(
+            "could not mend a cold segment",
+            "segment=%s offset=%" PRId64 " reason=\"%s\" next=\"%s\"", seg != NULL ? seg->path : "",
+            repair->offset, err == 0 ? "the leader's records do not fit" : strerror(-err),
+            err == 0 ? "it is fetched again when another replica has the records" : "tried again");
+}
+
+void replica_mend(struct replica *r)
+{
+    struct replica_entry *e = ENTRY(r);
+    struct segment *seg;
+    mutex_lock(&r->lock);
+    int found = damaged_segment(r, &seg);
+    struct repair repair = e->repair;
+    e->repair.records = (struct buffer){0};
+    struct log *log = replica_log(r);
+    bool misled = found > 0 && has_misled(log, seg, &repair);
+    int64_t size = found > 0 ? put_over(&repair, seg) : found;
+    if (size > 0) {
+        seg->suspect = true; /* it may have more damage, and wrong indexes */
+        log->uncleanable = false;
+    }
+    if (size > 0 && misled)
+        replica_replay_from(r, seg);
+    mutex_unlock(&r->lock);
+    /* Only the log file is synced here. Its indexes have not changed, and flushes sync them. */
+    int err = size > 0 ? file_cache_sync(seg->files, &seg->log) : (int)size;
+    if (err != 0 && err != -EBADMSG)
+        dirs_suspect(e->owner, e->log_dir, err);
+    if (size > 0)
+        seg->fs->uncache(seg->fs->arg, seg->log.file, repair.position, size);
+    bool hopeless = found > 0 && size == 0;
+    note_mended(r, &repair, hopeless || err != 0, hopeless);
+    if (found != 0)
+        log_mended(seg, &repair, size, err);
+    if (seg != NULL)
+        segment_unpin(seg);
+    buffer_deinit(&repair.records);
+}
+
+/* --- One replica --- */
+
+static struct scrub_view view_of(struct replica *r, int64_t now_ms) HOLDS(r->lock)
+{
+    const struct replica_entry *e = ENTRY(r);
+    const struct partition *p = r->partition;
+    return (struct scrub_view){
+        .node_id = p->node_id,
+        .leader = p->state.leader,
+        .isr = p->state.isr,
+        .isr_count = p->state.isr_count,
+        .replicas_count = p->state.replicas_count,
+        .min_insync_replicas = p->config.min_insync_replicas,
+        .hopeless = e->repair.hopeless,
+        .since_report_ms = e->reported_ms == 0 ? INT64_MAX : now_ms - e->reported_ms,
+        .since_asked_ms = e->repair.asked_ms == 0 ? INT64_MAX : now_ms - e->repair.asked_ms};
+}
+
+void replica_heal(struct replica *r)
+{
+    struct replica_entry *e = ENTRY(r);
+    const struct replicas_callbacks *up = &e->owner->options.callbacks;
+    int64_t now_ms = clock_monotonic_ms(), offset = 0;
+    int32_t leader = -1;
+    mutex_lock(&r->lock);
+    enum scrub_next next = SCRUB_WAIT;
+    if (e->damaged && replica_log(r) != NULL) {
+        struct log *log = replica_log(r);
+        /* No leader gives out what is below the log start. */
+        e->repair.hopeless |= e->repair.offset < log_start_offset(log);
+        struct scrub_view view = view_of(r, now_ms);
+        if (view.replicas_count == 1 || now_ms - e->repair.found_ms > DOUBTED_MS)
+            log->doubted = false;
+        next = e->repair.records.size > 0 ? SCRUB_MEND : scrub_decide(&view);
+        leader = view.leader;
+        offset = e->repair.offset;
+    }
+    if (next == SCRUB_LEAVE)
+        e->reported_ms = now_ms;
+    if (next == SCRUB_ASK)
+        e->repair.asked_ms = now_ms;
+    mutex_unlock(&r->lock);
+    if (next == SCRUB_MEND)
+        replica_mend(r);
+    if (next == SCRUB_LEAVE && up->replica_failed != NULL)
+        up->replica_failed(up->arg, r->topic_id, r->index, true);
+    if (next == SCRUB_ASK && up->fetch_for_repair != NULL)
+        up->fetch_for_repair(up->arg, r->topic_id, r->index, leader, offset);
+}
