@@ -122,3 +122,28 @@ def test_snapshot_from_before_the_first_producer_gives_out_no_id_again(make_clus
     manual.run(restore, cluster, 1)
     cluster.start(1)
     assert until(producer_id).id > before
+
+
+def test_copying_a_replica_anew_and_comparing_the_replicas(cluster):
+    acks = loaded(cluster, "orders")
+    commands, = manual.blocks("operations.md", "Are the replicas equal?")
+    node = cluster.leader("orders")
+    cluster.stop(node)
+    shutil.move(cluster.data(node) / "orders-0", cluster.dir)
+    cluster.start(node)
+    cluster.await_isr("orders", 3)
+    for command in commands:
+        manual.run(command, cluster, node, {"broker1:9092": cluster.address(1)})
+    check_history(acks, read_all(cluster.bootstrap(), "orders", 3))
+
+
+def test_all_nodes_move_to_new_addresses(make_cluster):
+    old, new = (make_cluster(3, cluster_id="bWlsbHJhY2UtdGVzdHMtMQ") for _ in range(2))
+    acks = loaded(old, "orders")
+    lose_everything(new)
+    for node in 1, 2, 3:
+        old.stop(node)
+        shutil.move(old.data(node), new.data(node))
+    new.up_again()
+    new.await_isr("orders", 3)
+    check_history(acks, read_all(new.bootstrap(), "orders", 3))

@@ -1,5 +1,4 @@
-"""A backup that the earlier version wrote is verified, linked and restored by today's."""
-import os
+"""A backup that the last release wrote is verified, linked and restored by today's version."""
 import subprocess
 
 from confluent_kafka import Producer
@@ -7,13 +6,13 @@ from confluent_kafka import Producer
 from backups import BINARY, millrace, restore
 from load import read_messages
 from millrace_cluster import SLOWER
+from releases import RELEASES, server
 
-BEFORE = os.environ["MILLRACE_BEFORE"]
 
-
-def test_backup_of_the_earlier_version(make_cluster, tmp_path):
+def test_backup_of_the_last_release(make_cluster, tmp_path):
     cluster, old, new = make_cluster(0, log_segment_bytes=1 << 20), tmp_path / "a", tmp_path / "b"
-    cluster.run("up", 1, env={"MILLRACE": BEFORE})
+    released = server(RELEASES[0])
+    cluster.run("up", 1, env={"MILLRACE": released})
     cluster.create_topic("orders", 1, 1)
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "t"})
     producer.init_transactions(30 * SLOWER)
@@ -23,7 +22,7 @@ def test_backup_of_the_earlier_version(make_cluster, tmp_path):
         producer.commit_transaction(30 * SLOWER)
     del producer
     assert len(read_messages(cluster.bootstrap(), "orders", 1, reset="earliest")) == 3
-    subprocess.run([BEFORE, "backup", cluster.dir / "node-1/server.properties", old], check=True)
+    subprocess.run([released, "backup", cluster.dir / "node-1/server.properties", old], check=True)
     subprocess.run([BINARY, "backup", "verify", old], check=True)
     millrace("backup", cluster, 1, new, "--link-dest", old)
     assert min(new.glob("orders-0/*.log")).stat().st_nlink == 2
