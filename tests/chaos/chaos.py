@@ -11,6 +11,7 @@ folder with logs and data, and exits with status 1.
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import pathlib
 import shutil
 import sys
@@ -19,6 +20,7 @@ import time
 
 import checker
 from churn import Churn
+from commands import verify
 from copier import TIMEOUT_MS, Copy
 from faults import Nemesis
 from javacopier import JavaCopy
@@ -205,6 +207,19 @@ def left_behind(cluster, nodes_of):
             and not folder.name.endswith("-stray")]
 
 
+def unequal_replicas(cluster):
+    """What `cluster verify` finds. It runs again only if a replica could not be compared yet."""
+    runs = []
+
+    def decided():
+        runs.append(verify(cluster))
+        return runs[-1].returncode == 0 or "first at offset" in runs[-1].stdout
+    with contextlib.suppress(AssertionError):
+        until(decided, 30)
+    said = (runs[-1].stdout + runs[-1].stderr).splitlines() or ["it said nothing"]
+    return [f"cluster verify: {line}" for line in said if line] if runs[-1].returncode else []
+
+
 def same_on_all_disks(cluster, nodes_of):
     """After all nodes have stopped, replicas must hold the same bytes, whatever their segment
     boundaries. For the topics in CHANGING, they must agree on each offset that they share."""
@@ -234,7 +249,7 @@ def one_round(args, seed, seconds, folder):
         cluster.up()
         history = Round(cluster, around, seed)
         healed = history.run(seconds)
-        wrong = history.check()
+        wrong = [*history.check(), *unequal_replicas(cluster)]
         history.report(healed)
         if not wrong:
             nodes_of = homes(cluster)

@@ -160,7 +160,7 @@ def test_of_a_compacted_topic_only_newest_values_count(cluster):
     assert findings(cluster, topic) == {node: ("differs", 503)}
 
 
-@pytest.mark.parametrize("offset", [505])
+@pytest.mark.parametrize("offset", [505, 1495])
 def test_damage_is_named_and_repaired(cluster, offset):
     topic = fill(cluster, f"damaged-{offset}")
     node = followers(cluster, topic)[0]
