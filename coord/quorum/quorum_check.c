@@ -340,7 +340,8 @@ static int load(struct raft_io *io, const char *dir, struct loaded *l)
 {
     /* libraft takes files that end below the snapshot for damage if open files follow, even empty
      * ones. The first attempt removes those. */
-    int attempts = segments_has_open(dir) ? 1 : 2, rv = RAFT_CORRUPT;
+    int attempts = segments_has_open(dir) ? 1 : 2;
+    int rv = segments_trim_open(dir) == 0 ? RAFT_CORRUPT : RAFT_IOERR;
     while (rv == RAFT_CORRUPT && attempts-- > 0)
         rv = io->load(io, &l->term, &l->voted_for, &l->snapshot, &l->start_index, &l->entries,
                       &l->entries_count);

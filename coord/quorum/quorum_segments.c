@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "coord/quorum/quorum_internal.h"
@@ -62,27 +63,38 @@ static int has_entries(const char *path)
     return has;
 }
 
-/* Returns how many entries the file has, and sets *size to their end. */
-static uint64_t measure(const char *path, off_t *size)
+/* The batches of an open file. */
+struct extent {
+    uint64_t entries;
+    off_t size;
+    bool cut; /* the file ends inside a further batch */
+};
+
+static struct extent measure(const char *path)
 {
-    uint64_t entries = 0, count;
+    struct extent out = {0};
+    struct stat s;
     FILE *file = fopen(path, "re");
-    *size = 0;
-    if (file == NULL || read_number(file) != 1)
+    if (file == NULL || fstat(fileno(file), &s) != 0 || read_number(file) != 1)
         goto out;
-    *size = COUNT;
-    while (fseeko(file, *size + CHECKSUMS, SEEK_SET) == 0 && (count = read_number(file)) > 0) {
-        *size += CHECKSUMS + COUNT + (off_t)count * DESCRIPTION;
-        for (uint64_t i = 0; i < count && !feof(file); i++) {
+    out.size = COUNT;
+    while (out.size < s.st_size && fseeko(file, out.size + CHECKSUMS, SEEK_SET) == 0) {
+        uint64_t count = read_number(file);
+        off_t end = out.size + CHECKSUMS + COUNT;
+        for (uint64_t i = 0; i < count && end <= s.st_size; i++) {
             (void)read_number(file); /* skip the term */
-            *size += (off_t)(read_number(file) >> 32);
+            end += DESCRIPTION + (off_t)(read_number(file) >> 32);
         }
-        entries += count;
+        out.cut = end > s.st_size && !ferror(file);
+        if (count == 0 || end > s.st_size)
+            break;
+        out.size = end;
+        out.entries += count;
     }
 out:
     if (file != NULL)
         fclose(file);
-    return entries;
+    return out;
 }
 
 static int by_first(const void *a, const void *b)
@@ -149,13 +161,12 @@ static int files_list(const char *dir, struct files *out)
 static bool name_give(const char *dir, uint64_t number, uint64_t first)
 {
     char path[4096], name[4096];
-    off_t size;
     path_of(dir, number, path);
-    uint64_t count = measure(path, &size);
-    if (count == 0)
+    struct extent found = measure(path);
+    if (found.entries == 0)
         return false;
-    closed_path(dir, (struct closed_file){first, first + count - 1}, name);
-    int err = truncate(path, size) == 0 ? file_replace(path, name) : -errno;
+    closed_path(dir, (struct closed_file){first, first + found.entries - 1}, name);
+    int err = truncate(path, found.size) == 0 ? file_replace(path, name) : -errno;
     LOG_WARN("a file of the raft log had not been closed", "file=%s result=\"%s\"", name,
              err == 0 ? "it is now" : strerror(-err));
     return err == 0;
@@ -166,10 +177,9 @@ static bool name_give(const char *dir, uint64_t number, uint64_t first)
 static bool open_ones_fill(const char *dir, const struct files *f, uint64_t first, uint64_t end)
 {
     char path[4096];
-    off_t size;
     for (size_t i = 0; i < f->open.count && first < end; i++) {
         path_of(dir, f->open.items[i], path);
-        first += measure(path, &size);
+        first += measure(path).entries;
         if (first == end)
             return true;
     }
@@ -203,6 +213,24 @@ uint64_t segments_mend(const char *dir, uint64_t first, uint64_t last)
     while (mend_one(dir, first, last, &whole))
         ;
     return whole;
+}
+
+int segments_trim_open(const char *dir)
+{
+    struct files f;
+    char path[4096];
+    int err = files_list(dir, &f);
+    for (size_t i = 0; err == 0 && i < f.open.count; i++) {
+        path_of(dir, f.open.items[i], path);
+        struct extent found = measure(path);
+        if (!found.cut)
+            continue;
+        LOG_WARN("a file of the raft log ends inside a batch, removing that batch",
+                 "file=%s position=%lld", path, (long long)found.size);
+        err = truncate(path, found.entries > 0 ? found.size : 0) == 0 ? 0 : -errno;
+    }
+    files_deinit(&f);
+    return err;
 }
 
 bool segments_has_open(const char *dir)

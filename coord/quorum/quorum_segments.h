@@ -24,6 +24,9 @@
  * to the entry `last`. 0 means unknown. Returns the entry up to which the closed files have no gap;
  * 0 if there is none, or if the folder cannot be read. */
 uint64_t segments_mend(const char *dir, uint64_t first, uint64_t last);
+/* Removes a batch in which an open file ends. libraft would free memory twice when it loads the
+ * file. Call it only while libraft does not write. 0 or -errno. */
+int segments_trim_open(const char *dir) MUST_CHECK;
 /* True if an open file has entries. */
 bool segments_has_open(const char *dir);
 /* Checks that no file has entries left from before the cut at `index`. Call it right after the

@@ -75,6 +75,42 @@ static void a_vote_that_its_file_lost_is_noticed(void **unused)
     place_remove(&p);
 }
 
+/* Damages a copy of the log in `p`: cuts its open file at `size`, and flips a bit unless it is
+ * -1. */
+static const char *damage_of_copy(const struct place *p, long size, long bit)
+{
+    struct place copy;
+    char command[256];
+    place_make(&copy);
+    snprintf(command, sizeof(command), "cp -rT %s %s && truncate -s %ld %s/open-1", p->dir,
+             copy.dir, size, copy.raft_dir);
+    assert_int_equal(system(command), 0);
+    if (bit >= 0)
+        flip(&copy, "raft/open-1", bit);
+    const char *found = damage(&copy);
+    place_remove(&copy);
+    return found;
+}
+
+static void damage_anywhere_in_the_newest_entries_is_noticed(void **unused)
+{
+    (void)unused;
+    const long size = 8 + 2 * 16 + 4 * 24; /* the format, two batches, four entries */
+    struct place p;
+    char command[128];
+    place_make(&p);
+    assert_int_equal(end_of(votes_and_writes, p.dir, p.log), 0);
+    snprintf(command, sizeof(command), "truncate -s 4096 %s/open-*", p.raft_dir);
+    assert_int_equal(system(command), 0);
+    for (long at = 0; at < size; at += 3) {
+        assert_non_null(damage_of_copy(&p, at, -1));
+        assert_non_null(damage_of_copy(&p, 4096, 8 * at + at % 8));
+    }
+    for (long spare = 0; spare <= 20; spare += 4)
+        assert_null(damage_of_copy(&p, size + spare, -1));
+    place_remove(&p);
+}
+
 static void a_damaged_note_does_not_condemn_a_whole_log(void **unused)
 {
     (void)unused;
@@ -116,6 +152,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_log_must_keep_what_the_note_promises),
         cmocka_unit_test(a_vote_that_its_file_lost_is_noticed),
+        cmocka_unit_test(damage_anywhere_in_the_newest_entries_is_noticed),
         cmocka_unit_test(a_damaged_note_does_not_condemn_a_whole_log),
         cmocka_unit_test(a_marker_with_a_flipped_bit_is_right_or_damaged),
     };
