@@ -57,9 +57,10 @@ struct writer {
     bool in_txn[PRODUCERS];
 };
 
+static const struct uuid ID = {{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}};
+
 static void lead(struct writer *w, int32_t epoch)
 {
-    struct uuid id = {{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}};
     struct partition_state state = {.leader = 1,
                                     .leader_epoch = epoch,
                                     .partition_epoch = epoch,
@@ -73,9 +74,9 @@ static void lead(struct writer *w, int32_t epoch)
     config.log.segment_ms = INT64_MAX / 2;
     config.log.index_interval_bytes = 1000;
     config.log.retention_ms = -1;
-    CHECK(replicas_apply(w->rs, SLICE("ours"), id, 0, &state, &config) == ERR_NONE);
+    CHECK(replicas_apply(w->rs, SLICE("ours"), ID, 0, &state, &config) == ERR_NONE);
     if (w->replica == NULL)
-        w->replica = replicas_find(w->rs, id, 0);
+        w->replica = replicas_find(w->rs, ID, 0);
 }
 
 static void send(struct writer *w, struct buffer *bytes)
@@ -178,7 +179,9 @@ static int add_to_folder(const char *folder, uint64_t seed, bool plain)
     struct writer w = {.rs = open_folder(folder), .time_ms = START_TIMESTAMP, .plain = plain};
     struct buffer bytes = {0};
     rng_init(&w.rng, seed);
-    lead(&w, 0);
+    w.replica = replicas_find(w.rs, ID, 0);
+    if (w.replica == NULL)
+        lead(&w, 0);
     struct log *log = partition_log(w.replica->partition);
     int32_t epoch = log_latest_epoch(log, &(int64_t){0});
     for (int i = 0; i < PRODUCERS; i++) {
