@@ -1,6 +1,6 @@
 # Power cuts, full disks and dead folders on loop-mounted images: one ctest a file. Skipped where
 # loop mounts do not work. More rounds of power cuts: MILLRACE_POWER_ROUNDS.
-foreach(name dirs full power)
+foreach(name dirs failed_write full power)
   add_test(NAME disk_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_${name}.py)
   set_tests_properties(disk_${name} PROPERTIES
     LABELS disk

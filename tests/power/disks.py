@@ -42,12 +42,12 @@ def freeze(pid):
 
 
 class Disk:
-    def __init__(self, image, mount_point, size_mb):
+    def __init__(self, image, mount_point, size_mb, block_bytes=None):
         self.image, self.mount_point = pathlib.Path(image), pathlib.Path(mount_point)
         self.mount_point.mkdir(parents=True)
         with open(self.image, "wb") as f:
             f.truncate(size_mb << 20)
-        run("mkfs.ext4", "-q", "-m", "0", self.image)
+        run("mkfs.ext4", "-q", "-m", "0", *(["-b", block_bytes] if block_bytes else []), self.image)
         self.mounted, self.mounts = False, 0
         self.mount()
 
