@@ -13,6 +13,7 @@
 
 /* If no other replica takes over in this time, a doubted log answers as well as it can. */
 #define DOUBTED_MS 30000
+#define RECENT_MS  30000
 
 struct log *replica_log(struct replica *r)
 {
@@ -50,6 +51,7 @@ void replica_found_damage(struct replica *r, const struct segment *seg,
     if (news) {
         e->damaged = true;
         atomic_store(&e->owner->scrub_now, true);
+        e->reported_ms = 0;
         buffer_deinit(&e->repair.records);
         e->repair = (struct repair){.segment = seg->base_offset,
                                     .position = reading->position,
@@ -200,6 +202,7 @@ static struct scrub_view view_of(struct replica *r, int64_t now_ms) HOLDS(r->loc
         .replicas_count = p->state.replicas_count,
         .min_insync_replicas = p->config.min_insync_replicas,
         .hopeless = e->repair.hopeless,
+        .recent = now_ms - e->repair.found_ms < RECENT_MS,
         .since_report_ms = e->reported_ms == 0 ? INT64_MAX : now_ms - e->reported_ms,
         .since_asked_ms = e->repair.asked_ms == 0 ? INT64_MAX : now_ms - e->repair.asked_ms};
 }

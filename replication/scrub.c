@@ -7,8 +7,9 @@
 #include "proto/base/ids.h"
 #include "replication/log/index_audit.h"
 
-#define CHUNK_SIZE (256 * 1024)
-#define RETRY_MS   10000
+#define CHUNK_SIZE    (256 * 1024)
+#define RETRY_SOON_MS 1000 /* a new leader may not be ready yet */
+#define RETRY_MS      10000
 
 bool scrub_may_leave(const struct scrub_view *view)
 {
@@ -24,7 +25,8 @@ enum scrub_next scrub_decide(const struct scrub_view *view)
 {
     if (view->leader == view->node_id || view->hopeless)
         return scrub_may_leave(view) ? SCRUB_LEAVE : SCRUB_WAIT;
-    return view->leader >= 0 && view->since_asked_ms >= RETRY_MS ? SCRUB_ASK : SCRUB_WAIT;
+    int64_t pause_ms = view->recent ? RETRY_SOON_MS : RETRY_MS;
+    return view->leader >= 0 && view->since_asked_ms >= pause_ms ? SCRUB_ASK : SCRUB_WAIT;
 }
 
 int64_t scrub_pause_us(int64_t bytes, int64_t elapsed_us, int64_t bytes_per_second)

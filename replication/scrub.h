@@ -25,6 +25,7 @@ struct scrub_view {
     int replicas_count;
     int min_insync_replicas;
     bool hopeless;           /* the leader's records do not fit (repair.h) */
+    bool recent;             /* the damage was found a short while ago */
     int64_t since_report_ms; /* since it last asked to leave the ISR; INT64_MAX: never */
     int64_t since_asked_ms;  /* since it last asked for the leader's records; INT64_MAX: never */
 };

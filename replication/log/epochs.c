@@ -207,13 +207,13 @@ int32_t epochs_at(const struct epochs *e, int64_t offset)
 bool epochs_contradict(const struct epochs *e, int64_t start_offset, const struct batch_header *h)
 {
     return batch_last_offset(h) >= start_offset && h->leader_epoch != -1 &&
-           (h->leader_epoch != epochs_at(e, batch_last_offset(h)) || epochs_split(e, h));
+           (h->leader_epoch != epochs_at(e, batch_last_offset(h)) ||
+            epochs_split(e, start_offset, h));
 }
 
-bool epochs_split(const struct epochs *e, const struct batch_header *h)
+bool epochs_split(const struct epochs *e, int64_t start_offset, const struct batch_header *h)
 {
-    int32_t first = epochs_at(e, h->base_offset);
-    return first >= 0 && first != epochs_at(e, batch_last_offset(h));
+    return epochs_at(e, MAX(h->base_offset, start_offset)) != epochs_at(e, batch_last_offset(h));
 }
 
 void epochs_end(const struct epochs *e, int32_t asked, int64_t log_end_offset, int32_t *epoch,

@@ -68,8 +68,8 @@ int32_t epochs_at(const struct epochs *e, int64_t offset);
 /* Whether the batch's epoch is not the one that is noted for it. Nothing is known about batches
  * below the log start, and those of old clients have no epoch. */
 bool epochs_contradict(const struct epochs *e, int64_t start_offset, const struct batch_header *h);
-/* Whether an epoch other than the first begins inside the batch, which no true one does. */
-bool epochs_split(const struct epochs *e, const struct batch_header *h);
+/* Whether an epoch begins inside the batch and above the log start, which no true one does. */
+bool epochs_split(const struct epochs *e, int64_t start_offset, const struct batch_header *h);
 /* Returns the largest epoch <= `asked` and its end offset, which is log_end_offset for the latest
  * epoch. Both are -1 if there is none. */
 void epochs_end(const struct epochs *e, int32_t asked, int64_t log_end_offset, int32_t *epoch,

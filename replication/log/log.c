@@ -273,6 +273,8 @@ enum error_code log_begin_epoch(struct log *log, int32_t epoch)
 {
     if (log->failed)
         return ERR_KAFKA_STORAGE_ERROR;
+    /* The folder may be from another cluster, whose epochs were higher. */
+    log->epochs_unsure |= epoch < epochs_at(&log->epochs, log_end_offset(log) - 1);
     if (epochs_note(&log->epochs, epoch, log_end_offset(log)))
         log->epochs_behind = true;
     return ERR_NONE;

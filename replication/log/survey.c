@@ -56,7 +56,8 @@ static void compare_epoch(struct walk *w, const struct batch_header *h)
         w->disorder |= h->leader_epoch < w->at.last_epoch;
     if (!epochs_contradict(&w->epochs, w->start_offset, h))
         return;
-    w->unlisted |= epochs_at(&w->epochs, batch_last_offset(h)) < 0 || epochs_split(&w->epochs, h);
+    w->unlisted |= epochs_at(&w->epochs, batch_last_offset(h)) < 0 ||
+                   epochs_split(&w->epochs, w->start_offset, h);
     if (w->doubts++ == 0)
         w->doubt = w->at;
 }
@@ -135,15 +136,15 @@ int survey_run(const struct survey *s, struct surveyed *out)
     epochs_init(&w.epochs, s->fs, path);
     int err = walk_folder(&w);
     *out = (struct surveyed){.end = w.at, .damaged = err == -EBADMSG, .epochs_from = INT64_MAX};
-    if (w.unlisted || (w.doubts > 1 && !w.disorder)) {
+    if (w.doubts > 1 && w.disorder) {
+        out->epochs = SURVEY_EPOCHS_UNSURE;
+    } else if (w.unlisted || w.doubts > 1) {
         out->epochs = SURVEY_EPOCHS_FILE_WRONG;
         out->epochs_from = w.doubt.end_offset;
     } else if (w.doubts == 1) {
         out->epochs = w.disorder ? SURVEY_EPOCHS_BATCH_WRONG : SURVEY_EPOCHS_ONE_WRONG;
         out->end = w.doubt;
         out->damaged = true;
-    } else if (w.doubts > 1) {
-        out->epochs = SURVEY_EPOCHS_UNSURE;
     }
     epochs_deinit(&w.epochs);
     vec_deinit(&w.bases);

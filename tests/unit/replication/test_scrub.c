@@ -76,6 +76,8 @@ static void a_follower_asks_its_leader_and_a_leader_hands_over_first(void **stat
     v.hopeless = false;
     v.leader = 2;
     assert_int_equal(scrub_decide(&v), SCRUB_LEAVE);
+    v.isr_count = 2; /* the third one may be unable to catch up */
+    assert_int_equal(scrub_decide(&v), SCRUB_LEAVE);
     v.isr_count = 1; /* no other replica can take over */
     assert_int_equal(scrub_decide(&v), SCRUB_WAIT);
     v.leader = -1;

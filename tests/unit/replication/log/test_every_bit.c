@@ -238,7 +238,6 @@ static void try_damage(const struct file *file, struct slice bytes, int64_t at, 
     struct log *log;
     int64_t base, recovery_point = how == 2 ? middle : end;
     bool records = log_parse_name(file->name, ".log", &base);
-    bool epochs = strcmp(file->name, LOG_EPOCHS_FILE) == 0;
     snprintf(doing, sizeof(doing), "%s size=%zu at=%d bit=%d stop=%d", file->name, bytes.size,
              (int)at, bit, how);
     assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
@@ -250,8 +249,8 @@ static void try_damage(const struct file *file, struct slice bytes, int64_t at, 
     faults.synced_count = 0;
     enum error_code err =
         log_open(test_folder, &faults.fs, &config, UUID_ZERO, how == 0, recovery_point, 0, &log);
-    /* After a crash, nothing may tell whether a single batch or the epochs' file is right. */
-    bool unsure = epochs && how != 0;
+    /* Without a summary, nothing may tell whether a single batch or the epochs' file is right. */
+    bool unsure = strcmp(file->name, LOG_EPOCHS_FILE) == 0;
     EXPECT(err == ERR_NONE || ((records || unsure) && err == ERR_CORRUPT_MESSAGE));
     if (log == NULL)
         return;
@@ -319,7 +318,7 @@ static void no_damage_to_one_file_gives_a_wrong_answer(void **state)
     int step = getenv("EVERY_BIT") != NULL ? 1 : 67;
     FOR_EACH (file, whole.files, whole.count)
         for (int how = 0; how < 3 && strcmp(file->name, LOG_METADATA_FILE) != 0; how++)
-            damage_in_each_way(file, how, step);
+            damage_in_each_way(file, how, strcmp(file->name, LOG_EPOCHS_FILE) == 0 ? 1 : step);
     for (int i = 0; i < NAMES_MAX; i++) {
         buffer_deinit(&whole.files[i].bytes);
         buffer_deinit(&older.files[i].bytes);
