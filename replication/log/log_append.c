@@ -114,7 +114,9 @@ static int put_epochs(struct log *log)
     bool first = log->epochs.deferred; /* the first flush syncs the whole folder */
     if (!first && !log->epochs_behind)
         return 0;
-    int err = first ? epochs_settle(&log->epochs) : epochs_put(&log->epochs);
+    int err = log_note_unsure_epochs(log);
+    if (err == 0)
+        err = first ? epochs_settle(&log->epochs) : epochs_put(&log->epochs);
     log->epochs_behind = err != 0;
     log->epochs_put += err == 0 && !first;
     return err;

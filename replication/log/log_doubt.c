@@ -26,16 +26,26 @@ void log_doubt_offset(struct log *log, int64_t offset)
     log->doubted_offset = offset;
 }
 
-int log_note_gaps(struct log *log)
+static int put_note(struct log *log, const char *name, bool *exists)
 {
     char path[FS_PATH_MAX];
-    if (log->has_gaps)
+    if (*exists)
         return 0;
-    log_path(log, LOG_GAPS_FILE, path);
+    log_path(log, name, path);
     int err = fs_put_text(log->fs, path, "0\n");
-    log->has_gaps = err == 0;
+    *exists = err == 0;
     atomic_store(&log_active(log)->named, false); /* the next flush syncs the folder */
     return err;
+}
+
+int log_note_gaps(struct log *log)
+{
+    return put_note(log, LOG_GAPS_FILE, &log->has_gaps);
+}
+
+int log_note_unsure_epochs(struct log *log)
+{
+    return log->epochs_unsure ? put_note(log, LOG_MIXED_EPOCHS_FILE, &log->has_mixed_epochs) : 0;
 }
 
 enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t now_ms)

@@ -79,6 +79,7 @@ struct log {
     int64_t epochs_synced;   /* which of these writes is on disk */
     bool epochs_unsure;      /* the batches' epochs do not ascend, so they cannot be checked */
     bool has_gaps;           /* LOG_GAPS_FILE exists */
+    bool has_mixed_epochs;   /* LOG_MIXED_EPOCHS_FILE exists */
     bool suspicion, doubted; /* see log_doubt.h */
     int64_t doubted_offset;  /* -1: none */
     struct log_gap gap;
@@ -180,6 +181,9 @@ int log_each_header(struct log *log, int64_t from,
 int log_load_batch(struct log *log, const struct log_found *found, struct buffer *bytes) MUST_CHECK;
 /* Creates LOG_GAPS_FILE, which the next flush makes durable. 0 or -errno. */
 int log_note_gaps(struct log *log) MUST_CHECK;
+/* The same for LOG_MIXED_EPOCHS_FILE, if the log needs it. Call it before the epochs are
+ * written. */
+int log_note_unsure_epochs(struct log *log) MUST_CHECK;
 /* Writes the producer snapshot for the log's end, and the summary of the segment that ends
  * there. */
 int log_store_snapshot(struct log *log) MUST_CHECK;
@@ -204,3 +208,6 @@ int log_delete_first(struct log *log, int64_t now_ms) MUST_CHECK;
 /* The log was copied from a compacted one. Without this file, a gap before the last batch is taken
  * for damage to its offset. */
 #define LOG_GAPS_FILE "compacted-copy"
+/* The batches' epochs do not ascend, for example because the folder is from another cluster. So
+ * they are not compared with LOG_EPOCHS_FILE. */
+#define LOG_MIXED_EPOCHS_FILE "mixed-epochs"

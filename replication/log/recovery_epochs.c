@@ -21,7 +21,8 @@ int recovery_load_epochs(struct log *log)
 
 void recovery_compare_epoch(struct log *log, struct segment *seg, const struct batch_header *h)
 {
-    if (log->has_epochs && epochs_contradict(&log->epochs, log->start_offset, h))
+    if (log->has_epochs && !log->epochs_unsure &&
+        epochs_contradict(&log->epochs, log->start_offset, h))
         log->epochs_doubted = MIN(log->epochs_doubted, seg->base_offset);
 }
 
@@ -37,7 +38,7 @@ static int compare_at(struct log *log, struct segment *seg, int64_t offset)
 
 int recovery_compare_epochs(struct log *log, struct segment *seg)
 {
-    if (!log->has_epochs || seg->end_offset <= log->start_offset ||
+    if (!log->has_epochs || log->epochs_unsure || seg->end_offset <= log->start_offset ||
         seg->epochs_crc == summary_epochs_crc(log, seg))
         return 0;
     int64_t from = MAX(seg->base_offset, log->start_offset);
@@ -120,9 +121,10 @@ int recovery_settle_epochs(struct log *log)
     }
     /* An epoch that starts at the end has no records yet, and stays. */
     keep_below(&log->epochs, log_end_offset(log) + 1);
-    if (log->epochs.deferred || (!wrong && count == log->epochs.entries.count))
-        return 0;
-    int err = epochs_store(&log->epochs);
+    bool changed = wrong || count != log->epochs.entries.count;
+    int err = log_note_unsure_epochs(log);
+    if (err == 0 && changed && !log->epochs.deferred)
+        err = epochs_store(&log->epochs);
     /* A full disk must not stop the start. The file is written with the next record. */
     log->epochs_behind = err != 0;
     return fs_error_passes(err) ? 0 : err;

@@ -23,6 +23,7 @@ struct walk {
     struct log_place doubt; /* before the first batch that contradicts the epochs' file */
     int64_t doubts;
     bool unlisted; /* the file has no epoch for a batch, or two */
+    bool mixed;    /* the folder has LOG_MIXED_EPOCHS_FILE */
     bool disorder; /* an epoch is lower than the one before */
     uint8_t *chunk;
 };
@@ -45,6 +46,7 @@ static int note_base(void *arg, const char *name)
     int64_t base;
     if (log_parse_name(name, ".log", &base) && base >= w->survey->from)
         vec_push(&w->bases, base);
+    w->mixed |= strcmp(name, LOG_MIXED_EPOCHS_FILE) == 0;
     if (strcmp(name, LOG_GAPS_FILE) == 0)
         w->last_end_max = INT64_MAX;
     return 0;
@@ -54,7 +56,7 @@ static void compare_epoch(struct walk *w, const struct batch_header *h)
 {
     if (batch_last_offset(h) >= w->start_offset && h->leader_epoch != -1)
         w->disorder |= h->leader_epoch < w->at.last_epoch;
-    if (!epochs_contradict(&w->epochs, w->start_offset, h))
+    if (w->mixed || !epochs_contradict(&w->epochs, w->start_offset, h))
         return;
     w->unlisted |= epochs_at(&w->epochs, batch_last_offset(h)) < 0 ||
                    epochs_split(&w->epochs, w->start_offset, h);
