@@ -9,12 +9,14 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/log/age_clock.h"
+#include "replication/partition_purges.h"
 #include "replication/replicas_internal.h"
 
 #define MAP_LOAD 0.9 /* log.cleaner.io.buffer.load.factor */
 
 struct cleaner {
     struct replicas *replicas;                                   /* constant */
+    int64_t replica_wait_ms;                                     /* constant */
     _Atomic int64_t backoff_ms, map_bytes_max, bytes_per_second; /* struct cleaner_options */
     pthread_t thread;
     struct rest rest;
@@ -49,7 +51,14 @@ static bool must_stop(void *arg)
     return gone || atomic_load(&work->cleaner->stopping);
 }
 
+static bool may_purge(const struct cleaner *cleaner, struct replica *r) HOLDS(r->lock)
+{
+    return log_of(r) != NULL &&
+           partition_may_purge(r->partition, clock_monotonic_ms(), cleaner->replica_wait_ms);
+}
+
 struct choice {
+    const struct cleaner *cleaner;
     int64_t now_ms;          /* time of age_clock.h, which decides the age of tombstones */
     struct replica *replica; /* with a reference; NULL: nothing is due */
     double ratio;
@@ -59,6 +68,7 @@ static void consider(void *arg, struct replica *r)
 {
     struct choice *choice = arg;
     mutex_lock(&r->lock);
+    (void)may_purge(choice->cleaner, r); /* it notes since when a replica is down */
     struct log *log = moves(r) ? NULL : log_of(r);
     double ratio =
         log != NULL ? log_dirty_ratio(log, choice->now_ms, partition_high_watermark(r->partition))
@@ -120,6 +130,7 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
     int64_t started_ms = clock_monotonic_ms();
     mutex_lock(&r->lock);
     struct log *log = log_of(r);
+    options.keeps_tombstones = !may_purge(cleaner, r);
     if (log != NULL)
         work.compaction =
             compaction_begin(log, &options, now_ms, partition_high_watermark(r->partition));
@@ -146,7 +157,7 @@ static void cleaner_run(void *arg)
     while (!stop) {
         struct age age = replicas_age(cleaner->replicas);
         int64_t now_ms = age.ms;
-        struct choice choice = {.now_ms = now_ms, .ratio = -1};
+        struct choice choice = {.cleaner = cleaner, .now_ms = now_ms, .ratio = -1};
         if (age.expires)
             replicas_each(cleaner->replicas, consider, &choice);
         int err =
@@ -185,6 +196,7 @@ struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options 
         return NULL;
     struct cleaner *cleaner = mem_zalloc(sizeof(*cleaner));
     cleaner->replicas = rs;
+    cleaner->replica_wait_ms = options->replica_wait_ms;
     options_take(cleaner, options);
     rest_init(&cleaner->rest);
     CHECK(thread_start(&cleaner->thread, &BACKGROUND, "cleaner", cleaner_run, cleaner) == 0);

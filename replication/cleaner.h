@@ -12,6 +12,7 @@ struct cleaner;
 
 struct cleaner_options {
     bool enabled;             /* log.cleaner.enable */
+    int64_t replica_wait_ms;  /* log.cleaner.replica.wait.ms */
     int64_t backoff_ms;       /* log.cleaner.backoff.ms: the pause when no log is due */
     int64_t map_bytes_max;    /* log.cleaner.dedupe.buffer.size */
     int64_t bytes_per_second; /* log.cleaner.io.max.bytes.per.second; 0: no limit */
@@ -20,8 +21,8 @@ struct cleaner_options {
 /* Starts the thread. The caller passes the result to cleaner_stop(). Returns NULL when the cleaner
  * is not enabled. */
 struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options *options);
-/* Changes all settings but `enabled`. The new size of the buffer holds from the next log on. Any
- * thread. `cleaner` may be NULL. */
+/* Changes all settings but the first two. The new size of the buffer holds from the next log on.
+ * Any thread. `cleaner` may be NULL. */
 void cleaner_set(struct cleaner *cleaner, const struct cleaner_options *options);
 /* Cancels a compaction that is running, and waits for the thread. `cleaner` may be NULL. */
 void cleaner_stop(struct cleaner *cleaner);

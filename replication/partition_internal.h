@@ -34,6 +34,13 @@ struct follower {
     bool deleted_early;       /* what that found */
 };
 
+/* A copy that began with an empty log, and the leader's log at that time (partition_purges.h). */
+struct partition_copy {
+    bool begun;
+    int32_t leader_epoch;
+    int32_t purges;
+};
+
 struct partition {
     /* constant */
     int32_t node_id;
@@ -47,6 +54,11 @@ struct partition {
     enum partition_role role;
     int64_t high_watermark;
     int64_t clock_ms; /* the latest monotonic time seen */
+
+    /* partition_purges.c */
+    struct partition_copy copy;
+    bool awaits_replica;      /* one is down, */
+    int64_t awaited_since_ms; /* since this time */
 
     /* leader only */
     int64_t epoch_start_offset;

@@ -11,6 +11,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
+#include "replication/purges.h"
 #include "replication/reads.h"
 #include "replication/repair.h"
 
@@ -78,9 +79,11 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
     };
     replica_throttle_follower_got(p->fetchers->parts.throttle, key->topic_id, key->index,
                                   answer.records.size);
-    bool flush_pending;
-    enum error_code err =
-        replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
+    struct log_purges purges = {MAX(r->snapshot_id.end_offset, (int64_t)0), r->snapshot_id.epoch};
+    bool flush_pending = false, emptied;
+    enum error_code err = replica_follow_purges(replica, &answer, purges, &emptied);
+    if (err == ERR_NONE && !emptied)
+        err = replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
     replica_unref(replica);
     if (err != ERR_NONE) {
         LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",

@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/log/compact_internal.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/summary.h"
 
 #define CHUNK_SIZE   (1024 * 1024)
@@ -43,6 +44,7 @@ struct compaction {
     struct compact_stats stats;
     size_t group_begin, group_end; /* the parts that are being cleaned or swapped */
     struct segment *cleaned;       /* the group's new segment */
+    bool changed;                  /* it differs from the group */
     struct buffer chunk, out;
     int64_t paced_rate, paced_from_us, paced_bytes; /* since the rate has changed */
     bool given_up;
@@ -148,6 +150,7 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
                                         .txns = &c->txns,
                                         .producers = &c->producers,
                                         .now_ms = now_ms,
+                                        .purges = !options->keeps_tombstones,
                                         .delete_retention_ms = log->config.delete_retention_ms,
                                         .stats = &c->stats};
     log->compaction = c;
@@ -340,18 +343,13 @@ static int write_out(struct compaction *c)
 static int clean_batch(struct compaction *c, struct slice batch, const struct batch_header *h)
 {
     struct aborted_txn aborted;
+    size_t before = c->out.size;
     int err = compact_filter_batch(&c->filter, batch, h, &c->out, &aborted);
+    c->changed = c->changed || c->out.size - before != batch.size ||
+                 memcmp(c->out.data + before, batch.data, batch.size) != 0;
     if (err == 0 && aborted.producer_id >= 0)
         err = txn_index_append(&c->cleaned->txns, aborted);
     return err == 0 && c->out.size >= CHUNK_SIZE ? write_out(c) : err;
-}
-
-static int64_t group_size(const struct compaction *c)
-{
-    int64_t size = 0;
-    for (size_t i = c->group_begin; i < c->group_end; i++)
-        size += c->parts.items[i].size;
-    return size;
 }
 
 static void drop_cleaned(struct compaction *c)
@@ -371,6 +369,8 @@ static int clean_group(struct compaction *c)
     int err = segment_remove(c->cleaned); /* left by a round that failed */
     if (err == 0)
         err = segment_create(c->cleaned);
+    c->changed = c->group_end - c->group_begin > 1;
+    c->filter.purged_end_offset = 0;
     c->filter.keep_end_offset = c->parts.items[c->group_end - 1].end_offset;
     for (size_t i = c->group_begin; err == 0 && i < c->group_end; i++)
         err = each_batch(c, &c->parts.items[i], clean_batch);
@@ -388,7 +388,7 @@ int compaction_clean(struct compaction *c)
 {
     while (!c->given_up && next_group(c)) {
         int err = clean_group(c);
-        if (err == 0 && (c->group_end - c->group_begin > 1 || c->cleaned->size < group_size(c)))
+        if (err == 0 && c->changed)
             return 1;
         drop_cleaned(c); /* it failed, or nothing would change */
         if (err != 0) {
@@ -445,8 +445,10 @@ enum error_code compaction_swap(struct compaction *c, struct log *log)
         drop_cleaned(c);
         return ERR_NONE;
     }
-    bool noted;
-    int err = compact_swap_files(c->fs, c->dir, &note, &noted);
+    bool noted = false;
+    int err = log_purges_note(log, c->filter.purged_end_offset);
+    if (err == 0)
+        err = compact_swap_files(c->fs, c->dir, &note, &noted);
     if (err != 0)
         return swap_failed(c, log, err, noted);
 
@@ -474,7 +476,8 @@ void compaction_end(struct compaction *c, struct log *log, struct compact_stats 
      * bytes were only removed. */
     if (log != NULL && log->compaction == c) {
         log->uncleanable = log->uncleanable || c->damaged;
-        if (done)
+        /* Without the file, all that is clean would count as purged. */
+        if (done && log_purges_note(log, 0) == 0)
             log->cleaned_offset = MAX(log->cleaned_offset, c->filter.map_end_offset);
         log->compaction = NULL;
     }

@@ -39,6 +39,7 @@ struct compact_options {
     /* log.cleaner.io.max.bytes.per.second, which may change during the round. NULL or 0: no
      * limit. */
     const _Atomic int64_t *bytes_per_second;
+    bool keeps_tombstones;   /* also old ones, and markers, for a replica that may lack them */
     bool (*stop)(void *arg); /* called repeatedly; true ends the round */
     void *arg;
 };

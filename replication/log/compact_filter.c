@@ -18,11 +18,10 @@ static bool is_last_of_producer(const struct compact_filter *f, const struct bat
 
 static bool horizon_passed(const struct compact_filter *f, const struct batch_header *h)
 {
-    return batch_has_delete_horizon(h) && h->base_timestamp <= f->now_ms;
+    return f->purges && batch_has_delete_horizon(h) && h->base_timestamp <= f->now_ms;
 }
 
-static bool stays(const struct compact_filter *f, const struct batch_header *h,
-                  const struct record *r)
+static bool stays(struct compact_filter *f, const struct batch_header *h, const struct record *r)
 {
     int64_t offset = h->base_offset + r->offset_delta;
     if (batch_is_control(h) || offset >= f->map_end_offset)
@@ -31,7 +30,10 @@ static bool stays(const struct compact_filter *f, const struct batch_header *h,
         return false; /* written before the topic was compacted */
     if (offset < offset_map_find(f->map, r->key))
         return false;
-    return !slice_is_null(r->value) || !horizon_passed(f, h);
+    if (!slice_is_null(r->value) || !horizon_passed(f, h))
+        return true;
+    f->purged_end_offset = offset + 1;
+    return false;
 }
 
 struct kept {
@@ -107,6 +109,8 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
     bool discard = discardable && (!control || horizon_passed(f, h));
     bool keep_empty = is_last_of_producer(f, h) || batch_next_offset(h) == f->keep_end_offset;
     f->stats->records_read += h->records_count;
+    if (discard && control)
+        f->purged_end_offset = batch_next_offset(h);
     if (discard)
         return keep_empty ? write_empty(h, out) : 0;
 

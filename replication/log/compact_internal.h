@@ -27,6 +27,8 @@ struct compact_filter {
     int64_t keep_end_offset;     /* the batch that ends here is kept, even if it is empty */
     int64_t now_ms;
     int64_t delete_retention_ms;
+    bool purges;               /* tombstones and markers go after their delete horizon */
+    int64_t purged_end_offset; /* of the last one that went */
     struct buffer scratch;
     struct compact_stats *stats;
 };

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "proto/base/logging.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
 #include "replication/log/summary.h"
@@ -243,7 +244,9 @@ int log_delete(struct log *log)
 int log_succeed(struct log *next, const struct log *log, const char *dir)
 {
     char path[FS_PATH_MAX];
-    int err = next->fs->rename(next->fs->arg, next->dir, dir);
+    int err = log->knows_purges ? log_purges_store(next, log->purges.end_offset) : 0;
+    if (err == 0)
+        err = next->fs->rename(next->fs->arg, next->dir, dir);
     if (err != 0)
         return err;
     free(next->dir);
@@ -259,6 +262,7 @@ int log_succeed(struct log *next, const struct log *log, const char *dir)
     FOR_EACH (entry, log->epochs.entries.items, (ptrdiff_t)log->epochs.entries.count)
         vec_push(&next->epochs.entries, *entry);
     next->cleaned_offset = log->cleaned_offset;
+    next->purges.count = log->purges.count;
     next->uncleanable = log->uncleanable;
     log_configure(next, &log->config);
     /* If the file cannot be written, it is later rebuilt from the batches, without the epochs that

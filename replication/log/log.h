@@ -165,6 +165,12 @@ struct log_read_limits {
     bool at_least_one;  /* the first batch is returned even when larger than bytes_max (KIP-74) */
 };
 
+/* Tombstones and transaction markers that compaction has removed (log_purges.h). */
+struct log_purges {
+    int64_t end_offset; /* all from this offset on are still there */
+    int32_t count;      /* changes with each purge, while the log is open */
+};
+
 struct log_read {
     /* Size 0: there is nothing to read. release() returns the segment, on any thread. */
     struct file_range range;
@@ -172,6 +178,7 @@ struct log_read {
     bool unread;          /* these bytes were not read since the log was opened: see first_read.h */
     /* How often the log was truncated; a later truncation may have changed the bytes. */
     int64_t truncations;
+    struct log_purges purges; /* as they were at this read */
 };
 
 /* Returns whole batches, from the one that contains `offset` on, or from the first one after it.

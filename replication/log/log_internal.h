@@ -67,6 +67,8 @@ struct log {
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */
     bool uncleanable;              /* compaction found damage, and is not tried again */
     int64_t cleaned_offset;        /* everything below it was compacted */
+    struct log_purges purges;      /* valid with knows_purges; log_purges() tells them */
+    bool knows_purges;             /* LOG_PURGES_FILE has them */
     uint64_t swaps;                /* how often compaction has replaced segments */
     int64_t compared_until_ms;     /* monotonic; compaction waits for a comparison of replicas */
     int64_t checkpoint_bound;      /* the largest recovery point that may be on disk */

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
 
 #define SEARCH_BYTES_MAX  (256 * 1024 * 1024) /* a batch, inflated, when searching by timestamp */
 #define SKIPPED_BYTES_MAX (16 * 1024 * 1024)  /* of which such a search checks the checksums */
@@ -117,6 +118,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;
     out->truncations = log->truncations;
+    out->purges = log_purges(log);
     out->unread = start < seg->unread_size &&
                   (start < seg->read_from || MIN(stop, seg->unread_size) > seg->read_to);
     if (offset == log->doubted_offset) {

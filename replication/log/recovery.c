@@ -24,6 +24,7 @@
 #include "replication/log/compact.h"
 #include "replication/log/log_cut.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
 #include "replication/log/recovery_internal.h"
@@ -82,6 +83,8 @@ static int take_file(void *arg, const char *name)
     log_path(log, name, path);
     if (ends_with(name, ".deleted") || ends_with(name, ".tmp") || ends_with(name, ".cleaned"))
         return log->fs->remove(log->fs->arg, path);
+    if (strcmp(name, LOG_PURGES_FILE) == 0)
+        return log_purges_load(log);
     /* A start with many logs would spend much of its time on looking for missing files. */
     log->has_indexes |= ends_with(name, "index");
     log->has_checkpoints |=

@@ -1,13 +1,15 @@
 """Compacted topics on three nodes: the newest record of every key stays, on every replica."""
+import contextlib
 import random
 import time
 
 import pytest
 from confluent_kafka import Producer
 
+from commands import verify
 from load import read_messages
 from millrace_cluster import until
-from raw import api, records
+from raw import admin, api, records
 
 KEYS = 300
 UPDATES = 8000
@@ -119,3 +121,91 @@ def test_compacted_topic_that_deletes_too_does_both(cluster):
     found = {key: value for _, key, value in read(cluster, topic)}
     assert {key: found[key] for key in found if not key.startswith(b"old")} == {
         key: value for key, value in writer.newest.items() if not key.startswith(b"old")}
+
+
+class Absence:
+    """A follower has a key and an open transaction, and stops. Then the key is deleted, the
+    transaction is aborted, and the same producer commits another one."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.topic = topic = cluster.create_topic(
+            "state", cleanup_policy="compact", min_cleanable_dirty_ratio="0",
+            min_insync_replicas="2", segment_ms="100", delete_retention_ms="100")
+        self.writer = Writer(cluster, topic)
+        self.writer.write(b"deleted", b"old")
+        self.writer.finish()
+        producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "t"})
+        producer.init_transactions(30)
+        producer.begin_transaction()
+        producer.produce(topic, b"never", b"aborted")
+        assert producer.flush(30) == 0
+        self.away = next(node for node in cluster.ids() if node != cluster.leader(topic))
+        self.others = [node for node in cluster.ids() if node != self.away]
+        cluster.stop(self.away)
+        self.writer.write(b"deleted", None)
+        self.writer.finish()
+        producer.abort_transaction(60)
+        producer.begin_transaction()
+        producer.produce(topic, b"yes", b"committed")
+        producer.commit_transaction(60)
+
+    def stir(self):
+        """Gives the cleaner something to do."""
+        self.writer.write(b"another", b"x")
+        self.writer.finish()
+
+    def has_tombstone(self, node):
+        self.stir()
+        files = self.cluster.data(node).glob(f"{self.topic}-0/*.log")
+        with contextlib.suppress(FileNotFoundError):  # compaction was faster
+            return any(record[1] == b"deleted" for file in files
+                       for b in records.batches(file.read_bytes()) for record in b.records())
+        return True
+
+    def await_rounds(self, count):
+        def rounds():
+            return min(self.cluster.log(node).count("compacted topic=") for node in self.others)
+        wanted = rounds() + count
+        until(lambda: self.stir() or rounds() >= wanted, 40)
+
+    def ends_well(self):
+        """Lets it return and lead. Returns whether it had to copy the log anew."""
+        cluster = self.cluster
+        cluster.start(self.away)
+        cluster.await_isr(self.topic, 3)
+        compared = verify(cluster)
+
+        def leads():
+            with cluster.connect(self.away) as conn:
+                admin.reassign(conn, self.topic, {0: [self.away, *self.others]})
+                admin.elect_preferred(conn, self.topic, [0])
+            return cluster.leader(self.topic) == self.away
+        until(leads)
+        found = {key: value for _, key, value in read(cluster, self.topic)}
+        assert {key for key in found if found[key]} == {b"committed", b"another"}
+        assert compared.returncode == 0, compared.stdout
+        assert not list(cluster.data(self.away).glob("*-stray"))
+        return "copying the log anew" in cluster.log(self.away)
+
+
+def test_tombstones_and_markers_wait_for_a_replica_that_is_away(cluster):
+    absence = Absence(cluster)
+    absence.await_rounds(8)
+    kept = all(absence.has_tombstone(node) for node in absence.others)
+    assert not absence.ends_well() and kept
+    until(lambda: not any(absence.has_tombstone(node) for node in cluster.ids()), 40)
+
+
+def test_replica_that_was_away_too_long_is_copied_anew(make_cluster):
+    cluster = make_cluster(3, log_cleaner_backoff_ms=50, log_retention_check_interval_ms=100,
+                           log_cleaner_replica_wait_ms=0)
+    absence = Absence(cluster)
+    until(lambda: not any(absence.has_tombstone(node) for node in absence.others), 40)
+    absence.await_rounds(4)
+    for node in absence.others:  # they remember what they have removed
+        cluster.kill(node)
+    for node in absence.others:
+        cluster.start_only(node)
+    cluster.await_leader(absence.topic)
+    assert absence.ends_well()

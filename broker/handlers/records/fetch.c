@@ -228,6 +228,10 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
      * Kafka. */
     if (err == ERR_NONE || (err == ERR_OFFSET_OUT_OF_RANGE && st->replica_id >= 0))
         read_fill(req, &read, o, round);
+    /* Only Kafka's metadata log uses this field. Older followers ignore it. */
+    if (err == ERR_NONE && st->replica_id >= 0 && read.log.purges.end_offset > 0)
+        o->snapshot_id = (struct fetch_snapshot_id){.end_offset = read.log.purges.end_offset,
+                                                    .epoch = read.log.purges.count};
     if (err == ERR_NONE)
         replica_throttle_leader_sent(throttle, topic, w->partition, st->replica_id,
                                      (size_t)read.log.range.size);

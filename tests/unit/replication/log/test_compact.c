@@ -1,5 +1,6 @@
 #include "replication/log/compact.h"
 #include "replication/log/compact_internal.h"
+#include "replication/log/log_purges.h"
 #include "tests/unit/replication/fail_once.h"
 
 #define RECORDS_MAX 512
@@ -162,6 +163,68 @@ static void nothing_at_or_above_the_high_watermark_is_touched(void **state)
     struct content content = read_content(log);
     assert_int_equal(content.count, 10 + 100 - end);
     log_close(log);
+}
+
+/* Closes the active segment, and compacts. */
+static void roll_and_compact(struct log *log, int64_t now_ms)
+{
+    append_key(log, 99, "x");
+    assert_int_equal(log_roll(log, log_end_offset(log), now_ms), ERR_NONE);
+    flush_all(log);
+    assert_int_equal(compact(log, now_ms), 0);
+}
+
+/* A delete horizon makes each record of its batch longer. */
+static void a_segment_that_grows_by_compaction_loses_its_old_values_too(void **state)
+{
+    (void)state;
+    struct log_config config = compacted();
+    struct log *log = open_new(&config);
+    struct batch_builder b;
+    struct buffer bytes = {0};
+    int64_t offset;
+    append_key(log, 1, "old");
+    batch_builder_init(&b);
+    for (uint8_t key = 0; key < 120; key++)
+        batch_builder_append(&b, 1000, slice_of(&key, 1), SLICE_NULL, SLICE_NULL, 0);
+    assert_int_equal(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, &bytes), 0);
+    assert_int_equal(log_append(log, bytes.data, bytes.size, 0, 1000, &offset), ERR_NONE);
+    batch_builder_deinit(&b);
+    buffer_deinit(&bytes);
+    assert_int_equal(log_roll(log, log_end_offset(log), 1000), ERR_NONE);
+    append_key(log, 1, NULL);
+    for (int i = 0; i < 10; i++) /* the two segments do not fit into one */
+        append_key(log, 2, "filler");
+    roll_and_compact(log, 5000);
+    assert_int_equal(read_content(log).offsets[0], 1);
+    log_close(log);
+}
+
+static void purges_are_remembered_and_a_lost_note_errs_on_the_safe_side(void **state)
+{
+    (void)state;
+    struct log_config config = compacted();
+    struct log *log = filled(&config);
+    char path[FS_PATH_MAX];
+    int64_t tombstone = append_key(log, 1, NULL);
+    roll_and_compact(log, 5000);
+    options.keeps_tombstones = true;
+    roll_and_compact(log, 9000);
+    options.keeps_tombstones = false;
+    assert_int_equal(log_purges(log).end_offset, 0);
+    roll_and_compact(log, 9000);
+    assert_int_equal(log_purges(log).count, 1);
+    int64_t cleaned = log_cleaned_offset(log);
+    log_path(log, LOG_PURGES_FILE, path);
+    log_close(log);
+    for (int harm = 0; harm < 3; harm++) {
+        if (harm > 0)
+            assert_int_equal(harm == 1 ? truncate(path, 4) : unlink(path), 0);
+        log = reopen(&config, false, 0);
+        assert_int_equal(log_restore(log, 0, cleaned), ERR_NONE);
+        assert_int_equal(log_purges(log).end_offset, harm == 0 ? tombstone + 1 : cleaned);
+        log_close(log);
+    }
 }
 
 static void young_segments_wait(void **state)
@@ -474,6 +537,8 @@ int main(void)
         LOG_TEST(only_the_newest_of_each_key_stays),
         LOG_TEST(nothing_at_or_above_the_high_watermark_is_touched),
         LOG_TEST(young_segments_wait),
+        LOG_TEST(a_segment_that_grows_by_compaction_loses_its_old_values_too),
+        LOG_TEST(purges_are_remembered_and_a_lost_note_errs_on_the_safe_side),
         LOG_TEST(tombstones_stay_for_a_while),
         LOG_TEST(the_map_is_bounded_and_rounds_go_on),
         LOG_TEST(a_truncation_gives_the_round_up),

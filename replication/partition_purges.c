@@ -1,0 +1,68 @@
+/* See partition_purges.h. */
+#include "replication/partition_purges.h"
+
+#include "proto/base/logging.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
+#include "replication/partition_internal.h"
+
+bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms)
+{
+    bool down = false, copying = p->role == PARTITION_NONE;
+    for (int i = 0; i < p->state.replicas_count; i++) {
+        if (node_in(p->state.isr, p->state.isr_count, p->state.replicas[i]))
+            continue;
+        bool absent = (p->state.absent >> i & 1) != 0;
+        down = down || absent;
+        copying = copying || !absent;
+    }
+    if (down && !p->awaits_replica)
+        p->awaited_since_ms = now_ms;
+    p->awaits_replica = down;
+    return !copying && (!down || now_ms - p->awaited_since_ms >= wait_ms);
+}
+
+static enum error_code store(struct partition *p, int64_t end_offset)
+{
+    int err =
+        log_purges(p->log).end_offset != end_offset ? log_purges_store(p->log, end_offset) : 0;
+    return err != 0 ? log_disk_error(p->log, "note purged records", err) : ERR_NONE;
+}
+
+enum error_code purges_lead(struct partition *p)
+{
+    return store(p, MIN(log_purges(p->log).end_offset, log_end_offset(p->log)));
+}
+
+static bool is_same_copy(const struct partition *p, const struct fetched *answer,
+                         struct log_purges purges)
+{
+    return p->copy.begun && p->copy.leader_epoch == answer->leader_epoch &&
+           p->copy.purges == purges.count;
+}
+
+enum error_code purges_follow(struct partition *p, const struct fetched *answer,
+                              struct log_purges purges, struct partition_effects *fx)
+{
+    int64_t end = log_end_offset(p->log);
+    int64_t purged = MAX(purges.end_offset, log_purges(p->log).end_offset);
+    bool counts = p->role == PARTITION_FOLLOWER && answer->leader_epoch == p->state.leader_epoch &&
+                  answer->error_code == ERR_NONE && answer->records.size > 0;
+    if (!counts || end >= purged || is_same_copy(p, answer, purges))
+        return ERR_NONE;
+    enum error_code err = ERR_NONE;
+    p->copy.begun = false;
+    if (log_start_offset(p->log) < end || end > answer->log_start_offset) {
+        LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
+                 "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic, p->index,
+                 p->state.leader, (long long)end, (long long)purged);
+        fx->cut = true;
+        fx->cut_to = 0;
+        err = log_truncate_fully(p->log, answer->log_start_offset);
+        p->high_watermark = err == ERR_NONE ? answer->log_start_offset : p->high_watermark;
+    }
+    if (err == ERR_NONE)
+        err = store(p, purges.end_offset);
+    p->copy = (struct partition_copy){err == ERR_NONE, answer->leader_epoch, purges.count};
+    return err;
+}

@@ -1,0 +1,29 @@
+/*
+ * Keeps replicas of a compacted log equal, although each purges its tombstones and transaction
+ * markers by itself (log/log_purges.h). It is pure, like partition.h.
+ *
+ * 1. With its records the leader tells below which offset it has purged. A follower whose log ends
+ *    below that offset may have a record whose tombstone or marker it will never get. So it begins
+ *    with an empty log. It goes on with that copy only while the same leader has purged nothing
+ *    more: then each record that it got still has its tombstone or marker on the leader.
+ * 2. No replica purges while another one is outside the ISR. This only saves copies: a new replica
+ *    can finish, and one that restarts keeps its log. A replica whose broker or disk is down is
+ *    waited for only so long, because it may never return.
+ *
+ * Only committed records are purged. So rule 1 never empties a member of the ISR.
+ *
+ * Lock: the partition's.
+ */
+#pragma once
+
+#include "replication/partition.h"
+
+/* Rule 2. Call it regularly. wait_ms is log.cleaner.replica.wait.ms. */
+bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms);
+
+/* Rule 1. Call it before partition_fetched(), with the leader's purges when it read the records. If
+ * fx->cut is set afterwards, drop the answer. */
+enum error_code purges_follow(struct partition *p, const struct fetched *answer,
+                              struct log_purges purges, struct partition_effects *fx) MUST_CHECK;
+/* For partition.c. After an unclean election, the log may be a copy that was not finished. */
+enum error_code purges_lead(struct partition *p) MUST_CHECK;

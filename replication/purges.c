@@ -1,0 +1,26 @@
+/* See purges.h. */
+#include "replication/purges.h"
+
+#include "replication/mending.h"
+#include "replication/partition_purges.h"
+#include "replication/replicas_internal.h"
+
+enum error_code replica_follow_purges(struct replica *r, const struct fetched *answer,
+                                      struct log_purges purges, bool *emptied)
+{
+    struct partition_effects fx = {0};
+    *emptied = false;
+    if (answer->records.size == 0)
+        return ERR_NONE;
+    mutex_lock(&r->lock);
+    const struct log *log = ENTRY(r)->closing ? NULL : replica_log(r);
+    enum error_code err =
+        log != NULL ? purges_follow(r->partition, answer, purges, &fx) : ERR_REPLICA_NOT_AVAILABLE;
+    if (fx.cut)
+        replica_effects(ENTRY(r), &fx);
+    if (log != NULL && err != ERR_NONE && log_is_failed(log))
+        replica_offline(ENTRY(r), "copy anew");
+    mutex_unlock(&r->lock);
+    *emptied = fx.cut;
+    return err;
+}
