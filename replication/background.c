@@ -8,9 +8,11 @@
 #include "replication/log/log_internal.h"
 #include "replication/partition_retention.h"
 #include "replication/replicas_internal.h"
+#include "replication/strays.h"
 
 #define TICK_MS       250
-#define TICK_EMPTY_MS 1000 /* while there are no replicas */
+#define TICK_EMPTY_MS 1000  /* while there are no replicas */
+#define STRAYS_MS     60000 /* between two measurements of what is set aside */
 
 struct age replicas_age(const struct replicas *rs)
 {
@@ -121,6 +123,7 @@ void background_run(void *arg)
 {
     struct replicas *rs = arg;
     int64_t checkpoint_ms = clock_monotonic_ms(), retention_ms = checkpoint_ms;
+    int64_t strays_ms = checkpoint_ms;
     bool changed = true; /* since the checkpoints were written */
     replicas_each(rs, first_tick_ask, NULL);
     while (!rest_for(&rs->rest, tick_ms(rs))) {
@@ -139,6 +142,10 @@ void background_run(void *arg)
         if (now_ms - retention_ms >= rs->options.retention_check_interval_ms) {
             retention_ms = now_ms;
             replicas_each(rs, retention_one, &age);
+        }
+        if (now_ms - strays_ms >= STRAYS_MS) {
+            strays_ms = now_ms;
+            strays_measure(rs);
         }
     }
 }

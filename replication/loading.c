@@ -10,7 +10,7 @@
  * its records, and is set aside otherwise. An unfinished copy is continued (moves.h).
  *
  * A partition whose log is damaged below its recovery point is in the table without a log. Its data
- * is kept and never served. When another replica leads, replicas.c fetches it anew.
+ * is kept and never served. When another replica leads, it is fetched anew (recovering.h).
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -62,7 +62,9 @@ struct loading_dir {
 static void take_made(struct replica_entry *e, bool known, int64_t made_ms)
 {
     struct checkpointed *said = &e->checkpointed;
-    if (known && said->first_offset != INT64_MAX && said->made_ms != made_ms)
+    /* A clean stop writes them last, so a difference is damage, and they are checked. */
+    bool current = e->owner->dirs[e->log_dir].clean && !e->was_open;
+    if (known && !current && said->first_offset != INT64_MAX && said->made_ms != made_ms)
         *said = (struct checkpointed){.first_offset = INT64_MAX};
     said->made_ms = made_ms;
     said->made_in = e->log_dir;
@@ -129,6 +131,8 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     kept.log.identified = false; /* a move opens another folder with these settings */
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
                                       e->base.index, &kept, log, said->high_watermark);
+    /* After a clean stop, the metadata asks for a report only if this is an older copy. */
+    e->doubtful = e->doubtful || clean;
     size_t snapshots = log->snapshots.count;
     e->as_closed = clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
                    log->snapshots.items[snapshots - 1] == log_end_offset(log);
@@ -155,31 +159,6 @@ void replica_close_log(struct replica_entry *e)
     e->base.partition = NULL;
     log_close(partition_take_log(p));
     partition_free(p);
-}
-
-enum error_code replica_start_over(struct replica_entry *e, const struct partition_config *config)
-{
-    char path[FS_PATH_MAX], aside[FS_PATH_MAX];
-    struct partition *p = e->base.partition;
-    e->base.partition = NULL;
-    waiters_cut(e, 0);
-    replica_set_busy(e);
-    if (p != NULL)
-        log_close(partition_take_log(p));
-    partition_free(p);
-    replica_folder(e, path);
-    int rc = partition_folder_set_aside(e->owner->fs, path, e->base.topic_id, aside);
-    if (rc < 0) {
-        LOG_ERROR("could not set a damaged log aside, the replica stays offline",
-                  "dir=%s error=\"%s\"", path, strerror(-rc));
-        return ERR_KAFKA_STORAGE_ERROR;
-    }
-    LOG_WARN("fetching a damaged partition anew", "dir=%s kept=%s", path, aside);
-    e->damaged = e->kept_aside = false;
-    e->checkpointed = (struct checkpointed){0};
-    buffer_deinit(&e->repair.records);
-    e->repair = (struct repair){0};
-    return replica_open_log(e, config);
 }
 
 /* Finds the last dash in <topic>-<index>. NULL: this is no partition's folder. */

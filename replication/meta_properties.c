@@ -61,13 +61,13 @@ static int store(struct replicas *rs, const struct log_dir *dir, struct slice cl
 
 int meta_properties_load(struct replicas *rs, struct log_dir *dir)
 {
-    char path[FS_PATH_MAX], id[UUID_TEXT_SIZE], *text;
+    char path[FS_PATH_MAX], *text;
     file_path(dir, path);
     int err = fs_read_text(rs->fs, path, &text, FILE_BYTES_MAX);
     if (err == -ENOENT) {
         dir->is_new = true;
-        uuid_to_text(rng_system_uuid(), id);
-        err = store(rs, dir, SLICE_NULL, slice_from_text(id));
+        uuid_to_text(rng_system_uuid(), dir->id);
+        err = store(rs, dir, SLICE_NULL, slice_from_text(dir->id));
         return err == -ENOSPC || err == -EROFS ? 0 : err;
     }
     if (err != 0)
@@ -81,6 +81,9 @@ int meta_properties_load(struct replicas *rs, struct log_dir *dir)
         err = -EINVAL;
     }
     dir->is_new = slice_is_null(value_of(text, "cluster.id"));
+    struct uuid id;
+    if (uuid_from_text(value_of(text, "directory.id"), &id) == 0)
+        uuid_to_text(id, dir->id);
     free(text);
     return err;
 }

@@ -34,6 +34,7 @@ struct partition_state {
     int32_t isr[REPLICAS_MAX];
     int isr_count;
     bool eligible; /* this node is in the ELR: it may lead next, and has to have its records */
+    bool sure;     /* the metadata would elect this replica without asking for its log */
     /* Bit i is set when replicas[i] is offline, or when its broker is fenced or shutting down.
      * These bits may change while both epochs stay the same. */
     uint32_t absent;

@@ -6,8 +6,8 @@
  * replica is removed, its folder is renamed at once, even if the disk hangs while it deletes files.
  * So a new replica of the same name begins with its own folder.
  *
- * Only what the metadata removed while this process ran is deleted. A folder that is found at the
- * start, and that the metadata does not know, is kept under another name.
+ * Only what the metadata has removed is deleted. A folder that is found at the start, and that the
+ * metadata does not know, is kept under another name (strays.h).
  */
 #include <errno.h>
 #include <stdio.h>

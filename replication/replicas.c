@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
@@ -223,6 +224,18 @@ struct replica *replicas_find(struct replicas *rs, struct uuid topic_id, int32_t
     return e ? &e->base : NULL;
 }
 
+bool replicas_works(struct replicas *rs, struct uuid topic_id, int32_t index)
+{
+    struct replica *r = replicas_find(rs, topic_id, index);
+    if (r == NULL)
+        return false;
+    mutex_lock(&r->lock);
+    bool works = r->partition != NULL;
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    return works;
+}
+
 bool replicas_traffic(struct replicas *rs, struct uuid topic_id, uint64_t sums[TRAFFIC_KINDS])
 {
     return traffic_read(&rs->traffics, topic_id, sums);
@@ -275,6 +288,19 @@ bool replicas_dir_failed(struct replicas *rs, int dir)
     return rs->dirs[dir].failed;
 }
 
+const char *replicas_dir_id(const struct replicas *rs, int dir)
+{
+    return rs->dirs[dir].id;
+}
+
+bool replicas_any_dir_failed(const struct replicas *rs)
+{
+    for (int i = 0; i < rs->dirs_count; i++)
+        if (rs->dirs[i].failed)
+            return true;
+    return false;
+}
+
 bool replicas_dir_cordoned(struct replicas *rs, int dir)
 {
     return rs->dirs[dir].cordoned;
@@ -300,7 +326,7 @@ static bool dir_better(const struct log_dir *a, const struct log_dir *b)
     return a->replicas_count < b->replicas_count;
 }
 
-static int dir_choose(struct replicas *rs, struct uuid topic_id, int32_t index)
+int replicas_choose_dir(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     int best = wanted_dir_take(rs, topic_id, index);
     if (best >= 0 && !rs->dirs[best].failed)
@@ -312,11 +338,22 @@ static int dir_choose(struct replicas *rs, struct uuid topic_id, int32_t index)
     return best;
 }
 
+void replicas_add(struct replicas *rs, struct replica_entry *e)
+{
+    struct replica_key key = replica_key(e->base.topic_id, e->base.index);
+    mutex_lock(&rs->lock);
+    rs->dirs[e->log_dir].replicas_count++;
+    CHECK(map_put(&rs->table, MAP_KEY(key), e) == NULL);
+    if (rs->table.count == 1 && atomic_load(&rs->loaded))
+        rest_cut(&rs->rest);
+    mutex_unlock(&rs->lock);
+}
+
 static enum error_code entry_create(struct replicas *rs, struct slice topic, struct uuid topic_id,
                                     int32_t index, const struct partition_config *config,
                                     struct replica_entry **out)
 {
-    int dir = dir_choose(rs, topic_id, index);
+    int dir = replicas_choose_dir(rs, topic_id, index);
     *out = NULL;
     if (dir < 0)
         return ERR_KAFKA_STORAGE_ERROR;
@@ -330,84 +367,21 @@ static enum error_code entry_create(struct replicas *rs, struct slice topic, str
         replica_unref(&e->base);
         return err;
     }
-    struct replica_key key = replica_key(topic_id, index);
     atomic_fetch_add(&e->refs, 1); /* the caller's reference */
-    mutex_lock(&rs->lock);
-    rs->dirs[dir].replicas_count++;
-    CHECK(map_put(&rs->table, MAP_KEY(key), e) == NULL);
-    if (rs->table.count == 1 && atomic_load(&rs->loaded))
-        rest_cut(&rs->rest);
-    mutex_unlock(&rs->lock);
+    replicas_add(rs, e);
     *out = e;
     return ERR_NONE;
 }
 
 /* Whether the replica may be in a log folder that has failed. That is likely if this node is in the
- * ISR and its log was not found. An empty log must not take its place. A partition that was just
- * created has no log anywhere yet. */
+ * ISR or ELR and its log was not found. An empty log must not take its place. A partition that was
+ * just created has no log anywhere yet. */
 static bool may_be_elsewhere(const struct replicas *rs, const struct partition_state *state)
 {
     bool created = state->leader_epoch == 0 && state->partition_epoch == 0;
-    bool counted = false, failed = false;
-    for (int i = 0; i < state->isr_count; i++)
-        counted = counted || state->isr[i] == rs->options.node_id;
-    for (int i = 0; i < rs->dirs_count; i++)
-        failed = failed || rs->dirs[i].failed;
-    return counted && failed && !created;
-}
-
-bool replica_may_start_over(const struct replica_entry *e, const struct partition_state *state)
-{
-    int32_t self = e->owner->options.node_id;
-    for (int i = 0; i < state->isr_count; i++)
-        if (state->isr[i] == self)
-            return false;
-    if (state->eligible && !MUTANT(MUTANT_ELIGIBLE_BEGINS_ANEW))
-        return false;
-    bool mendable = e->base.partition != NULL && !e->repair.hopeless;
-    return e->damaged && !mendable && state->leader >= 0 && state->leader != self;
-}
-
-/* Waits until nothing uses the log any more: it takes no new records, and the last flush has ended.
- * The replica's lock is held, but is released while this waits. */
-static void come_to_rest(struct replica_entry *e) HOLDS(e->base.lock)
-{
-    e->closing = true;
-    while (e->flushing) {
-        struct timespec pause = {.tv_nsec = 1000000};
-        mutex_unlock(&e->base.lock);
-        nanosleep(&pause, NULL);
-        mutex_lock(&e->base.lock);
-    }
-}
-
-/* Replaces a damaged log by an empty one. This must happen before the replica takes its new role.
- * Otherwise it would fetch from the old log's end, and the answer would leave a gap in the new
- * log. */
-static enum error_code begin_anew(struct replica_entry *e, const struct partition_config *config)
-    HOLDS(e->base.lock)
-{
-    come_to_rest(e);
-    enum error_code err = e->removed ? ERR_NONE : replica_start_over(e, config);
-    e->closing = false;
-    return err;
-}
-
-/* Opens the log after a shortage. A leader has forgotten its ISR proposals, which the controller
- * may still accept. So it stays offline until the partition has a new leader epoch. */
-static enum error_code open_again(struct replica_entry *e, const struct partition_state *state,
-                                  const struct partition_config *config) HOLDS(e->base.lock)
-{
-    struct replicas *rs = e->owner;
-    const struct log_dir *dir = &rs->dirs[e->log_dir];
-    bool led = e->was_open && state->leader == rs->options.node_id &&
-               state->leader_epoch <= e->closed_in_epoch;
-    if (led || dir->failed)
-        return ERR_KAFKA_STORAGE_ERROR;
-    enum error_code err = replica_open_log(e, config);
-    if (err == ERR_KAFKA_STORAGE_ERROR)
-        e->unopened = dir->full || reserve_help(rs, e->log_dir);
-    return err;
+    bool counted =
+        state->eligible || ids_contain(state->isr, state->isr_count, rs->options.node_id);
+    return counted && !created && replicas_any_dir_failed(rs);
 }
 
 static bool is_removed(struct replica_entry *e)
@@ -445,10 +419,7 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
     mutex_unlock(&e->base.rules_lock);
     struct partition_effects fx = {0};
     mutex_lock(&e->base.lock);
-    if (replica_may_start_over(e, state) && !e->removed)
-        err = begin_anew(e, config);
-    if (e->unopened && !e->removed)
-        err = open_again(e, state, config);
+    err = replica_recover(e, state, config);
     if (e->base.partition == NULL) {
         err = err == ERR_REPLICA_NOT_AVAILABLE ? err : ERR_KAFKA_STORAGE_ERROR;
     } else {
@@ -465,24 +436,6 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
     mutex_unlock(&e->base.lock);
     replica_unref(&e->base);
     return err;
-}
-
-void replicas_set_strays_aside(struct replicas *rs,
-                               bool (*is_here)(void *arg, struct uuid, int32_t), void *arg)
-{
-    size_t count;
-    struct replica_entry **all = snapshot(rs, &count);
-    for (size_t i = 0; i < count; i++) {
-        struct replica_entry *e = all[i];
-        if (!is_here(arg, e->base.topic_id, e->base.index)) {
-            mutex_lock(&e->base.lock);
-            e->kept_aside = true;
-            mutex_unlock(&e->base.lock);
-            (void)replica_remove(e);
-        }
-        replica_unref(&e->base);
-    }
-    free(all);
 }
 
 void replicas_proposal_failed(struct replicas *rs, const struct isr_proposal *proposal,

@@ -135,13 +135,6 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
                                const struct partition_config *config) MUST_CHECK;
 /* Removes a replica. Its topic was deleted, or the metadata has given it to another broker. */
 void replicas_remove(struct replicas *rs, struct uuid topic_id, int32_t index);
-/* Removes the replicas that this node does not have according to the first complete metadata image.
- * Their folders are renamed to <name>.<id>-stray and kept, as Apache Kafka does. The topic may have
- * been deleted while this node was away. But the folder may also come from a backup or another
- * cluster, or the metadata may be older than the folder, and the node cannot tell. is_here(arg,
- * topic_id, index) returns whether the metadata has the replica on this node. */
-void replicas_set_strays_aside(struct replicas *rs,
-                               bool (*is_here)(void *arg, struct uuid, int32_t), void *arg);
 /* Takes the records that fetch_for_repair() asked for. Any thread. */
 void replicas_mend(struct replicas *rs, struct uuid topic_id, int32_t partition, int64_t offset,
                    struct slice records);
@@ -165,6 +158,8 @@ struct replica {
  * replica_unref(). */
 struct replica *replicas_find(struct replicas *rs, struct uuid topic_id, int32_t index);
 void replica_unref(struct replica *r);
+/* Whether this node has the replica, and it is not offline. Any thread. */
+bool replicas_works(struct replicas *rs, struct uuid topic_id, int32_t index);
 /* The topic's rules for a produced batch, as of the last replicas_apply(). The caller sets
  * produce_version. Any thread; waits for no disk. */
 void replica_rules(struct replica *r, struct validate_rules *out);
@@ -176,7 +171,10 @@ void replicas_each(struct replicas *rs, void (*each)(void *arg, struct replica *
 /* The log folders, in the configured order. */
 int replicas_dirs_count(const struct replicas *rs);
 const char *replicas_dir_path(const struct replicas *rs, int dir);
+/* Its directory.id; "" if it has none, or could not be read. */
+const char *replicas_dir_id(const struct replicas *rs, int dir);
 bool replicas_dir_failed(struct replicas *rs, int dir);
+bool replicas_any_dir_failed(const struct replicas *rs);
 /* A cordoned log folder takes no new replicas while another folder can. Any thread. */
 bool replicas_dir_cordoned(struct replicas *rs, int dir);
 void replicas_set_cordoned(struct replicas *rs, int dir, bool cordoned);

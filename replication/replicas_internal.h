@@ -45,8 +45,13 @@ struct replica_entry {
     int64_t flushed_ms; /* when the last flush ended */
     bool dirty;         /* something was appended since the running flush began */
     struct list flush_link;
-    bool doomed;  /* it goes offline when the running flush ends */
-    bool damaged; /* its log cannot be opened, or a bad batch was found in it */
+    bool doomed;       /* it goes offline when the running flush ends */
+    bool damaged;      /* its log cannot be opened, or a bad batch was found in it */
+    bool lost;         /* it is damaged, because its log folder is gone */
+    bool never_found;  /* the metadata counted on it, but the start found no log */
+    bool doubtful;     /* it is reported as LOG_DOUBTFUL, until the metadata is sure of it */
+    bool told_damaged; /* it was reported as LOG_DAMAGED; only for replicas_apply()'s thread */
+    struct log_peek left_of_log; /* likewise: what was reported */
     /* A shortage kept its log from opening, or closed it. The next replicas_apply() tries again. */
     bool unopened;
     bool was_open; /* its log was closed while the node ran, so the last clean stop says nothing */
@@ -91,6 +96,7 @@ struct log_dir {
     bool clean;           /* it had a clean-shutdown marker */
     int64_t clean_epoch;  /* the broker epoch in the marker; -1: none */
     char closed_by[UUID_TEXT_SIZE]; /* the process id in the marker */
+    char id[UUID_TEXT_SIZE];        /* its directory.id; "": not known */
     int replicas_count;
     /* Replicas that are also in another log folder, and served from there. Written while
      * loading. */
@@ -159,6 +165,7 @@ struct replicas {
     struct cleaner *cleaner;      /* NULL: not enabled */
     struct scrubber *scrubber;    /* NULL: not enabled */
     _Atomic int64_t broker_epoch; /* for the clean-shutdown markers; -1: unknown */
+    _Atomic int64_t stray_folders, stray_bytes; /* strays_measure() */
     _Atomic bool stopping;
 };
 
@@ -191,6 +198,10 @@ void replica_offline(struct replica_entry *e, const char *reason);
 
 struct replica_entry *replica_entry_new(struct replicas *rs, int log_dir, struct slice topic,
                                         struct uuid topic_id, int32_t index);
+/* The log folder for a new replica; -1: all have failed. */
+int replicas_choose_dir(struct replicas *rs, struct uuid topic_id, int32_t index);
+/* Puts a new entry into the table, which takes the reference. */
+void replicas_add(struct replicas *rs, struct replica_entry *e);
 /* Writes the path of its folder: <log dir>/<topic>-<index>. */
 void replica_folder(const struct replica_entry *e, char path[FS_PATH_MAX]);
 
@@ -215,13 +226,17 @@ enum error_code replica_open_log(struct replica_entry *e,
  * replica's lock is held. */
 void replica_close_log(struct replica_entry *e);
 
-/* Sets a damaged log's folder aside as <name>.<id>-stray and begins with an empty log. The
- * replica's lock is held, and no other thread uses the log. */
+/* recovering.c. Sets a damaged log's folder aside as <name>.<id>-stray and begins with an empty
+ * log. The replica's lock is held, and no other thread uses the log. */
 enum error_code replica_start_over(struct replica_entry *e,
                                    const struct partition_config *config) MUST_CHECK;
 /* A damaged log is replaced by an empty one only when no other node relies on it: another replica
  * leads, and this one is neither in the ISR nor eligible until it has caught up again. */
 bool replica_may_start_over(const struct replica_entry *e, const struct partition_state *state);
+/* Gives an offline replica a log again, as far as its state allows. The replica's lock is held. */
+enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
+                                const struct partition_config *config)
+    HOLDS(e->base.lock) MUST_CHECK;
 
 /* waiters.c. The replica's lock is held. */
 void waiters_wake(struct replica_entry *e, enum waiter_kind kind, enum error_code err);

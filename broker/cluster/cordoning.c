@@ -7,6 +7,7 @@
 #include "broker/cluster/folders.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 #include "coord/metadata/command.h"
 
 #define COMMAND_MS 5000
@@ -45,6 +46,28 @@ static void folders_list(const struct cordoning *c, struct buffer *out)
         entry_add(out, replicas_dir_path(c->replicas, i));
 }
 
+static void ids_list(const struct cordoning *c, struct buffer *out)
+{
+    for (int i = 0; i < replicas_dirs_count(c->replicas); i++)
+        if (replicas_dir_id(c->replicas, i)[0] != '\0')
+            entry_add(out, replicas_dir_id(c->replicas, i));
+}
+
+bool cordoning_folder_is_gone(const struct cordoning *c, const struct image *img)
+{
+    int32_t node_id = (int32_t)config_number(c->config, CONFIG_NODE_ID);
+    struct slice known = image_broker_config(img, node_id, BROKER_LOG_DIR_IDS), id;
+    if (slice_is_null(known))
+        return replicas_disk_is_new(c->replicas);
+    struct buffer ids = {0};
+    bool gone = false;
+    ids_list(c, &ids);
+    while (slice_next(&known, ',', &id))
+        gone = gone || !cordon_names(buffer_slice(&ids), id);
+    buffer_deinit(&ids);
+    return gone;
+}
+
 static void told(void *arg, enum error_code err, struct slice value)
 {
     struct cordoning *c = arg;
@@ -54,7 +77,8 @@ static void told(void *arg, enum error_code err, struct slice value)
         c->again(c->arg); /* there may be no next image */
 }
 
-static void tell(struct cordoning *c, struct slice folders, struct slice cordoned)
+/* Without `ids`, those in the metadata stay. */
+static void tell(struct cordoning *c, struct slice folders, struct slice cordoned, struct slice ids)
 {
     if (atomic_exchange(&c->reporting, true))
         return;
@@ -64,21 +88,26 @@ static void tell(struct cordoning *c, struct slice folders, struct slice cordone
         {.name = BROKER_LOG_DIRS, .operation = CONFIG_SET, .value = folders},
         {.name = BROKER_CORDONED_LOG_DIRS,
          .operation = cordoned.size > 0 ? CONFIG_SET : CONFIG_DELETE,
-         .value = cordoned}};
-    struct alter_resource alter = {
-        .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = ops, .ops_count = 2};
+         .value = cordoned},
+        {.name = BROKER_LOG_DIR_IDS, .operation = CONFIG_SET, .value = ids}};
+    struct alter_resource alter = {.kind = RESOURCE_BROKER,
+                                   .name = slice_from_text(name),
+                                   .ops = ops,
+                                   .ops_count = ids.size > 0 ? 3 : 2};
     struct buffer command = {0};
     command_encode_alter_resource(&command, &alter);
     quorum_submit(c->quorum, buffer_slice(&command), COMMAND_MS, told, c);
     buffer_deinit(&command);
 }
 
-void cordoning_apply(struct cordoning *c, const struct image *img)
+void cordoning_apply(struct cordoning *c, const struct image *img, bool complete)
 {
     int32_t node_id = (int32_t)config_number(c->config, CONFIG_NODE_ID);
-    struct buffer folders = {0}, file = {0};
+    struct buffer folders = {0}, file = {0}, ids = {0};
     folders_list(c, &folders);
     file_list(c, &file);
+    if (complete && level_of(img) >= LEVEL_LOGS_COMPARED && !replicas_any_dir_failed(c->replicas))
+        ids_list(c, &ids);
     struct slice in_force = image_broker_config(img, node_id, CORDONED_LOG_DIRS);
     if (slice_is_null(in_force))
         in_force = buffer_slice(&file);
@@ -88,9 +117,12 @@ void cordoning_apply(struct cordoning *c, const struct image *img)
     }
     struct slice known = image_broker_config(img, node_id, BROKER_LOG_DIRS);
     struct slice known_file = image_broker_config(img, node_id, BROKER_CORDONED_LOG_DIRS);
+    struct slice known_ids = image_broker_config(img, node_id, BROKER_LOG_DIR_IDS);
     if (!slice_equal(known, buffer_slice(&folders)) ||
-        !slice_equal(known_file, buffer_slice(&file)))
-        tell(c, buffer_slice(&folders), buffer_slice(&file));
+        !slice_equal(known_file, buffer_slice(&file)) ||
+        (ids.size > 0 && !slice_equal(known_ids, buffer_slice(&ids))))
+        tell(c, buffer_slice(&folders), buffer_slice(&file), buffer_slice(&ids));
+    buffer_deinit(&ids);
     buffer_deinit(&folders);
     buffer_deinit(&file);
 }

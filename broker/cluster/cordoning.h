@@ -22,5 +22,8 @@ struct cordoning {
 
 /* Marks the cordoned folders. Call it before new replicas are created. It also sends this node's
  * folders to the metadata if they are not there. One thread at a time. `c` must live until the
- * quorum has stopped. */
-void cordoning_apply(struct cordoning *c, const struct image *img);
+ * quorum has stopped. `complete`: no log is missing any more, so a folder that is gone may be
+ * forgotten. */
+void cordoning_apply(struct cordoning *c, const struct image *img, bool complete);
+/* Whether the node had a log folder that it lacks now: a disk was replaced or taken out. */
+bool cordoning_folder_is_gone(const struct cordoning *c, const struct image *img);

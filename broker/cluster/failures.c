@@ -59,16 +59,6 @@ void failures_free(struct failures *f)
     free(f);
 }
 
-static bool replica_works(struct replicas *rs, struct uuid topic_id, int32_t index)
-{
-    struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL)
-        return false;
-    bool works = replica_view(r).online;
-    replica_unref(r);
-    return works;
-}
-
 static void report_answered(struct inbox_message *message)
 {
     struct report *r = CONTAINER_OF(message, struct report, message);
@@ -143,7 +133,7 @@ void failures_look(struct failures *f, const struct image *img, const struct ima
                    int32_t index)
 {
     int64_t now_ms = clock_monotonic_ms();
-    bool works = replica_works(f->parts.replicas, topic->id, index);
+    bool works = replicas_works(f->parts.replicas, topic->id, index);
     enum offline_news news = offline_news(img, &topic->partitions[index], f->parts.node_id, works);
     if (news == OFFLINE_KNOWN)
         return;
@@ -186,6 +176,14 @@ void failures_turn(struct failures *f, const struct image *img)
     FOR_EACH (key, gone.items, gone.count)
         free(map_remove(&f->replicas, MAP_KEY(*key)));
     vec_deinit(&gone);
+}
+
+bool failures_under_way(const struct failures *f)
+{
+    MAP_FOR_EACH (entry, &f->replicas)
+        if (((const struct replica_reports *)entry->value)->under_way)
+            return true;
+    return false;
 }
 
 int failures_wait_ms(const struct failures *f)

@@ -35,5 +35,7 @@ void failures_damaged(struct failures *f, const struct image *img, struct uuid t
                       int32_t index);
 /* Sends the reports that are due to be repeated. */
 void failures_turn(struct failures *f, const struct image *img);
+/* Whether the report of a failed replica waits for its answer. */
+bool failures_under_way(const struct failures *f);
 /* Returns the milliseconds until failures_turn() has something to do, -1: nothing. */
 int failures_wait_ms(const struct failures *f);

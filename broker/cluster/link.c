@@ -230,7 +230,7 @@ static void hello(struct link *l)
     /* This is the applied image, not the newest one in the database. A broker is unfenced when its
      * replicas have the roles of the metadata. Otherwise it could lead partitions that have another
      * leader now. */
-    in.applied_index = wiring_index(parts->wiring);
+    in.applied_index = wiring_ready_index(parts->wiring);
     in.clean_epoch = replicas_clean_epoch(parts->replicas);
     in.level = LEVEL_NOW;
     in.wall_ms = clock_wall_ms();

@@ -7,18 +7,18 @@
 #include "broker/cluster/cordoning.h"
 #include "broker/cluster/departures.h"
 #include "broker/cluster/failures.h"
+#include "broker/cluster/leftovers.h"
+#include "broker/cluster/log_reports.h"
 #include "broker/config/node_settings.h"
 #include "broker/config/topic_settings.h"
+#include "coord/image/best_log.h"
 #include "coord/image/image_diff.h"
+#include "coord/image/level.h"
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
-
-struct lost_replica {
-    struct uuid topic_id;
-    int32_t index;
-};
+#include "replication/recovering.h"
 
 /* Topics with a replica that could not be created or opened, because the name of its folder was
  * still in use or the disk was full. They are applied again after a pause, which is doubled each
@@ -43,13 +43,15 @@ struct wiring {
     struct list waiting;   /* guarded by lock: struct wiring_waiter.link */
     _Atomic int64_t index; /* of `applied`, -1: none yet; written under lock */
     struct image *applied; /* written by the BACKGROUND thread, under lock */
-    bool cluster_checked;  /* BACKGROUND thread only, like the next six */
-    bool strays_aside;
+    _Atomic bool reported; /* the metadata knows what was found at the start */
+    bool cluster_checked;  /* BACKGROUND thread only, like the next eight */
+    bool sorted_out;
+    bool misses_logs; /* of a log folder that is gone */
     bool cluster_noted;
     struct partition_config defaults; /* for topics without settings of their own */
-    VEC(struct lost_replica) lost;    /* the only ones in sync were on a disk that is gone */
     struct refused refused;
     struct failures *failures;
+    struct log_reports *log_reports;
     struct cordoning cordoning;
     struct departures *departures;
     _Atomic int64_t isr_shrinks, isr_expands;
@@ -82,7 +84,7 @@ static bool absent(const struct image_broker *b)
 }
 
 static void state_of(const struct image *img, const struct image_partition *p, int32_t self,
-                     struct partition_state *out)
+                     bool by_logs, struct partition_state *out)
 {
     *out = (struct partition_state){.leader = p->leader,
                                     .leader_epoch = p->leader_epoch,
@@ -90,6 +92,7 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .replicas_count = MIN(p->replicas_count, REPLICAS_MAX),
                                     .isr_count = MIN(p->isr_count, REPLICAS_MAX),
                                     .eligible = ids_contain(p->elr, p->elr_count, self)};
+    out->sure = by_logs && partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)
         out->replicas[i] = p->replicas[i];
     for (int i = 0; i < out->replicas_count; i++) {
@@ -100,48 +103,6 @@ static void state_of(const struct image *img, const struct image_partition *p, i
     }
     for (int i = 0; i < out->isr_count; i++)
         out->isr[i] = p->isr[i];
-}
-
-/* --- Replicas on a disk that was replaced --- */
-
-/*
- * Returns true if this node is the only one in the ISR, but its replica was on a disk that was
- * replaced. If the node led with an empty log now, the other replicas would delete their records.
- * So it takes no role before another replica leads or the old disk is back.
- */
-static bool is_lost(struct wiring *w, const struct image_topic *topic, int32_t index)
-{
-    FOR_EACH (lost, w->lost.items, w->lost.count)
-        if (uuid_equal(lost->topic_id, topic->id) && lost->index == index)
-            return true;
-    const struct image_partition *p = &topic->partitions[index];
-    struct replicas *replicas = w->parts.replicas;
-    if (w->applied != NULL || !ids_contain(p->isr, p->isr_count, w->parts.self->id) ||
-        !replicas_disk_is_new(replicas))
-        return false;
-    struct replica *r = replicas_find(replicas, topic->id, index);
-    replica_unref(r);
-    if (r != NULL)
-        return false;
-    vec_push(&w->lost, ((struct lost_replica){topic->id, index}));
-    LOG_ERROR("the only replica in sync was on a disk that is gone",
-              "topic=" SLICE_FMT " partition=%d way_out=\"start this node with its old disk, or "
-              "set unclean.leader.election.enable=true for the topic; then the "
-              "records that only this replica had are lost\"",
-              SLICE_ARG(topic->name), index);
-    return true;
-}
-
-/* Forgets lost replicas that are no longer in the ISR, or whose topic was deleted. */
-static void lost_sweep(struct wiring *w, const struct image *img)
-{
-    for (size_t i = w->lost.count; i-- > 0;) {
-        const struct lost_replica *lost = &w->lost.items[i];
-        const struct image_topic *t = image_find_topic_by_id(img, lost->topic_id);
-        const struct image_partition *p = t ? image_find_partition(t, lost->index) : NULL;
-        if (p == NULL || !ids_contain(p->isr, p->isr_count, w->parts.self->id))
-            vec_remove(&w->lost, i);
-    }
 }
 
 static void refused_note(struct wiring *w, const struct image_topic *topic)
@@ -168,6 +129,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     int32_t self = w->parts.self->id;
     struct replicas *replicas = w->parts.replicas;
     struct partition_config config = w->defaults;
+    bool by_logs = level_of(img) >= LEVEL_LOGS_COMPARED;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
     fetchers_note_topic(w->parts.fetchers, before, topic);
@@ -181,12 +143,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         }
         if (atomic_load(&w->stopping))
             continue; /* the next start creates what is missing */
-        if (is_lost(w, topic, i)) {
-            failures_look(w->failures, img, topic, i);
-            continue;
-        }
         struct partition_state state;
-        state_of(img, p, self, &state);
+        state_of(img, p, self, by_logs, &state);
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
         if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))
@@ -198,6 +156,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         if ((err != ERR_NONE && !passes_soon(w, err)) ||
             ids_contain(p->offline, p->offline_count, self))
             failures_look(w->failures, img, topic, i);
+        if (p->leader < 0 && by_logs && partition_find_report(p, self) == NULL)
+            log_reports_note(w->log_reports, topic->id, i);
     }
 }
 
@@ -221,14 +181,19 @@ static void refused_turn(struct wiring *w)
         refused->pause_ms = REFUSED_PAUSE_MIN_MS;
 }
 
+/* The shorter of two waits; -1 means for ever. */
+static int sooner(int a_ms, int b_ms)
+{
+    return a_ms < 0 || b_ms < 0 ? MAX(a_ms, b_ms) : MIN(a_ms, b_ms);
+}
+
 /* Returns the milliseconds until there is something to do without a message, -1: nothing. */
 static int wait_ms(const struct wiring *w)
 {
-    int ms = failures_wait_ms(w->failures);
+    int ms = sooner(failures_wait_ms(w->failures), log_reports_wait_ms(w->log_reports));
     if (w->refused.topics.count == 0)
         return ms;
-    int left_ms = (int)MAX(w->refused.next_ms - clock_monotonic_ms(), 0);
-    return ms < 0 ? left_ms : MIN(ms, left_ms);
+    return sooner(ms, (int)MAX(w->refused.next_ms - clock_monotonic_ms(), 0));
 }
 
 static void topic_remove(struct wiring *w, const struct image_topic *t)
@@ -244,6 +209,7 @@ static void topic_remove(struct wiring *w, const struct image_topic *t)
 static void topics_apply(struct wiring *w, struct image *img, bool all)
 {
     VEC(const struct image_topic *) deleted = {0};
+    bool any_deleted = false;
     struct image_diff diff = image_diff_begin(w->applied, img, all);
     while (image_diff_next(&diff)) {
         if (diff.after != NULL) {
@@ -251,6 +217,7 @@ static void topics_apply(struct wiring *w, struct image *img, bool all)
             continue;
         }
         fetchers_note_topic(w->parts.fetchers, diff.before, NULL);
+        any_deleted = true;
         if (image_find_topic(img, diff.before->name) != NULL)
             topic_remove(w, diff.before);
         else
@@ -260,6 +227,8 @@ static void topics_apply(struct wiring *w, struct image *img, bool all)
     FOR_EACH (topic, deleted.items, deleted.count)
         topic_remove(w, *topic);
     vec_deinit(&deleted);
+    if (any_deleted)
+        leftovers_delete(w->parts.replicas, w->applied, img);
 }
 
 static bool broker_configs_changed(const struct image *a, const struct image *b)
@@ -274,11 +243,6 @@ static bool broker_configs_changed(const struct image *a, const struct image *b)
     return false;
 }
 
-struct keeping {
-    const struct image *img;
-    int32_t node_id;
-};
-
 /* Returns true if a broker came or went. */
 static bool presence_changed(const struct image *a, const struct image *b)
 {
@@ -289,14 +253,6 @@ static bool presence_changed(const struct image *a, const struct image *b)
                                                absent(a->brokers[i]) != absent(b->brokers[i])))
             return true;
     return false;
-}
-
-static bool is_here(void *arg, struct uuid topic_id, int32_t index)
-{
-    const struct keeping *keeping = arg;
-    const struct image_topic *t = image_find_topic_by_id(keeping->img, topic_id);
-    const struct image_partition *p = t ? image_find_partition(t, index) : NULL;
-    return p != NULL && ids_contain(p->replicas, p->replicas_count, keeping->node_id);
 }
 
 /* Data of another cluster is not touched, not even set aside: the disks were mixed up, or a new
@@ -314,15 +270,26 @@ static void cluster_require_same(struct wiring *w, const struct image *img)
     _exit(EXIT_FAILURE);
 }
 
-/* Runs before roles are taken over. While this node was away, a topic may have been deleted and
- * created again. The new topic needs the folder name that the old one still has. */
-static void strays_set_aside(struct wiring *w, const struct image *img)
+/* Runs before the first roles are taken over. Returns whether a log folder is gone. */
+static bool logs_expect(struct wiring *w, const struct image *img)
 {
-    struct keeping keeping = {img, w->parts.self->id};
-    if (w->strays_aside)
+    bool gone = cordoning_folder_is_gone(&w->cordoning, img);
+    FOR_EACH (topic, img->topics, img->topics_count)
+        for (int32_t i = 0; i < (*topic)->partitions_count; i++)
+            if (partition_has_member(&(*topic)->partitions[i], w->parts.self->id))
+                replicas_expect(w->parts.replicas, (*topic)->name, (*topic)->id, i, gone);
+    return gone;
+}
+
+/* Compares the logs that were found with the first image. Logs that do not belong here go first:
+ * a topic may have been deleted and created again, and the new one needs the folder's name. */
+static void logs_sort_out(struct wiring *w, const struct image *img)
+{
+    if (w->sorted_out)
         return;
-    w->strays_aside = true;
-    replicas_set_strays_aside(w->parts.replicas, is_here, &keeping);
+    w->sorted_out = true;
+    leftovers_sort_out(w->parts.replicas, w->parts.quorum, img, w->parts.self->id);
+    w->misses_logs = logs_expect(w, img);
 }
 
 bool wiring_is_complete(const struct wiring *w, const struct image *img)
@@ -344,6 +311,11 @@ struct image *wiring_image(struct wiring *w)
 int64_t wiring_index(const struct wiring *w)
 {
     return atomic_load(&w->index);
+}
+
+int64_t wiring_ready_index(const struct wiring *w)
+{
+    return atomic_load(&w->reported) ? wiring_index(w) : -1;
 }
 
 void wiring_await(struct wiring *w, int64_t index, void (*reached)(void *arg), void *arg)
@@ -397,13 +369,14 @@ static void image_apply(struct wiring *w, struct image *img)
         return;
     }
     cluster_require_same(w, img);
-    strays_set_aside(w, img);
-    cordoning_apply(&w->cordoning, img);
+    logs_sort_out(w, img);
+    /* As long as logs are missing, the next start has to see that their folder is gone. */
+    w->misses_logs = w->misses_logs && replicas_miss_any(w->parts.replicas);
+    cordoning_apply(&w->cordoning, img, !w->misses_logs);
     /* The broker epoch also comes with the controller's answer, but that may be lost, and a clean
      * stop must write the epoch. */
     replicas_set_broker_epoch(w->parts.replicas, image_find_broker(img, w->parts.self->id)->epoch);
     struct image *before = w->applied;
-    lost_sweep(w, img);
     bool configs_changed = broker_configs_changed(before, img);
     if (configs_changed)
         topic_partition_config(w->parts.config, img, NULL, &w->defaults);
@@ -416,8 +389,7 @@ static void image_apply(struct wiring *w, struct image *img)
     w->applied = img;
     mutex_unlock(&w->lock);
     image_unref(before);
-    /* After this the disk no longer counts as new. It must stay new while a replica is lost. */
-    if (!w->cluster_noted && w->lost.count == 0) {
+    if (!w->cluster_noted && !w->misses_logs) { /* after this, no disk counts as new */
         w->cluster_noted = true;
         replicas_note_cluster(w->parts.replicas, img->cluster_id);
     }
@@ -500,6 +472,10 @@ static void wiring_run(void *arg)
         if (w->applied != NULL && !atomic_load(&w->stopping)) {
             refused_turn(w);
             failures_turn(w->failures, w->applied);
+            log_reports_turn(w->log_reports, w->applied);
+            if (!w->reported && !failures_under_way(w->failures) &&
+                !log_reports_under_way(w->log_reports))
+                atomic_store(&w->reported, true);
         }
     }
 }
@@ -595,12 +571,14 @@ int wiring_start(const struct wiring_parts *parts, struct wiring **wiring)
     mutex_init(&w->lock);
     list_init(&w->waiting);
     atomic_init(&w->index, -1);
-    w->failures = failures_new(&(struct failures_parts){
-        .node_id = parts->self->id,
-        .quorum = parts->quorum,
-        .replicas = parts->replicas,
-        .inbox = &w->inbox,
-        .timeout_ms = config_number(parts->config, CONFIG_REQUEST_TIMEOUT_MS)});
+    struct failures_parts reporting = {.node_id = parts->self->id,
+                                       .quorum = parts->quorum,
+                                       .replicas = parts->replicas,
+                                       .inbox = &w->inbox,
+                                       .timeout_ms =
+                                           config_number(parts->config, CONFIG_REQUEST_TIMEOUT_MS)};
+    w->failures = failures_new(&reporting);
+    w->log_reports = log_reports_new(&reporting);
     w->cordoning = (struct cordoning){.config = parts->config,
                                       .quorum = parts->quorum,
                                       .replicas = parts->replicas,
@@ -619,10 +597,10 @@ void wiring_stop(struct wiring *w)
     atomic_store(&w->stopping, true);
     nudge(w);
     pthread_join(w->thread, NULL);
-    vec_deinit(&w->lost);
     vec_deinit(&w->refused.topics);
     inbox_close(&w->inbox);
     failures_free(w->failures);
+    log_reports_free(w->log_reports);
     index_reached(w, INT64_MAX); /* this releases all waiting requests */
     mutex_lock(&w->lock);        /* the quorum may still publish images */
     image_unref(w->newest);

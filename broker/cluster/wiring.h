@@ -44,6 +44,9 @@ bool wiring_is_complete(const struct wiring *w, const struct image *img);
 /* Returns the index of the image whose roles are taken over, -1 before the first one. Any
  * thread. */
 int64_t wiring_index(const struct wiring *w);
+/* The same, but -1 until the metadata knows which logs this node found damaged at its start, and
+ * how far the others go. A broker that is unfenced earlier could be elected without its records. */
+int64_t wiring_ready_index(const struct wiring *w);
 
 /* Returns true if this broker was fenced so recently that Metadata still lists it. Any thread. */
 bool wiring_left_lately(struct wiring *w, int32_t node_id);

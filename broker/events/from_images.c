@@ -1,6 +1,7 @@
 /* The changes of brokers and partitions, and their reasons. */
 #include "broker/events/from_images.h"
 
+#include "coord/image/best_log.h"
 #include "coord/image/cordon.h"
 #include "proto/base/ids.h"
 #include "proto/base/map.h"
@@ -119,13 +120,17 @@ static enum cause absence(const struct diff *d, int32_t id)
     return ids_contain(d->is->offline, d->is->offline_count, id) ? FAILED : UNKNOWN;
 }
 
-/* True if no replica in sync is known to have all that was committed before. */
+/* True if no member of ISR or ELR could vouch for the new leader's log. */
 static bool is_unclean(const struct diff *d)
 {
-    FOR_EACH (id, d->is->isr, d->is->isr_count)
-        if (ids_contain(d->was->isr, d->was->isr_count, *id) ||
-            ids_contain(d->was->elr, d->was->elr_count, *id))
+    FOR_EACH (id, d->was->replicas, d->was->replicas_count) {
+        const struct log_report *said = partition_find_report(d->was, *id);
+        bool there = ids_contain(d->is->isr, d->is->isr_count, *id) ||
+                     (d->was->reports_count > 0 && absence(d, *id) == UNKNOWN);
+        if (partition_has_member(d->was, *id) && there &&
+            (said == NULL || log_report_is_usable(said)))
             return false;
+    }
     return d->is->leader >= 0;
 }
 

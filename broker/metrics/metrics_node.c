@@ -9,6 +9,7 @@
 #include "broker/requests/strangers.h"
 #include "broker/verify/patrol.h"
 #include "replication/reads.h"
+#include "replication/strays.h"
 
 /* Kafka has network threads and request handlers. Here the same threads do both. */
 static void threads_print(const struct metrics_parts *from, struct exposition *e)
@@ -211,6 +212,12 @@ static void dirs_print(const struct metrics_parts *from, struct exposition *e)
     dir_print(from, e, "millrace_log_dir_free_bytes",
               "Space that the log folder's disk has left for this broker.", true);
     dir_print(from, e, "millrace_log_dir_total_bytes", "Size of the log folder's disk.", false);
+    struct strays_size strays = strays_size(from->replicas);
+    metric_one(e, "millrace_stray_folders", "gauge",
+               "Folders that are set aside as *-stray, counted once a minute.",
+               (double)strays.folders);
+    metric_one(e, "millrace_stray_bytes", "gauge", "Size of the records in these folders.",
+               (double)strays.bytes);
 }
 
 void metrics_node_print(const struct metrics_parts *from, struct exposition *e)

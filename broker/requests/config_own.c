@@ -16,7 +16,7 @@ bool config_is_own(struct slice name)
     return slice_equal(name, BROKER_DRAIN) || slice_equal(name, BROKER_SETTLED) ||
            slice_equal(name, BROKER_LOG_DIRS) || slice_equal(name, BROKER_CORDONED_LOG_DIRS) ||
            slice_equal(name, VOTERS_COUNT) || slice_equal(name, FIRST_TOPICS_MADE) ||
-           slice_equal(name, NODE_ONLY_VOTES);
+           slice_equal(name, NODE_ONLY_VOTES) || slice_equal(name, BROKER_LOG_DIR_IDS);
 }
 
 enum error_code config_check_voters(const struct config_change *c,

@@ -269,6 +269,14 @@ static void disk_check(struct doctor *d, int32_t node_id,
                 SLICE_ARG(dir->log_dir));
 }
 
+static void strays_tell(struct doctor *d, int32_t node_id, int64_t bytes)
+{
+    char size[24];
+    bytes_text(bytes, size);
+    doctor_tell(d, FINDING_NOTE, "disk", "Delete those that you no longer need.",
+                "broker %d keeps %s of records in folders that end with -stray", node_id, size);
+}
+
 static int disks_check(struct doctor *d)
 {
     struct describe_log_dirs_request in = {0};
@@ -288,6 +296,8 @@ static int disks_check(struct doctor *d)
         }
         for (int32_t k = 0; status == STATUS_DONE && k < out.results_count; k++)
             disk_check(d, node->id, &out.results[k]);
+        if (status == STATUS_DONE && out.stray_bytes > 0)
+            strays_tell(d, node->id, out.stray_bytes);
     }
     return status;
 }

@@ -12,6 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 
 /* A command is proposed again if it had no visible effect after this time, because it may have been
  * lost. */
@@ -35,6 +36,10 @@ struct session {
     int64_t fenced_index;       /* index of the first image that had it fenced; -1: not fenced */
     enum command_kind proposed; /* the last command proposed, 0: none is pending */
     int64_t proposed_ms;
+    int64_t fence_epoch; /* the registration that was last proposed for fencing; -1: none */
+    int64_t fence_ms;
+    bool refused;      /* nothing listened at its address since the last hello */
+    int64_t silent_ms; /* for how long it had been silent then */
     int64_t probed_ms; /* time of the last probe by a tick */
 };
 
@@ -109,6 +114,7 @@ static struct session *session_get(struct controller *c, const struct image *img
                             .incarnation = b != NULL ? b->incarnation : UUID_ZERO,
                             .heard_ms = now_ms,
                             .fenced_index = -1,
+                            .fence_epoch = -1,
                             .probed_ms = now_ms - PROBE_MS};
     vec_push(&c->sessions, fresh);
     return &c->sessions.items[c->sessions.count - 1];
@@ -147,15 +153,69 @@ static bool propose(struct session *s, enum command_kind kind, int64_t now_ms)
     return true;
 }
 
-static void propose_fence(struct session *s, const struct image_broker *b, int64_t now_ms,
-                          const char *why, struct controller_effects *fx)
+/* Whether the registered process of this broker has ended, or is cut off. */
+static bool is_dead(const struct controller *c, const struct session *s,
+                    const struct image_broker *b, int64_t now_ms)
 {
-    if (!propose(s, COMMAND_FENCE_BROKER, now_ms))
+    return !uuid_equal(s->incarnation, b->incarnation) ||
+           now_ms - s->heard_ms >= c->options.session_timeout_ms;
+}
+
+/* Whether it is open if all brokers died together. If they were fenced one by one, each would leave
+ * its partitions to the next, and the metadata would forget that all of them were in sync. No
+ * partition could get a leader meanwhile, so the wait costs nothing. */
+static bool fences_wait(struct controller *c, const struct image *img, int64_t now_ms)
+{
+    bool unknown = false;
+    if (level_of(img) < LEVEL_LOGS_COMPARED || MUTANT(MUTANT_FENCED_ONE_BY_ONE))
+        return false;
+    FOR_EACH (b, img->brokers, img->brokers_count) {
+        const struct session *s = session_find(c, (*b)->node_id);
+        if ((*b)->fenced || (s != NULL && is_dead(c, s, *b, now_ms)))
+            continue;
+        if (s != NULL && connected(s))
+            return false;
+        unknown = true;
+    }
+    return unknown;
+}
+
+static void fences_encode(const struct image *img, struct fence_brokers *dead,
+                          struct controller_effects *fx)
+{
+    bool together = level_of(img) >= LEVEL_LOGS_COMPARED && !MUTANT(MUTANT_FENCED_ONE_BY_ONE);
+    if (together && dead->brokers_count > 1) {
+        command_encode_fence_brokers(command_add(fx), dead);
         return;
-    LOG_WARN("fencing a broker", "node_id=%d reason=%s silent_ms=%ld", b->node_id, why,
-             (long)(now_ms - s->heard_ms));
-    struct broker_change change = {.node_id = b->node_id, .broker_epoch = b->epoch};
-    command_encode_fence_broker(command_add(fx), &change);
+    }
+    FOR_EACH (change, dead->brokers, dead->brokers_count)
+        command_encode_fence_broker(command_add(fx), change);
+}
+
+/* Proposes to fence the brokers that are known to be dead. Returns false if that has to wait. */
+static bool fence_dead(struct controller *c, const struct image *img, int64_t now_ms,
+                       struct controller_effects *fx)
+{
+    VEC(struct broker_change) dead = {0};
+    if (fences_wait(c, img, now_ms))
+        return false;
+    FOR_EACH (each, img->brokers, img->brokers_count) {
+        const struct image_broker *b = *each;
+        struct session *s = session_find(c, b->node_id);
+        if ((b->fenced && !b->starting) || s == NULL || !is_dead(c, s, b, now_ms) ||
+            (s->fence_epoch == b->epoch && now_ms - s->fence_ms < REPEAT_MS))
+            continue;
+        s->fence_epoch = b->epoch;
+        s->fence_ms = now_ms;
+        vec_push(&dead, ((struct broker_change){b->node_id, b->epoch}));
+        if (uuid_equal(s->incarnation, b->incarnation))
+            LOG_WARN("fencing a broker", "node_id=%d reason=%s silent_ms=%ld", b->node_id,
+                     s->refused ? "nobody_listens_there" : "session_timeout",
+                     (long)(s->refused ? s->silent_ms : now_ms - s->heard_ms));
+    }
+    fences_encode(img, &(struct fence_brokers){dead.items, (int32_t)dead.count}, fx);
+    vec_deinit(&dead);
+    return true;
 }
 
 static bool same_endpoints(const struct image_broker *b, const struct register_broker *r)
@@ -188,7 +248,7 @@ static bool incumbent_dead(const struct controller *c, const struct session *s,
 static void hear(struct session *s, const struct controller_hello *hello, int64_t now_ms)
 {
     s->connection = hello->connection;
-    s->lost = false;
+    s->lost = s->refused = false;
     s->heard_ms = now_ms;
 }
 
@@ -216,12 +276,10 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
     }
     hear(s, hello, now_ms);
     s->fenced_index = -1;
+    if (b != NULL && !b->fenced && !fence_dead(c, img, now_ms, fx))
+        return;
     if (!propose(s, COMMAND_REGISTER_BROKER, now_ms))
         return;
-    if (b != NULL && !b->fenced) {
-        struct broker_change change = {.node_id = b->node_id, .broker_epoch = b->epoch};
-        command_encode_fence_broker(command_add(fx), &change);
-    }
     struct register_broker broker = hello->broker;
     broker.former_epoch = first ? 0 : broker.former_epoch;
     if (level_of(img) < LEVEL_LAST_KNOWN_LEADER)
@@ -237,7 +295,9 @@ static void hello_of_registered(const struct image *img, const struct image_brok
     s->incarnation = b->incarnation;
     hear(s, hello, now_ms);
     /* The proposed command was applied. The same command may be needed again. */
-    if (s->proposed == (b->fenced ? COMMAND_FENCE_BROKER : COMMAND_UNFENCE_BROKER))
+    if (b->fenced && !b->starting)
+        s->fence_epoch = -1;
+    if (!b->fenced && s->proposed == COMMAND_UNFENCE_BROKER)
         s->proposed = 0;
     if (!b->fenced)
         s->fenced_index = -1;
@@ -273,10 +333,14 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     int32_t node_id = hello->broker.node_id;
     const struct image_broker *b = image_find_broker(img, node_id);
     struct session *s = session_get(c, img, node_id, now_ms);
-    if (b != NULL && uuid_equal(b->incarnation, hello->broker.incarnation))
-        hello_of_registered(img, b, s, hello, now_ms, answer, fx);
-    else
+    if (b == NULL || !uuid_equal(b->incarnation, hello->broker.incarnation)) {
         hello_of_new(c, img, s, hello, now_ms, answer, fx);
+        return;
+    }
+    bool first = !connected(s);
+    hello_of_registered(img, b, s, hello, now_ms, answer, fx);
+    if (first) /* fences may have waited for a living broker */
+        (void)fence_dead(c, img, now_ms, fx);
 }
 
 void controller_hello_refused(struct controller *c, const struct controller_hello *hello,
@@ -307,11 +371,13 @@ void controller_connect_refused(struct controller *c, const struct image *img, i
      * now. */
     if (s == NULL || b == NULL || connected(s) || !uuid_equal(s->incarnation, b->incarnation))
         return;
-    if (!b->fenced)
-        propose_fence(s, b, now_ms, "nobody_listens_there", fx);
+    if (!s->refused)
+        s->silent_ms = now_ms - s->heard_ms;
+    s->refused = true;
     /* End the session, so that a late hello cannot make the broker look alive. If the command gets
      * lost, the tick proposes it again. */
     s->heard_ms = now_ms - c->options.session_timeout_ms;
+    (void)fence_dead(c, img, now_ms, fx);
 }
 
 /* A late tick means that this process was paused, not that the brokers were silent. Their hellos
@@ -562,12 +628,10 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
     forgive_pause(c, now_ms);
     FOR_EACH (b, img->brokers, img->brokers_count) {
         struct session *s = session_get(c, img, (*b)->node_id, now_ms);
-        if ((*b)->fenced)
-            continue;
-        probe(s, now_ms, fx);
-        if (now_ms - s->heard_ms >= c->options.session_timeout_ms)
-            propose_fence(s, *b, now_ms, "session_timeout", fx);
+        if (!(*b)->fenced || (*b)->starting)
+            probe(s, now_ms, fx);
     }
+    (void)fence_dead(c, img, now_ms, fx);
     drop_forgotten(c, img, now_ms);
     if (now_ms >= c->balance_ms) {
         c->balance_ms = now_ms + c->options.balance_interval_ms;

@@ -20,15 +20,18 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_BEGIN] = "BEGIN IMMEDIATE",
     [DATABASE_COMMIT] = "COMMIT",
     [DATABASE_PUT_CLUSTER] = "INSERT OR REPLACE INTO cluster VALUES(?,?)",
-    [DATABASE_PUT_BROKER] = "INSERT OR REPLACE INTO brokers VALUES(?,?,?,?,?,?,?)",
+    [DATABASE_PUT_BROKER] = "INSERT OR REPLACE INTO brokers VALUES(?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_BROKER] = "DELETE FROM brokers WHERE node_id=?",
     [DATABASE_PUT_ENDPOINT] = "INSERT INTO endpoints VALUES(?,?,?,?,?,?)",
     [DATABASE_DELETE_ENDPOINTS] = "DELETE FROM endpoints WHERE node_id=?",
     [DATABASE_PUT_TOPIC] = "INSERT OR REPLACE INTO topics VALUES(?,?)",
     [DATABASE_DELETE_TOPIC] = "DELETE FROM topics WHERE topic_id=?",
     [DATABASE_PUT_PARTITION] =
-        "INSERT OR REPLACE INTO partitions VALUES(?,?,?,?,?,?,?,?,?,?,?,?,?)",
+        "INSERT OR REPLACE INTO partitions VALUES(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_PARTITIONS] = "DELETE FROM partitions WHERE topic_id=?",
+    [DATABASE_PUT_REMOVAL] = "INSERT INTO removals VALUES(NULL,?,?,?)",
+    [DATABASE_TRIM_REMOVALS] =
+        "DELETE FROM removals WHERE number <= (SELECT max(number) FROM removals) - ?",
     [DATABASE_PUT_CONFIG] = "INSERT OR REPLACE INTO configs VALUES(?,?,?)",
     [DATABASE_DELETE_CONFIGS] = "DELETE FROM configs WHERE topic_id=?",
     [DATABASE_PUT_RESOURCE] = "INSERT INTO resource_configs VALUES(?,?,?,?)",
@@ -229,6 +232,7 @@ static void put_broker(struct database *s, const struct image *img, int32_t node
     sqlite3_bind_int(st, 5, b->shutting_down);
     database_bind_text(st, 6, b->rack);
     sqlite3_bind_int(st, 7, b->level);
+    sqlite3_bind_int(st, 8, b->starting);
     run(s, DATABASE_PUT_BROKER);
     for (int i = 0; i < b->endpoints_count; i++) {
         const struct image_endpoint *e = &b->endpoints[i];
@@ -257,14 +261,30 @@ static void put_configs(struct database *s, struct slice owner, const struct ima
     }
 }
 
+/* Takes the text. */
+static void bind_built(sqlite3_stmt *st, int at, struct buffer *text)
+{
+    struct slice bytes = buffer_slice(text);
+    sqlite3_bind_text(st, at, (const char *)bytes.data, (int)bytes.size, SQLITE_TRANSIENT);
+    buffer_deinit(text);
+}
+
 static void bind_brokers(sqlite3_stmt *st, int at, const int32_t *ids, int count)
 {
     struct buffer text = {0};
     for (int i = 0; i < count; i++)
         buffer_printf(&text, "%s%d", i > 0 ? "," : "", ids[i]);
-    struct slice bytes = buffer_slice(&text);
-    sqlite3_bind_text(st, at, (const char *)bytes.data, (int)bytes.size, SQLITE_TRANSIENT);
-    buffer_deinit(&text);
+    bind_built(st, at, &text);
+}
+
+static void bind_reports(sqlite3_stmt *st, int at, const struct image_partition *p)
+{
+    struct buffer text = {0};
+    for (int i = 0; i < p->reports_count; i++) {
+        buffer_printf(&text, "%s", i > 0 ? "," : "");
+        log_report_print(&p->reports[i], &text);
+    }
+    bind_built(st, at, &text);
 }
 
 static void put_partition(struct database *s, const struct image_topic *t, int32_t index)
@@ -285,6 +305,8 @@ static void put_partition(struct database *s, const struct image_topic *t, int32
     sqlite3_bind_int(st, 11, p->last_known_leader);
     bind_brokers(st, 12, p->offline, p->offline_count);
     sqlite3_bind_int(st, 13, p->awaits_leader);
+    bind_brokers(st, 14, p->unsure, p->unsure_count);
+    bind_reports(st, 15, p);
     run(s, DATABASE_PUT_PARTITION);
 }
 
@@ -304,6 +326,17 @@ static void put_topic(struct database *s, const struct image *img, struct uuid i
     run(s, DATABASE_PUT_TOPIC);
     for (int32_t i = 0; i < t->partitions_count; i++)
         put_partition(s, t, i);
+}
+
+static void put_removal(struct database *s, const struct change *c)
+{
+    sqlite3_stmt *st = s->statements[DATABASE_PUT_REMOVAL];
+    database_bind_blob(st, 1, MAP_KEY(c->topic_id));
+    sqlite3_bind_int(st, 2, c->partition);
+    sqlite3_bind_int(st, 3, c->node_id);
+    run(s, DATABASE_PUT_REMOVAL);
+    sqlite3_bind_int(s->statements[DATABASE_TRIM_REMOVALS], 1, DATABASE_REMOVALS_MAX);
+    run(s, DATABASE_TRIM_REMOVALS);
 }
 
 static void put_resource(struct database *s, const struct image *img, const struct change *c)
@@ -539,6 +572,9 @@ static void put(struct database *s, const struct change *c, const struct image *
         break;
     case CHANGE_PARTITION:
         put_partition_row(s, c, img);
+        break;
+    case CHANGE_REMOVAL:
+        put_removal(s, c);
         break;
     case CHANGE_SLOT:
         put_slot(s, img, c->number);

@@ -113,4 +113,10 @@ int database_list_groups(struct database *s, struct arena *arena, struct slice *
 typedef void database_group_found(void *arg, struct slice id, struct slice blob);
 int database_each_group(struct database *s, database_group_found *found, void *arg) MUST_CHECK;
 typedef void database_offset_found(void *arg, struct slice group, const struct committed_offset *o);
+/* How many deleted topics and moved replicas are remembered, together. All nodes must agree. */
+#define DATABASE_REMOVALS_MAX 100000
+/* Tells of each deleted topic (partition -1), and of each replica that moved away from the node. */
+typedef void database_removal_found(void *arg, struct uuid topic_id, int32_t partition);
+int database_each_removal(struct database *s, int32_t node_id, database_removal_found *found,
+                          void *arg) MUST_CHECK;
 int database_each_offset(struct database *s, database_offset_found *found, void *arg) MUST_CHECK;

@@ -18,6 +18,8 @@ enum database_statement {
     DATABASE_DELETE_TOPIC,
     DATABASE_PUT_PARTITION,
     DATABASE_DELETE_PARTITIONS,
+    DATABASE_PUT_REMOVAL,
+    DATABASE_TRIM_REMOVALS,
     DATABASE_PUT_CONFIG,
     DATABASE_DELETE_CONFIGS,
     DATABASE_PUT_RESOURCE,
@@ -60,7 +62,7 @@ enum database_statement {
 struct database_reader {
     sqlite3 *db;
     sqlite3_stmt *offset, *offsets, *each_offset, *pending;
-    sqlite3_stmt *group, *parts, *groups, *each_group, *txn, *txns;
+    sqlite3_stmt *group, *parts, *groups, *each_group, *txn, *txns, *removals;
 };
 
 struct database {
@@ -107,6 +109,7 @@ void database_bind_text(sqlite3_stmt *statement, int at, struct slice text);
 void database_bind_blob(sqlite3_stmt *statement, int at, struct slice blob);
 /* A null slice when the column is NULL. Valid until the next step. */
 struct slice database_column(sqlite3_stmt *statement, int at);
+struct uuid database_column_uuid(sqlite3_stmt *st, int at);
 /* A read-only connection, or NULL after logging an error. */
 sqlite3 *database_connect(struct database *s);
 void database_readers_free(struct database *s);

@@ -8,7 +8,7 @@ static struct slice copy_column(sqlite3_stmt *st, int at, struct arena *arena)
     return arena_copy(arena, database_column(st, at));
 }
 
-static struct uuid column_uuid(sqlite3_stmt *st, int at)
+struct uuid database_column_uuid(sqlite3_stmt *st, int at)
 {
     struct uuid id = UUID_ZERO;
     struct slice bytes = database_column(st, at);
@@ -30,6 +30,20 @@ static int32_t *column_brokers(sqlite3_stmt *st, int at, struct arena *arena, in
     return ids;
 }
 
+static void column_reports(sqlite3_stmt *st, int at, struct arena *arena, struct image_partition *p)
+{
+    const char *text = (const char *)sqlite3_column_text(st, at);
+    p->reports_count = 0;
+    if (*text == '\0')
+        return;
+    p->reports = arena_need(arena, (size_t)p->replicas_count * sizeof(*p->reports));
+    while (p->reports_count < p->replicas_count &&
+           log_report_parse(&text, &p->reports[p->reports_count]) == 0) {
+        p->reports_count++;
+        text += *text == ',';
+    }
+}
+
 /* Statements that are prepared once for all topics, because there may be as many topics as
  * partitions. */
 struct of_topics {
@@ -46,7 +60,7 @@ static void of_topics_init(struct of_topics *of, sqlite3 *db)
         .partitions =
             database_prepare(db, "SELECT leader, leader_epoch, partition_epoch, replicas, "
                                  "isr, elr, adding, removing, last_known_leader, offline, "
-                                 "awaits_leader "
+                                 "awaits_leader, unsure, reports "
                                  "FROM partitions WHERE topic_id=? ORDER BY partition"),
         .configs_count = database_prepare(db, "SELECT count(*) FROM configs WHERE topic_id=?"),
         .configs = database_prepare(db, "SELECT name, value FROM configs WHERE topic_id=? "
@@ -113,16 +127,17 @@ static void load_endpoints(struct database *s, struct image_broker *b, struct ar
 static void load_brokers(struct database *s, struct metadata *m, struct arena *arena)
 {
     sqlite3_stmt *st = database_prepare(
-        s->db, "SELECT node_id, incarnation, epoch, fenced, shutting_down, rack, level "
+        s->db, "SELECT node_id, incarnation, epoch, fenced, shutting_down, rack, level, starting "
                "FROM brokers ORDER BY node_id");
     while (database_step(s->db, st)) {
         struct image_broker b = {.node_id = sqlite3_column_int(st, 0),
-                                 .incarnation = column_uuid(st, 1),
+                                 .incarnation = database_column_uuid(st, 1),
                                  .epoch = sqlite3_column_int64(st, 2),
                                  .fenced = sqlite3_column_int(st, 3) != 0,
                                  .shutting_down = sqlite3_column_int(st, 4) != 0,
                                  .rack = copy_column(st, 5, arena),
-                                 .level = sqlite3_column_int(st, 6)};
+                                 .level = sqlite3_column_int(st, 6),
+                                 .starting = sqlite3_column_int(st, 7) != 0};
         load_endpoints(s, &b, arena);
         metadata_load_broker(m, &b);
     }
@@ -164,6 +179,8 @@ static void load_partitions(const struct of_topics *of, struct image_topic *t, s
         p->last_known_leader = sqlite3_column_int(st, 8);
         p->offline = column_brokers(st, 9, arena, &p->offline_count);
         p->awaits_leader = sqlite3_column_int(st, 10) != 0;
+        p->unsure = column_brokers(st, 11, arena, &p->unsure_count);
+        column_reports(st, 12, arena, p);
     }
 }
 
@@ -175,7 +192,8 @@ static void load_topics(struct database *s, struct metadata *m, struct arena *ar
     sqlite3_stmt *st =
         database_prepare(s->db, "SELECT topic_id, name FROM topics ORDER BY topic_id");
     while (database_step(s->db, st)) {
-        struct image_topic t = {.id = column_uuid(st, 0), .name = copy_column(st, 1, arena)};
+        struct image_topic t = {.id = database_column_uuid(st, 0),
+                                .name = copy_column(st, 1, arena)};
         load_partitions(&of, &t, arena);
         t.configs = load_configs(&of, MAP_KEY(t.id), arena, &t.configs_count);
         metadata_load_topic(m, &t);
@@ -284,7 +302,7 @@ static void load_rest(struct database *s, struct metadata *m)
     st = database_prepare(s->db, "SELECT node_id, incarnation, sequence, results FROM streams "
                                  "ORDER BY node_id");
     while (database_step(s->db, st))
-        metadata_load_stream(m, sqlite3_column_int(st, 0), column_uuid(st, 1),
+        metadata_load_stream(m, sqlite3_column_int(st, 0), database_column_uuid(st, 1),
                              sqlite3_column_int64(st, 2), database_column(st, 3));
     sqlite3_finalize(st);
 }

@@ -46,6 +46,7 @@ static void reader_free(struct database_reader *r)
     sqlite3_finalize(r->txn);
     sqlite3_finalize(r->txns);
     sqlite3_finalize(r->pending);
+    sqlite3_finalize(r->removals);
     sqlite3_close(r->db);
     free(r);
 }
@@ -71,6 +72,7 @@ static bool reader_prepare(struct database_reader *r)
         {&r->txn, "SELECT value FROM transactions WHERE transactional_id=?"},
         {&r->txns, "SELECT transactional_id, value FROM transactions"
                    " WHERE state BETWEEN ? AND ? ORDER BY transactional_id"},
+        {&r->removals, "SELECT topic_id, partition FROM removals WHERE node_id IN (-1, ?)"},
         {&r->pending, "SELECT " OFFSET_COLUMNS " FROM txn_offsets WHERE group_id=?"
                       " ORDER BY topic, partition"},
     };
@@ -313,4 +315,17 @@ int database_each_group(struct database *s, database_group_found *found, void *a
     }
     buffer_deinit(&whole);
     return reader_return(s, r, r->each_group, rc);
+}
+
+int database_each_removal(struct database *s, int32_t node_id, database_removal_found *found,
+                          void *arg)
+{
+    struct database_reader *r = reader_borrow(s);
+    if (r == NULL)
+        return -EIO;
+    int rc;
+    sqlite3_bind_int(r->removals, 1, node_id);
+    while ((rc = sqlite3_step(r->removals)) == SQLITE_ROW)
+        found(arg, database_column_uuid(r->removals, 0), sqlite3_column_int(r->removals, 1));
+    return reader_return(s, r, r->removals, rc);
 }

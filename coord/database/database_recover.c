@@ -13,6 +13,7 @@ static const char TAKE_OVER[] =
     "UPDATE brokers SET fenced=1, shutting_down=0;"
     "UPDATE partitions SET leader=-1, last_known_leader=-1, leader_epoch=leader_epoch+10000,"
     " partition_epoch=partition_epoch+10000;"
+    "DELETE FROM removals WHERE node_id>=0;" /* the replica may have moved back since */
     "UPDATE slots SET node_id=-1, epoch=epoch+10000;"
     "INSERT OR IGNORE INTO cluster VALUES('next_producer_id', 0);"
     "UPDATE cluster SET value=value+1000000000 WHERE key='next_producer_id';";

@@ -9,7 +9,7 @@ const char database_schema[] =
     "CREATE TABLE cluster(key TEXT PRIMARY KEY, value) WITHOUT ROWID;"
     "CREATE TABLE brokers(node_id INTEGER PRIMARY KEY, incarnation BLOB NOT NULL,"
     " epoch INTEGER NOT NULL, fenced INTEGER NOT NULL, shutting_down INTEGER NOT NULL, rack TEXT,"
-    " level INTEGER NOT NULL DEFAULT 1);"
+    " level INTEGER NOT NULL DEFAULT 1, starting INTEGER NOT NULL DEFAULT 0);"
     "CREATE TABLE endpoints(node_id INTEGER, position INTEGER, listener TEXT, host TEXT, port "
     "INTEGER,"
     " security_protocol INTEGER, PRIMARY KEY(node_id, position)) WITHOUT ROWID;"
@@ -18,8 +18,11 @@ const char database_schema[] =
     " leader_epoch INTEGER NOT NULL, partition_epoch INTEGER NOT NULL, replicas TEXT NOT NULL,"
     " isr TEXT NOT NULL, elr TEXT NOT NULL, adding TEXT NOT NULL, removing TEXT NOT NULL,"
     " last_known_leader INTEGER NOT NULL DEFAULT -1, offline TEXT NOT NULL DEFAULT '',"
-    " awaits_leader INTEGER NOT NULL DEFAULT 0,"
-    " PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    " awaits_leader INTEGER NOT NULL DEFAULT 0, unsure TEXT NOT NULL DEFAULT '',"
+    " reports TEXT NOT NULL DEFAULT '', PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    /* The newest replicas that left a node, in order. -1 and -1: the whole topic was deleted. */
+    "CREATE TABLE removals(number INTEGER PRIMARY KEY, topic_id BLOB NOT NULL,"
+    " partition INTEGER NOT NULL, node_id INTEGER NOT NULL);"
     /* An empty topic_id, x'', is for the cluster-wide defaults of brokers. */
     "CREATE TABLE configs(topic_id BLOB, name TEXT, value TEXT, PRIMARY KEY(topic_id, name))"
     " WITHOUT ROWID;"

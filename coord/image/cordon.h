@@ -21,6 +21,8 @@
  * file. */
 #define BROKER_LOG_DIRS          SLICE("broker.log.dirs")
 #define BROKER_CORDONED_LOG_DIRS SLICE("broker.cordoned.log.dirs")
+/* Likewise: the directory.id of each log folder. By them the broker knows that one is gone. */
+#define BROKER_LOG_DIR_IDS SLICE("broker.log.dir.ids")
 
 /* A setting of a broker, "true" while it is drained. */
 #define BROKER_DRAIN SLICE("broker.drain")

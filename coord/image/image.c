@@ -170,7 +170,7 @@ void image_topic_grow(struct image_topic *topic, int32_t count)
 
 void image_partition_init(struct image_partition *p, const int32_t *replicas, int count)
 {
-    int32_t *room = mem_zalloc((size_t)count * 6 * sizeof(*room));
+    int32_t *room = mem_zalloc((size_t)count * 7 * sizeof(*room));
     *p = (struct image_partition){.leader = -1,
                                   .last_known_leader = -1,
                                   .replicas = room,
@@ -179,7 +179,8 @@ void image_partition_init(struct image_partition *p, const int32_t *replicas, in
                                   .elr = room + 2 * count,
                                   .adding = room + 3 * count,
                                   .removing = room + 4 * count,
-                                  .offline = room + 5 * count};
+                                  .offline = room + 5 * count,
+                                  .unsure = room + 6 * count};
     if (count > 0)
         memcpy(room, replicas, (size_t)count * sizeof(*room));
 }
@@ -195,24 +196,29 @@ static void members_copy(const struct image_partition *p, int32_t *to, int *to_c
     }
 }
 
-void image_partition_assign(struct image_partition *p, const int32_t *replicas, int count)
+void image_partition_add_report(struct image_partition *p, const struct log_report *report)
 {
-    struct image_partition old = *p;
-    image_partition_init(p, replicas, count);
-    p->leader = old.leader;
-    p->leader_epoch = old.leader_epoch;
-    p->partition_epoch = old.partition_epoch;
-    p->last_known_leader = old.last_known_leader;
-    p->awaits_leader = old.awaits_leader;
-    members_copy(p, p->isr, &p->isr_count, old.isr, old.isr_count);
-    members_copy(p, p->elr, &p->elr_count, old.elr, old.elr_count);
-    members_copy(p, p->offline, &p->offline_count, old.offline, old.offline_count);
-    free(old.replicas);
+    p->reports = mem_realloc(p->reports, (size_t)(p->reports_count + 1) * sizeof(*p->reports));
+    p->reports[p->reports_count++] = *report;
 }
 
-static void partition_copy(struct image_partition *to, const struct image_partition *from)
+void image_partition_drop_reports(struct image_partition *p, int32_t node_id)
 {
-    image_partition_init(to, from->replicas, from->replicas_count);
+    int kept = 0;
+    for (int i = 0; node_id >= 0 && i < p->reports_count; i++) {
+        if (p->reports[i].node_id != node_id)
+            p->reports[kept++] = p->reports[i];
+    }
+    p->reports_count = kept;
+    if (kept > 0)
+        return;
+    free(p->reports);
+    p->reports = NULL;
+}
+
+/* Copies the state of `from`, but for its replicas and its move. */
+static void state_copy(struct image_partition *to, const struct image_partition *from)
+{
     to->leader = from->leader;
     to->leader_epoch = from->leader_epoch;
     to->partition_epoch = from->partition_epoch;
@@ -220,9 +226,34 @@ static void partition_copy(struct image_partition *to, const struct image_partit
     to->awaits_leader = from->awaits_leader;
     members_copy(to, to->isr, &to->isr_count, from->isr, from->isr_count);
     members_copy(to, to->elr, &to->elr_count, from->elr, from->elr_count);
+    members_copy(to, to->offline, &to->offline_count, from->offline, from->offline_count);
+    members_copy(to, to->unsure, &to->unsure_count, from->unsure, from->unsure_count);
+    for (int i = 0; i < from->reports_count; i++) {
+        if (ids_contain(to->replicas, to->replicas_count, from->reports[i].node_id))
+            image_partition_add_report(to, &from->reports[i]);
+    }
+}
+
+static void partition_deinit(struct image_partition *p)
+{
+    free(p->replicas);
+    free(p->reports);
+}
+
+void image_partition_assign(struct image_partition *p, const int32_t *replicas, int count)
+{
+    struct image_partition old = *p;
+    image_partition_init(p, replicas, count);
+    state_copy(p, &old);
+    partition_deinit(&old);
+}
+
+static void partition_copy(struct image_partition *to, const struct image_partition *from)
+{
+    image_partition_init(to, from->replicas, from->replicas_count);
+    state_copy(to, from);
     members_copy(to, to->adding, &to->adding_count, from->adding, from->adding_count);
     members_copy(to, to->removing, &to->removing_count, from->removing, from->removing_count);
-    members_copy(to, to->offline, &to->offline_count, from->offline, from->offline_count);
 }
 
 struct image_topic *image_topic_copy(const struct image_topic *topic)
@@ -240,7 +271,7 @@ void image_topic_unref(struct image_topic *topic)
     if (!refs_drop(&topic->refs))
         return;
     FOR_EACH (p, topic->partitions, topic->partitions_count)
-        free(p->replicas);
+        partition_deinit(p);
     free(topic->partitions);
     configs_free(topic->configs, topic->configs_count);
     slice_free(topic->name);

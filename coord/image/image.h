@@ -13,6 +13,7 @@
 
 #include "proto/base/slice.h"
 #include "proto/errors.h"
+#include "proto/log_report.h"
 
 #define COORDINATOR_SLOTS  64
 #define IMAGE_REPLICAS_MAX 32 /* most replicas of a partition */
@@ -41,6 +42,7 @@ struct image_broker {
     struct uuid incarnation; /* one uptime of the process */
     int64_t epoch;           /* number of the registration; grows with each one */
     bool fenced;
+    bool starting;      /* fenced since it registered, and not known to have died */
     bool shutting_down; /* it asked for a controlled shutdown */
     struct slice rack;  /* null: the broker has none */
     int level;          /* highest metadata level that the broker's software knows (level.h) */
@@ -58,10 +60,14 @@ struct image_partition {
     int isr_count;
     int32_t *elr; /* eligible leader replicas (KIP-966) */
     int elr_count;
-    int32_t last_known_leader; /* while there is none: the last one (elect.h); -1: not known */
-    bool awaits_leader;        /* the eligible replicas wait for the last known leader (elect.h) */
-    int32_t *offline;          /* replicas that cannot lead: their disk failed */
+    int32_t last_known_leader; /* this and the next: elect_by_order.h; -1: not known */
+    bool awaits_leader;
+    int32_t *offline; /* replicas that cannot lead: their disk failed */
     int offline_count;
+    int32_t *unsure; /* members of ISR or ELR that may have lost records (elect.h) */
+    int unsure_count;
+    struct log_report *reports; /* of the replicas, only while there is no leader (best_log.h) */
+    int reports_count;
     /* Set while the partition moves to other replicas (KIP-455). Both are subsets of `replicas`. */
     int32_t *adding;
     int adding_count;

@@ -29,9 +29,13 @@ void image_broker_unref(struct image_broker *b);
 /* Allocates room for as many ISR and ELR members as there are replicas. Both lists are empty, the
  * leader is -1 and the epochs are 0. */
 void image_partition_init(struct image_partition *p, const int32_t *replicas, int count);
-/* Gives a partition other replicas. ISR, ELR and offline replicas keep those members that are still
+/* Gives a partition other replicas. All lists keep what is about those that are still
  * replicas. The lists of a move are emptied. */
 void image_partition_assign(struct image_partition *p, const int32_t *replicas, int count);
+/* Adds a copy of the report. The partition has none of that replica yet. */
+void image_partition_add_report(struct image_partition *p, const struct log_report *report);
+/* Removes the report of one replica, or with -1 all of them. */
+void image_partition_drop_reports(struct image_partition *p, int32_t node_id);
 /* Grows the topic to `count` partitions. The new ones are zeroed. */
 void image_topic_grow(struct image_topic *topic, int32_t count);
 

@@ -86,6 +86,13 @@
 /* A large group writes only the members that have changed (PUT_GROUP_PARTS). */
 #define LEVEL_GROUP_PARTS 3
 
+/* A replica that crashed keeps its place in ISR or ELR, and a partition without a leader gets one
+ * by the reports of its logs. Brokers that died together are fenced together. */
+#define LEVEL_LOGS_COMPARED 4
+
+/* The metadata remembers which topics were deleted, and which replicas moved away. */
+#define LEVEL_REMOVALS 4
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

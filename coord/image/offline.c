@@ -1,6 +1,7 @@
 /* Explains why a partition has no leader. */
 #include "coord/image/offline.h"
 
+#include "coord/image/best_log.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
 #include "proto/base/vec.h"
@@ -36,7 +37,8 @@ static int members_print(const struct image *img, const struct image_partition *
     return down;
 }
 
-void offline_explain(const struct image *img, const struct image_partition *p, struct buffer *out)
+static void explain_by_order(const struct image *img, const struct image_partition *p,
+                             struct buffer *out)
 {
     int down = members_print(img, p, false, "all committed records are on broker ", out);
     down += members_print(img, p, true, " and, as eligible replicas, on ", out);
@@ -53,13 +55,89 @@ void offline_explain(const struct image *img, const struct image_partition *p, s
     }
 }
 
+/* Prints a replica like "2 (down)" or "3 (damaged, up to offset 1000)". */
+static void replica_print(const struct image *img, const struct image_partition *p, int32_t node_id,
+                          struct buffer *out)
+{
+    const struct image_broker *b = image_find_broker(img, node_id);
+    const struct log_report *r = partition_find_report(p, node_id);
+    buffer_printf(out, "%d (", node_id);
+    if (best_log_awaits(img, p, node_id))
+        buffer_printf(out, "%s", b->starting ? "starting" : "reading its log");
+    else if (!image_broker_active(img, node_id))
+        buffer_printf(out, "%s", member_state(img, p, node_id));
+    else if (r->condition == LOG_UNREADABLE)
+        buffer_printf(out, "its disk has failed");
+    else
+        buffer_printf(out, "%sup to offset %lld",
+                      r->condition == LOG_DAMAGED ? "damaged, "
+                      : r->condition == LOG_WHOLE ? ""
+                                                  : "may have lost records, ",
+                      (long long)r->end_offset);
+    buffer_printf(out, ")");
+}
+
+/* Prints the brokers that the partition waits for, and returns their number. Running brokers come
+ * first, because nothing is decided without them. */
+static int awaited_print(const struct image *img, const struct image_partition *p, bool running,
+                         struct buffer *out)
+{
+    int count = 0;
+    for (int i = 0; i < p->replicas_count; i++) {
+        int32_t id = p->replicas[i];
+        bool down = partition_has_member(p, id) && image_find_broker(img, id) != NULL &&
+                    !image_broker_active(img, id);
+        if (running ? best_log_awaits(img, p, id) : down)
+            buffer_printf(out, "%s%d", count++ == 0 ? ": it waits for broker " : ", ", id);
+    }
+    return count;
+}
+
+static void explain_by_logs(const struct image *img, const struct image_partition *p,
+                            struct buffer *out)
+{
+    const char *before = "the replicas in sync were on broker ";
+    for (int i = 0; i < p->replicas_count; i++) {
+        if (!partition_has_member(p, p->replicas[i]))
+            continue;
+        buffer_printf(out, "%s", before);
+        replica_print(img, p, p->replicas[i], out);
+        before = ", ";
+    }
+    if (awaited_print(img, p, true, out) == 0 && awaited_print(img, p, false, out) == 0)
+        buffer_printf(out, ": it does not come back by itself");
+    const struct log_report *best = best_log(img, p, true);
+    if (best != NULL)
+        buffer_printf(out,
+                      "; an unclean election continues with broker %d at offset %lld, and may "
+                      "lose records",
+                      best->node_id, (long long)best->end_offset);
+}
+
+void offline_explain(const struct image *img, const struct image_partition *p, struct buffer *out)
+{
+    if (level_of(img) >= LEVEL_LOGS_COMPARED)
+        explain_by_logs(img, p, out);
+    else
+        explain_by_order(img, p, out);
+}
+
+bool offline_wants_report(const struct image *img, const struct image_partition *p, int32_t node_id,
+                          bool works)
+{
+    return p->leader < 0 && level_of(img) >= LEVEL_LOGS_COMPARED &&
+           ids_contain(p->replicas, p->replicas_count, node_id) &&
+           partition_find_report(p, node_id) == NULL &&
+           offline_news(img, p, node_id, works) == OFFLINE_KNOWN &&
+           !(works && partition_is_sure_of(p, node_id));
+}
+
 /* Below LEVEL_OFFLINE_REPLICAS the metadata does not say which replicas failed. But it does say
  * whether the cluster still relies on this one, and a report ends that. The last replica in sync
  * stays in the ISR even after a report, so it does not count. */
 static bool is_counted_on(const struct image_partition *p, int32_t node_id)
 {
-    bool member =
-        ids_contain(p->isr, p->isr_count, node_id) || ids_contain(p->elr, p->elr_count, node_id);
+    bool member = partition_has_member(p, node_id);
     return p->leader == node_id || p->last_known_leader == node_id ||
            (member && p->isr_count + p->elr_count > 1);
 }

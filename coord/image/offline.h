@@ -17,3 +17,7 @@ enum offline_news { OFFLINE_KNOWN, OFFLINE_FAILED, OFFLINE_RETURNED };
  * another one. */
 enum offline_news offline_news(const struct image *img, const struct image_partition *p,
                                int32_t node_id, bool works);
+/* Whether this broker has to report its log (best_log.h). A replica that has failed, or works
+ * again, reports that first. A replica that is sure to be complete is elected without a report. */
+bool offline_wants_report(const struct image *img, const struct image_partition *p, int32_t node_id,
+                          bool works);

@@ -136,6 +136,13 @@ static void fields_broker_change(const struct codec *k, struct broker_change *c)
     codec_i64(k, &c->broker_epoch);
 }
 
+static void fields_fence_brokers(const struct codec *k, struct fence_brokers *c)
+{
+    CODEC_ARRAY(k, c->brokers, &c->brokers_count, 12);
+    FOR_EACH (broker, c->brokers, c->brokers_count)
+        fields_broker_change(k, broker);
+}
+
 static void fields_create_topic(const struct codec *k, struct create_topic *c)
 {
     codec_slice(k, &c->name);
@@ -200,6 +207,38 @@ static void fields_replica_failed(const struct codec *k, struct replica_failed *
     codec_uuid(k, &c->topic_id);
     codec_i32(k, &c->partition);
     codec_bool(k, &c->serves);
+}
+
+static void codec_log_report(const struct codec *k, struct log_report *r)
+{
+    codec_i8(k, &r->condition);
+    codec_i64(k, &r->start_offset);
+    codec_i64(k, &r->end_offset);
+    codec_i32(k, &r->epochs_count);
+    if (k->r != NULL && (r->condition < 0 || r->condition >= LOG_CONDITIONS ||
+                         r->epochs_count < 0 || r->epochs_count > LOG_REPORT_EPOCHS)) {
+        wire_fail(k->r, -EBADMSG);
+        return;
+    }
+    FOR_EACH (epoch, r->epochs, r->epochs_count) {
+        codec_i32(k, &epoch->epoch);
+        codec_i64(k, &epoch->start_offset);
+    }
+}
+
+static void fields_report_logs(const struct codec *k, struct report_logs *c)
+{
+    codec_i32(k, &c->node_id);
+    codec_i64(k, &c->broker_epoch);
+    CODEC_ARRAY(k, c->logs, &c->logs_count, 45);
+    FOR_EACH (log, c->logs, c->logs_count) {
+        codec_uuid(k, &log->topic_id);
+        codec_i32(k, &log->partition);
+        codec_i32(k, &log->leader_epoch);
+        codec_log_report(k, &log->report);
+        if (k->r != NULL)
+            log->report.node_id = c->node_id;
+    }
 }
 
 static void fields_alter_partition(const struct codec *k, struct alter_partition *c)

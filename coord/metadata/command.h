@@ -50,6 +50,8 @@
     X(ALTER_RESOURCE, 20, 1, alter_resource, alter_resource)                                       \
     X(ALTER_REASSIGNMENT, 21, 1, alter_reassignment, alter_reassignment)                           \
     X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
+    X(REPORT_LOGS, 23, 4, report_logs, report_logs)                                                \
+    X(FENCE_BROKERS, 24, 4, fence_brokers, fence_brokers)                                          \
     X(INIT_TXN_PRODUCER, 30, 1, init_txn_producer, init_txn_producer)                              \
     X(ADD_TO_TXN, 31, 1, add_to_txn, add_to_txn)                                                   \
     X(COMMIT_TXN_OFFSETS, 32, 1, commit_txn_offsets, commit_txn_offsets)                           \
@@ -112,6 +114,13 @@ struct register_broker {
 struct broker_change {
     int32_t node_id;
     int64_t broker_epoch;
+};
+
+/* Fences brokers that died together. None of them takes over from another one, so all keep their
+ * places in the ISRs that have no other member. Brokers with another epoch are left out. */
+struct fence_brokers {
+    struct broker_change *brokers;
+    int32_t brokers_count;
 };
 
 struct command_assignment {
@@ -215,6 +224,23 @@ struct replica_failed {
     int32_t partition;
     bool serves;
     int64_t returned;
+};
+
+struct command_log {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch; /* in which the replica saw that there is no leader */
+    struct log_report report;
+};
+
+/* A broker tells how far its logs of partitions without a leader go (best_log.h). Reports that are
+ * outdated or known already are left out.
+ * ERR_STALE_BROKER_EPOCH when the broker was registered again since. */
+struct report_logs {
+    int32_t node_id;
+    int64_t broker_epoch;
+    struct command_log *logs;
+    int32_t logs_count;
 };
 
 struct command_partition {

@@ -1,159 +1,166 @@
 /* Elects leaders and keeps ISR and ELR. */
 #include "coord/metadata/elect.h"
 
+#include "coord/image/best_log.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
+#include "coord/metadata/elect_by_order.h"
 #include "proto/base/check.h"
 #include "proto/base/mutant.h"
+#include "proto/base/vec.h"
+
+/* --- Lists of replicas --- */
+
+bool election_has(const struct election_ids *ids, int32_t id)
+{
+    return ids_contain(ids->items, ids->count, id);
+}
+
+void election_add(struct election_ids *ids, int32_t id)
+{
+    if (!election_has(ids, id))
+        ids->items[ids->count++] = id;
+}
+
+void election_remove(struct election_ids *ids, int32_t id)
+{
+    int kept = 0;
+    for (int i = 0; i < ids->count; i++) {
+        if (ids->items[i] != id)
+            ids->items[kept++] = ids->items[i];
+    }
+    ids->count = kept;
+}
+
+static void ids_set(struct election_ids *ids, const int32_t *items, int count)
+{
+    for (int i = 0; i < count; i++)
+        ids->items[i] = items[i];
+    ids->count = count;
+}
+
+static bool ids_differ(const struct election_ids *ids, const int32_t *items, int count)
+{
+    return ids->count != count || memcmp(ids->items, items, (size_t)count * sizeof(*items)) != 0;
+}
+
+static void ids_store(const struct election_ids *ids, int32_t *items, int *count)
+{
+    memcpy(items, ids->items, (size_t)ids->count * sizeof(*items));
+    *count = ids->count;
+}
+
+/* --- What happens to replicas --- */
+
+static bool is_member(const struct election *e, int32_t node_id)
+{
+    return election_has(&e->isr, node_id) || election_has(&e->elr, node_id);
+}
 
 void election_init(struct election *e, const struct image *img, const struct image_topic *topic,
                    int32_t partition)
 {
     const struct image_partition *p = &topic->partitions[partition];
     int64_t min_isr = topic_config_number(img, topic, "min.insync.replicas", NULL);
+    int level = level_of(img);
     *e = (struct election){.img = img,
                            .p = p,
+                           .by_logs = level >= LEVEL_LOGS_COMPARED,
                            .min_isr = (int)MIN(min_isr, p->replicas_count),
-                           .leader = p->leader,
-                           .isr_count = p->isr_count,
-                           .elr_count = p->elr_count};
+                           .leader = p->leader};
     e->unclean_allowed =
         topic_config_number(img, topic, "unclean.leader.election.enable", NULL) != 0;
     e->last_known_leader = p->leader >= 0 ? p->leader : p->last_known_leader;
-    if (level_of(img) < LEVEL_LAST_KNOWN_LEADER ||
+    if (level < LEVEL_LAST_KNOWN_LEADER || e->by_logs ||
         !ids_contain(p->replicas, p->replicas_count, e->last_known_leader))
         e->last_known_leader = -1;
-    for (int i = 0; i < p->isr_count; i++)
-        e->isr[i] = p->isr[i];
-    for (int i = 0; i < p->elr_count; i++)
-        e->elr[i] = p->elr[i];
-    e->awaits_leader = p->awaits_leader;
-    e->offline_count = p->offline_count;
-    for (int i = 0; i < p->offline_count; i++)
-        e->offline[i] = p->offline[i];
-}
-
-static void ids_remove(int32_t *ids, int *count, int32_t id)
-{
-    int kept = 0;
-    for (int i = 0; i < *count; i++) {
-        if (ids[i] != id)
-            ids[kept++] = ids[i];
+    e->awaits_leader = p->awaits_leader && !e->by_logs;
+    ids_set(&e->isr, p->isr, p->isr_count);
+    ids_set(&e->elr, p->elr, p->elr_count);
+    ids_set(&e->offline, p->offline, p->offline_count);
+    for (int i = 0; e->by_logs && i < p->replicas_count; i++) {
+        int32_t id = p->replicas[i];
+        bool failed = election_has(&e->offline, id); /* a lower level did not mark it */
+        if (is_member(e, id) && (failed || !partition_is_sure_of(p, id)))
+            election_add(&e->unsure, id);
     }
-    *count = kept;
-}
-
-static void ids_add(int32_t *ids, int *count, int32_t id)
-{
-    if (!ids_contain(ids, *count, id))
-        ids[(*count)++] = id;
 }
 
 /* With min.insync.replicas members in the ISR, the ELR is empty. Otherwise the members that left
- * the ISR join it, and those that came back leave it. */
-static void settle_elr(struct election *e, const int32_t *left, int left_count)
+ * the ISR join it, and those that came back leave it. Without a leader nothing is committed, so no
+ * member is forgotten. */
+static void settle_elr(struct election *e, const struct election_ids *left)
 {
-    if (e->isr_count >= e->min_isr) {
-        e->elr_count = 0;
+    if (e->isr.count >= e->min_isr && (e->leader >= 0 || !e->by_logs)) {
+        e->elr.count = 0;
         return;
     }
-    for (int i = 0; i < left_count; i++)
-        ids_add(e->elr, &e->elr_count, left[i]);
-    for (int i = 0; i < e->isr_count; i++)
-        ids_remove(e->elr, &e->elr_count, e->isr[i]);
+    for (int i = 0; i < left->count; i++)
+        election_add(&e->elr, left->items[i]);
+    for (int i = 0; i < e->isr.count; i++)
+        election_remove(&e->elr, e->isr.items[i]);
 }
 
 void election_set_isr(struct election *e, const int32_t *isr, int count)
 {
-    int32_t left[IMAGE_REPLICAS_MAX];
-    int left_count = 0;
-    for (int i = 0; i < e->isr_count; i++) {
-        if (!ids_contain(isr, count, e->isr[i]))
-            left[left_count++] = e->isr[i];
-    }
+    struct election_ids left = e->isr;
     for (int i = 0; i < count; i++)
-        e->isr[i] = isr[i];
-    e->isr_count = count;
-    settle_elr(e, left, left_count);
+        election_remove(&left, isr[i]);
+    ids_set(&e->isr, isr, count);
+    settle_elr(e, &left);
 }
 
-/* True when the last known leader can be expected to come back. An unregistered broker does not
- * come back by itself. */
-static bool last_leader_returns(const struct election *e)
+void election_doubt(struct election *e, int32_t node_id, bool all)
 {
-    return e->last_known_leader >= 0 && image_find_broker(e->img, e->last_known_leader) != NULL &&
-           !ids_contain(e->offline, e->offline_count, e->last_known_leader);
-}
-
-/* The last member of ISR and ELR may have lost data, so the last known leader takes its place. From
- * LEVEL_OFFLINE_REPLICAS on the last member stays eligible. */
-static void last_member_unclean(struct election *e, int32_t node_id)
-{
-    if (!last_leader_returns(e) || e->last_known_leader == node_id)
-        return;
-    if (level_of(e->img) >= LEVEL_OFFLINE_REPLICAS && !MUTANT(MUTANT_LAST_ONE_FORGOTTEN)) {
-        if (e->min_isr <= 1)
-            return;
-        e->elr[e->elr_count++] = node_id;
-        e->awaits_leader = true;
+    if (!e->by_logs) {
+        by_order_drop(e, node_id, all);
+    } else if (is_member(e, node_id) && !MUTANT(MUTANT_UNCLEAN_STAYS)) {
+        election_add(&e->unsure, node_id);
+        /* The leader forgets what it knew about this follower. */
+        e->bump_leader_epoch = e->leader >= 0 && !MUTANT(MUTANT_UNCLEAN_KEEPS_EPOCH);
     }
-    e->isr[0] = e->last_known_leader;
-}
-
-/* True when the eligible replicas have to wait for the last known leader. */
-static bool awaits_leader(const struct election *e)
-{
-    return e->awaits_leader && e->leader < 0 && !e->unclean_allowed &&
-           ids_contain(e->isr, e->isr_count, e->last_known_leader) && last_leader_returns(e);
-}
-
-void election_unclean(struct election *e, int32_t node_id)
-{
-    bool in_isr = ids_contain(e->isr, e->isr_count, node_id);
-    if ((!in_isr && !ids_contain(e->elr, e->elr_count, node_id)) || MUTANT(MUTANT_UNCLEAN_STAYS))
-        return;
-    e->bump_leader_epoch = !MUTANT(MUTANT_UNCLEAN_KEEPS_EPOCH);
-    ids_remove(e->elr, &e->elr_count, node_id);
-    if (!in_isr)
-        return;
-    if (e->isr_count + e->elr_count == 1) {
-        last_member_unclean(e, node_id);
-        return;
-    }
-    ids_remove(e->isr, &e->isr_count, node_id);
-    if (e->isr_count > 0)
-        return;
-    /* The eligible replicas have everything that was committed. So they are the ISR now. */
-    memcpy(e->isr, e->elr, sizeof(e->elr));
-    e->isr_count = e->elr_count;
-    e->elr_count = 0;
-}
-
-void election_forget(struct election *e, int32_t node_id)
-{
-    if (e->last_known_leader == node_id)
-        e->last_known_leader = -1;
 }
 
 void election_set_offline(struct election *e, int32_t node_id, bool offline)
 {
     if (!offline) {
-        ids_remove(e->offline, &e->offline_count, node_id);
+        election_remove(&e->offline, node_id);
         return;
     }
-    ids_add(e->offline, &e->offline_count, node_id);
-    election_forget(e, node_id);
-    election_unclean(e, node_id);
+    election_add(&e->offline, node_id);
+    election_doubt(e, node_id, true);
 }
+
+void election_give_up(struct election *e, int32_t node_id)
+{
+    if (e->by_logs) {
+        election_doubt(e, node_id, true);
+        election_run(e);
+        if (e->leader >= 0)
+            election_remove(&e->elr, node_id);
+        return;
+    }
+    if (e->leader == node_id)
+        e->leader = -1;
+    by_order_drop(e, node_id, true);
+    if (election_has(&e->isr, node_id)) {
+        by_order_without(e, node_id);
+        return;
+    }
+    e->unclean_allowed = false; /* an unclean election could choose this same replica */
+    election_run(e);
+}
+
+/* --- Choosing the leader --- */
 
 bool election_is_able(const struct election *e, int32_t node_id)
 {
     return node_id >= 0 && image_broker_active(e->img, node_id) &&
-           !ids_contain(e->offline, e->offline_count, node_id);
+           !election_has(&e->offline, node_id) && !election_has(&e->unsure, node_id);
 }
 
-static int32_t first_active(const struct election *e, const int32_t *among, int count)
+static int32_t first_able(const struct election *e, const int32_t *among, int count)
 {
     for (int i = 0; i < e->p->replicas_count; i++) {
         int32_t id = e->p->replicas[i];
@@ -166,26 +173,29 @@ static int32_t first_active(const struct election *e, const int32_t *among, int 
 /* When no other replica can lead, a leader that is shutting down goes on until it stops. */
 static bool leaving_leader(const struct election *e)
 {
-    return image_broker_here(e->img, e->p->leader) &&
-           ids_contain(e->isr, e->isr_count, e->p->leader) &&
-           !ids_contain(e->offline, e->offline_count, e->p->leader);
+    int32_t leader = e->p->leader;
+    return image_broker_here(e->img, leader) && election_has(&e->isr, leader) &&
+           !election_has(&e->offline, leader) && !election_has(&e->unsure, leader);
 }
 
-static void prune_isr(struct election *e)
+/* There is a leader. Unsure members leave the ISR, and with `all` those that are not able. A failed
+ * replica also leaves the ELR, so that it may copy the leader's log anew. */
+static void prune(struct election *e, bool all)
 {
-    int32_t kept[IMAGE_REPLICAS_MAX];
-    int count = 0;
-    for (int i = 0; i < e->isr_count; i++) {
-        if (election_is_able(e, e->isr[i]))
-            kept[count++] = e->isr[i];
+    struct election_ids kept = {0};
+    for (int i = 0; i < e->isr.count; i++) {
+        int32_t id = e->isr.items[i];
+        if (all ? election_is_able(e, id) : !election_has(&e->unsure, id))
+            election_add(&kept, id);
     }
-    election_set_isr(e, kept, count);
+    election_set_isr(e, kept.items, kept.count);
+    for (int i = 0; e->by_logs && i < e->offline.count; i++)
+        election_remove(&e->elr, e->offline.items[i]);
 }
 
 void election_force(struct election *e, int32_t node_id)
 {
-    bool in_isr = ids_contain(e->isr, e->isr_count, node_id);
-    bool eligible = ids_contain(e->elr, e->elr_count, node_id);
+    bool in_isr = election_has(&e->isr, node_id), eligible = election_has(&e->elr, node_id);
     e->leader = node_id;
     if (in_isr)
         return;
@@ -193,39 +203,76 @@ void election_force(struct election *e, int32_t node_id)
     if (eligible)
         return;
     e->unclean = true;
-    e->elr_count = 0; /* records that only the other replicas have are given up */
+    e->elr.count = 0; /* records that only the other replicas have are given up */
 }
 
-void election_without(struct election *e, int32_t node_id)
+/* Whether a member has reported the very same log as the new leader. */
+static bool has_same_log(const struct election *e, const struct log_report *r,
+                         const struct log_report *best)
 {
-    for (int i = 0; e->unclean_allowed && i < e->p->replicas_count; i++) {
-        if (e->p->replicas[i] == node_id || !election_is_able(e, e->p->replicas[i]))
-            continue;
-        election_force(e, e->p->replicas[i]);
-        return;
+    return is_member(e, r->node_id) && image_broker_active(e->img, r->node_id) &&
+           log_report_is_usable(r) && log_report_is_usable(best) &&
+           log_report_compare(r, best) == 0 && r->start_offset == best->start_offset;
+}
+
+/* The best log leads, and members with the same log are in sync with it at once. A member with less
+ * stays eligible only if it has found no sign of a loss. */
+static void elect_by_logs(struct election *e)
+{
+    const struct log_report *best = best_log(e->img, e->p, false);
+    if (best == NULL && e->unclean_allowed) {
+        best = best_log(e->img, e->p, true);
+        e->unclean = best != NULL;
     }
+    e->leader = best != NULL ? best->node_id : -1;
+    if (best == NULL)
+        return;
+    struct election_ids isr = {0};
+    for (int i = 0; i < e->p->replicas_count; i++) {
+        const struct log_report *r = partition_find_report(e->p, e->p->replicas[i]);
+        if (r == NULL || (r != best && !has_same_log(e, r, best)))
+            continue;
+        election_add(&isr, r->node_id);
+        election_remove(&e->unsure, r->node_id);
+        election_remove(&e->offline, r->node_id); /* a damaged log continues with what is left */
+    }
+    election_set_isr(e, isr.items, isr.count);
+    if (e->unclean)
+        e->elr.count = 0;
+    FOR_EACH (r, e->p->reports, e->p->reports_count)
+        if (r->condition != LOG_WHOLE)
+            election_remove(&e->elr, r->node_id);
+    prune(e, true);
 }
 
 void election_run(struct election *e)
 {
     int32_t chosen = e->leader;
-    if (!election_is_able(e, chosen) || !ids_contain(e->isr, e->isr_count, chosen))
-        chosen = first_active(e, e->isr, e->isr_count);
-    if (chosen < 0 && !awaits_leader(e))
-        chosen = first_active(e, e->elr, e->elr_count);
+    if (!election_is_able(e, chosen) || !election_has(&e->isr, chosen))
+        chosen = first_able(e, e->isr.items, e->isr.count);
+    if (chosen < 0 && !by_order_awaits_leader(e))
+        chosen = first_able(e, e->elr.items, e->elr.count);
     if (chosen < 0 && leaving_leader(e)) {
         e->leader = e->p->leader;
+        if (e->by_logs)
+            prune(e, false);
+        return;
+    }
+    if (chosen < 0 && e->by_logs) {
+        elect_by_logs(e);
         return;
     }
     if (chosen < 0 && e->unclean_allowed)
-        chosen = first_active(e, e->p->replicas, e->p->replicas_count);
+        chosen = first_able(e, e->p->replicas, e->p->replicas_count);
     if (chosen < 0) {
         e->leader = -1;
         return;
     }
     election_force(e, chosen);
-    prune_isr(e);
+    prune(e, true);
 }
+
+/* --- The result --- */
 
 /* The last leader is remembered only while there is none. */
 static int32_t last_leader(const struct election *e)
@@ -233,29 +280,41 @@ static int32_t last_leader(const struct election *e)
     return e->leader >= 0 ? -1 : e->last_known_leader;
 }
 
+/* Only members are marked. They stand in the order of the replicas. */
+static struct election_ids unsure_members(const struct election *e)
+{
+    struct election_ids out = {0};
+    for (int i = 0; e->unsure.count > 0 && i < e->p->replicas_count; i++)
+        if (election_has(&e->unsure, e->p->replicas[i]) && is_member(e, e->p->replicas[i]))
+            election_add(&out, e->p->replicas[i]);
+    return out;
+}
+
 bool election_changed(const struct election *e)
 {
     const struct image_partition *p = e->p;
-    return e->bump_leader_epoch || e->leader != p->leader || e->isr_count != p->isr_count ||
-           e->elr_count != p->elr_count || last_leader(e) != p->last_known_leader ||
-           e->offline_count != p->offline_count || awaits_leader(e) != p->awaits_leader ||
-           memcmp(e->isr, p->isr, (size_t)p->isr_count * sizeof(*p->isr)) != 0 ||
-           memcmp(e->elr, p->elr, (size_t)p->elr_count * sizeof(*p->elr)) != 0 ||
-           memcmp(e->offline, p->offline, (size_t)p->offline_count * sizeof(*p->offline)) != 0;
+    struct election_ids unsure = unsure_members(e);
+    return e->bump_leader_epoch || e->leader != p->leader ||
+           last_leader(e) != p->last_known_leader ||
+           by_order_awaits_leader(e) != p->awaits_leader ||
+           ids_differ(&e->isr, p->isr, p->isr_count) || ids_differ(&e->elr, p->elr, p->elr_count) ||
+           ids_differ(&e->offline, p->offline, p->offline_count) ||
+           ids_differ(&unsure, p->unsure, p->unsure_count);
 }
 
 void election_store(const struct election *e, struct image_partition *p)
 {
+    struct election_ids unsure = unsure_members(e);
     if (e->leader != p->leader || e->bump_leader_epoch)
         p->leader_epoch++;
     p->partition_epoch++;
     p->leader = e->leader;
-    p->awaits_leader = awaits_leader(e);
+    p->awaits_leader = by_order_awaits_leader(e);
     p->last_known_leader = last_leader(e);
-    p->isr_count = e->isr_count;
-    p->elr_count = e->elr_count;
-    p->offline_count = e->offline_count;
-    memcpy(p->isr, e->isr, (size_t)e->isr_count * sizeof(*e->isr));
-    memcpy(p->elr, e->elr, (size_t)e->elr_count * sizeof(*e->elr));
-    memcpy(p->offline, e->offline, (size_t)e->offline_count * sizeof(*e->offline));
+    ids_store(&e->isr, p->isr, &p->isr_count);
+    ids_store(&e->elr, p->elr, &p->elr_count);
+    ids_store(&e->offline, p->offline, &p->offline_count);
+    ids_store(&unsure, p->unsure, &p->unsure_count);
+    if (p->leader >= 0) /* the logs change again */
+        image_partition_drop_reports(p, -1);
 }

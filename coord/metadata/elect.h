@@ -1,59 +1,56 @@
 /*
  * Elects the leader of a partition, and keeps its in-sync (ISR) and eligible (ELR) replicas. Pure.
  *
- * The rules follow KIP-966. While the ISR is smaller than min.insync.replicas, the high watermark
+ * ISR and ELR follow KIP-966. While the ISR is smaller than min.insync.replicas, the high watermark
  * does not advance. So a replica that leaves the ISR then has everything that was committed, and
  * becomes eligible. The ISR is never empty: its last member stays, even when its broker is fenced.
  *
- * When the last member of ISR and ELR restarts uncleanly, every other member has done so before.
- * Then the last known leader replaces it in the ISR, because it has what the others have, and also
- * what it acknowledged alone. Apache Kafka elects the same replica (4.4 has no
- * unclean.recovery.strategy, and keeps that leader in LastKnownElr). But a leader that came back
- * with a new disk is not used: the other replicas would truncate their logs to its empty one.
+ * A member whose broker crashed, or whose disk failed, keeps its place, because what it
+ * acknowledged was on its disk. But it is marked as unsure, until a leader takes it into the ISR.
  *
- * The last known leader may turn out to be unable to lead. So the last member stays eligible beside
- * it, and waits until that leader has started, however long that takes. With a min.insync.replicas
- * of 1 no replica can be eligible. In that case the last member stays in the ISR and leads.
+ * A replica is able to lead when its broker is active, its disk is not known to have failed, and it
+ * is not unsure. The leader is the first replica in order that is able and in the ISR; else the
+ * first that is able and eligible. If there is none, the replicas report their logs, and
+ * ../image/best_log.h chooses.
  *
- * A replica is able to lead when its broker is active and its disk is not known to have failed. The
- * leader is the first replica in order that is able and in the ISR; else the first that is able and
- * eligible; else, if the topic allows unclean elections, the first that is able.
+ * Below LEVEL_LOGS_COMPARED there are no marks and no reports: see elect_by_order.h.
  */
 #pragma once
 
 #include "coord/image/image.h"
 
+struct election_ids {
+    int32_t items[IMAGE_REPLICAS_MAX];
+    int count;
+};
+
 /* A partition's next state. */
 struct election {
     const struct image *img;
     const struct image_partition *p; /* the current state */
+    bool by_logs;                    /* the cluster has LEVEL_LOGS_COMPARED */
     int min_isr;
     bool unclean_allowed;
     int32_t leader;
     bool unclean;           /* the new leader may lack records that were committed */
     bool bump_leader_epoch; /* bump it even when the leader stays the same */
-    int32_t isr[IMAGE_REPLICAS_MAX];
-    int isr_count;
-    int32_t elr[IMAGE_REPLICAS_MAX];
-    int elr_count;
-    int32_t offline[IMAGE_REPLICAS_MAX];
-    int offline_count;
-    int32_t last_known_leader; /* stored only if there is no leader in the end; -1: not known */
-    bool awaits_leader;        /* stored only if there is no leader in the end */
+    struct election_ids isr, elr, offline, unsure;
+    int32_t last_known_leader; /* this and the next one: elect_by_order.h */
+    bool awaits_leader;
 };
+
+bool election_has(const struct election_ids *ids, int32_t id);
+void election_add(struct election_ids *ids, int32_t id);
+void election_remove(struct election_ids *ids, int32_t id);
 
 void election_init(struct election *e, const struct image *img, const struct image_topic *topic,
                    int32_t partition);
-/* This replica may have lost data. It leaves ISR and ELR. But if it is the last member of both, it
- * stays unless the last known leader can take its place. */
-void election_unclean(struct election *e, int32_t node_id);
-/* This replica may have lost everything. It is no longer the last known leader. */
-void election_forget(struct election *e, int32_t node_id);
-/* Makes another able replica the leader, if the topic allows unclean elections. */
-void election_without(struct election *e, int32_t node_id);
-/* This replica's disk failed, or works again. Used from LEVEL_OFFLINE_REPLICAS on. A failed replica
- * leaves ISR and ELR as with election_unclean(), and is not elected. */
+/* This replica may have lost records. `all`: its broker has a new disk. */
+void election_doubt(struct election *e, int32_t node_id, bool all);
+/* This replica's disk failed, or works again. Used from LEVEL_OFFLINE_REPLICAS on. */
 void election_set_offline(struct election *e, int32_t node_id, bool offline);
+/* This replica is damaged. It leaves ISR and ELR, unless it is the last member. */
+void election_give_up(struct election *e, int32_t node_id);
 /* True when this replica is able to lead (see above). */
 bool election_is_able(const struct election *e, int32_t node_id);
 /* Replaces the ISR. Members that leave become eligible by the rules above. */

@@ -23,6 +23,7 @@ enum change_kind {
     CHANGE_BROKER,       /* row of node_id; removed if the image does not have the broker */
     CHANGE_TOPIC,        /* topic row, all partitions and configs of topic_id; removed likewise */
     CHANGE_PARTITION,    /* one partition row of topic_id */
+    CHANGE_REMOVAL,      /* `partition` of topic_id left node_id; both -1: the topic was deleted */
     CHANGE_SLOT,         /* slot number in `number` */
     CHANGE_CONFIG,       /* cluster-wide broker configs */
     CHANGE_RESOURCE,     /* settings of a resource: its kind in `number`, its name in `key` */

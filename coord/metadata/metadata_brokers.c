@@ -93,6 +93,7 @@ enum error_code apply_register_broker(struct apply *a, const struct register_bro
                                   .incarnation = c->incarnation,
                                   .epoch = old != NULL ? MAX(a->index, old->epoch + 1) : a->index,
                                   .fenced = true,
+                                  .starting = level_of(a->m->img) >= LEVEL_LOGS_COMPARED,
                                   .rack = c->rack,
                                   .level = (int)MAX(c->level, LEVEL_FIRST),
                                   .endpoints = c->endpoints,
@@ -118,22 +119,33 @@ static enum error_code check_change(struct apply *a, const struct broker_change 
     return ERR_NONE;
 }
 
+/* Returns whether the broker was in another state. */
+static bool state_store(struct apply *a, int32_t node_id, bool fenced, bool shutting_down)
+{
+    const struct image_broker *b = image_find_broker(a->m->img, node_id);
+    if (b->fenced == fenced && b->shutting_down == shutting_down && !b->starting)
+        return false;
+    struct image_broker *edited = image_edit_broker(apply_image(a), node_id);
+    edited->fenced = fenced;
+    edited->starting = false;
+    edited->shutting_down = shutting_down;
+    broker_changed(a, node_id);
+    return true;
+}
+
+static void brokers_changed(struct apply *a)
+{
+    partitions_reconsider(a, -1, false);
+    slots_assign(a);
+}
+
 static enum error_code set_state(struct apply *a, const struct broker_change *c, bool fenced,
                                  bool shutting_down)
 {
     enum error_code err = check_change(a, c);
-    if (err != ERR_NONE)
-        return err;
-    const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
-    if (b->fenced == fenced && b->shutting_down == shutting_down)
-        return ERR_NONE;
-    struct image_broker *edited = image_edit_broker(apply_image(a), c->node_id);
-    edited->fenced = fenced;
-    edited->shutting_down = shutting_down;
-    broker_changed(a, c->node_id);
-    partitions_reconsider(a, -1, false);
-    slots_assign(a);
-    return ERR_NONE;
+    if (err == ERR_NONE && state_store(a, c->node_id, fenced, shutting_down))
+        brokers_changed(a);
+    return err;
 }
 
 /* A fenced broker keeps `shutting_down`, so that a late message does not unfence it. */
@@ -141,6 +153,19 @@ enum error_code apply_fence_broker(struct apply *a, const struct broker_change *
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
     return set_state(a, c, true, b != NULL && b->shutting_down);
+}
+
+enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers *c)
+{
+    bool changed = false;
+    FOR_EACH (dead, c->brokers, c->brokers_count) {
+        const struct image_broker *b = image_find_broker(a->m->img, dead->node_id);
+        if (b != NULL && b->epoch == dead->broker_epoch)
+            changed = state_store(a, dead->node_id, true, b->shutting_down) || changed;
+    }
+    if (changed)
+        brokers_changed(a);
+    return ERR_NONE;
 }
 
 enum error_code apply_unfence_broker(struct apply *a, const struct broker_change *c)
@@ -164,8 +189,7 @@ enum error_code apply_unregister_broker(struct apply *a, const struct broker_cha
         return err;
     image_remove_broker(apply_image(a), c->node_id);
     broker_changed(a, c->node_id);
-    partitions_reconsider(a, -1, false);
-    slots_assign(a);
+    brokers_changed(a);
     return ERR_NONE;
 }
 

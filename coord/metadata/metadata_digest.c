@@ -21,12 +21,22 @@ static void digest_ids(struct wire_writer *w, const int32_t *ids, int count)
         wire_put_i32(w, *id);
 }
 
+static void digest_reports(struct wire_writer *w, const struct image_partition *p)
+{
+    struct buffer text = {0};
+    for (int i = 0; i < p->reports_count; i++)
+        log_report_print(&p->reports[i], &text);
+    wire_put_bytes(w, true, true, buffer_slice(&text));
+    buffer_deinit(&text);
+}
+
 static void digest_broker(struct wire_writer *w, const struct image_broker *b)
 {
     wire_put_i32(w, b->node_id);
     wire_put_uuid(w, b->incarnation);
     wire_put_i64(w, b->epoch);
     wire_put_bool(w, b->fenced);
+    wire_put_bool(w, b->starting);
     wire_put_bool(w, b->shutting_down);
     wire_put_i32(w, b->level);
     wire_put_bytes(w, true, true, b->rack);
@@ -54,6 +64,8 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
         wire_put_i32(w, p->last_known_leader);
         digest_ids(w, p->offline, p->offline_count);
         wire_put_bool(w, p->awaits_leader);
+        digest_ids(w, p->unsure, p->unsure_count);
+        digest_reports(w, p);
         digest_ids(w, p->adding, p->adding_count);
         digest_ids(w, p->removing, p->removing_count);
     }

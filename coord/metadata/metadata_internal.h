@@ -54,6 +54,7 @@ enum error_code refuse(char reason[REASON_SIZE], enum error_code code, const cha
 enum error_code apply_form_cluster(struct apply *a, const struct form_cluster *c);
 enum error_code apply_register_broker(struct apply *a, const struct register_broker *c);
 enum error_code apply_fence_broker(struct apply *a, const struct broker_change *c);
+enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers *c);
 enum error_code apply_unfence_broker(struct apply *a, const struct broker_change *c);
 enum error_code apply_shutdown_broker(struct apply *a, const struct broker_change *c);
 enum error_code apply_unregister_broker(struct apply *a, const struct broker_change *c);
@@ -63,6 +64,9 @@ enum error_code apply_allocate_producer_ids(struct apply *a, const struct alloca
 enum error_code apply_create_topic(struct apply *a, const struct create_topic *c);
 enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c);
 enum error_code apply_create_partitions(struct apply *a, const struct create_partitions *c);
+
+/* Remembers that a replica was removed from a node; with -1 and -1, that the topic was deleted. */
+void removal_note(struct apply *a, struct uuid topic_id, int32_t partition, int32_t node_id);
 
 /* metadata_configs.c */
 enum error_code apply_alter_configs(struct apply *a, const struct alter_configs *c);
@@ -92,7 +96,8 @@ void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index);
 
 /* metadata_offline.c */
 enum error_code apply_replica_failed(struct apply *a, const struct replica_failed *c);
-/* A broker registered again. Its replicas are no longer marked offline. */
+enum error_code apply_report_logs(struct apply *a, const struct report_logs *c);
+/* A broker registered again. Its replicas are no longer marked offline, and have to report anew. */
 void replicas_return(struct apply *a, int32_t node_id);
 
 /* metadata_groups.c */

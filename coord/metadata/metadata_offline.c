@@ -1,74 +1,87 @@
 /*
- * A replica whose disk failed while its broker runs (in Kafka: AssignReplicasToDirs, KIP-858), or
- * in which a scrub found damage.
+ * What replicas say about themselves: that a disk failed while its broker runs (in Kafka:
+ * AssignReplicasToDirs, KIP-858), that a scrub found damage, and how far a log goes.
  *
- * The replica leaves ISR and ELR, and another member leads. If it is the last one in sync, it stays
- * in the ISR, and the partition has no leader until the disk works again or an unclean election is
- * made. If that last replica is only damaged, it goes on serving.
+ * A failed replica leaves ISR and ELR, and another member leads. If there is none, it stays, and
+ * the partition has no leader until the logs decide (elect.h), the disk works again, or an unclean
+ * election is made. The last replica in sync goes on serving if it is only damaged.
  *
  * From LEVEL_OFFLINE_REPLICAS on the replica is marked offline until its broker registers again or
  * reports that the replica works again. (A replica can work again as a follower that copied
  * everything anew.) Below that level the metadata does not say which replicas failed.
  */
+#include "coord/image/best_log.h"
 #include "coord/image/level.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
 
-static void give_up(struct election *e, int32_t node_id)
+/* Returns the partition for changes. Pointers into the image are invalid afterwards. */
+static struct image_topic *partition_edit(struct apply *a, struct uuid topic_id, int32_t index)
 {
-    if (e->leader == node_id)
-        e->leader = -1;
-    election_forget(e, node_id);
-    election_unclean(e, node_id);
-    if (ids_contain(e->isr, e->isr_count, node_id)) {
-        election_without(e, node_id);
-        return;
-    }
-    e->unclean_allowed = false; /* an unclean election could choose this same replica */
-    election_run(e);
-}
-
-/* Stores the state of the replica's disk, and elects a leader if needed. */
-static void election_report(struct election *e, const struct replica_failed *c)
-{
-    if (c->serves || level_of(e->img) < LEVEL_OFFLINE_REPLICAS) {
-        give_up(e, c->node_id);
-        return;
-    }
-    bool offline = c->returned == 0;
-    if (!ids_contain(e->p->replicas, e->p->replicas_count, c->node_id) ||
-        offline == ids_contain(e->offline, e->offline_count, c->node_id))
-        return; /* the replica was removed since, or its state is known already */
-    election_set_offline(e, c->node_id, offline);
-    election_run(e);
+    apply_changed(
+        a, (struct change){.kind = CHANGE_PARTITION, .topic_id = topic_id, .partition = index});
+    return image_edit_topic(apply_image(a), topic_id);
 }
 
 void replicas_return(struct apply *a, int32_t node_id)
 {
     for (int32_t i = 0; i < a->m->img->topics_count; i++) {
         const struct image_topic *topic = a->m->img->topics[i];
-        struct uuid id = topic->id;
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const struct image_partition *p = &topic->partitions[k];
-            if (!ids_contain(p->offline, p->offline_count, node_id))
+            if (!ids_contain(p->offline, p->offline_count, node_id) &&
+                partition_find_report(p, node_id) == NULL)
                 continue;
             struct election e;
+            topic = partition_edit(a, topic->id, k);
+            image_partition_drop_reports(&topic->partitions[k], node_id);
             election_init(&e, a->m->img, topic, k);
             election_set_offline(&e, node_id, false);
-            topic = image_edit_topic(apply_image(a), id);
             election_store(&e, &topic->partitions[k]);
-            apply_changed(
-                a, (struct change){.kind = CHANGE_PARTITION, .topic_id = id, .partition = k});
         }
     }
+}
+
+static enum error_code check_broker(struct apply *a, int32_t node_id, int64_t broker_epoch)
+{
+    const struct image_broker *b = image_find_broker(a->m->img, node_id);
+    if (b == NULL || b->epoch != broker_epoch)
+        return refuse(a->reason, ERR_STALE_BROKER_EPOCH, "The broker was registered again since");
+    return ERR_NONE;
+}
+
+/* Stores the state of the replica's disk, and elects a leader if needed. What the replica has said
+ * about its log is no longer true. */
+static void set_offline(struct apply *a, const struct replica_failed *c)
+{
+    struct election e;
+    struct image_topic *topic = partition_edit(a, c->topic_id, c->partition);
+    image_partition_drop_reports(&topic->partitions[c->partition], c->node_id);
+    election_init(&e, a->m->img, topic, c->partition);
+    election_set_offline(&e, c->node_id, c->returned == 0);
+    election_run(&e);
+    election_store(&e, &topic->partitions[c->partition]);
+    a->changes->unclean_elections += e.unclean;
+}
+
+static void give_up(struct apply *a, const struct image_topic *topic,
+                    const struct replica_failed *c)
+{
+    struct election e;
+    election_init(&e, a->m->img, topic, c->partition);
+    election_give_up(&e, c->node_id);
+    if (!election_changed(&e))
+        return;
+    election_store(&e, &partition_edit(a, c->topic_id, c->partition)->partitions[c->partition]);
+    a->changes->unclean_elections += e.unclean;
 }
 
 enum error_code apply_replica_failed(struct apply *a, const struct replica_failed *c)
 {
     const struct image *img = a->m->img;
-    const struct image_broker *b = image_find_broker(img, c->node_id);
-    if (b == NULL || b->epoch != c->broker_epoch)
-        return refuse(a->reason, ERR_STALE_BROKER_EPOCH, "The broker was registered again since");
+    enum error_code err = check_broker(a, c->node_id, c->broker_epoch);
+    if (err != ERR_NONE)
+        return err;
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
     if (topic == NULL)
         return refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
@@ -77,16 +90,42 @@ enum error_code apply_replica_failed(struct apply *a, const struct replica_faile
         return refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     if (c->serves && p->isr_count == 1 && p->isr[0] == c->node_id)
         return refuse(a->reason, ERR_INELIGIBLE_REPLICA, "No other replica is in sync");
-    struct election e;
-    election_init(&e, img, topic, c->partition);
-    election_report(&e, c);
-    if (!election_changed(&e))
-        return ERR_NONE;
-    struct image_topic *edited = image_edit_topic(apply_image(a), c->topic_id);
-    election_store(&e, &edited->partitions[c->partition]);
-    a->changes->unclean_elections += e.unclean;
-    apply_changed(a, (struct change){.kind = CHANGE_PARTITION,
-                                     .topic_id = c->topic_id,
-                                     .partition = c->partition});
+    if (c->serves || level_of(img) < LEVEL_OFFLINE_REPLICAS)
+        give_up(a, topic, c);
+    /* Otherwise the replica was removed since, or its state is known already. */
+    else if (ids_contain(p->replicas, p->replicas_count, c->node_id) &&
+             (c->returned == 0) != ids_contain(p->offline, p->offline_count, c->node_id))
+        set_offline(a, c);
+    return ERR_NONE;
+}
+
+/* A log stands still from the moment in which its replica learns that there is no leader. So a
+ * report is true as long as the leader epoch lasts, and the replica neither fails nor restarts. */
+static bool is_current(const struct image_partition *p, const struct command_log *log)
+{
+    int32_t id = log->report.node_id;
+    return p != NULL && p->leader < 0 && p->leader_epoch == log->leader_epoch &&
+           ids_contain(p->replicas, p->replicas_count, id) &&
+           partition_find_report(p, id) == NULL &&
+           log_report_is_usable(&log->report) != ids_contain(p->offline, p->offline_count, id);
+}
+
+enum error_code apply_report_logs(struct apply *a, const struct report_logs *c)
+{
+    enum error_code err = check_broker(a, c->node_id, c->broker_epoch);
+    if (err != ERR_NONE)
+        return err;
+    FOR_EACH (log, c->logs, c->logs_count) {
+        const struct image_topic *found = image_find_topic_by_id(a->m->img, log->topic_id);
+        if (found == NULL || !is_current(image_find_partition(found, log->partition), log))
+            continue;
+        struct election e;
+        struct image_topic *topic = partition_edit(a, log->topic_id, log->partition);
+        image_partition_add_report(&topic->partitions[log->partition], &log->report);
+        election_init(&e, a->m->img, topic, log->partition);
+        election_run(&e);
+        election_store(&e, &topic->partitions[log->partition]);
+        a->changes->unclean_elections += e.unclean;
+    }
     return ERR_NONE;
 }

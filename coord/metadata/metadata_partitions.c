@@ -52,10 +52,8 @@ static void reconsider_topic(struct apply *a, const struct image_topic *topic, i
             continue;
         struct election e;
         election_init(&e, a->m->img, topic, i);
-        if (new_disk)
-            election_forget(&e, unclean);
         if (unclean >= 0 && (i == 0 || !MUTANT(MUTANT_UNCLEAN_IN_FIRST_ONLY)))
-            election_unclean(&e, unclean);
+            election_doubt(&e, unclean, new_disk);
         election_run(&e);
         store_changed(a, &e, id, i);
     }
@@ -148,6 +146,8 @@ enum error_code apply_alter_partition(struct apply *a, const struct alter_partit
         return err;
     struct election e;
     election_init(&e, img, topic, c->partition);
+    for (int32_t i = 0; i < c->isr_count; i++) /* the leader has seen what they have */
+        election_remove(&e.unsure, isr[i]);
     election_set_isr(&e, isr, c->isr_count);
     election_run(&e);
     /* Store it even if nothing changed, because the leader waits for a newer partition epoch. */
@@ -161,7 +161,7 @@ static enum error_code elect_preferred(struct election *e)
     int32_t preferred = e->p->replicas[0];
     if (e->p->leader == preferred)
         return ERR_ELECTION_NOT_NEEDED;
-    if (!election_is_able(e, preferred) || !ids_contain(e->isr, e->isr_count, preferred))
+    if (!election_is_able(e, preferred) || !election_has(&e->isr, preferred))
         return ERR_PREFERRED_LEADER_NOT_AVAILABLE;
     election_force(e, preferred);
     election_run(e);

@@ -86,7 +86,7 @@ static enum error_code check_cancel(const struct image_partition *p, char reason
     if (!moves(p))
         return refuse(reason, ERR_NO_REASSIGNMENT_IN_PROGRESS, "%s", "");
     struct ids kept = ids_without(p->isr, p->isr_count, p->adding, p->adding_count);
-    if (kept.count == 0)
+    if (ids_without(kept.items, kept.count, p->unsure, p->unsure_count).count == 0)
         return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                       "None of the old replicas is in sync: they cannot take over again");
     return ERR_NONE;
@@ -113,6 +113,8 @@ static void replicas_set(struct apply *a, struct uuid topic_id, int32_t index,
     struct image_partition *p = &topic->partitions[index];
     struct ids removed =
         ids_without(p->replicas, p->replicas_count, replicas->items, replicas->count);
+    FOR_EACH (id, removed.items, removed.count)
+        removal_note(a, topic_id, index, *id);
     placement_count(&a->m->placed, p, 1, -1);
     image_partition_assign(p, replicas->items, replicas->count);
     placement_count(&a->m->placed, p, 1, 1);
@@ -142,7 +144,8 @@ static bool can_settle(const struct image *img, const struct image_partition *p)
     struct ids target = ids_without(p->replicas, p->replicas_count, p->removing, p->removing_count);
     for (int i = 0; i < target.count && !MUTANT(MUTANT_MOVE_ENDS_EARLY); i++) {
         if (has_to_be_in_sync(img, p, target.items[i]) &&
-            !ids_contain(p->isr, p->isr_count, target.items[i]))
+            (!ids_contain(p->isr, p->isr_count, target.items[i]) ||
+             ids_contain(p->unsure, p->unsure_count, target.items[i])))
             return false;
     }
     return ids_without(p->isr, p->isr_count, p->removing, p->removing_count).count > 0;

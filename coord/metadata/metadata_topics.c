@@ -214,6 +214,15 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
     return ERR_NONE;
 }
 
+void removal_note(struct apply *a, struct uuid topic_id, int32_t partition, int32_t node_id)
+{
+    if (level_of(a->m->img) >= LEVEL_REMOVALS)
+        apply_changed(a, (struct change){.kind = CHANGE_REMOVAL,
+                                         .topic_id = topic_id,
+                                         .partition = partition,
+                                         .node_id = node_id});
+}
+
 enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
@@ -223,6 +232,7 @@ enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c
     placement_count(&a->m->placed, topic->partitions, topic->partitions_count, -1);
     image_remove_topic(apply_image(a), c->topic_id);
     topic_changed(a, c->topic_id);
+    removal_note(a, c->topic_id, -1, -1);
     /* Delete the committed offsets. Otherwise groups would begin at them in a new topic of the same
      * name. */
     apply_changed(a, (struct change){.kind = CHANGE_OFFSET_GONE,

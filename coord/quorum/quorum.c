@@ -699,6 +699,13 @@ int quorum_read_pending_offsets(struct quorum *q, struct slice group, struct are
     return database_read_pending_offsets(q->database, group, arena, out, count);
 }
 
+int quorum_each_removal(struct quorum *q, int32_t node_id,
+                        void (*found)(void *arg, struct uuid topic_id, int32_t partition),
+                        void *arg)
+{
+    return database_each_removal(q->database, node_id, found, arg);
+}
+
 int quorum_read_txn(struct quorum *q, struct slice id, struct arena *arena, struct slice *blob)
 {
     return database_read_txn(q->database, id, arena, blob);

@@ -200,6 +200,10 @@ int quorum_read_pending_offsets(struct quorum *q, struct slice group, struct are
 /* A null slice when there is none. */
 int quorum_read_txn(struct quorum *q, struct slice id, struct arena *arena,
                     struct slice *blob) MUST_CHECK;
+/* Tells of deleted topics (partition -1), and of replicas that moved away from the node. */
+int quorum_each_removal(struct quorum *q, int32_t node_id,
+                        void (*found)(void *arg, struct uuid topic_id, int32_t partition),
+                        void *arg) MUST_CHECK;
 /* All transactions whose state (enum txn_state) is in this range, sorted by id. */
 int quorum_list_txns(struct quorum *q, int state_min, int state_max, struct arena *arena,
                      struct stored_txn **out, int *count) MUST_CHECK;

@@ -23,3 +23,4 @@ response
     total_bytes          int64           4+  default=-1 ignorable
     usable_bytes         int64           4+  default=-1 ignorable
     is_cordoned          bool            5+  ignorable
+  stray_bytes            int64           2+  tag=10000  # our own: records that are set aside

@@ -38,8 +38,8 @@ int partition_metadata_read(const struct fs *fs, const char *dir, struct uuid *t
     return err;
 }
 
-int partition_metadata_put(const struct fs *fs, const char *dir, struct uuid topic_id,
-                           int64_t made_ms)
+static int store(const struct fs *fs, const char *dir, struct uuid topic_id, int64_t made_ms,
+                 bool durably)
 {
     char path[FS_PATH_MAX], id[UUID_TEXT_SIZE], text[128];
     uuid_to_text(topic_id, id);
@@ -47,7 +47,19 @@ int partition_metadata_put(const struct fs *fs, const char *dir, struct uuid top
     int size = snprintf(text, sizeof(text), "version: 0\n" KEY "%s", id);
     if (made_ms > 0)
         snprintf(text + size, sizeof(text) - (size_t)size, KEY_MADE "%" PRId64 "\n", made_ms);
-    return fs_put_text(fs, path, text);
+    return durably ? fs_write_text(fs, path, text) : fs_put_text(fs, path, text);
+}
+
+int partition_metadata_put(const struct fs *fs, const char *dir, struct uuid topic_id,
+                           int64_t made_ms)
+{
+    return store(fs, dir, topic_id, made_ms, false);
+}
+
+int partition_metadata_replace(const struct fs *fs, const char *dir, struct uuid topic_id,
+                               int64_t made_ms)
+{
+    return store(fs, dir, topic_id, made_ms, true);
 }
 
 struct folder {
@@ -120,6 +132,13 @@ static int add_log_bytes(void *arg, const char *name)
     return 0;
 }
 
+int64_t partition_folder_log_bytes(const struct fs *fs, const char *dir)
+{
+    struct folder folder = {fs, dir, 0};
+    int err = fs->list(fs->arg, dir, add_log_bytes, &folder);
+    return err != 0 ? err : folder.log_bytes;
+}
+
 int partition_folder_stray(const struct fs *fs, const char *dir, struct uuid topic_id,
                            char aside[FS_PATH_MAX])
 {
@@ -129,16 +148,15 @@ int partition_folder_stray(const struct fs *fs, const char *dir, struct uuid top
         if (i > 1)
             snprintf(ending, sizeof(ending), "-%d-stray", i);
         partition_folder_name(dir, topic_id, ending, name);
-        struct folder folder = {fs, name, 0};
-        int err = fs->list(fs->arg, name, add_log_bytes, &folder);
-        if (err != 0 && err != -ENOENT)
-            return err;
-        if (err == 0 && folder.log_bytes >= least)
+        int64_t bytes = partition_folder_log_bytes(fs, name);
+        if (bytes < 0 && bytes != -ENOENT)
+            return (int)bytes;
+        if (bytes >= least)
             continue;
         snprintf(aside, FS_PATH_MAX, "%s", name);
-        if (err == -ENOENT)
+        if (bytes == -ENOENT)
             return 0;
-        least = folder.log_bytes;
+        least = bytes;
     }
     return log_remove_folder(fs, aside);
 }

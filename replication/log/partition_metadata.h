@@ -24,6 +24,11 @@ int partition_metadata_read(const struct fs *fs, const char *dir, struct uuid *t
 /* Writes the file without a sync. 0 or -errno. */
 int partition_metadata_put(const struct fs *fs, const char *dir, struct uuid topic_id,
                            int64_t made_ms) MUST_CHECK;
+/* Replaces the file durably. 0 or -errno. */
+int partition_metadata_replace(const struct fs *fs, const char *dir, struct uuid topic_id,
+                               int64_t made_ms) MUST_CHECK;
+/* The size of the folder's segments, or -errno. */
+int64_t partition_folder_log_bytes(const struct fs *fs, const char *dir) MUST_CHECK;
 /* Returns 1 if a folder has more than it has when it is created, for example batches. 0 or
  * -errno. */
 int partition_folder_has_content(const struct fs *fs, const char *dir) MUST_CHECK;

@@ -4,6 +4,7 @@ import pathlib
 import re
 import subprocess
 
+from confluent_kafka import ElectionType, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry,
                                    ConfigResource)
 
@@ -55,3 +56,10 @@ def set_topic(bootstrap, topic, name, value, kind=ConfigResource.Type.TOPIC):
 def set_broker(bootstrap, node, name, value):
     """One setting of a broker."""
     set_topic(bootstrap, str(node), name, value, ConfigResource.Type.BROKER)
+
+
+def elect_uncleanly(cluster, topic):
+    """Elects as kafka-leader-election does. Returns the error, or None."""
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
+    partition = TopicPartition(topic, 0)
+    return admin.elect_leaders(ElectionType.UNCLEAN, [partition]).result(20)[partition]

@@ -3,9 +3,10 @@ import shutil
 
 from confluent_kafka import Producer
 
-from commands import set_topic
+from commands import elect_uncleanly, set_topic
 from load import read_all
 from millrace_cluster import until
+from raw import api
 
 FIRST = "00000000000000000000.log"
 RECORDS = 400
@@ -85,23 +86,36 @@ def test_c01_last_replica_in_sync_that_lost_records_does_not_empty_the_others(ma
         assert len(read_all(cluster.bootstrap(), topic, 1)) == RECORDS
 
 
-def test_c01_records_that_a_leader_lost_unnoticed_are_set_aside_by_the_others(make_cluster):
+def test_c01_last_replica_in_sync_that_lost_records_unnoticed_does_not_lead(make_cluster):
     """The checkpoints are gone as well, as after an operator restored half a backup."""
     cluster = make_cluster(3, replica_high_watermark_checkpoint_interval_ms=200)
     topic = cluster.create_topic("half", min_insync_replicas="1")
     fill(cluster, [topic])
-    for node in 2, 3:  # the followers know that all records are committed
-        until(lambda n=node: flushed(cluster, n, "replication-offset-checkpoint").get(topic) ==
-              RECORDS, what="the follower's watermark")
     leave_one(cluster, [topic])
     shutil.rmtree(cluster.data(1) / f"{topic}-0")
     for checkpoint in cluster.data(1).glob("*checkpoint*"):
         checkpoint.unlink()
     cluster.up_again()
     cluster.await_isr(topic, 3)
-    for node in 2, 3:
-        aside, = cluster.data(node).glob(f"{topic}-0.*-stray")
-        assert (aside / FIRST).stat().st_size > RECORDS * 1024
+    assert len(read_all(cluster.bootstrap(), topic, 1)) == RECORDS
+
+
+def test_c01_records_that_a_leader_lacks_are_set_aside_by_the_others(make_cluster):
+    cluster = make_cluster(5, replica_high_watermark_checkpoint_interval_ms=200)
+    spec = api.topic_spec("t", -1, -1, assignments=[(0, [4, 5])])
+    with cluster.connect(1) as conn:
+        assert api.create_topics(conn, [spec])["t"].error == 0
+    set_topic(cluster.bootstrap(), "t", "min.insync.replicas", "1")
+    cluster.await_isr("t", 2)
+    cluster.stop(5)
+    fill(cluster, ["t"])
+    cluster.stop(4)
+    cluster.start(5)
+    until(lambda: elect_uncleanly(cluster, "t") is None, what="the election of the empty replica")
+    cluster.start(4)
+    cluster.await_isr("t", 2)
+    aside, = cluster.data(4).glob("t-0.*-stray")
+    assert (aside / FIRST).stat().st_size > RECORDS * 1024
 
 
 def test_c01_replica_without_its_oldest_segment_is_filled_from_the_others(make_cluster):

@@ -200,7 +200,7 @@ def test_c07_last_replica_standing_loses_nothing_below_the_high_watermark(make_c
 
 
 def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_acknowledged(shared):
-    """As in Apache Kafka: node 2 led last; node 3 was eligible, but lacks node 2's last record."""
+    """Node 2 led last; node 3 was eligible, but lacks node 2's last record."""
     spec = api.topic_spec("dark", -1, -1, assignments=[(0, [2, 3])],
                           configs={"min.insync.replicas": "2"})
     with shared.connect(1) as conn:
@@ -216,8 +216,8 @@ def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_ac
     def look():
         with shared.connect(1) as conn:
             p = dict(api.describe_topic_partitions(conn, "dark"))[0]
-        return (p.leader, p.isr, p.elr, p.last_known_elr) == (-1, [3], [], [2])
-    until(look, what="the eligible one instead of the one that may have lost something")
+        return (p.leader, p.isr, p.elr, p.last_known_elr) == (-1, [2], [3], [2])
+    until(look, what="a wait for the other replica, as this one may have lost something")
     shared.start(3)
     assert shared.await_leader("dark", node=1) == 2
     shared.await_isr("dark", 2)

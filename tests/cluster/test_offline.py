@@ -1,9 +1,7 @@
 """A replica fails while its broker keeps running. It is reported to the controller only once."""
 import time
 
-from confluent_kafka import ElectionType, TopicPartition
-from confluent_kafka.admin import AdminClient
-
+from commands import elect_uncleanly
 from millrace_cluster import until
 from raw import api
 from raw.records import batch
@@ -26,10 +24,9 @@ def is_checkpointed(cluster, node, topic):
 
 
 def damage(cluster, node, topic):
-    """Damages the log below the recovery point. The node must be stopped."""
+    """Damages the log's first batch, so that nothing is left of it. The node must be stopped."""
     path = cluster.data(node) / f"{topic}-0" / "00000000000000000000.log"
     with open(path, "r+b") as f:
-        f.seek(path.stat().st_size // 2)
         f.write(bytes(8192))
 
 
@@ -43,13 +40,6 @@ def offline_replicas(cluster, node, topic):
     found = cluster.seen_by(node, topic)[0].offline, described(cluster, node, topic).offline
     assert found[0] == found[1]
     return found[0]
-
-
-def elect_uncleanly(cluster, topic):
-    """Elects as kafka-leader-election does. Returns the error, or None."""
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
-    partition = TopicPartition(topic, 0)
-    return admin.elect_leaders(ElectionType.UNCLEAN, [partition]).result(20)[partition]
 
 
 def test_a_failed_replica_is_reported_once_and_passed_over_by_hand(make_cluster):

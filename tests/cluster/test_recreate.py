@@ -21,7 +21,7 @@ def produce(cluster, topic, keys):
     assert not errors
 
 
-def test_a_node_that_was_away_takes_the_new_topic_and_sets_the_old_one_aside(make_cluster):
+def test_a_node_that_was_away_takes_the_new_topic_and_deletes_the_old_one(make_cluster):
     cluster = make_cluster(3)
     topic = cluster.create_topic("again", 1)
     produce(cluster, topic, ["old"] * 100)
@@ -40,8 +40,7 @@ def test_a_node_that_was_away_takes_the_new_topic_and_sets_the_old_one_aside(mak
     cluster.start(2)
     cluster.await_isr(topic, 2)
     assert [r.key for r in read_all(cluster.bootstrap(), topic, 1)] == ["new"] * 7
-    # Node 3 cannot know that the old topic was deleted on purpose.
-    assert [f.suffix[-6:] for f in cluster.data(3).glob(f"{topic}-0.*")] == ["-stray"]
+    until(lambda: not list(cluster.data(3).glob(f"{topic}-0.*")), what="the old folder's end")
 
 
 def test_a_topic_made_anew_in_the_moment_of_its_deletion_is_served(make_cluster):

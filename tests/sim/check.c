@@ -1,6 +1,7 @@
 /* The invariants. */
 #include <stdlib.h>
 
+#include "coord/image/best_log.h"
 #include "proto/records.h"
 #include "tests/sim/sim.h"
 
@@ -163,8 +164,8 @@ static const struct image_partition *partition_in(const struct image *img, int i
     return t != NULL ? image_find_partition(t, index) : NULL;
 }
 
-/* Epochs only grow. The leader is in the ISR, and the ISR is never empty. The last in-sync replica
- * is remembered until there is a leader. */
+/* Epochs only grow. The leader is in the ISR, and the ISR is never empty. The replicas that were in
+ * sync are remembered until there is a leader. */
 static void check_change(struct sim *s, int index, const struct image_partition *old)
 {
     const struct image_partition *p = committed_partition(s, index);
@@ -176,9 +177,10 @@ static void check_change(struct sim *s, int index, const struct image_partition 
         fail(s, "another leader in epoch %d", p->leader_epoch);
     if (p->isr_count == 0 || (p->leader >= 0 && !among(p->leader, p->isr, p->isr_count)))
         fail(s, "the leader %d is not in sync", p->leader);
-    if (old->isr_count + old->elr_count == 1 && p->leader < 0 &&
-        !among(old->isr[0], p->isr, p->isr_count) && !among(old->isr[0], p->elr, p->elr_count))
-        fail(s, "node %d was the last one in sync, and is forgotten", old->isr[0]);
+    for (int i = 0; old->leader < 0 && p->leader < 0 && i < p->replicas_count; i++)
+        if (partition_has_member(old, p->replicas[i]) && !partition_has_member(p, p->replicas[i]))
+            fail(s, "node %d was in sync, and is forgotten", p->replicas[i]);
+    check_election(s, index, old);
     s->seen.shrinks += p->isr_count < old->isr_count;
     s->seen.expansions += p->isr_count > old->isr_count;
     s->seen.elections += p->leader_epoch > old->leader_epoch;
@@ -258,13 +260,24 @@ static void check_epochs(struct sim *s, const struct copy *c, int n)
     }
 }
 
-/* Every running member of the ISR or ELR has all records that were acknowledged or read. */
+bool holds_promises(struct sim *s, const struct replica *r)
+{
+    const struct promises *promises = &s->promises[r->index];
+    struct copy c = copy_of(s, r);
+    bool all = c.end >= MAX((int64_t)promises->truth.count, promises->served_watermark);
+    for (int64_t i = c.start; all && i < (int64_t)promises->truth.count; i++)
+        all = promises->truth.items[i] < 0 || promises->truth.items[i] == c.ids[i];
+    copy_free(&c);
+    return all;
+}
+
+/* Every running replica of which the metadata is sure has all records that were acknowledged or
+ * read. */
 static void check_complete(struct sim *s, int index, const struct copy *c, int n)
 {
     const struct image_partition *p = committed_partition(s, index);
     const int64_t *truth = s->promises[index].truth.items;
-    if (p == NULL || !node_registered(s, n, s->img) ||
-        (!among(n, p->isr, p->isr_count) && !among(n, p->elr, p->elr_count)))
+    if (p == NULL || !node_registered(s, n, s->img) || !partition_is_sure_of(p, n))
         return;
     for (int64_t i = c->start; i < (int64_t)s->promises[index].truth.count; i++) {
         if (truth[i] < 0)

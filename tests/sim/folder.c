@@ -7,6 +7,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "replication/recovering.h"
 #include "replication/replicas_internal.h"
 
 #define OPEN_FILES_MAX 1000
@@ -139,6 +140,26 @@ static struct replica_entry *find(const struct folder *f, const struct folder_re
     return map_find(&f->replicas->table, MAP_KEY(key));
 }
 
+bool folder_has(const struct folder *f, const struct folder_replica *which)
+{
+    return find(f, which) != NULL;
+}
+
+void folder_expect(struct folder *f, const struct folder_replica *which, bool lost)
+{
+    replicas_expect(f->replicas, which->topic, which->topic_id, which->index, lost);
+}
+
+bool folder_misses_any(struct folder *f)
+{
+    return replicas_miss_any(f->replicas);
+}
+
+void folder_report(struct folder *f, struct uuid topic_id, int32_t index, struct log_report *out)
+{
+    replicas_report(f->replicas, topic_id, index, out);
+}
+
 enum error_code folder_get(struct folder *f, const struct folder_replica *which, int64_t wall_ms,
                            struct partition **out)
 {
@@ -167,15 +188,13 @@ enum error_code folder_retry(struct folder *f, const struct folder_replica *whic
                              struct partition **out)
 {
     struct replica_entry *e = find(f, which);
-    enum error_code err = ERR_KAFKA_STORAGE_ERROR;
     if (e == NULL)
         return folder_get(f, which, wall_ms, out);
     now_ms = wall_ms;
-    CHECK(e->base.partition == NULL);
-    if (replica_may_start_over(e, state))
-        err = replica_start_over(e, which->config);
-    else if (e->unopened)
-        err = replica_open_log(e, which->config);
+    mutex_lock(&e->base.lock);
+    e->write_caching = which->config->write_caching;
+    enum error_code err = replica_recover(e, state, which->config);
+    mutex_unlock(&e->base.lock);
     *out = e->base.partition;
     return err;
 }
@@ -184,6 +203,12 @@ bool folder_is_damaged(const struct folder *f, const struct folder_replica *whic
 {
     const struct replica_entry *e = find(f, which);
     return e != NULL && e->damaged;
+}
+
+bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which)
+{
+    const struct replica_entry *e = find(f, which);
+    return e != NULL && e->never_found;
 }
 
 void folder_take_offline(struct folder *f, const struct folder_replica *which)

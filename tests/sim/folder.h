@@ -5,6 +5,8 @@
  */
 #pragma once
 
+#include "proto/base/ids.h"
+#include "proto/log_report.h"
 #include "replication/partition.h"
 
 struct folder;
@@ -29,16 +31,23 @@ struct folder_replica {
     const struct partition_config *config;
 };
 
+bool folder_has(const struct folder *f, const struct folder_replica *which);
+/* These call their namesakes in replication/recovering.h. */
+void folder_expect(struct folder *f, const struct folder_replica *which, bool lost);
+bool folder_misses_any(struct folder *f);
+void folder_report(struct folder *f, struct uuid topic_id, int32_t index, struct log_report *out);
 /* Creates the replica if it does not exist. *out is its partition, or NULL if it is offline. */
 enum error_code folder_get(struct folder *f, const struct folder_replica *which, int64_t wall_ms,
                            struct partition **out);
-/* Like folder_get(), for an offline replica before it takes a role. The replica starts over with an
- * empty log if that is allowed. */
+/* Like folder_get(), before the replica takes a role. An offline replica starts over with an empty
+ * log if that is allowed. */
 enum error_code folder_retry(struct folder *f, const struct folder_replica *which,
                              const struct partition_state *state, int64_t wall_ms,
                              struct partition **out);
 /* Whether an offline replica has lost data that was on disk. Then a restart does not help. */
 bool folder_is_damaged(const struct folder *f, const struct folder_replica *which);
+/* Whether its log is created as soon as the metadata knows that it was not found. */
+bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which);
 /* Frees the partition after its log failed. */
 void folder_take_offline(struct folder *f, const struct folder_replica *which);
 /* Deletes a replica that this node no longer hosts. Returns false on a disk error. */

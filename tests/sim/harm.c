@@ -25,6 +25,7 @@ struct victim {
     const struct fs *fs;
     char path[64];
     int64_t recovery_point;
+    bool unnoticed;        /* the damage is to be above the recovery point */
     int64_t first_offset;  /* as recorded with the checkpoints */
     VEC(int64_t) segments; /* base offsets */
     VEC(struct spot) spots;
@@ -101,7 +102,7 @@ static void segment_look(struct victim *v, int64_t segment)
     struct slice rest = buffer_slice(&bytes), batch;
     struct batch_header h;
     for (int64_t at = 0; batch_next(&rest, &batch, &h) == 1; at += (int64_t)batch.size)
-        if (batch_next_offset(&h) <= v->recovery_point)
+        if ((batch_next_offset(&h) > v->recovery_point) == v->unnoticed)
             vec_push(&v->spots, ((struct spot){segment, at, (int64_t)batch.size}));
     buffer_deinit(&bytes);
     file_close(v, file);
@@ -184,7 +185,26 @@ static const char *harm_any(struct victim *v, struct rng *rng)
     }
 }
 
-const char *harm(const struct fs *fs, const char *topic, int index, struct rng *rng)
+static const char *flip_bit(struct victim *v, struct spot spot, struct rng *rng)
+{
+    struct fs_file file = file_open(v, spot.segment);
+    int64_t position = spot.position + spot.size - 1;
+    uint8_t byte;
+    CHECK(v->fs->read(v->fs->arg, file, &byte, 1, position) == 1);
+    byte ^= (uint8_t)(1 << rng_below(rng, 8));
+    CHECK(fs_write_at(v->fs, file, &byte, 1, position) == 0);
+    file_close(v, file);
+    return "a bit";
+}
+
+/* Damage that the node's next start takes for a write that the crash has torn. */
+static const char *harm_newest(struct victim *v, struct rng *rng)
+{
+    struct spot spot = v->spots.items[rng_below(rng, v->spots.count)];
+    return rng_below(rng, 2) == 0 ? lose_end(v, spot, rng) : flip_bit(v, spot, rng);
+}
+
+const char *harm(const struct fs *fs, const char *topic, int index, bool crashed, struct rng *rng)
 {
     struct victim v = {.fs = fs};
     char *recovery = line_of(fs, RECOVERY_POINTS, topic, index, "");
@@ -194,12 +214,13 @@ const char *harm(const struct fs *fs, const char *topic, int index, struct rng *
     v.recovery_point = recovery != NULL && made != NULL ? recovery_point(&v, recovery) : 0;
     if (made == NULL || sscanf(made, "%*d:%" SCNd64, &v.first_offset) != 1)
         v.first_offset = -1;
-    if (v.recovery_point > 0)
+    v.unnoticed = crashed && rng_below(rng, 2) == 0;
+    if (v.recovery_point > 0 || v.unnoticed)
         (void)fs->list(fs->arg, v.path, segment_found, &v);
     for (size_t i = 0; i < v.segments.count; i++)
         segment_look(&v, v.segments.items[i]);
     if (v.spots.count > 0)
-        done = harm_any(&v, rng);
+        done = v.unnoticed ? harm_newest(&v, rng) : harm_any(&v, rng);
     vec_deinit(&v.segments);
     vec_deinit(&v.spots);
     free(recovery);

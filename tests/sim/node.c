@@ -15,6 +15,11 @@ uint64_t node_connection(const struct sim *s, int n)
     return (uint64_t)s->nodes[n].incarnation * ENDPOINTS + (uint64_t)n + 1;
 }
 
+void node_mark_crash(struct sim *s, int n)
+{
+    s->nodes[n].lossy = s->nodes[n].lossy || s->plan.write_caching;
+}
+
 static void folder_close(struct node *node)
 {
     FOR_EACH (r, node->replicas, PARTITIONS_MAX) {
@@ -31,7 +36,7 @@ static void start_failed(struct sim *s, int n)
     struct node *node = &s->nodes[n];
     folder_close(node);
     s->seen.inside++;
-    node->lossy = true; /* the mark of a clean stop, if there was one, is gone */
+    node_mark_crash(s, n); /* the mark of a clean stop, if there was one, is gone */
     (void)disk_crash(node->disk, &s->faults);
     node->start_ms = s->now_ms + 20;
 }
@@ -49,7 +54,7 @@ void node_start(struct sim *s, int n)
     for (int i = 0; node->folder != NULL && i < s->plan.partitions; i++) {
         node->replicas[i].hosts = true; /* assumed until it has metadata */
         memset(node->replicas[i].fetch_id, 0, sizeof(node->replicas[i].fetch_id));
-        replica_open(s, &node->replicas[i]);
+        replica_load(s, &node->replicas[i]);
     }
     if (node->folder == NULL || disk_stopped(node->disk)) {
         start_failed(s, n);
@@ -60,7 +65,7 @@ void node_start(struct sim *s, int n)
     node->broker_epoch = -1;
     node->up = true;
     node->up_ms = s->now_ms;
-    node->paused = node->stopping = false;
+    node->paused = node->stopping = node->reported = false;
     node->hello_ms = 0;
     node->next_producer_id = node->producer_ids_end = 0;
     quorum_catch_up(s, n);
@@ -72,7 +77,7 @@ static void image_keep(struct sim *s, struct node *node, bool clean)
     if (rng_below(&s->txn, clean ? 2 : 8) != 0)
         return;
     FOR_EACH (r, node->replicas, PARTITIONS_MAX)
-        if (r->before != NULL || r->renewed)
+        if (r->before != NULL || r->renewed || node->new_disk)
             return; /* only intact disks are copied */
     disk_free(node->image);
     node->image = disk_copy(node->disk);
@@ -92,6 +97,7 @@ static bool image_restore(struct sim *s, struct node *node)
 {
     if (node->image == NULL || rng_below(&s->txn, 2) == 0)
         return false;
+    node->new_disk = false; /* the copy has a folder id that the metadata knows */
     disk_free(node->disk);
     node->disk = node->image;
     node->fs = disk_fs(node->disk);
@@ -113,7 +119,7 @@ static bool may_harm(const struct sim *s, int n, int index)
 }
 
 /* While the node is down, its disk may lose a part of one partition. */
-static void harm_step(struct sim *s, int n)
+static void harm_step(struct sim *s, int n, bool crashed)
 {
     struct node *node = &s->nodes[n];
     int one_in = s->plan.every_ms[FAULT_HARM];
@@ -124,7 +130,7 @@ static void harm_step(struct sim *s, int n)
     struct disk *before = disk_copy(node->disk);
     bool full = node->full;
     disk_set_full(node->disk, false);
-    const char *what = harm(&node->fs, TOPIC, index, &s->faults);
+    const char *what = harm(&node->fs, TOPIC, index, crashed, &s->faults);
     disk_set_full(node->disk, full);
     if (what == NULL) {
         disk_free(before);
@@ -160,7 +166,6 @@ static void node_forget(struct sim *s, int n)
     uint64_t connection = node_connection(s, n);
     folder_close(node);
     node->up = node->paused = false;
-    node->new_disk = node->new_disk && node->broker_epoch < 0;
     submit_clear(node);
     txn_coordinator_clear(node);
     image_unref(node->applied);
@@ -191,16 +196,17 @@ void node_crash(struct sim *s, int n, bool wipe)
             !MUTANT(MUTANT_SYNC_ERROR_IGNORED))
             fail(s, "a failed flush succeeded");
     }
-    node->lossy = true;
+    node_mark_crash(s, n);
     node_forget(s, n);
     s->seen.crashes++;
     s->seen.lost_bytes += disk_crash(node->disk, &s->faults);
     image_keep(s, node, false);
     if (!wipe) {
-        harm_step(s, n);
+        harm_step(s, n, true);
         return;
     }
     s->seen.wipes++;
+    node->lossy = true;
     harm_forget(node);
     if (image_restore(s, node))
         return;
@@ -226,12 +232,12 @@ static void node_stop(struct sim *s, int n)
     node_forget(s, n);
     s->seen.clean_stops++;
     (void)disk_crash(node->disk, &s->faults); /* only synced data survives */
-    if (s->plan.every_ms[FAULT_WIPE] > 0 && may_crash(s, n) && image_restore(s, node)) {
+    if (s->plan.every_ms[FAULT_WIPE] > 0 && may_lose(s, n) && image_restore(s, node)) {
         harm_forget(node);
         node->lossy = true;
     } else {
         image_keep(s, node, true);
-        harm_step(s, n);
+        harm_step(s, n, false);
     }
 }
 
@@ -257,6 +263,9 @@ static void image_take(struct sim *s, int n, struct message *m)
     if (!ours || m->img == node->wired ||
         (node->wired != NULL && m->img->index < node->wired->index))
         return;
+    for (int i = 0; node->wired == NULL && i < s->plan.partitions; i++)
+        replica_expect(s, &node->replicas[i], m->img);
+    node->new_disk = node->new_disk && folder_misses_any(node->folder);
     image_unref(node->wired);
     node->wired = m->img;
     m->img = NULL;
@@ -299,7 +308,7 @@ static void hello_send(struct sim *s, int n)
                    .former_epoch = former != NULL ? former->epoch : 0,
                    .new_disk = node->new_disk},
         .want_shutdown = node->stopping,
-        .applied_index = node->applied_index,
+        .applied_index = node->reported ? node->applied_index : -1,
         .connection = node_connection(s, n)};
     post(s, m);
 }
@@ -396,7 +405,7 @@ static void node_down_step(struct sim *s, int n)
         return;
     if (!s->healing && s->plan.every_ms[FAULT_CRASH_INSIDE] > 0 && may_crash(s, n) &&
         rng_below(&s->faults, 5) == 0) {
-        node->lossy = true; /* even if its last stop was clean */
+        node_mark_crash(s, n); /* even if its last stop was clean */
         disk_stop_after(node->disk, (int)rng_below(&s->faults, 12));
     }
     node_start(s, n);
@@ -410,7 +419,8 @@ static bool may_stop(struct sim *s, int n)
     if (b == NULL || b->epoch == s->nodes[n].stop_epoch)
         return true;
     bool may = may_crash(s, n);
-    s->nodes[n].lossy = s->nodes[n].lossy || may;
+    if (may)
+        node_mark_crash(s, n);
     return may;
 }
 
@@ -452,6 +462,7 @@ void node_step(struct sim *s, int n)
         if (!node->up)
             return;
     }
+    reports_step(s, n);
     if (s->now_ms - node->hello_ms >= 40)
         hello_send(s, n);
     if (s->now_ms % CHECKPOINT_MS == n)

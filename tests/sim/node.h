@@ -4,6 +4,7 @@
  *   node.c     the process: disk, start and stop, registration, messages
  *   replica.c  a replica: log, role, flush      fetch.c    replication
  *   produce.c  a leader's appends               submit.c   commands for the metadata log
+ *   reports.c  what the metadata is told about replicas
  *   folder.c   the log folder: startup, checkpoints, the table of replicas
  *   group.c, txn/coordinator.c, txn/leader.c: the node's part in groups and transactions
  */
@@ -24,6 +25,10 @@ void node_put_back(struct sim *s, struct replica *r);
 /* replica.c */
 /* Opens the replica's log. Afterwards the replica has no role yet, or is offline. */
 void replica_open(struct sim *s, struct replica *r);
+/* The same at the node's start. Without a log it is offline until replica_expect(). */
+void replica_load(struct sim *s, struct replica *r);
+/* Compares what the start found with the first image. */
+void replica_expect(struct sim *s, struct replica *r, const struct image *img);
 /* Flushes the log and writes its checkpoint. */
 enum error_code replica_close(const struct sim *s, struct replica *r);
 /* The flush that is under way; NULL: none. */
@@ -35,6 +40,9 @@ void replica_flushed(struct sim *s, struct replica *r, struct message *m);
 void replica_step(struct sim *s, struct replica *r);
 /* Removes the files of segments that retention deleted before the checkpoints were written. */
 void replica_remove_deleted(struct sim *s, struct replica *r);
+
+/* reports.c: tells the metadata what it lacks about the node's replicas. */
+void reports_step(struct sim *s, int n);
 
 /* fetch.c */
 void fetch_send(struct sim *s, struct replica *r);

@@ -40,8 +40,8 @@ static bool percent(struct rng *r, int chance)
     return (int)rng_below(r, 100) < chance;
 }
 
-/* Where replicas can lose data, the guarantee covers only min.insync.replicas - 1 unclean restarts
- * until those replicas are in sync again. So such seeds have no faults that hit several nodes. They
+/* Where replicas can lose data, the guarantee covers only min.insync.replicas - 1 such losses
+ * until those replicas are in sync again. With write.caching, a crash is one. Such seeds
  * have no full or failing disks either: a full disk ends a process that has to truncate, even while
  * another node is down. */
 static void settle(struct plan *p)
@@ -50,8 +50,10 @@ static void settle(struct plan *p)
     if (!lossy)
         return;
     p->min_isr = 2;
-    p->every_ms[FAULT_MIN_ISR] = p->every_ms[FAULT_POWER] = p->every_ms[FAULT_SYNC] =
-        p->every_ms[FAULT_ERROR] = p->every_ms[FAULT_FULL] = 0;
+    if (p->write_caching)
+        p->every_ms[FAULT_POWER] = 0;
+    p->every_ms[FAULT_MIN_ISR] = p->every_ms[FAULT_SYNC] = p->every_ms[FAULT_ERROR] =
+        p->every_ms[FAULT_FULL] = 0;
 }
 
 void plan_draw(struct plan *p, uint64_t seed, bool txns)

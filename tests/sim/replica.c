@@ -2,11 +2,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "coord/image/offline.h"
+#include "coord/image/best_log.h"
 #include "coord/image/topic_config.h"
 #include "tests/sim/node.h"
 
-#define REPORT_MS   300  /* between two reports of the same replica */
 #define RETRY_MS    100  /* between two attempts to open a log */
 #define RESTART_MS  500  /* uptime after which a node with an offline replica is restarted */
 #define PUT_BACK_MS 2000 /* lost data is restored this long after the faults end */
@@ -174,14 +173,42 @@ void replica_open(struct sim *s, struct replica *r)
     node->lossy = node->lossy || r->offline;
 }
 
+void replica_load(struct sim *s, struct replica *r)
+{
+    struct folder_replica place = place_of(r, NULL);
+    if (folder_has(s->nodes[r->node].folder, &place)) {
+        replica_open(s, r);
+        return;
+    }
+    r->flushing = r->leaving = false;
+    r->offline = true;
+    r->told_ms = 0;
+}
+
+/* A replica that the metadata does not count on gets an empty log, whether the node hosts it or
+ * not. */
+void replica_expect(struct sim *s, struct replica *r, const struct image *img)
+{
+    struct node *node = &s->nodes[r->node];
+    const struct image_topic *topic = image_find_topic(img, SLICE(TOPIC));
+    struct folder_replica place = place_of(r, NULL);
+    if (topic != NULL && partition_has_member(&topic->partitions[r->index], r->node))
+        folder_expect(node->folder, &place, node->new_disk);
+    if (!folder_has(node->folder, &place))
+        replica_open(s, r);
+}
+
 /* Tries to open an offline replica before it gets a role. */
 static void open_again(struct sim *s, struct replica *r, const struct partition_config *config,
                        const struct partition_state *state)
 {
     struct node *node = &s->nodes[r->node];
     struct folder_replica place = place_of(r, config);
+    bool was_open = r->partition != NULL;
     enum error_code err =
         folder_retry(node->folder, &place, state, node_wall_ms(s, r->node), &r->partition);
+    if (was_open)
+        return;
     r->tried_ms = s->now_ms;
     /* After a disk error, the old folder may be set aside while the new one is missing. */
     r->renewed =
@@ -231,7 +258,8 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .partition_epoch = p->partition_epoch,
                                     .replicas_count = p->replicas_count,
                                     .isr_count = p->isr_count,
-                                    .eligible = contains(p->elr, p->elr_count, self)};
+                                    .eligible = contains(p->elr, p->elr_count, self),
+                                    .sure = partition_is_sure_of(p, self)};
     memcpy(out->replicas, p->replicas, (size_t)p->replicas_count * sizeof(int32_t));
     memcpy(out->isr, p->isr, (size_t)p->isr_count * sizeof(int32_t));
     for (int i = 0; i < p->replicas_count; i++)
@@ -256,8 +284,7 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
     }
     r->hosts = true;
     state_of(img, p, n, &state);
-    if (r->partition == NULL)
-        open_again(s, r, &config, &state);
+    open_again(s, r, &config, &state);
     if (r->offline || disk_stopped(s->nodes[n].disk))
         return;
     partition_configure(r->partition, &config);
@@ -327,35 +354,6 @@ void replica_remove_deleted(struct sim *s, struct replica *r)
         log_remove_deleted(partition_log(r->partition), node_age(s, r->node).ms);
 }
 
-static const struct image_partition *wired_partition(const struct node *node, int index)
-{
-    const struct image_topic *topic =
-        node->wired ? image_find_topic(node->wired, SLICE(TOPIC)) : NULL;
-    return topic ? image_find_partition(topic, index) : NULL;
-}
-
-/* Tells the controller that the replica is offline, or that it is back. */
-static void report(struct sim *s, struct replica *r)
-{
-    const struct node *node = &s->nodes[r->node];
-    const struct image_partition *p = wired_partition(node, r->index);
-    if (p == NULL || node->broker_epoch < 0 ||
-        (r->told_ms > 0 && s->now_ms - r->told_ms < REPORT_MS))
-        return;
-    enum offline_news news = offline_news(node->wired, p, r->node, !r->offline);
-    if (news == OFFLINE_KNOWN)
-        return;
-    r->told_ms = s->now_ms;
-    struct replica_failed c = {.node_id = r->node,
-                               .broker_epoch = node->broker_epoch,
-                               .topic_id = image_find_topic(node->wired, SLICE(TOPIC))->id,
-                               .partition = r->index,
-                               .returned = news == OFFLINE_RETURNED};
-    struct buffer command = {0};
-    command_encode_replica_failed(&command, &c);
-    node_submit(s, r->node, COMMAND_REPLICA_FAILED, &command);
-}
-
 /* After the faults end, the node of an offline replica is restarted. If the replica is damaged and
  * no replica can lead, the operator restores what the disk lost. */
 static void offline_heal(struct sim *s, struct replica *r)
@@ -364,7 +362,10 @@ static void offline_heal(struct sim *s, struct replica *r)
     const struct node *node = &s->nodes[r->node];
     struct folder_replica place = place_of(r, NULL);
     bool damaged = folder_is_damaged(node->folder, &place);
-    if (!damaged && s->now_ms - node->up_ms > RESTART_MS)
+    if (!folder_has(node->folder, &place) && node->wired == NULL)
+        return; /* it waits for the metadata */
+    if (!damaged && s->now_ms - node->up_ms > RESTART_MS &&
+        !folder_awaits_doubt(node->folder, &place))
         node_crash(s, r->node, false);
     else if (damaged && p != NULL && p->leader < 0 && s->now_ms > FAULTS_UNTIL_MS + PUT_BACK_MS)
         node_put_back(s, r);
@@ -391,7 +392,8 @@ static void harm_step(struct sim *s, struct replica *r)
     if (r->before == NULL || p == NULL || !node_registered(s, r->node, s->img))
         return;
     for (int i = 0; i < p->isr_count && r->before != NULL; i++)
-        if (p->isr[i] == r->node && partition_role(r->partition) != PARTITION_NONE) {
+        if (p->isr[i] == r->node && p->leader >= 0 && partition_is_sure_of(p, r->node) &&
+            partition_role(r->partition) != PARTITION_NONE) {
             disk_free(r->before);
             r->before = NULL;
         }
@@ -411,10 +413,7 @@ void replica_step(struct sim *s, struct replica *r)
     }
     if (r->offline)
         offline_step(s, r);
-    if (!node->up)
-        return;
-    report(s, r);
-    if (r->offline)
+    if (!node->up || r->offline)
         return;
     harm_step(s, r);
     fetch_send(s, r);

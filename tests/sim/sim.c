@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coord/image/best_log.h"
+
 #define HEALTHY_MS      700 /* the run ends once the cluster was healthy for this long */
 #define AFTER_FAULTS_MS 1200
 
@@ -48,7 +50,7 @@ bool may_lose(const struct sim *s, int n)
 
 bool may_crash(const struct sim *s, int n)
 {
-    return (!s->plan.write_caching && s->plan.every_ms[FAULT_WIPE] == 0) || may_lose(s, n);
+    return !s->plan.write_caching || may_lose(s, n);
 }
 
 static void crash_step(struct sim *s)
@@ -58,7 +60,7 @@ static void crash_step(struct sim *s)
         node_crash(s, n, false);
     n = any_node(s);
     if (due(s, FAULT_CRASH_INSIDE) && s->nodes[n].up && may_crash(s, n)) {
-        s->nodes[n].lossy = true; /* from now on no other node may lose data */
+        node_mark_crash(s, n); /* from now on no other node may lose data */
         disk_stop_after(s->nodes[n].disk, (int)rng_below(&s->faults, 12));
     }
     n = any_node(s);
@@ -66,6 +68,7 @@ static void crash_step(struct sim *s)
         node_crash(s, n, true);
     if (due(s, FAULT_POWER)) {
         s->seen.power_losses++;
+        quorum_replace_controller(s);
         for (int i = 0; i < s->plan.nodes; i++)
             node_crash(s, i, false);
     }
@@ -340,8 +343,8 @@ static bool is_whole(const struct image_partition *p, const struct replica *r)
         replica = replica || p->replicas[i] == n;
     for (int i = 0; i < p->isr_count; i++)
         if (p->isr[i] == n)
-            return true;
-    return !replica && p->isr_count >= 2;
+            return p->leader >= 0 && partition_is_sure_of(p, n);
+    return !replica && p->isr_count >= 2 && p->leader >= 0;
 }
 
 /* A node stops being lossy once all its replicas are repaired under its new registration. */
@@ -385,11 +388,13 @@ static void step(struct sim *s)
         operator_step(s);
     }
     quorum_step(s);
+    if (s->beyond_promise)
+        return;
     for (int n = 0; n < s->plan.nodes; n++)
         node_step(s, n);
     client_step(s);
     txn_step(s);
-    while (s->failure[0] == 0 && (m = next_message(s)) != NULL) {
+    while (s->failure[0] == 0 && !s->beyond_promise && (m = next_message(s)) != NULL) {
         deliver(s, m);
         message_free(m);
         for (int i = 0; i < s->plan.partitions; i++)
@@ -397,7 +402,7 @@ static void step(struct sim *s)
         provoked_step(s);
     }
     lossy_step(s);
-    if (s->now_ms % 50 == 0)
+    if (s->now_ms % 50 == 0 && !s->beyond_promise)
         check_replicas(s, (int)(s->now_ms / 50 % s->plan.partitions));
 }
 
@@ -463,15 +468,15 @@ bool sim_run(struct sim *s, uint64_t seed, bool txns)
         step(s);
         if (!s->healing || !is_healthy(s))
             s->healthy_since_ms = s->now_ms;
-        over = s->now_ms > FAULTS_UNTIL_MS + AFTER_FAULTS_MS &&
-               s->now_ms - s->healthy_since_ms > HEALTHY_MS;
+        over = s->beyond_promise || (s->now_ms > FAULTS_UNTIL_MS + AFTER_FAULTS_MS &&
+                                     s->now_ms - s->healthy_since_ms > HEALTHY_MS);
     }
     if (s->failure[0] == 0 && !over)
         fail(s, "the cluster is not well again: %s", s->ill);
-    if (s->failure[0] == 0)
+    if (s->failure[0] == 0 && !s->beyond_promise)
         for (int i = 0; i < s->plan.partitions; i++)
             check_end(s, i);
-    if (s->failure[0] == 0 && txns)
+    if (s->failure[0] == 0 && !s->beyond_promise && txns)
         check_txn_copies(s);
     s->seen.simulated_ms = s->now_ms;
     sim_deinit(s);

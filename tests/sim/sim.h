@@ -191,9 +191,11 @@ struct replica {
     bool hosts, leaving; /* the node hosts this replica; the replica has moved away */
     struct partition *partition;
     bool flushing;
-    bool settled;    /* a broker would give it no more ticks */
-    bool offline;    /* its log failed or could not be opened, and the process still runs */
-    int64_t told_ms; /* when it last reported that it is offline or back */
+    bool settled;       /* a broker would give it no more ticks */
+    bool offline;       /* its log failed or could not be opened, and the process still runs */
+    int64_t told_ms;    /* when it last reported about itself */
+    int32_t told_epoch; /* the partition epoch of that time */
+    bool reported_all;  /* it had all promised records when it last reported its log */
     int64_t tried_ms;
     bool renewed;        /* it was deleted or started over, and no checkpoint records that yet */
     struct disk *before; /* a copy of the disk from before the damage; NULL: not damaged */
@@ -214,7 +216,8 @@ struct node {
     struct replica replicas[PARTITIONS_MAX];
     int64_t hello_ms;
     bool lossy;    /* it may have lost data, and is not in sync again yet */
-    bool new_disk; /* it started with an empty disk */
+    bool new_disk; /* it started with an empty disk, and still misses logs */
+    bool reported; /* the metadata knows what it found at its start */
     int64_t wall_ahead_ms;
     struct node_clock clock;
     bool heard_true_time; /* the first majority that it heard since its start was right */
@@ -271,8 +274,8 @@ struct counters {
         power_losses, wipes, lost_bytes, refused_under_min, refused_after_append, fenced_fetches,
         stale_broker_fetches, refused_proposals, eligible_leaders, clean_stops, committed, reads,
         sync_failures, full_disks, controllers, deletes, slow_nodes, moved, clock_jumps, old_disks,
-        offline, harmed, anew, put_back, errors, simulated_ms, committed_txns, aborted_txns,
-        timed_out_txns, txn_offsets, wide_txns, copies, renewed_ids,
+        offline, harmed, anew, put_back, errors, by_logs, outsiders, simulated_ms, committed_txns,
+        aborted_txns, timed_out_txns, txn_offsets, wide_txns, copies, renewed_ids,
         late_decisions; /* the last eight counters belong to sim_txn only */
 };
 
@@ -302,6 +305,7 @@ struct sim {
     int64_t now_ms;
     uint64_t order;
     bool healing;
+    bool beyond_promise; /* records were lost that no running node had; the run ends */
     VEC(struct message *) messages;
     VEC(int) provoked; /* pairs of nodes */
     int64_t cut_until[ENDPOINTS][ENDPOINTS], stalled_until[ENDPOINTS][ENDPOINTS];
@@ -399,6 +403,8 @@ void quorum_catch_up(struct sim *s, int n);
 /* node.c */
 void node_start(struct sim *s, int n);
 void node_crash(struct sim *s, int n, bool wipe);
+/* A crash costs the node records only with write.caching. */
+void node_mark_crash(struct sim *s, int n);
 void node_step(struct sim *s, int n);
 void node_take(struct sim *s, int n, struct message *m);
 uint64_t node_connection(const struct sim *s, int n);
@@ -443,6 +449,10 @@ void group_check_stamp(struct sim *s, int64_t commit_time_ms);
 void check_always(struct sim *s, int index);   /* cheap: runs after every message */
 void check_replicas(struct sim *s, int index); /* reads every log of the partition */
 void check_image(struct sim *s, const struct image *before);
+/* In reports.c: a partition may have got a leader. */
+void check_election(struct sim *s, int index, const struct image_partition *old);
+/* Whether the replica has all records that were acknowledged or read. */
+bool holds_promises(struct sim *s, const struct replica *r);
 void check_leads(struct sim *s, const struct replica *r);
 void check_acked(struct sim *s, int64_t id, int64_t offset);
 void check_read(struct sim *s, const struct replica *r);

@@ -71,6 +71,7 @@ static void command_done(struct sim *s, int n, struct queued *q, enum error_code
         txn_completed(s, n, q->producer, err);
         break;
     case COMMAND_REPLICA_FAILED:
+    case COMMAND_REPORT_LOGS:
     case COMMAND_TIME_OUT_TXN:
     case COMMAND_DELETE_OFFSETS:
         break; /* the node checks again later */

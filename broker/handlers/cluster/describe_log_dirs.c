@@ -6,6 +6,7 @@
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
 #include "replication/reads.h"
+#include "replication/strays.h"
 
 struct found {
     int dir;
@@ -126,6 +127,7 @@ HANDLER(describe_log_dirs)
     int count = replicas_dirs_count(req->node->replicas);
     out->results = describe_log_dirs_result_array(&req->arena, count);
     out->results_count = count;
+    out->stray_bytes = strays_size(req->node->replicas).bytes;
     for (int i = 0; i < count; i++)
         dir_fill(&s, i, &out->results[i]);
     vec_deinit(&s.list);

@@ -27,10 +27,13 @@ static void partition_fill(struct request *req, const struct image_partition *p,
     o->isr_nodes_count = p->isr_count;
     o->eligible_leader_replicas = p->elr;
     o->eligible_leader_replicas_count = p->elr_count;
-    /* As in Kafka, this is the last known leader. */
-    o->last_known_elr = arena_need(&req->arena, sizeof(int32_t));
-    o->last_known_elr[0] = p->last_known_leader;
-    o->last_known_elr_count = p->last_known_leader >= 0;
+    /* As in KIP-966, these are the members that may have lost records. */
+    o->last_known_elr = p->unsure;
+    o->last_known_elr_count = p->unsure_count;
+    if (p->last_known_leader >= 0) { /* at lower levels, as in Apache Kafka */
+        o->last_known_elr = (int32_t *)&p->last_known_leader;
+        o->last_known_elr_count = 1;
+    }
     o->offline_replicas = request_offline_replicas(req, p, &o->offline_replicas_count);
     if (p->leader < 0)
         o->error_code = ERR_LEADER_NOT_AVAILABLE;

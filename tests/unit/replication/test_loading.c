@@ -6,6 +6,7 @@
 #include "replicas_fixture.h"
 #include "replication/log/log_start.h"
 #include "replication/replicas_internal.h"
+#include "replication/strays.h"
 
 static const char *in_folder(const char *name)
 {
@@ -48,12 +49,12 @@ static void clear_folder(void)
     (void)fs_real.list(NULL, test_folder, remove_below, test_folder);
 }
 
-static bool keep_none(void *arg, struct uuid topic_id, int32_t index)
+static enum folder_fate keep_none(void *arg, struct uuid topic_id, int32_t index)
 {
     (void)arg;
     (void)topic_id;
     (void)index;
-    return false;
+    return FOLDER_UNKNOWN;
 }
 
 /* Writes `batches` batches and stops cleanly. */
@@ -269,7 +270,7 @@ static void a_lost_replica_of_a_topic_that_is_gone_is_forgotten(void **state)
         whole_log(3);
         losses[i]();
         struct replicas *rs = replicas_start();
-        replicas_set_strays_aside(rs, keep_none, NULL);
+        strays_sort_out(rs, keep_none, NULL);
         assert_null(replicas_find(rs, topic_t, 0));
         struct partition_config config = {.log = log_config_default(), .min_insync_replicas = 1};
         struct partition_state mine = led_by(ME, 1, 1, 1);
@@ -353,10 +354,10 @@ static void nothing_expires_before_the_topic_is_known(void **state)
     replicas_close(rs);
 }
 
-static bool keep_new(void *arg, struct uuid topic_id, int32_t index)
+static enum folder_fate keep_new(void *arg, struct uuid topic_id, int32_t index)
 {
     (void)index;
-    return uuid_equal(*(const struct uuid *)arg, topic_id);
+    return uuid_equal(*(const struct uuid *)arg, topic_id) ? FOLDER_SERVED : FOLDER_UNKNOWN;
 }
 
 static char *text_of(const char *name)
@@ -391,7 +392,7 @@ static void a_topic_that_was_made_anew_keeps_its_folder(void **state)
         free(texts[i]);
     }
     rs = replicas_start();
-    replicas_set_strays_aside(rs, keep_new, &anew);
+    strays_sort_out(rs, keep_new, &anew);
     assert_null(replicas_find(rs, topic_t, 0));
     r = replicas_find(rs, anew, 0);
     assert_int_equal(end_of(r), 1);
@@ -791,7 +792,7 @@ static void a_new_topic_takes_the_folder_of_its_predecessor(void **state)
     replica_unref(r);
     replicas_close(rs);
     rs = replicas_start();
-    replicas_set_strays_aside(rs, keep_none, NULL);
+    strays_sort_out(rs, keep_none, NULL);
     struct partition_config config = {
         .log = log_config_default(), .min_insync_replicas = 2, .replica_lag_time_max_ms = 600000};
     struct partition_state state_of_new = led_by(ME, 1, 1, 2);
@@ -816,7 +817,7 @@ static void a_node_that_was_away_for_many_deletions_is_back_soon(void **state)
     replicas_close(rs);
     rs = replicas_start();
     int64_t began_ms = clock_monotonic_ms();
-    replicas_set_strays_aside(rs, keep_none, NULL);
+    strays_sort_out(rs, keep_none, NULL);
     assert_true(clock_monotonic_ms() - began_ms < 5000); /* no timeout of 5 s per replica */
     assert_null(replicas_find(rs, topic_t, 2));
     replicas_close(rs);

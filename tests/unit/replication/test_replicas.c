@@ -1,4 +1,5 @@
 #include "replicas_fixture.h"
+#include "replication/strays.h"
 #include "tests/unit/await.h"
 
 /* --- acks --- */
@@ -521,12 +522,12 @@ static void a_partition_in_use_is_deleted_when_nobody_holds_it(void **state)
     replicas_close(rs);
 }
 
-static bool keep_none(void *arg, struct uuid topic_id, int32_t index)
+static enum folder_fate keep_none(void *arg, struct uuid topic_id, int32_t index)
 {
     (void)arg;
     (void)topic_id;
     (void)index;
-    return false;
+    return FOLDER_UNKNOWN;
 }
 
 static void strays_are_set_aside_even_when_they_cannot_be_opened(void **state)
@@ -552,7 +553,7 @@ static void strays_are_set_aside_even_when_they_cannot_be_opened(void **state)
     assert_non_null(r);
     assert_int_equal(end_of(r), -1); /* offline: it lost what was on disk */
     replica_unref(r);
-    replicas_set_strays_aside(rs, keep_none, NULL);
+    strays_sort_out(rs, keep_none, NULL);
     assert_null(replicas_find(rs, topic_t, 0));
     replicas_close(rs);
     assert_false(folder_exists("t-0"));
@@ -572,7 +573,7 @@ static void strays_are_kept_each_under_a_name_of_its_own(void **state)
         replica_unref(r);
         replicas_close(rs);
         rs = replicas_start();
-        replicas_set_strays_aside(rs, keep_none, NULL);
+        strays_sort_out(rs, keep_none, NULL);
         assert_null(replicas_find(rs, topic_t, 0));
         replicas_close(rs);
         assert_false(folder_exists("t-0"));

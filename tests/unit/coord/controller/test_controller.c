@@ -374,6 +374,75 @@ static void leaderships_return_to_the_preferred_replicas(void **state)
     bench_deinit(&b);
 }
 
+/* Registers and unfences a new process of the broker. */
+static void restart(struct bench *b, int32_t node_id, int32_t life)
+{
+    for (int i = 0; i < 2; i++) {
+        struct image_endpoint endpoint;
+        struct controller_hello h =
+            hello_of(node_id, life, (uint64_t)(life * 10 + node_id), &endpoint);
+        const struct image_broker *former = image_find_broker(kit_image(&b->k), node_id);
+        h.broker.former_epoch = former != NULL ? former->epoch : 0;
+        assert_int_equal(say(b, &h), ERR_NONE);
+    }
+}
+
+static void three_and_a_new_controller(struct bench *b)
+{
+    bench_init(b);
+    kit_level(&b->k, LEVEL_LOGS_COMPARED);
+    for (int32_t id = 1; id <= 3; id++)
+        restart(b, id, 1);
+    assert_int_equal(kit_topic_on(&b->k, "t", "1", IDS(1, 2, 3), 3), ERR_NONE);
+    controller_activate(b->c, kit_image(&b->k), b->now_ms);
+}
+
+static void brokers_that_died_together_all_stay_in_sync(void **state)
+{
+    (void)state;
+    for (int silent = 0; silent <= 1; silent++) {
+        struct bench b;
+        three_and_a_new_controller(&b);
+        restart(&b, 1, 2);
+        restart(&b, 2, 2);
+        assert_false(fenced(&b, 1)); /* broker 3 may still live */
+        if (silent)
+            for (int i = 0; i < TIMEOUT / 100; i++, tick(&b, 100))
+                restart(&b, 1, 2);
+        else
+            refuse_connect(&b, 3);
+        const struct image_partition *p = kit_partition(&b.k, "t", 0);
+        assert_int_equal(p->leader, -1);
+        assert_ids(p->isr, p->isr_count, 1, 2, 3);
+        bench_deinit(&b);
+    }
+}
+
+static void a_fence_waits_only_until_one_broker_is_known_to_live(void **state)
+{
+    (void)state;
+    struct bench b;
+    three_and_a_new_controller(&b);
+    refuse_connect(&b, 1);
+    assert_false(fenced(&b, 1));
+    assert_int_equal(hello(&b, 2, 1, 12), ERR_NONE);
+    assert_int_equal(kit_partition(&b.k, "t", 0)->leader, 2);
+    bench_deinit(&b);
+}
+
+static void a_broker_that_dies_while_it_starts_is_not_waited_for(void **state)
+{
+    (void)state;
+    struct bench b;
+    bench_init(&b);
+    kit_level(&b.k, LEVEL_LOGS_COMPARED);
+    assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
+    assert_true(image_find_broker(kit_image(&b.k), 1)->starting);
+    tick(&b, TIMEOUT);
+    assert_false(image_find_broker(kit_image(&b.k), 1)->starting);
+    bench_deinit(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -392,6 +461,9 @@ int main(void)
         cmocka_unit_test(a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere),
         cmocka_unit_test(commands_under_way_are_not_proposed_again),
         cmocka_unit_test(leaderships_return_to_the_preferred_replicas),
+        cmocka_unit_test(brokers_that_died_together_all_stay_in_sync),
+        cmocka_unit_test(a_fence_waits_only_until_one_broker_is_known_to_live),
+        cmocka_unit_test(a_broker_that_dies_while_it_starts_is_not_waited_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -380,7 +380,7 @@ static void the_index_of_the_wal_grows_on_a_full_disk(void **unused)
     node_open(&n);
     fill(&n);
     disk_fills(2, ENOSPC, 1);
-    commit_many(&n, SLICE("g1"), 8000, 3000);
+    commit_many(&n, SLICE("g1"), 6000, 1100); /* a page each */
     assert_int_equal(full_calls, 2);
     struct metadata *m = database_load(n.database);
     assert_true(metadata_digest(m) == metadata_digest(n.m));
@@ -761,6 +761,101 @@ static void topics_deleted_in_one_entry_lose_only_their_earlier_offsets(void **u
     node_close(&n);
 }
 
+static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
+{
+    buffer_printf(arg, "%d/%d ", topic_id.bytes[0], partition);
+}
+
+static void expect_removals(struct node *n, int32_t node_id, const char *text)
+{
+    struct buffer found = {0};
+    assert_int_equal(database_each_removal(n->database, node_id, removal_found, &found), 0);
+    buffer_append(&found, "", 1);
+    assert_string_equal((const char *)found.data, text);
+    buffer_deinit(&found);
+}
+
+static void remove_many(struct node *n, int count)
+{
+    struct changes changes = {0};
+    struct image *img = metadata_image(n->m);
+    for (int i = 0; i < count; i++)
+        vec_push(&changes.list, ((struct change){.kind = CHANGE_REMOVAL, .node_id = 77}));
+    database_apply(n->database, ++n->index, &changes, img);
+    image_unref(img);
+    vec_deinit(&changes.list);
+}
+
+static void the_newest_removals_are_remembered(void **state)
+{
+    (void)state;
+    struct node n;
+    struct buffer b = {0};
+    node_open(&n);
+    fill_at(&n, LEVEL_REMOVALS);
+    command_encode_alter_reassignment(
+        &b, &(struct alter_reassignment){SLICE("orders"), 2, (int32_t[]){1, 2}, 2, true});
+    assert_int_equal(apply(&n, &b), ERR_NONE);
+    expect_removals(&n, 2, "");
+    expect_removals(&n, 3, "9/2 ");
+    command_encode_delete_topic(&b, &(struct delete_topic){{{9}}});
+    assert_int_equal(apply(&n, &b), ERR_NONE);
+    remove_many(&n, DATABASE_REMOVALS_MAX - 2);
+    expect_removals(&n, 3, "9/2 9/-1 ");
+    remove_many(&n, 1);
+    expect_removals(&n, 3, "9/-1 ");
+    node_close(&n);
+}
+
+/* The metadata may be older than the folders then, and a replica may have moved back since. */
+static void a_restore_forgets_moves_but_not_deleted_topics(void **state)
+{
+    (void)state;
+    struct node n;
+    struct buffer b = {0};
+    node_open(&n);
+    fill_at(&n, LEVEL_REMOVALS);
+    command_encode_alter_reassignment(
+        &b, &(struct alter_reassignment){SLICE("orders"), 2, (int32_t[]){1, 2}, 2, true});
+    assert_int_equal(apply(&n, &b), ERR_NONE);
+    command_encode_delete_topic(&b, &(struct delete_topic){{{9}}});
+    assert_int_equal(apply(&n, &b), ERR_NONE);
+    database_take_over(n.database, 1, false);
+    expect_removals(&n, 3, "9/-1 ");
+    node_close(&n);
+}
+
+static void reports_of_logs_are_loaded_again(void **state)
+{
+    (void)state;
+    struct node n;
+    struct buffer b = {0};
+    node_open(&n);
+    fill(&n);
+    for (int32_t id = 1; id <= 3; id++) {
+        command_encode_fence_broker(&b, &(struct broker_change){id, -1});
+        assert_int_equal(apply(&n, &b), ERR_NONE);
+    }
+    struct image *img = metadata_image(n.m);
+    for (int32_t id = 1; id <= 2; id++) {
+        struct command_log log = {{{9}},
+                                  0,
+                                  img->topics[0]->partitions[0].leader_epoch,
+                                  {id, LOG_DOUBTFUL, 5, 70, {{1, 5}, {3, 60}}, 2}};
+        struct report_logs c = {id, image_find_broker(img, id)->epoch, &log, 1};
+        command_encode_report_logs(&b, &c);
+        assert_int_equal(apply(&n, &b), ERR_NONE);
+    }
+    image_unref(img);
+    struct metadata *m = database_load(n.database);
+    img = metadata_image(m);
+    assert_int_equal(img->topics[0]->partitions[0].reports_count, 2);
+    assert_true(metadata_digest(m) == metadata_digest(n.m));
+    image_unref(img);
+    metadata_free(m);
+    node_close(&n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -783,6 +878,9 @@ int main(void)
         cmocka_unit_test(takes_over_a_snapshot_of_another_version),
         cmocka_unit_test(refuses_bytes_that_are_no_snapshot),
         cmocka_unit_test(groups_are_listed_once_whether_they_have_a_state_or_offsets),
+        cmocka_unit_test(the_newest_removals_are_remembered),
+        cmocka_unit_test(a_restore_forgets_moves_but_not_deleted_topics),
+        cmocka_unit_test(reports_of_logs_are_loaded_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -175,7 +175,7 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
 static void after_unclean_restarts_of_all_the_last_leader_leads_again(void **state)
 {
     (void)state;
-    for (int level = LEVEL_LAST_KNOWN_LEADER; level <= LEVEL_NOW; level++)
+    for (int level = LEVEL_LAST_KNOWN_LEADER; level < LEVEL_LOGS_COMPARED; level++)
         all_restart_uncleanly(level, LAST_RETURNS, 1);
 }
 
@@ -183,7 +183,7 @@ static void a_last_leader_that_lost_its_disk_or_is_gone_gives_way_to_the_last_ca
     void **state)
 {
     (void)state;
-    for (int level = LEVEL_LAST_KNOWN_LEADER; level <= LEVEL_NOW; level++) {
+    for (int level = LEVEL_LAST_KNOWN_LEADER; level < LEVEL_LOGS_COMPARED; level++) {
         all_restart_uncleanly(level, LAST_HAS_A_NEW_DISK, 2);
         all_restart_uncleanly(level, LAST_IS_UNREGISTERED, 2);
     }

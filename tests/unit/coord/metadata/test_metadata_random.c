@@ -3,6 +3,7 @@
  * Both must reach the same state, and the invariants must hold after every command.
  */
 #include "access_kit.h"
+#include "coord/image/best_log.h"
 #include "coord/image/image_diff.h"
 #include "coord/metadata/metadata_internal.h"
 #include "metadata_kit.h"
@@ -146,6 +147,23 @@ static void put_replica_failed(struct world *w, struct buffer *out)
     command_encode_replica_failed(out, &c);
 }
 
+static void put_report(struct world *w, struct buffer *out)
+{
+    const struct image_topic *t = any_topic(w);
+    const struct image_broker *b = image_find_broker(kit_image(&w->a), any_node(w));
+    struct command_log logs[4] = {0};
+    int32_t count = t != NULL ? MIN(t->partitions_count, (int32_t)ARRAY_COUNT(logs)) : 0;
+    for (int32_t i = 0; i < count; i++) {
+        struct log_report report = {.condition = (int8_t)rng_below(&w->rng, LOG_CONDITIONS),
+                                    .end_offset = (int64_t)rng_below(&w->rng, 3),
+                                    .epochs = {{(int32_t)rng_below(&w->rng, 2), 0}}};
+        report.epochs_count = report.end_offset > 0;
+        logs[i] = (struct command_log){t->id, i, t->partitions[i].leader_epoch, report};
+    }
+    struct report_logs c = {b != NULL ? b->node_id : 0, b != NULL ? b->epoch : -1, logs, count};
+    command_encode_report_logs(out, &c);
+}
+
 static void put_resource(struct world *w, struct buffer *out)
 {
     char name[16];
@@ -190,7 +208,7 @@ static void put_config_command(struct world *w, struct buffer *out)
         put_resource(w, out);
         return;
     }
-    if (rng_below(&w->rng, 4) == 0 && level_of(kit_image(&w->a)) == LEVEL_NOW) {
+    if (rng_below(&w->rng, 4) == 0 && level_of(kit_image(&w->a)) >= 3) {
         put_access(w, out);
         return;
     }
@@ -235,7 +253,12 @@ static void put_topic_command(struct world *w, struct buffer *out)
 
 static void put_any(struct world *w, struct buffer *out)
 {
-    switch (rng_below(&w->rng, 13)) {
+    switch (rng_below(&w->rng, level_of(kit_image(&w->a)) >= LEVEL_LOGS_COMPARED ? 16 : 13)) {
+    case 13:
+    case 14:
+    case 15:
+        put_report(w, out);
+        break;
     case 12:
         put_replica_failed(w, out);
         break;
@@ -294,13 +317,18 @@ static void check_partition(const struct image *img, const struct image_partitio
     }
     for (int i = 0; i < p->isr_count; i++) {
         bool active = image_replica_able(img, p, p->isr[i]);
-        assert_false(p->leader < 0 && active);
+        bool unsure = ids_contain(p->unsure, p->unsure_count, p->isr[i]);
+        assert_false(p->leader < 0 ? active && !unsure : unsure);
         /* An inactive replica stays in the ISR only if there is no active leader. */
         assert_true(active || leader == NULL || leader->shutting_down);
     }
     assert_false(p->awaits_leader && (p->leader >= 0 || p->elr_count == 0));
     for (int i = 0; i < p->elr_count && p->leader < 0 && !p->awaits_leader; i++)
-        assert_false(image_replica_able(img, p, p->elr[i]));
+        assert_false(image_replica_able(img, p, p->elr[i]) && partition_is_sure_of(p, p->elr[i]));
+    for (int i = 0; i < p->unsure_count; i++)
+        assert_true(partition_has_member(p, p->unsure[i]));
+    /* An election that the reports allow is never left undone. */
+    assert_true(p->leader < 0 ? best_log(img, p, false) == NULL : p->reports_count == 0);
 }
 
 /* Epochs never decrease. They grow whenever the state that they cover changes. */
@@ -382,8 +410,8 @@ static void run_seed(uint64_t seed)
     kit_init(&w.a);
     kit_init(&w.b);
     rng_init(&w.rng, seed);
-    kit_level(&w.a, seed % 2 == 0 ? LEVEL_NOW : LEVEL_FIRST);
-    kit_level(&w.b, seed % 2 == 0 ? LEVEL_NOW : LEVEL_FIRST);
+    kit_level(&w.a, LEVEL_FIRST + (int64_t)(seed % LEVEL_NOW));
+    kit_level(&w.b, LEVEL_FIRST + (int64_t)(seed % LEVEL_NOW));
     w.before = metadata_image(w.a.m);
     for (int i = 0; i < COMMANDS_COUNT; i++) {
         struct buffer bytes = {0};

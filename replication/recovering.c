@@ -1,0 +1,252 @@
+/* Replicas that are missing or damaged, and what a replica reports about its log. */
+#include "replication/recovering.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/ids.h"
+#include "proto/base/logging.h"
+#include "proto/base/mutant.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/partition_metadata.h"
+#include "replication/replicas_internal.h"
+
+/* --- Missing logs --- */
+
+void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_id, int32_t index,
+                     bool lost)
+{
+    struct replica *found = replicas_find(rs, topic_id, index);
+    replica_unref(found);
+    if (found != NULL || replicas_any_dir_failed(rs) || MUTANT(MUTANT_MISSING_LOG_IS_EMPTY))
+        return; /* a failed folder may have it: see may_be_elsewhere() */
+    struct replica_entry *e =
+        replica_entry_new(rs, replicas_choose_dir(rs, topic_id, index), topic, topic_id, index);
+    e->damaged = e->lost = lost;
+    e->unopened = e->doubtful = e->never_found = !lost;
+    if (lost)
+        LOG_ERROR("a replica was in a log folder that is gone",
+                  "topic=%s partition=%d next=\"it is copied again when another replica leads\"",
+                  e->topic, index);
+    replicas_add(rs, e);
+}
+
+static void find_lost(void *arg, struct replica *r)
+{
+    mutex_lock(&r->lock);
+    *(bool *)arg |= ENTRY(r)->lost && r->partition == NULL;
+    mutex_unlock(&r->lock);
+}
+
+bool replicas_miss_any(struct replicas *rs)
+{
+    bool any = false;
+    replicas_each(rs, find_lost, &any);
+    return any;
+}
+
+/* --- Reports --- */
+
+static void report_epochs(const struct log *log, struct log_report *out)
+{
+    const struct epoch_entry *all = log->epochs.entries.items;
+    struct log_report_epoch newest[LOG_REPORT_EPOCHS];
+    int64_t end_offset = out->end_offset;
+    int count = 0;
+    for (size_t i = log->epochs.entries.count; i-- > 0 && count < LOG_REPORT_EPOCHS;) {
+        if (all[i].start_offset >= end_offset)
+            continue; /* it has no records */
+        newest[count++] = (struct log_report_epoch){all[i].epoch, all[i].start_offset};
+        end_offset = all[i].start_offset;
+    }
+    while (count > 0)
+        out->epochs[out->epochs_count++] = newest[--count];
+}
+
+static void report_open(const struct replica_entry *e, struct log_report *out)
+{
+    const struct log *log = partition_log(e->base.partition);
+    out->condition = e->write_caching            ? LOG_UNSYNCED
+                     : e->doubtful || e->damaged ? LOG_DOUBTFUL
+                                                 : LOG_WHOLE;
+    out->start_offset = log_start_offset(log);
+    out->end_offset = log_end_offset(log);
+    report_epochs(log, out);
+}
+
+/* No other thread uses the folder of a damaged replica, so it is read without the lock. */
+static void report_damaged(struct replica_entry *e, int64_t cleaned_offset, struct log_report *out)
+{
+    char path[FS_PATH_MAX];
+    struct log_config config = log_config_default();
+    config.cleaned_offset = cleaned_offset;
+    replica_folder(e, path);
+    if (!e->told_damaged && log_peek(path, e->owner->fs, &config, &e->left_of_log) != 0)
+        return;
+    e->told_damaged = true;
+    out->condition = LOG_DAMAGED;
+    out->end_offset = e->left_of_log.end_offset;
+    if (e->left_of_log.last_epoch >= 0) /* where it begins is not known */
+        out->epochs[out->epochs_count++] = (struct log_report_epoch){e->left_of_log.last_epoch, 0};
+}
+
+void replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
+                     struct log_report *out)
+{
+    *out = (struct log_report){.node_id = rs->options.node_id, .condition = LOG_UNREADABLE};
+    struct replica *r = replicas_find(rs, topic_id, index);
+    if (r == NULL)
+        return;
+    struct replica_entry *e = ENTRY(r);
+    mutex_lock(&r->lock);
+    bool damaged = r->partition == NULL && e->damaged && !rs->dirs[e->log_dir].failed;
+    int64_t cleaned_offset = e->checkpointed.cleaned_offset;
+    if (r->partition != NULL)
+        report_open(e, out);
+    mutex_unlock(&r->lock);
+    if (damaged)
+        report_damaged(e, cleaned_offset, out);
+    replica_unref(r);
+}
+
+/* --- Damaged logs --- */
+
+bool replica_may_start_over(const struct replica_entry *e, const struct partition_state *state)
+{
+    int32_t self = e->owner->options.node_id;
+    if (ids_contain(state->isr, state->isr_count, self))
+        return false;
+    if (state->eligible && !MUTANT(MUTANT_ELIGIBLE_BEGINS_ANEW))
+        return false;
+    bool mendable = e->base.partition != NULL && !e->repair.hopeless;
+    return e->damaged && !mendable && state->leader >= 0 && state->leader != self;
+}
+
+/* Opens the log again, as one of which no checkpoint knows anything. */
+static enum error_code open_anew(struct replica_entry *e, const struct partition_config *config,
+                                 struct checkpointed said)
+{
+    e->damaged = e->kept_aside = e->lost = e->told_damaged = false;
+    e->checkpointed = said;
+    buffer_deinit(&e->repair.records);
+    e->repair = (struct repair){0};
+    return replica_open_log(e, config);
+}
+
+enum error_code replica_start_over(struct replica_entry *e, const struct partition_config *config)
+{
+    char path[FS_PATH_MAX], aside[FS_PATH_MAX];
+    struct partition *p = e->base.partition;
+    e->base.partition = NULL;
+    waiters_cut(e, 0);
+    replica_set_busy(e);
+    if (p != NULL)
+        log_close(partition_take_log(p));
+    partition_free(p);
+    replica_folder(e, path);
+    int rc = partition_folder_set_aside(e->owner->fs, path, e->base.topic_id, aside);
+    if (rc < 0) {
+        LOG_ERROR("could not set a damaged log aside, the replica stays offline",
+                  "dir=%s error=\"%s\"", path, strerror(-rc));
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    LOG_WARN("fetching a damaged partition anew", "dir=%s kept=%s", path, aside);
+    return open_anew(e, config, (struct checkpointed){0});
+}
+
+/* A replica may be elected before the metadata knows of its damage. Only one that has reported the
+ * damage knows that the election meant it. */
+static bool may_salvage(const struct replica_entry *e, const struct partition_state *state)
+{
+    return e->base.partition == NULL && e->damaged && e->told_damaged &&
+           state->leader == e->owner->options.node_id;
+}
+
+/* Opens what is left of a damaged log, and sets the rest aside. */
+static enum error_code salvage(struct replica_entry *e, const struct partition_config *config)
+{
+    const struct fs *fs = e->owner->fs;
+    char path[FS_PATH_MAX];
+    struct partition_config salvaging = *config;
+    struct checkpointed was = e->checkpointed;
+    salvaging.log.salvage = true;
+    replica_folder(e, path);
+    /* With a new time of creation, the checkpoints of the damaged log do not count for this one. */
+    int rc = fs->make_dir(fs->arg, path);
+    if (rc == 0)
+        rc = partition_metadata_replace(fs, path, e->base.topic_id,
+                                        MAX(clock_wall_ms(), was.made_ms + 1));
+    if (rc != 0)
+        return ERR_KAFKA_STORAGE_ERROR;
+    replica_set_busy(e);
+    e->was_open = true; /* the last clean stop says nothing about it */
+    enum error_code err = open_anew(
+        e, &salvaging,
+        (struct checkpointed){.first_offset = INT64_MAX, .cleaned_offset = was.cleaned_offset});
+    if (err == ERR_NONE)
+        LOG_ERROR("a damaged replica was elected, it continues with what is left",
+                  "dir=%s end=%" PRId64 " had=%" PRId64, path,
+                  log_end_offset(partition_log(e->base.partition)), was.recovery_point);
+    return err;
+}
+
+/* --- Taking a role --- */
+
+/* Waits until nothing uses the log any more: it takes no new records, and the last flush has ended.
+ * The replica's lock is held, but is released while this waits. */
+static void come_to_rest(struct replica_entry *e) HOLDS(e->base.lock)
+{
+    e->closing = true;
+    while (e->flushing) {
+        struct timespec pause = {.tv_nsec = 1000000};
+        mutex_unlock(&e->base.lock);
+        nanosleep(&pause, NULL);
+        mutex_lock(&e->base.lock);
+    }
+}
+
+/* Replaces a damaged log by an empty one. This must happen before the replica takes its new role.
+ * Otherwise it would fetch from the old log's end, and the answer would leave a gap in the new
+ * log. */
+static enum error_code begin_anew(struct replica_entry *e, const struct partition_config *config)
+    HOLDS(e->base.lock)
+{
+    come_to_rest(e);
+    enum error_code err = e->removed ? ERR_NONE : replica_start_over(e, config);
+    e->closing = false;
+    return err;
+}
+
+/* Opens the log after a shortage. A leader has forgotten its ISR proposals, which the controller
+ * may still accept. So it stays offline until the partition has a new leader epoch. */
+static enum error_code open_again(struct replica_entry *e, const struct partition_state *state,
+                                  const struct partition_config *config) HOLDS(e->base.lock)
+{
+    struct replicas *rs = e->owner;
+    const struct log_dir *dir = &rs->dirs[e->log_dir];
+    bool led = e->was_open && state->leader == rs->options.node_id &&
+               state->leader_epoch <= e->closed_in_epoch;
+    if (led || dir->failed || (e->never_found && state->sure))
+        return ERR_KAFKA_STORAGE_ERROR;
+    e->never_found = false;
+    enum error_code err = replica_open_log(e, config);
+    if (err == ERR_KAFKA_STORAGE_ERROR)
+        e->unopened = dir->full || reserve_help(rs, e->log_dir);
+    return err;
+}
+
+enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
+                                const struct partition_config *config)
+{
+    enum error_code err = ERR_NONE;
+    if (!e->removed && replica_may_start_over(e, state))
+        err = begin_anew(e, config);
+    else if (!e->removed && may_salvage(e, state))
+        err = salvage(e, config);
+    if (!e->removed && e->unopened)
+        err = open_again(e, state, config);
+    if (e->base.partition != NULL && state->sure)
+        e->doubtful = false;
+    return err;
+}

@@ -1,0 +1,120 @@
+/* What a simulated node tells the metadata about its replicas, and whether the election that
+ * follows keeps the promise: no record is lost while a running node has it. */
+#include "coord/image/best_log.h"
+#include "coord/image/offline.h"
+#include "tests/sim/node.h"
+
+#define REPORT_MS 300 /* between two reports of the same replica */
+
+static const struct image_partition *wired_partition(const struct node *node, int index)
+{
+    const struct image_topic *topic =
+        node->wired ? image_find_topic(node->wired, SLICE(TOPIC)) : NULL;
+    return topic ? image_find_partition(topic, index) : NULL;
+}
+
+static bool is_readable(const struct sim *s, const struct replica *r)
+{
+    return s->nodes[r->node].up && !r->offline && !log_is_failed(partition_log(r->partition));
+}
+
+static void tell_failure(struct sim *s, struct replica *r, enum offline_news news)
+{
+    const struct node *node = &s->nodes[r->node];
+    struct replica_failed c = {.node_id = r->node,
+                               .broker_epoch = node->broker_epoch,
+                               .topic_id = image_find_topic(node->wired, SLICE(TOPIC))->id,
+                               .partition = r->index,
+                               .returned = news == OFFLINE_RETURNED};
+    struct buffer command = {0};
+    command_encode_replica_failed(&command, &c);
+    node_submit(s, r->node, COMMAND_REPLICA_FAILED, &command);
+}
+
+static void tell_log(struct sim *s, struct replica *r, const struct image_partition *p)
+{
+    const struct node *node = &s->nodes[r->node];
+    struct command_log log = {.topic_id = image_find_topic(node->wired, SLICE(TOPIC))->id,
+                              .partition = r->index,
+                              .leader_epoch = p->leader_epoch};
+    struct report_logs c = {r->node, node->broker_epoch, &log, 1};
+    struct buffer command = {0}, text = {0};
+    folder_report(node->folder, log.topic_id, r->index, &log.report);
+    r->reported_all = is_readable(s, r) && holds_promises(s, r);
+    log_report_print(&log.report, &text);
+    trace(s, "partition %d: report " SLICE_FMT, r->index, SLICE_ARG(buffer_slice(&text)));
+    buffer_deinit(&text);
+    command_encode_report_logs(&command, &c);
+    node_submit(s, r->node, COMMAND_REPORT_LOGS, &command);
+}
+
+/* Returns whether the metadata lacks something. */
+static bool replica_tell(struct sim *s, struct replica *r)
+{
+    const struct node *node = &s->nodes[r->node];
+    const struct image_partition *p = wired_partition(node, r->index);
+    if (p == NULL || !ids_contain(p->replicas, p->replicas_count, r->node))
+        return false;
+    enum offline_news news = offline_news(node->wired, p, r->node, !r->offline);
+    if (news == OFFLINE_KNOWN && !offline_wants_report(node->wired, p, r->node, !r->offline))
+        return false;
+    bool closing = r->offline && r->partition != NULL;
+    bool told =
+        r->told_ms > 0 && s->now_ms - r->told_ms < REPORT_MS && r->told_epoch == p->partition_epoch;
+    if (told || closing || r->leaving)
+        return true;
+    r->told_ms = s->now_ms;
+    r->told_epoch = p->partition_epoch;
+    if (news != OFFLINE_KNOWN)
+        tell_failure(s, r, news);
+    else
+        tell_log(s, r, p);
+    return true;
+}
+
+void reports_step(struct sim *s, int n)
+{
+    struct node *node = &s->nodes[n];
+    bool lacks = false;
+    if (node->wired == NULL || node->broker_epoch < 0)
+        return;
+    FOR_EACH (r, node->replicas, s->plan.partitions)
+        lacks = replica_tell(s, r) || lacks;
+    node->reported = node->reported || !lacks;
+}
+
+/* Whether the replica runs, as far as the metadata can know, and has every promised record. */
+static bool has_all(struct sim *s, int n, int index)
+{
+    const struct replica *r = &s->nodes[n].replicas[index];
+    const struct image_partition *p = committed_partition(s, index);
+    const struct image_broker *b = image_find_broker(s->img, n);
+    return is_readable(s, r) && node_registered(s, n, s->img) &&
+           (b->starting || (!b->fenced && !b->shutting_down)) &&
+           ids_contain(p->replicas, p->replicas_count, n) && holds_promises(s, r);
+}
+
+void check_election(struct sim *s, int index, const struct image_partition *old)
+{
+    const struct image_partition *p = committed_partition(s, index);
+    if (old->leader >= 0 || p->leader < 0 || partition_is_sure_of(old, p->leader))
+        return;
+    const struct replica *winner = &s->nodes[p->leader].replicas[index];
+    s->seen.by_logs++;
+    s->seen.outsiders += !partition_has_member(old, p->leader);
+    if (is_readable(s, winner) ? holds_promises(s, winner) : winner->reported_all)
+        return;
+    bool harmed = false;
+    int members = old->isr_count + old->elr_count;
+    for (int n = 0; n < s->plan.nodes; n++) {
+        if (has_all(s, n, index))
+            fail(s, "node %d leads partition %d, but only node %d has all records", p->leader,
+                 index, n);
+        harmed = harmed || (s->nodes[n].lossy && partition_has_member(old, n));
+    }
+    /* A member lost records without a trace, and the only other one is not running. */
+    if (harmed && members < REPLICAS)
+        s->beyond_promise = true;
+    else
+        fail(s, "node %d leads partition %d, and lacks records", p->leader, index);
+}
