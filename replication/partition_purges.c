@@ -2,6 +2,7 @@
 #include "replication/partition_purges.h"
 
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_purges.h"
 #include "replication/partition_internal.h"
@@ -37,8 +38,9 @@ enum error_code purges_lead(struct partition *p)
 static bool is_same_copy(const struct partition *p, const struct fetched *answer,
                          struct log_purges purges)
 {
-    return p->copy.begun && p->copy.leader_epoch == answer->leader_epoch &&
-           p->copy.purges == purges.count;
+    if (p->copy.leader_epoch != answer->leader_epoch)
+        return p->copy.begun && MUTANT(MUTANT_COPY_OF_TWO_LEADERS);
+    return p->copy.begun && p->copy.purges == purges.count;
 }
 
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,
@@ -48,7 +50,8 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
     int64_t purged = MAX(purges.end_offset, log_purges(p->log).end_offset);
     bool counts = p->role == PARTITION_FOLLOWER && answer->leader_epoch == p->state.leader_epoch &&
                   answer->error_code == ERR_NONE && answer->records.size > 0;
-    if (!counts || end >= purged || is_same_copy(p, answer, purges))
+    if (!counts || end >= purged || is_same_copy(p, answer, purges) ||
+        MUTANT(MUTANT_PURGES_IGNORED))
         return ERR_NONE;
     enum error_code err = ERR_NONE;
     p->copy.begun = false;
@@ -61,7 +64,7 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
         err = log_truncate_fully(p->log, answer->log_start_offset);
         p->high_watermark = err == ERR_NONE ? answer->log_start_offset : p->high_watermark;
     }
-    if (err == ERR_NONE)
+    if (err == ERR_NONE && !MUTANT(MUTANT_PURGES_NOT_INHERITED))
         err = store(p, purges.end_offset);
     p->copy = (struct partition_copy){err == ERR_NONE, answer->leader_epoch, purges.count};
     return err;

@@ -70,4 +70,9 @@ enum mutant {
     MUTANT_TIMED_OUT_HAPPENS = 62,    /* a command that timed out is sent again, however late */
     MUTANT_CUTS_TRUSTED = 63,         /* it is not checked that replaced Raft entries are gone */
     MUTANT_OWN_CLOCK_DECIDES = 75,    /* a node expires things whatever the other clocks say */
+    MUTANT_PURGES_IGNORED = 80,       /* a follower goes on although it has missed tombstones */
+    MUTANT_PURGES_NOT_INHERITED = 81, /* a copy of a purged log does not count as purged */
+    MUTANT_PURGES_NOT_COUNTED = 82,   /* a copy goes on although its leader has purged more */
+    MUTANT_COPY_OF_TWO_LEADERS = 83,  /* a copy goes on with another leader's purged log */
+    MUTANT_MARKERS_GO_UNNOTED = 84,   /* only tombstones count as purged, not markers */
 };

@@ -1,6 +1,7 @@
 /* Decides what is kept of one batch. */
 #include <errno.h>
 
+#include "proto/base/mutant.h"
 #include "replication/log/compact_internal.h"
 
 static bool is_last_of_producer(const struct compact_filter *f, const struct batch_header *h)
@@ -109,7 +110,7 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
     bool discard = discardable && (!control || horizon_passed(f, h));
     bool keep_empty = is_last_of_producer(f, h) || batch_next_offset(h) == f->keep_end_offset;
     f->stats->records_read += h->records_count;
-    if (discard && control)
+    if (discard && control && !MUTANT(MUTANT_MARKERS_GO_UNNOTED))
         f->purged_end_offset = batch_next_offset(h);
     if (discard)
         return keep_empty ? write_empty(h, out) : 0;

@@ -1,6 +1,7 @@
 /* How far tombstones and markers were removed from a log. */
 #include "replication/log/log_purges.h"
 
+#include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
 
@@ -31,7 +32,7 @@ int log_purges_store(struct log *log, int64_t end_offset)
 int log_purges_note(struct log *log, int64_t end_offset)
 {
     int err = log_purges_store(log, MAX(log_purges(log).end_offset, end_offset));
-    if (err == 0 && end_offset > 0)
+    if (err == 0 && end_offset > 0 && !MUTANT(MUTANT_PURGES_NOT_COUNTED))
         log->purges.count = log->purges.count % INT32_MAX + 1;
     return err;
 }

@@ -59,6 +59,12 @@ target_compile_definitions(sim_groups PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_groups PRIVATE sim_mutable mr_proto PkgConfig::PCRE2)
 add_dependencies(sim_groups generated)
 
+add_executable(sim_compaction cli.c journal.c disk.c compaction/run.c compaction/node.c
+               compaction/check.c)
+target_compile_definitions(sim_compaction PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_compaction PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_compaction generated)
+
 # A fixed set of seeds, so that the result depends only on the commit. Sanitizer builds run fewer
 # seeds in the same time. tests/sim/run tries new seeds.
 if(ASAN OR TSAN)
@@ -66,7 +72,7 @@ if(ASAN OR TSAN)
 else()
   set(SIM_SEEDS 300)
 endif()
-foreach(program sim sim_txn sim_quorum sim_groups)
+foreach(program sim sim_txn sim_quorum sim_groups sim_compaction)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 300)
 endforeach()
@@ -124,5 +130,6 @@ finds_mutants(sim 1-4 2-6 3-146 4-18 5-17 6-30 7-7 8-22 10-1 11-1 13-1 15-21 16-
               53-3 54-14 55-71)
 finds_mutants(sim 75-7)
 finds_mutants(sim_txn 12-1 19-254 39-1 44-1 60-49 61-4)
+finds_mutants(sim_compaction 80-1 81-98 82-41 83-476 84-71)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)
