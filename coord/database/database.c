@@ -63,7 +63,11 @@ static const char *const statements[DATABASE_STATEMENTS] = {
         "DELETE FROM txn_offsets WHERE topic IN (SELECT value FROM json_each(?))",
     [DATABASE_PUT_TXN] = "INSERT OR REPLACE INTO transactions VALUES(?,?,?,?,?,?,?)",
     [DATABASE_DELETE_TXN] = "DELETE FROM transactions WHERE transactional_id=?",
-    [DATABASE_PUT_TXN_OFFSET] = "INSERT OR REPLACE INTO txn_offsets VALUES(?,?,?,?,?,?,?,?,?)",
+    /* The next statement compares times. With ?10 they follow the order of the log. */
+    [DATABASE_PUT_TXN_OFFSET] =
+        "INSERT OR REPLACE INTO txn_offsets VALUES(?1,?2,?3,?4,?5,?6,?7,"
+        " max(?8, ifnull((SELECT max(commit_time_ms)+1 FROM txn_offsets WHERE ?10 AND group_id=?2"
+        " AND topic=?3 AND partition=?4 AND producer_id<>?1), ?8)), ?9)",
     [DATABASE_OUTDATE_OLDER_OFFSETS] =
         "UPDATE txn_offsets SET commit_time_ms=-1 WHERE (producer_id, group_id, topic, partition) "
         "IN"
@@ -508,6 +512,7 @@ static void put_txn_offset(struct database *s, const struct change *c)
     database_bind_text(st, 7, c->value);
     sqlite3_bind_int64(st, 8, c->commit_time_ms);
     sqlite3_bind_int64(st, 9, c->expire_time_ms);
+    sqlite3_bind_int(st, 10, c->in_order);
     run(s, DATABASE_PUT_TXN_OFFSET);
 }
 

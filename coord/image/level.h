@@ -93,6 +93,10 @@
 /* The metadata remembers which topics were deleted, and which replicas moved away. */
 #define LEVEL_REMOVALS 4
 
+/* If two open transactions have an offset of one partition, the one that is later in the log is the
+ * newer one. Before, the coordinators' clocks decided. */
+#define LEVEL_OFFSETS_IN_ORDER 4
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

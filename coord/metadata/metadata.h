@@ -66,6 +66,7 @@ struct change {
     int64_t offset;     /* CHANGE_OFFSET, CHANGE_TXN_OFFSET; any number */
     int32_t leader_epoch;
     int64_t commit_time_ms;
+    bool in_order; /* CHANGE_TXN_OFFSET: its time is raised above those of other producers */
     int64_t expire_time_ms;          /* -1: by offsets.retention.minutes */
     const struct command_part *part; /* in the arena of the apply */
     const struct acl *acl;           /* in the arena of the apply */

@@ -167,6 +167,7 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
 
 static void put_pending(struct apply *a, const struct commit_txn_offsets *c)
 {
+    bool in_order = level_of(a->m->img) >= LEVEL_OFFSETS_IN_ORDER;
     FOR_EACH (row, c->commit.offsets, c->commit.offsets_count) {
         if (commit_is_late(a, row))
             continue;
@@ -179,6 +180,7 @@ static void put_pending(struct apply *a, const struct commit_txn_offsets *c)
                                          .leader_epoch = row->leader_epoch,
                                          .value = row->metadata,
                                          .commit_time_ms = row->commit_time_ms,
+                                         .in_order = in_order,
                                          .expire_time_ms = row->expire_time_ms});
     }
 }

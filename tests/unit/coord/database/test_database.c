@@ -517,7 +517,8 @@ static void comes_back_from_a_snapshot_of_the_pinned_moment(void **unused)
     node_close(&other);
 }
 
-static struct command_txn_producer begin_txn(struct node *n, struct slice id, struct slice group)
+static struct command_txn_producer begin_txn_at(struct node *n, struct slice id, struct slice group,
+                                                int64_t time_ms)
 {
     struct buffer b = {0};
     struct image *img = metadata_image(n->m);
@@ -535,7 +536,7 @@ static struct command_txn_producer begin_txn(struct node *n, struct slice id, st
         .producer = producer, .group = group, .partitions = &partition, .partitions_count = 1};
     command_encode_add_to_txn(&b, &add);
     assert_int_equal(apply(n, &b), ERR_NONE);
-    struct command_offset row = {SLICE("orders"), 2, producer_id, 5, SLICE("note"), 77, -1};
+    struct command_offset row = {SLICE("orders"), 2, producer_id, 5, SLICE("note"), time_ms, -1};
     struct commit_txn_offsets offsets = {.producer = producer,
                                          .commit = {slot, slot_epoch, group, &row, 1}};
     command_encode_commit_txn_offsets(&b, &offsets);
@@ -544,6 +545,11 @@ static struct command_txn_producer begin_txn(struct node *n, struct slice id, st
     command_encode_commit_txn_offsets(&b, &offsets);
     assert_int_equal(apply(n, &b), ERR_PRODUCER_FENCED);
     return producer;
+}
+
+static struct command_txn_producer begin_txn(struct node *n, struct slice id, struct slice group)
+{
+    return begin_txn_at(n, id, group, 77);
 }
 
 static void end_txn(struct node *n, const struct command_txn_producer *producer, bool commits)
@@ -623,6 +629,25 @@ static void the_newest_commit_of_an_offset_counts(void **unused)
         end_txn(&n, &a, true);
         assert_int_equal(offset_of(&n, SLICE("g1"), &pending), newest ? 42 : a.producer_id);
         assert_int_equal(pending, 0);
+        node_close(&n);
+    }
+}
+
+static void the_log_says_which_open_offset_is_newer_and_no_clock(void **unused)
+{
+    (void)unused;
+    for (int run = 0; run < 4; run++) {
+        bool in_order = run >= 2, first_ends_first = run % 2 == 0;
+        struct node n;
+        int pending;
+        node_open(&n);
+        fill_at(&n, in_order ? LEVEL_OFFSETS_IN_ORDER : LEVEL_OFFSETS_IN_ORDER - 1);
+        struct command_txn_producer a = begin_txn_at(&n, SLICE("a"), SLICE("g1"), 9000);
+        struct command_txn_producer b = begin_txn_at(&n, SLICE("b"), SLICE("g1"), 77);
+        end_txn(&n, first_ends_first ? &a : &b, true);
+        end_txn(&n, first_ends_first ? &b : &a, true);
+        assert_int_equal(offset_of(&n, SLICE("g1"), &pending),
+                         in_order ? b.producer_id : a.producer_id);
         node_close(&n);
     }
 }
@@ -872,6 +897,7 @@ int main(void)
         cmocka_unit_test(comes_back_from_a_snapshot_of_the_pinned_moment),
         cmocka_unit_test(offsets_of_a_transaction_come_with_its_commit_only),
         cmocka_unit_test(the_newest_commit_of_an_offset_counts),
+        cmocka_unit_test(the_log_says_which_open_offset_is_newer_and_no_clock),
         cmocka_unit_test(deleted_offsets_do_not_come_back_with_a_transaction),
         cmocka_unit_test(a_deleted_topic_takes_offsets_of_open_transactions_along),
         cmocka_unit_test(a_commit_that_comes_behind_its_topics_end_is_dropped),
