@@ -67,9 +67,9 @@ static void report_epochs(const struct log *log, struct log_report *out)
 static void report_open(const struct replica_entry *e, struct log_report *out)
 {
     const struct log *log = partition_log(e->base.partition);
-    out->condition = e->write_caching            ? LOG_UNSYNCED
-                     : e->doubtful || e->damaged ? LOG_DOUBTFUL
-                                                 : LOG_WHOLE;
+    out->condition = e->write_caching                            ? LOG_UNSYNCED
+                     : e->doubtful || e->damaged || log->doubted ? LOG_DOUBTFUL
+                                                                 : LOG_WHOLE;
     out->start_offset = log_start_offset(log);
     out->end_offset = log_end_offset(log);
     report_epochs(log, out);

@@ -182,11 +182,6 @@ static inline struct replica_key replica_key(struct uuid topic_id, int32_t index
 void replica_effects(struct replica_entry *e, const struct partition_effects *fx);
 /* Call this after a change of the log that has no effects. The replica's lock is held. */
 void replica_changed(struct replica_entry *e);
-/* Notes that a closed segment of `size` bytes has a bad batch where `reading` ended, so that the
- * scrubber repairs it. Returns false if the log no longer has this segment, or was truncated
- * meanwhile: then there is no damage. */
-bool replica_note_damage(struct replica *r, const struct segment *seg, int64_t size,
-                         const struct scrub_reading *reading, int err);
 /* Removes a replica, because the metadata says so. Returns false if its folder could not be
  * renamed. Its name is not free then, and this function has to be called again. */
 bool replica_remove(struct replica_entry *e);

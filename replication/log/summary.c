@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/mutant.h"
 
 #define TEXT_SIZE 256
 
@@ -77,7 +78,7 @@ int summary_load(struct segment *seg)
     char path[FS_PATH_MAX], facts[TEXT_SIZE], *text;
     segment_path(seg, SUMMARY_SUFFIX, path);
     int err = fs_read_text(seg->fs, path, &text, TEXT_SIZE);
-    seg->summarized = err == 0 && is_current(seg, text);
+    seg->summarized = err == 0 && is_current(seg, text) && !MUTANT(MUTANT_INDEXES_TRUSTED);
     err = fs_is_short(err) ? err : 0;
     if (seg->summarized) {
         size_t size = print_facts(seg, facts);

@@ -23,6 +23,7 @@ mutable_library(sim_mutable "coord/(quorum|database)/")
 
 add_library(sim_world OBJECT cli.c journal.c sim.c plan.c net.c quorum.c node.c replica.c
             folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c clocks.c
+            harm_indexes.c
             txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c reports.c)
 target_compile_definitions(sim_world PRIVATE MILLRACE_MUTANTS)
 add_dependencies(sim_world generated)
@@ -129,7 +130,7 @@ finds_mutants(sim 1-4 2-6 3-146 4-18 5-17 6-30 7-7 8-22 10-1 11-1 13-1 15-21 16-
               31-63 32-3 33-18 35-75 36-309 37-7 38-48 41-18 42-1 43-123 48-925 49-6 50-3 51-6
               53-3 54-14 55-71)
 finds_mutants(sim 75-7)
-finds_mutants(sim_txn 12-1 19-254 39-1 44-1 60-49 61-4)
+finds_mutants(sim_txn 12-1 19-254 39-1 44-1 60-49 61-4 70-74)
 finds_mutants(sim_compaction 80-1 81-98 82-41 83-476 84-71)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)

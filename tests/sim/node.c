@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "tests/sim/harm.h"
+#include "tests/sim/harm_indexes.h"
 #include "tests/sim/node.h"
 
 /* --- Start and stop --- */
@@ -124,6 +125,8 @@ static void harm_step(struct sim *s, int n, bool crashed)
     struct node *node = &s->nodes[n];
     int one_in = s->plan.every_ms[FAULT_HARM];
     int index = (int)rng_below(&s->faults, (uint64_t)s->plan.partitions);
+    if (one_in > 0 && harm_indexes(&node->fs, TOPIC, index, s->seed + (uint64_t)s->now_ms))
+        trace(s, "the disk of node %d damages an index of partition %d", n, index);
     if (s->healing || one_in == 0 || rng_below(&s->faults, (uint64_t)one_in) != 0 ||
         node->replicas[index].renewed || !may_harm(s, n, index))
         return;
