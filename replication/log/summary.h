@@ -9,7 +9,8 @@
  *   251 97 3 2751108290        entries of the three indexes, checksum of the transaction index
  *   880214 3170035             checksums of the segment's epochs and of the snapshot at its end
  *
- * It is written when the segment is closed and at a clean stop, without a sync. It never overrules
+ * It is written when the segment is closed and at a clean stop. It is synced only with a
+ * transaction index. It never overrules
  * the log: a difference only means that something is built again from the batches. A summary that
  * is missing, torn, or about a file of another size tells nothing. The scrubber then writes it.
  *

@@ -2,10 +2,13 @@
 #include "replication/log/txn_index.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/base/buffer.h"
 #include "proto/wire.h"
+#include "replication/log/summary.h"
 
 #define ENTRY_SIZE 34
 #define VERSION    0
@@ -113,17 +116,28 @@ int txn_index_store(struct txn_index *ix)
     return err;
 }
 
-int txn_index_sync(const struct txn_index *ix)
+/* Returns -ENOENT if there is no such file. */
+static int file_sync(const struct fs *fs, const char *path)
 {
     struct fs_file file;
-    int err = ix->fs->open(ix->fs->arg, ix->path, FS_WRITE, &file);
-    if (err == -ENOENT)
-        return 0; /* nothing was aborted, or the segment was deleted meanwhile */
+    int err = fs->open(fs->arg, path, FS_WRITE, &file);
     if (err != 0)
         return err;
-    err = ix->fs->sync(ix->fs->arg, file);
-    ix->fs->close(ix->fs->arg, file);
+    err = fs->sync(fs->arg, file);
+    fs->close(fs->arg, file);
     return err;
+}
+
+int txn_index_sync(const struct txn_index *ix)
+{
+    char summary[FS_PATH_MAX];
+    int err = file_sync(ix->fs, ix->path);
+    if (err == 0) {
+        const char *dot = strchr(strrchr(ix->path, '/'), '.');
+        snprintf(summary, sizeof(summary), "%.*s" SUMMARY_SUFFIX, (int)(dot - ix->path), ix->path);
+        err = file_sync(ix->fs, summary);
+    }
+    return err == -ENOENT ? 0 : err; /* nothing was aborted, or the segment was deleted meanwhile */
 }
 
 int txn_index_truncate(struct txn_index *ix, int64_t end_offset)

@@ -42,7 +42,8 @@ int txn_index_load(struct txn_index *ix, int64_t base_offset, int64_t end_offset
 int txn_index_append(struct txn_index *ix, struct aborted_txn txn) MUST_CHECK;
 /* Writes the entries that are only in memory; does not sync. */
 int txn_index_store(struct txn_index *ix) MUST_CHECK;
-/* Syncs the file. Takes no lock, because path and fs are constant. */
+/* Syncs the file, and with it the segment's summary, which alone can tell that the file was lost.
+ * Takes no lock, because path and fs are constant. */
 int txn_index_sync(const struct txn_index *ix) MUST_CHECK;
 /* Removes the entries whose marker is at or above end_offset. */
 int txn_index_truncate(struct txn_index *ix, int64_t end_offset) MUST_CHECK;
