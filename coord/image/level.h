@@ -97,6 +97,10 @@
  * newer one. Before, the coordinators' clocks decided. */
 #define LEVEL_OFFSETS_IN_ORDER 4
 
+/* Each transaction of a producer's epoch starts later than the one before, whatever the clocks say.
+ * Markers of version 1 name that start. */
+#define LEVEL_TXN_STARTS 4
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -29,10 +29,6 @@
 #include "proto/base/vec.h"
 #include "proto/errors.h"
 
-/* From this level on, each transaction of a producer's epoch starts later than the one before,
- * whatever the clocks say. Markers of version 1 name that start. */
-#define LEVEL_TXN_STARTS 4
-
 /* The numbers are Kafka's. */
 enum txn_state {
     TXN_EMPTY = 0,
