@@ -19,7 +19,7 @@ void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_
 {
     struct replica *found = replicas_find(rs, topic_id, index);
     replica_unref(found);
-    if (found != NULL || replicas_any_dir_failed(rs) || MUTANT(MUTANT_MISSING_LOG_IS_EMPTY))
+    if (found != NULL || replicas_any_dir_failed(rs))
         return; /* a failed folder may have it: see may_be_elsewhere() */
     struct replica_entry *e =
         replica_entry_new(rs, replicas_choose_dir(rs, topic_id, index), topic, topic_id, index);

@@ -64,7 +64,6 @@ enum mutant {
     MUTANT_LOGS_NOT_COMPARED = 54,    /* the first replica in order that has reported leads */
     MUTANT_ONE_REPORT_IS_ENOUGH = 55, /* the first replica that returns from a crash leads */
     MUTANT_FENCED_ONE_BY_ONE = 56,    /* brokers that died together take over from each other */
-    MUTANT_MISSING_LOG_IS_EMPTY = 57, /* a log that was not found at the start is created anew */
     MUTANT_EPOCHS_OVERFLOW = 60,      /* a time-out uses up a producer's epochs permanently */
     MUTANT_FORMER_DECIDES = 61,       /* a replaced coordinator begins and ends transactions */
     MUTANT_TIMED_OUT_HAPPENS = 62,    /* a command that timed out is sent again, however late */

@@ -27,8 +27,11 @@ add_library(sim_world OBJECT cli.c journal.c sim.c plan.c net.c quorum.c node.c 
             txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c reports.c)
 target_compile_definitions(sim_world PRIVATE MILLRACE_MUTANTS)
 add_dependencies(sim_world generated)
-foreach(program sim sim_txn)
-  add_executable(${program} main.c $<TARGET_OBJECTS:sim_world>)
+add_executable(sim main.c)
+add_executable(sim_txn main.c)
+add_executable(sim_files files.c)
+foreach(program sim sim_txn sim_files)
+  target_sources(${program} PRIVATE $<TARGET_OBJECTS:sim_world>)
   foreach(function thread_start pthread_join nanosleep clock_wall_ms clock_monotonic_ms
                    rng_system_uuid)
     target_link_options(${program} PRIVATE LINKER:--wrap=${function})
@@ -38,6 +41,7 @@ foreach(program sim sim_txn)
 endforeach()
 target_compile_definitions(sim PRIVATE MILLRACE_MUTANTS SIM_TXN=false)
 target_compile_definitions(sim_txn PRIVATE MILLRACE_MUTANTS SIM_TXN=true)
+target_compile_definitions(sim_files PRIVATE MILLRACE_MUTANTS)
 
 # The quorum: all of coord/ except its sockets and its files. The simulation's own loop, disk and
 # network replace those of libuv and libraft.
@@ -77,6 +81,11 @@ foreach(program sim sim_txn sim_quorum sim_groups sim_compaction)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 300)
 endforeach()
+
+# 24 kinds of files, 5 damages, 2 ways to stop and 6 orders of return. Later seeds repeat them with
+# other nodes, files and bits.
+add_test(NAME sim_files COMMAND sim_files --seeds 1 1440)
+set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 600)
 
 # These seeds also change users, ACLs and tokens.
 add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)
@@ -127,9 +136,9 @@ function(finds_mutants program)
   endforeach()
 endfunction()
 finds_mutants(sim 1-4 2-6 3-146 4-18 5-17 6-30 7-7 8-22 10-1 11-1 13-1 15-21 16-1 17-284 27-1 29-5
-              31-63 32-3 33-18 35-75 36-309 37-7 38-48 41-18 42-1 43-123 48-925 49-6 50-3 51-6
-              53-3 54-14 55-71)
-finds_mutants(sim 75-7)
+              31-63 32-3 33-18 35-75 36-309 37-7 38-48 42-1 48-925 49-6 51-6 53-3 54-14
+              55-71 75-7)
+finds_mutants(sim_files 41-49 43-49 50-11 56-128)
 finds_mutants(sim_txn 12-1 19-254 39-1 44-1 60-49 61-4 70-74)
 finds_mutants(sim_compaction 80-1 81-98 82-41 83-476 84-71)
 finds_mutants(sim_groups 20-1 30-4 40-3)

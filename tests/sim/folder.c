@@ -9,6 +9,8 @@
 #include "proto/base/rng.h"
 #include "replication/recovering.h"
 #include "replication/replicas_internal.h"
+#include "replication/scrub.h"
+#include "replication/strays.h"
 
 #define OPEN_FILES_MAX 1000
 
@@ -145,6 +147,17 @@ bool folder_has(const struct folder *f, const struct folder_replica *which)
     return find(f, which) != NULL;
 }
 
+static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
+{
+    (void)index;
+    return uuid_equal(topic_id, *(const struct uuid *)arg) ? FOLDER_SERVED : FOLDER_UNKNOWN;
+}
+
+void folder_sort_out(struct folder *f, struct uuid topic_id)
+{
+    strays_sort_out(f->replicas, fate_of, &topic_id);
+}
+
 void folder_expect(struct folder *f, const struct folder_replica *which, bool lost)
 {
     replicas_expect(f->replicas, which->topic, which->topic_id, which->index, lost);
@@ -209,6 +222,31 @@ bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *wh
 {
     const struct replica_entry *e = find(f, which);
     return e != NULL && e->never_found;
+}
+
+static bool is_intact(const struct log *log, struct segment *seg)
+{
+    struct scrub_reading reading = {.expected_offset = seg->base_offset};
+    int rc = segment_pin(seg);
+    CHECK(rc == 0);
+    scrub_begin(&reading, log, seg);
+    while (rc >= 0 && reading.position < reading.size)
+        rc = scrub_step(seg, &reading, reading.size);
+    scrub_reading_deinit(&reading);
+    segment_unpin(seg);
+    return rc >= 0;
+}
+
+void folder_scrub(struct folder *f, const struct folder_replica *which)
+{
+    struct replica_entry *e = find(f, which);
+    if (e->base.partition == NULL)
+        return;
+    const struct log *log = partition_log(e->base.partition);
+    for (size_t i = 0; i < log->segments.count && !e->damaged; i++)
+        e->damaged = !is_intact(log, log->segments.items[i]);
+    if (e->damaged)
+        replica_close_log(e);
 }
 
 void folder_take_offline(struct folder *f, const struct folder_replica *which)

@@ -32,6 +32,8 @@ struct folder_replica {
 };
 
 bool folder_has(const struct folder *f, const struct folder_replica *which);
+/* Sets the folders of all other topics aside. */
+void folder_sort_out(struct folder *f, struct uuid topic_id);
 /* These call their namesakes in replication/recovering.h. */
 void folder_expect(struct folder *f, const struct folder_replica *which, bool lost);
 bool folder_misses_any(struct folder *f);
@@ -48,6 +50,9 @@ enum error_code folder_retry(struct folder *f, const struct folder_replica *whic
 bool folder_is_damaged(const struct folder *f, const struct folder_replica *which);
 /* Whether its log is created as soon as the metadata knows that it was not found. */
 bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which);
+/* Checks all batches. A replica with a bad one goes offline, and is copied anew; a broker would
+ * first try to replace that batch alone. */
+void folder_scrub(struct folder *f, const struct folder_replica *which);
 /* Frees the partition after its log failed. */
 void folder_take_offline(struct folder *f, const struct folder_replica *which);
 /* Deletes a replica that this node no longer hosts. Returns false on a disk error. */

@@ -24,7 +24,9 @@ _Static_assert(sizeof(names) / sizeof(*names) == sizeof(struct counters) / sizeo
 static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAILURE_SIZE])
 {
     struct sim *s = mem_zalloc(sizeof(*s));
-    bool good = sim_run(s, seed, SIM_TXN);
+    struct plan plan;
+    plan_draw(&plan, seed, SIM_TXN);
+    bool good = sim_run(s, seed, &plan);
     const int64_t *seen = (const int64_t *)&s->seen;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         counters[i] += seen[i];

@@ -177,6 +177,8 @@ void replica_load(struct sim *s, struct replica *r)
 {
     struct folder_replica place = place_of(r, NULL);
     if (folder_has(s->nodes[r->node].folder, &place)) {
+        if (s->nodes[r->node].scrubs)
+            folder_scrub(s->nodes[r->node].folder, &place);
         replica_open(s, r);
         return;
     }
@@ -192,6 +194,7 @@ void replica_expect(struct sim *s, struct replica *r, const struct image *img)
     struct node *node = &s->nodes[r->node];
     const struct image_topic *topic = image_find_topic(img, SLICE(TOPIC));
     struct folder_replica place = place_of(r, NULL);
+    folder_sort_out(node->folder, place.topic_id);
     if (topic != NULL && partition_has_member(&topic->partitions[r->index], r->node))
         folder_expect(node->folder, &place, node->new_disk);
     if (!folder_has(node->folder, &place))
@@ -367,7 +370,8 @@ static void offline_heal(struct sim *s, struct replica *r)
     if (!damaged && s->now_ms - node->up_ms > RESTART_MS &&
         !folder_awaits_doubt(node->folder, &place))
         node_crash(s, r->node, false);
-    else if (damaged && p != NULL && p->leader < 0 && s->now_ms > FAULTS_UNTIL_MS + PUT_BACK_MS)
+    else if (damaged && p != NULL && p->leader < 0 && s->plan.script == NULL &&
+             s->now_ms > s->healing_ms + PUT_BACK_MS)
         node_put_back(s, r);
 }
 

@@ -113,7 +113,7 @@ void check_election(struct sim *s, int index, const struct image_partition *old)
         harmed = harmed || (s->nodes[n].lossy && partition_has_member(old, n));
     }
     /* A member lost records without a trace, and the only other one is not running. */
-    if (harmed && members < REPLICAS)
+    if (harmed && members < REPLICAS && s->plan.script == NULL)
         s->beyond_promise = true;
     else
         fail(s, "node %d leads partition %d, and lacks records", p->leader, index);

@@ -323,6 +323,7 @@ static void provoked_step(struct sim *s)
 static void heal(struct sim *s)
 {
     s->healing = true;
+    s->healing_ms = s->now_ms;
     memset(s->cut_until, 0, sizeof(s->cut_until));
     memset(s->stalled_until, 0, sizeof(s->stalled_until));
     trace(s, "faults end");
@@ -378,7 +379,7 @@ static void deliver(struct sim *s, struct message *m)
 static void step(struct sim *s)
 {
     struct message *m;
-    if (!s->healing && s->now_ms >= FAULTS_UNTIL_MS)
+    if (!s->healing && (s->plan.script != NULL ? s->plan.script(s) : s->now_ms >= FAULTS_UNTIL_MS))
         heal(s);
     if (!s->healing && s->now_ms > 400) {
         crash_step(s);
@@ -406,12 +407,12 @@ static void step(struct sim *s)
         check_replicas(s, (int)(s->now_ms / 50 % s->plan.partitions));
 }
 
-static void sim_init(struct sim *s, uint64_t seed, bool txns)
+static void sim_init(struct sim *s, uint64_t seed, const struct plan *plan)
 {
     memset(s, 0, sizeof(*s));
     folder_init();
     s->seed = seed;
-    plan_draw(&s->plan, seed, txns);
+    s->plan = *plan;
     rng_init(&s->net, seed * 3 + 1);
     rng_init(&s->faults, seed * 3 + 2);
     rng_init(&s->load, seed * 3 + 3);
@@ -460,15 +461,15 @@ static void sim_deinit(struct sim *s)
     vec_deinit(&s->txn_commits);
 }
 
-bool sim_run(struct sim *s, uint64_t seed, bool txns)
+bool sim_run(struct sim *s, uint64_t seed, const struct plan *plan)
 {
     bool over = false;
-    sim_init(s, seed, txns);
+    sim_init(s, seed, plan);
     for (s->now_ms = 1; s->now_ms < END_MS && s->failure[0] == 0 && !over; s->now_ms++) {
         step(s);
         if (!s->healing || !is_healthy(s))
             s->healthy_since_ms = s->now_ms;
-        over = s->beyond_promise || (s->now_ms > FAULTS_UNTIL_MS + AFTER_FAULTS_MS &&
+        over = s->beyond_promise || (s->now_ms > s->healing_ms + AFTER_FAULTS_MS &&
                                      s->now_ms - s->healthy_since_ms > HEALTHY_MS);
     }
     if (s->failure[0] == 0 && !over)
@@ -476,7 +477,7 @@ bool sim_run(struct sim *s, uint64_t seed, bool txns)
     if (s->failure[0] == 0 && !s->beyond_promise)
         for (int i = 0; i < s->plan.partitions; i++)
             check_end(s, i);
-    if (s->failure[0] == 0 && !s->beyond_promise && txns)
+    if (s->failure[0] == 0 && !s->beyond_promise && plan->txns)
         check_txn_copies(s);
     s->seen.simulated_ms = s->now_ms;
     sim_deinit(s);

@@ -70,6 +70,8 @@ enum fault {
     FAULT_KINDS
 };
 
+struct sim;
+
 /* The parameters of a seed; see plan.c. */
 struct plan {
     int nodes;
@@ -87,6 +89,9 @@ struct plan {
     bool txns;
     int32_t txn_timeout_ms;
     int16_t txn_epoch; /* the producers' first epoch; 0: they are new */
+    /* Runs a fixed course of faults, a step each millisecond, until it returns true. Such a run may
+     * lose nothing, and gets no operator's help. NULL: the faults end at FAULTS_UNTIL_MS. */
+    bool (*script)(struct sim *s);
 };
 
 enum message_kind {
@@ -217,6 +222,7 @@ struct node {
     int64_t hello_ms;
     bool lossy;    /* it may have lost data, and is not in sync again yet */
     bool new_disk; /* it started with an empty disk, and still misses logs */
+    bool scrubs;   /* its next start reads all batches, as first reads and the scrubber do */
     bool reported; /* the metadata knows what it found at its start */
     int64_t wall_ahead_ms;
     struct node_clock clock;
@@ -305,6 +311,7 @@ struct sim {
     int64_t now_ms;
     uint64_t order;
     bool healing;
+    int64_t healing_ms;  /* when the faults ended */
     bool beyond_promise; /* records were lost that no running node had; the run ends */
     VEC(struct message *) messages;
     VEC(int) provoked; /* pairs of nodes */
@@ -355,7 +362,7 @@ static inline int producers_count(const struct sim *s)
 }
 
 /* Returns true if every invariant held. */
-bool sim_run(struct sim *s, uint64_t seed, bool txns);
+bool sim_run(struct sim *s, uint64_t seed, const struct plan *plan);
 
 void fail(struct sim *s, const char *fmt, ...) PRINTF(2, 3);
 /* Adds a line to the journal. */
