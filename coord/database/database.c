@@ -169,12 +169,13 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
         return -EIO;
     struct database *s = mem_zalloc(sizeof(*s));
     s->path = mem_strdup(path);
+    s->checks = page_checks_new();
     s->disk_full = disk_full;
     s->disk_full_arg = arg;
     s->whole_max = DATABASE_WHOLE_MAX;
     mutex_init(&s->lock);
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_FULLMUTEX;
-    if (sqlite3_open_v2(path, &s->db, flags, NULL) != SQLITE_OK ||
+    if (sqlite3_open_v2(path, &s->db, flags, page_checks_vfs(s->checks)) != SQLITE_OK ||
         sqlite3_exec(s->db, settings, NULL, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(s->db, database_schema, NULL, NULL, NULL) != SQLITE_OK) {
         LOG_ERROR("cannot make the metadata database", "path=%s error=\"%s\"", path,
@@ -196,7 +197,8 @@ void database_close(struct database *s)
     for (int i = 0; i < DATABASE_STATEMENTS; i++)
         sqlite3_finalize(s->statements[i]);
     database_readers_free(s);
-    sqlite3_close(s->db);
+    if (sqlite3_close(s->db) == SQLITE_OK) /* or the connection still uses the checks */
+        page_checks_free(s->checks);
     mutex_deinit(&s->lock);
     free(s->path);
     free(s);

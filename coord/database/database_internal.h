@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 
 #include "coord/database/database.h"
+#include "coord/database/page_checks.h"
 #include "proto/base/map.h"
 
 enum database_statement {
@@ -66,6 +67,7 @@ struct database_reader {
 };
 
 struct database {
+    struct page_checks *checks;                    /* constant after open */
     char *path;                                    /* constant after open */
     sqlite3 *db;                                   /* QUORUM only */
     sqlite3_stmt *statements[DATABASE_STATEMENTS]; /* QUORUM only */

@@ -24,7 +24,7 @@ sqlite3 *database_connect(struct database *s)
 {
     sqlite3 *db = NULL;
     int flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX;
-    if (sqlite3_open_v2(s->path, &db, flags, NULL) != SQLITE_OK) {
+    if (sqlite3_open_v2(s->path, &db, flags, page_checks_vfs(s->checks)) != SQLITE_OK) {
         LOG_WARN("could not open the metadata database for reading", "path=%s error=\"%s\"",
                  s->path, sqlite3_errmsg(db));
         sqlite3_close(db);

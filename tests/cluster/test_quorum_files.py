@@ -1,5 +1,6 @@
 """Damage below quorum/ that matters only while other nodes run, are down, or are behind.
 test_every_file.py has the damage that a node finds when all start again."""
+import contextlib
 import shutil
 
 import pytest
@@ -8,6 +9,7 @@ import file_harms
 from commands import await_voters
 from millrace_cluster import until
 from raw import groups
+from raw.wire import Closed
 from same_metadata import assert_same_metadata
 
 SNAPSHOT_ENTRIES = 32
@@ -108,4 +110,22 @@ def test_leader_does_not_send_a_snapshot_that_was_damaged_on_its_disk(make_clust
     flip(meta.with_suffix(""), 1000)
     cluster.start(node)
     assert "the metadata snapshot is damaged" in cluster.log(leader)
+    assert_same_metadata(cluster)
+
+
+def test_bit_that_flips_in_the_database_of_a_running_node_is_not_served(cluster):
+    topic, text = cluster.create_topic("read"), "as it was committed"
+    node = cluster.coordinator("group")
+    with cluster.connect(node) as conn:
+        assert groups.offset_commit(conn, "group", topic, 7, text=text) == 0
+    cluster.wanted_down.add(node)
+    wal = cluster.data(node) / "quorum" / "metadata.db-wal"
+    until(lambda: text.encode() in wal.read_bytes(), what="the row")
+    flip(wal, wal.read_bytes().rindex(text.encode()))
+    with contextlib.suppress(Closed, OSError), cluster.connect(node) as conn:
+        assert groups.offset_fetch(conn, "group", {topic: [0]})[topic, 0].text == text
+    until(lambda: not cluster.pid(node), what="its stop")
+    assert "the metadata database was damaged" in cluster.log(node)
+    cluster.start(node)
+    assert committed(cluster, topic) == 7
     assert_same_metadata(cluster)
