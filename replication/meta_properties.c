@@ -2,13 +2,14 @@
  * meta.properties tells to which node and cluster a log folder belongs. The format is that of
  * Apache Kafka.
  *
+ *   checksum=1c291ca3                     of the other lines; Kafka skips it
  *   version=1
  *   cluster.id=bWlsbHJhY2UtdGVzdHMtMQ     written when the node has joined its cluster
  *   node.id=1
  *   directory.id=6x-Xc0SbQnG3lTzVqWq5mA   random, created with the file
  *
  * Folders of another node or cluster are not touched, because their offsets would be taken for this
- * node's.
+ * node's. A file with a wrong checksum counts as a missing one, so the folder gets a new id.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -17,6 +18,7 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/base/text_checksum.h"
 #include "replication/replicas_internal.h"
 
 #define FILE_NAME      "meta.properties"
@@ -39,16 +41,23 @@ static struct slice value_of(const char *text, const char *key)
     return SLICE_NULL;
 }
 
-static int store(struct replicas *rs, const struct log_dir *dir, struct slice cluster_id,
-                 struct slice directory_id)
+/* As fs_read_text(). -EBADMSG: the checksum is wrong. */
+static int read_checked(const struct fs *fs, const char *path, char **text)
 {
-    char path[FS_PATH_MAX];
+    int err = fs_read_text(fs, path, text, FILE_BYTES_MAX);
+    if (err != 0 || text_checksum_check(*text) != TEXT_DAMAGED)
+        return err;
+    free(*text);
+    *text = NULL;
+    return -EBADMSG;
+}
+
+static int write_checked(struct replicas *rs, const struct log_dir *dir, const char *lines)
+{
+    char path[FS_PATH_MAX], checksum[TEXT_CHECKSUM_SIZE];
     struct buffer text = {0};
-    buffer_printf(&text, "version=1\n");
-    if (!slice_is_null(cluster_id))
-        buffer_printf(&text, "cluster.id=" SLICE_FMT "\n", SLICE_ARG(cluster_id));
-    buffer_printf(&text, "node.id=%" PRId32 "\ndirectory.id=" SLICE_FMT "\n", rs->options.node_id,
-                  SLICE_ARG(directory_id));
+    text_checksum_make(lines, checksum);
+    buffer_printf(&text, "%s%s", checksum, lines);
     buffer_append(&text, "", 1);
     file_path(dir, path);
     int err = fs_write_text(rs->fs, path, (const char *)text.data);
@@ -59,12 +68,29 @@ static int store(struct replicas *rs, const struct log_dir *dir, struct slice cl
     return err;
 }
 
+static int store(struct replicas *rs, const struct log_dir *dir, struct slice cluster_id,
+                 struct slice directory_id)
+{
+    struct buffer text = {0};
+    buffer_printf(&text, "version=1\n");
+    if (!slice_is_null(cluster_id))
+        buffer_printf(&text, "cluster.id=" SLICE_FMT "\n", SLICE_ARG(cluster_id));
+    buffer_printf(&text, "node.id=%" PRId32 "\ndirectory.id=" SLICE_FMT "\n", rs->options.node_id,
+                  SLICE_ARG(directory_id));
+    buffer_append(&text, "", 1);
+    int err = write_checked(rs, dir, (const char *)text.data);
+    buffer_deinit(&text);
+    return err;
+}
+
 int meta_properties_load(struct replicas *rs, struct log_dir *dir)
 {
     char path[FS_PATH_MAX], *text;
     file_path(dir, path);
-    int err = fs_read_text(rs->fs, path, &text, FILE_BYTES_MAX);
-    if (err == -ENOENT) {
+    int err = read_checked(rs->fs, path, &text);
+    if (err == -EBADMSG)
+        LOG_ERROR("meta.properties is damaged, writing a new one", "file=%s", path);
+    if (err == -ENOENT || err == -EBADMSG) {
         dir->is_new = true;
         uuid_to_text(rng_system_uuid(), dir->id);
         err = store(rs, dir, SLICE_NULL, slice_from_text(dir->id));
@@ -93,7 +119,7 @@ int replicas_folder_owner(const struct fs *fs, const char *path, struct folder_o
     char file[FS_PATH_MAX], *text;
     *out = (struct folder_owner){.node_id = -1};
     snprintf(file, sizeof(file), "%s/" FILE_NAME, path);
-    int err = fs_read_text(fs, file, &text, FILE_BYTES_MAX);
+    int err = read_checked(fs, file, &text);
     if (err != 0)
         return err;
     struct slice node_id = value_of(text, "node.id"), cluster_id = value_of(text, "cluster.id");
@@ -118,7 +144,7 @@ static char *reload(struct replicas *rs, const struct log_dir *dir, char path[FS
 {
     char *text = NULL;
     file_path(dir, path);
-    return !dir->failed && fs_read_text(rs->fs, path, &text, FILE_BYTES_MAX) == 0 ? text : NULL;
+    return !dir->failed && read_checked(rs->fs, path, &text) == 0 ? text : NULL;
 }
 
 bool replicas_are_of(struct replicas *rs, struct slice cluster_id)
@@ -147,6 +173,8 @@ void replicas_note_cluster(struct replicas *rs, struct slice cluster_id)
             uuid_to_text(rng_system_uuid(), id);
             (void)store(rs, &rs->dirs[i], cluster_id,
                         slice_is_null(directory_id) ? slice_from_text(id) : directory_id);
+        } else if (text != NULL && text_checksum_check(text) == TEXT_UNCHECKED) {
+            (void)write_checked(rs, &rs->dirs[i], text);
         }
         free(text);
     }

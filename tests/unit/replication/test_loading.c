@@ -823,6 +823,27 @@ static void a_node_that_was_away_for_many_deletions_is_back_soon(void **state)
     replicas_close(rs);
 }
 
+static void a_flipped_bit_does_not_give_a_folder_another_owner(void **state)
+{
+    (void)state;
+    struct folder_owner owner;
+    char *text;
+    write_file("meta.properties", "version=1\ncluster.id=some-cluster\nnode.id=1\n");
+    struct replicas *rs = replicas_start();
+    replicas_note_cluster(rs, SLICE("some-cluster")); /* adds the checksum to an older file */
+    replicas_close(rs);
+    assert_int_equal(fs_read_text(&fs_real, in_folder("meta.properties"), &text, 4096), 0);
+    strstr(text, "node.id=1")[8] ^= 2;
+    write_file("meta.properties", text);
+    free(text);
+    assert_int_equal(replicas_folder_owner(&fs_real, test_folder, &owner), -EBADMSG);
+    rs = replicas_start();
+    assert_true(replicas_disk_is_new(rs));
+    replicas_close(rs);
+    assert_int_equal(replicas_folder_owner(&fs_real, test_folder, &owner), 0);
+    assert_int_equal(owner.node_id, ME);
+}
+
 static void a_folder_of_another_node_is_left_alone(void **state)
 {
     (void)state;
@@ -875,6 +896,7 @@ int main(void)
         REPLICAS_TEST(half_made_folders_without_batches_go),
         REPLICAS_TEST(a_new_topic_takes_the_folder_of_its_predecessor),
         REPLICAS_TEST(a_node_that_was_away_for_many_deletions_is_back_soon),
+        REPLICAS_TEST(a_flipped_bit_does_not_give_a_folder_another_owner),
         REPLICAS_TEST(a_folder_of_another_node_is_left_alone),
         REPLICAS_TEST(more_threads_load_once_it_is_known_that_they_may),
         REPLICAS_TEST(many_partitions_are_loaded_side_by_side),
