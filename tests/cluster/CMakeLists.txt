@@ -35,4 +35,14 @@ if(NIGHTLY)
       TIMEOUT 5400
       ENVIRONMENT "${LONG}")
   endforeach()
+  foreach(stop killed stopped)
+    foreach(order 123 132 213 231 312 321)
+      add_test(NAME cluster_every_file_${stop}_${order}
+               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_every_file.py)
+      set_tests_properties(cluster_every_file_${stop}_${order} PROPERTIES
+        LABELS nightly
+        TIMEOUT 5400
+        ENVIRONMENT "${LONG};MILLRACE_CASES=^${stop}:.*:${order}")
+    endforeach()
+  endforeach()
 endif()
