@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs three or five nodes, clients that record everything, and faults drawn from a seed.
 
-usage: run [--hours N | --seconds N] [--seed S] [--with NAMES]
+usage: run [--hours N | --seconds N] [--seed S] [--with NAMES] [--faults KINDS]
 
 A round starts a cluster, creates topics, applies load, injects faults for a while, repairs
 everything, and checks what the clients saw. Each round takes the next seed. The seed also chooses
@@ -58,7 +58,7 @@ CHANGING = ("newest", "short")  # each replica removes records of these topics o
 class Round:
     """One round: topics and their load, a group, transactions, watchers and a nemesis."""
 
-    def __init__(self, cluster, surroundings, seed):
+    def __init__(self, cluster, surroundings, seed, only):
         self.cluster, self.seed = cluster, seed
         names, bootstrap = surroundings.names, cluster.bootstrap()
         self.all = Written(cluster, JavaProducer if "java" in names else None)
@@ -74,7 +74,8 @@ class Round:
         self.ends = Ends(cluster, "all", PARTITIONS, self.load)
         self.churn = Churn(cluster, seed)
         topics = ["copy", *(w.topic for w in self.written)]
-        self.nemesis = Nemesis(cluster, Mishaps(cluster, surroundings, seed), topics, "group", seed)
+        self.nemesis = Nemesis(cluster, Mishaps(cluster, surroundings, seed), topics, "group", seed,
+                               only)
         self.operators = Operators(cluster, PARTITIONS, seed, self.nemesis) \
             if "operators" in names else None
         self.watchers = [self.copied, self.ends, *(w.tail for w in self.written)]
@@ -247,7 +248,7 @@ def one_round(args, seed, seconds, folder):
     try:
         around.make(folder, cluster.ids())
         cluster.up()
-        history = Round(cluster, around, seed)
+        history = Round(cluster, around, seed, args.faults)
         healed = history.run(seconds)
         wrong = [*history.check(), *unequal_replicas(cluster)]
         history.report(healed)
@@ -300,6 +301,8 @@ def main():
     parser.add_argument("--with", dest="surroundings", default="", metavar="NAMES",
                         help="what a round is like, instead of what the seed says: of "
                              + ",".join(NAMES))
+    parser.add_argument("--faults", type=lambda text: text.split(","), default=[], metavar="KINDS",
+                        help="only these kinds of faults, as README.md names them")
     parser.add_argument("--binary", required=True)
     args = parser.parse_args()
     args.surroundings = [name for name in args.surroundings.split(",") if name]

@@ -4,13 +4,16 @@ import collections
 import pathlib
 import random
 import resource
-import shutil
 import threading
 import time
 
-from commands import await_voters
-from harm import harm
+import file_harms
+from commands import await_voters, verify
+from harm import harm, harm_any
+from millrace_cluster import until
 from network import HOME
+from raw import api
+from raw.records import batch
 
 Fault = collections.namedtuple("Fault", "kind nodes begin_s end_s")
 
@@ -24,10 +27,12 @@ STUTTER_S, FLAP_S = 0.7, 0.5  # longest uptime in `stutter`; longest phase in `f
 class Nemesis:
     """Draws faults from a shuffled deck, so that no kind is left out for long."""
 
-    def __init__(self, cluster, mishaps, topics, group, seed, say=print):
+    def __init__(self, cluster, mishaps, topics, group, seed, only=(), say=print):
+        """`only` names the kinds to draw; empty: all."""
         self.cluster, self.network, self.topics, self.group = \
             cluster, cluster.network, topics, group
-        self.mishaps = mishaps
+        self.mishaps, self.only = mishaps, only
+        self.copies = collections.defaultdict(list)  # node: older copies of its data folder
         self.random, self.say = random.Random(seed), say
         self.session_s = int(cluster.settings["broker.session.timeout.ms"]) / 1000
         self.history, self.deck, self.wrong = [], [], []
@@ -36,8 +41,9 @@ class Nemesis:
 
     KINDS = ("kill", "kill", "pause", "pause", "stop", "alone", "apart", "deaf", "mute", "pair",
              "half pair", "halves", "all", "rolling", "stutter", "flap", "ring", "replace", "harm",
-             "squeeze")
-    ALONE = ("all", "rolling", "dark", "replace", "harm")
+             "squeeze", "crash", "crash", "one stays", "old copy", "delete")
+    ALONE = ("all", "rolling", "dark", "replace", "harm", "crash", "one stays", "old copy",
+             "delete")
 
     def run(self, seconds):
         """Injects faults for `seconds`. Afterwards all nodes run, but may still be recovering."""
@@ -92,7 +98,7 @@ class Nemesis:
 
     def _draw(self):
         if not self.deck:
-            self.deck = [*self.KINDS, *self.mishaps.kinds()]
+            self.deck = list(self.only or (*self.KINDS, *self.mishaps.kinds()))
             self.random.shuffle(self.deck)
         return self.deck.pop()
 
@@ -120,6 +126,8 @@ class Nemesis:
             do(kind, victim, length_s)
         except AssertionError as e:
             self.wrong.append(f"after {kind} {victim}: {e}")
+        except Exception as e:  # it would only end this thread, and the round would pass
+            self.wrong.append(f"{kind} {victim} failed: {e!r}")
         with self.lock:
             self.history.append(Fault(kind, victim, begin, time.monotonic()))
 
@@ -141,18 +149,18 @@ class Nemesis:
             self.cluster.spawn(victim)
             time.sleep(self.random.uniform(0, STUTTER_S))
 
-    def _replace(self, victim, length_s):
-        """Gives the node an empty disk. The cluster must recover first: the disk may hold the last
-        copy of some records, or the node may be one of two remaining voters."""
+    def _await_whole(self):
+        """All nodes run and vote, and all replicas are in sync."""
         self.heal()
         self.await_well()
         await_voters(self.cluster, len(self.cluster.ids()))
+
+    def _replace(self, victim, length_s):
+        """Gives the node an empty disk. The cluster must recover first: the disk may hold the last
+        copy of some records, or the node may be one of two remaining voters."""
+        self._await_whole()
         self.cluster.kill(victim)
-        for path in self.cluster.data(victim).iterdir():
-            if path.is_dir():
-                shutil.rmtree(path)
-            else:
-                path.unlink()
+        file_harms.empty(self.cluster.data(victim))
         time.sleep(length_s / 4)
         self.cluster.spawn(victim)
 
@@ -206,6 +214,99 @@ class Nemesis:
             self.cluster.stop(node)
             self.cluster.start(node)
             self.await_well()
+
+    # ---- one damaged or missing copy
+
+    def _crash_all(self):
+        """Returns the nodes in the order in which they come back."""
+        order = self.cluster.ids()
+        self.cluster.kill_together(order)
+        self.random.shuffle(order)
+        return order
+
+    def _return(self, nodes, length_s):
+        for node in nodes:
+            self.cluster.spawn(node)
+            time.sleep(self.random.uniform(0, length_s / 2))
+
+    def _await_leaders(self, other_than):
+        def look():
+            seen = self.cluster.metadata(self.cluster.live()[0], self.topics).topics
+            return all(t.partitions for t in seen) and all(
+                p.leader not in (-1, other_than) for t in seen for p in t.partitions.values())
+        until(look, 60, f"leaders of all partitions without node {other_than}")
+
+    def _await_mended(self):
+        """Damage that nobody has read yet must not meet the next damage."""
+        self._await_whole()
+        with self.quiet:
+            until(lambda: verify(self.cluster, *self.topics).returncode == 0, 60, "equal replicas")
+
+    def _keep_copy(self, node):
+        """The node is down."""
+        copies = self.copies[node]
+        copies.append(self.cluster.dir / f"node-{node}" / f"copy-{len(copies)}")
+        file_harms.copy(self.cluster.data(node), copies[-1])
+
+    def _crash(self, victim, length_s):
+        """All nodes are killed, and one loses or damages one kind of its files. A node cannot know
+        that its whole quorum folder is an old one. So it returns last then, as the manual says."""
+        self._await_whole()
+        order = self._crash_all()
+        for node in self.cluster.ids():
+            if node != victim:
+                self._keep_copy(node)
+        kind, how = harm_any(self.cluster.data(victim), self.copies[victim], self.random)
+        self.say(f"    {kind} {how}, order {order}")
+        if how == "older" and kind in (".", "quorum"):
+            self._return([node for node in order if node != victim], length_s)
+            self._await_leaders(victim)
+            order = [victim]
+        self._return(order, length_s)
+        self._await_mended()
+
+    def _one_stays(self, victim, length_s):
+        """All nodes are killed. The others serve every partition before the victim returns."""
+        self._await_whole()
+        self._return([node for node in self._crash_all() if node != victim], length_s)
+        self._await_leaders(victim)
+        time.sleep(length_s)
+        self.cluster.spawn(victim)
+
+    def _old_copy(self, victim, length_s):
+        """The node comes back with an earlier copy of its data folder, while the others run."""
+        self._await_whole()
+        self.random.choice((self.cluster.kill, self.cluster.stop))(victim)
+        self._keep_copy(victim)
+        self.cluster.start(victim)
+        time.sleep(length_s)
+        self._await_whole()
+        self.cluster.kill(victim)
+        file_harms.put_back(self.random.choice(self.copies[victim]), self.cluster.data(victim))
+        self.cluster.start(victim)
+        self._await_mended()
+
+    def _delete(self, victim, length_s):
+        """A topic is deleted while the node is down. Nothing of it stays on the node's disk."""
+        self._await_whole()
+        topic = self.cluster.create_topic(f"deleted-{len(self.history)}", 2,
+                                          len(self.cluster.ids()))
+
+        def write():
+            with self.cluster.connect(self.cluster.leader(topic)) as conn:
+                return api.produce(conn, topic, batch([b"secret"])).error == 0
+
+        def delete():
+            with self.cluster.connect(self.cluster.live()[0]) as conn:
+                api.delete_topics(conn, [topic])
+            return not self.cluster.seen_by(self.cluster.live()[0], topic)
+        until(write, what=f"a record in {topic}")
+        self.cluster.kill(victim)
+        until(delete, what=f"the deletion of {topic}")
+        time.sleep(length_s / 2)
+        self.cluster.start(victim)
+        until(lambda: not list(self.cluster.data(victim).glob(f"{topic}-*")), 30,
+              f"the end of {topic} on node {victim}")
 
     # ---- network
 

@@ -1,5 +1,7 @@
-"""Deletes or damages part of one partition's log while its node is down."""
+"""Deletes or damages part of one partition's log, or any kind of file, while the node is down."""
 import shutil
+
+import file_harms
 
 ZEROS = 64 << 10
 
@@ -54,3 +56,16 @@ def harm(data, topics, random):
     folder, kind = random.choice(folders), random.choice(sorted(KINDS))
     KINDS[kind](folder, random)
     return f"{kind} of {folder.name}"
+
+
+def harm_any(data, copies, random):
+    """Damages all files of one kind. `copies` are older copies of `data`. Returns (kind, harm)."""
+    kinds = file_harms.kinds(data)
+    while True:
+        kind, how = random.choice(sorted(kinds)), random.choice(file_harms.HARMS)
+        paths = [path for path in kinds[kind] if file_harms.changes(how, data, path, copies)]
+        if paths and (kind, how) != (".", "removed"):  # it may be a mount point
+            break
+    for path in paths:
+        file_harms.do(how, data, path, copies, random)
+    return kind, how

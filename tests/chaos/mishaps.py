@@ -10,6 +10,7 @@ LATE_S = (0.01, 0.15)
 # Backward jumps stay below message.timestamp.after.max.ms (one hour). Otherwise the node would
 # reject correct client timestamps as being in the future, as Kafka does.
 JUMPS_S = (-3000, -5, 5, 3600, 86400)
+STARTS_S = (-3000, 30 * 86400, 3650 * 86400)  # ahead by more than any topic's retention
 
 
 class Mishaps:
@@ -21,7 +22,7 @@ class Mishaps:
 
     def kinds(self):
         names = {"disks": ("power", "dark", "full disk", "slow disk"),
-                 "wires": ("late", "hold", "break"), "clocks": ("clock", "clock")}
+                 "wires": ("late", "hold", "break"), "clocks": ("clock", "clock", "wrong start")}
         return [kind for name in sorted(self.around.names & set(names)) for kind in names[name]]
 
     def do(self, kind, victim, length_s):
@@ -101,3 +102,12 @@ class Mishaps:
         """The clock stays wrong until a later clock fault happens to reset it."""
         self.around.set_clock(victim, self.random.choice((0, *JUMPS_S)))
         time.sleep(length_s)
+
+    def _wrong_start(self, victim, length_s):
+        """The node starts with a wrong clock, which is set right while it runs."""
+        if self.cluster.pid(victim):
+            self.cluster.kill(victim)
+        self.around.set_clock(victim, self.random.choice(STARTS_S))
+        self.cluster.spawn(victim)
+        time.sleep(2 * length_s)
+        self.around.set_clock(victim, 0)

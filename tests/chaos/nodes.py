@@ -92,6 +92,14 @@ class Nodes(Cluster):
         self.processes[node].wait()
         self.paused.discard(node)
 
+    def kill_together(self, nodes):
+        """No node has the time to notice that another one is gone."""
+        self.wanted_down.update(nodes)
+        for node in nodes:
+            self.processes[node].send_signal(signal.SIGSTOP)
+        for node in nodes:
+            self.kill(node)
+
     def stop(self, node):
         """Sends SIGTERM and returns the seconds until exit. Fails unless the node exits with 0."""
         until(lambda: self._hears(node), 60, f"node {node} to hear SIGTERM")

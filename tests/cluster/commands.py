@@ -20,9 +20,10 @@ def command(cluster, name, *words, through=1, timeout_s=120):
                           capture_output=True, text=True, timeout=timeout_s, check=False)
 
 
-def verify(cluster, timeout_s=120):
-    """millrace cluster verify, for all topics."""
-    return subprocess.run([BINARY, "cluster", "verify", "-b", cluster.address(cluster.live()[-1])],
+def verify(cluster, *topics, timeout_s=120):
+    """millrace cluster verify, for these topics or for all."""
+    address = cluster.address(cluster.live()[-1])
+    return subprocess.run([BINARY, "cluster", "verify", *topics, "-b", address],
                           capture_output=True, text=True, timeout=timeout_s, check=False)
 
 
