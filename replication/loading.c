@@ -132,7 +132,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
                                       e->base.index, &kept, log, said->high_watermark);
     /* After a clean stop, the metadata asks for a report only if this is an older copy. */
-    e->doubtful = e->doubtful || clean;
+    e->doubtful = e->doubtful || clean || log->cut_damage;
     size_t snapshots = log->snapshots.count;
     e->as_closed = clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
                    log->snapshots.items[snapshots - 1] == log_end_offset(log);

@@ -189,7 +189,7 @@ static int cut_open(struct cut *c, const char *path)
     return err;
 }
 
-int log_cut_files(const struct log *log, const struct log_place *at)
+int log_cut_files(struct log *log, const struct log_place *at)
 {
     const struct fs *fs = log->fs;
     struct cut c = {.log = log, .at = at};
@@ -200,6 +200,7 @@ int log_cut_files(const struct log *log, const struct log_place *at)
         return err;
     c.size = fs->size(fs->arg, c.file);
     err = c.size < 0 ? (int)c.size : cut_open(&c, path);
+    log->cut_damage |= c.aside[0] != '\0';
     fs->close(fs->arg, c.file);
     FOR_EACH (name, c.later.items, (ptrdiff_t)c.later.count)
         free(*name);

@@ -91,6 +91,7 @@ struct log {
     bool has_indexes;       /* recovery: the folder had any file named *index */
     bool has_checkpoints;   /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
     bool has_epochs;        /* recovery: the same for LOG_EPOCHS_FILE */
+    bool cut_damage;        /* recovery: more than a torn end was cut off, and set aside */
     bool reindexed;         /* recovery: indexes were damaged or missing */
     int64_t txns_from;      /* recovery: transaction indexes from this offset on are rebuilt */
     /* How often it was truncated; a flush that began before the last truncation does not count. */

@@ -5,6 +5,7 @@
 #include "proto/base/clock.h"
 #include "replicas_fixture.h"
 #include "replication/log/log_start.h"
+#include "replication/recovering.h"
 #include "replication/replicas_internal.h"
 #include "replication/strays.h"
 
@@ -872,6 +873,42 @@ static void a_folder_of_another_node_is_left_alone(void **state)
     assert_true(exists(".kafka_cleanshutdown"));
 }
 
+/* Three batches, a crash before any checkpoint, and this damage. Returns what is reported. */
+static struct log_report report_after(void (*damage)(void))
+{
+    struct log_report report;
+    clear_folder();
+    whole_log(3);
+    assert_int_equal(unlink(in_folder(".kafka_cleanshutdown")), 0);
+    assert_int_equal(unlink(in_folder("recovery-point-offset-checkpoint")), 0);
+    damage();
+    struct replicas *rs = replicas_start();
+    replicas_report(rs, topic_t, 0, &report);
+    replicas_close(rs);
+    return report;
+}
+
+static void tear_last_batch(void)
+{
+    assert_int_equal(truncate(in_folder(FIRST_SEGMENT), size_of(FIRST_SEGMENT) - 3), 0);
+}
+
+static void flip_in_second_batch(void)
+{
+    flip(size_of(FIRST_SEGMENT) / 3 * 2 - 1);
+}
+
+static void more_than_a_torn_end_is_reported_as_a_sign_of_damage(void **state)
+{
+    (void)state;
+    struct log_report torn = report_after(tear_last_batch);
+    struct log_report flipped = report_after(flip_in_second_batch);
+    assert_int_equal(torn.condition, LOG_WHOLE);
+    assert_int_equal(flipped.condition, LOG_DOUBTFUL);
+    assert_int_equal(torn.end_offset, 2 * flipped.end_offset);
+    assert_int_equal(log_report_epoch(&flipped), log_report_epoch(&torn));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -903,6 +940,7 @@ int main(void)
         REPLICAS_TEST(no_replica_is_found_before_all_are_loaded),
         REPLICAS_TEST(a_canceled_start_leaves_all_as_it_was),
         REPLICAS_TEST(a_long_start_tells_how_far_it_is),
+        REPLICAS_TEST(more_than_a_torn_end_is_reported_as_a_sign_of_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
