@@ -2,10 +2,12 @@
 import json
 import pathlib
 import re
+import shutil
 import time
 
 import pytest
 
+from conftest import ROOT
 from test_topics import describe, produce
 
 
@@ -152,6 +154,24 @@ def test_preferred_leaders_come_back_by_election(tools, cluster, topic, until):
     assert replicas(tools, topic)[ours][0] == 3
     done = tools.run(*elect, "--topic", topic, "--partition", 77)
     assert done.status == 1 and "UnknownTopicOrPartitionException" in done.text, done
+
+
+def test_the_manuals_election_brings_back_a_lost_partition(tools, cluster, is_kafka, until):
+    if is_kafka:
+        pytest.skip("Kafka leads with an empty log at once")
+    line = re.search(r"^    (kafka-leader-election) --bootstrap-server … (.*)",
+                     (ROOT / "deploy/operations.md").read_text(), re.M)
+    words = [{"T": "alone", "N": 0}.get(word, word) for word in line[2].split()]
+    done = tools.run("kafka-topics", "--create", "--topic", "alone", "--replica-assignment", 3)
+    assert done.status == 0 and produce(tools, "alone", 10).status == 0, done
+    cluster.run("stop", 3)
+    folder, = cluster.folder.glob("node-3/*/alone-0")
+    shutil.rmtree(folder)
+    cluster.run("start", 3)
+    assert "Leader: none" in describe(tools, "alone").text
+    done = until(lambda: tools.run(line[1], *words), lambda d: d.status == 0)
+    assert "Successfully completed leader election (UNCLEAN)" in done.text, done
+    assert produce(tools, "alone", 10).status == 0
 
 
 def test_the_quorum_is_described(tools):
