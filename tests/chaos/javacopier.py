@@ -13,7 +13,7 @@ END_S = 60
 
 class JavaCopy:
     stuck = 0
-    members = ()
+    members = jumps = ()
 
     def __init__(self, bootstrap, source, target, seed, modern=False):
         settings = {**(MODERN if modern else CLASSIC), "max.poll.interval.ms": 10000 * SLOWER,
