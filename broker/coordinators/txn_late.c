@@ -62,7 +62,7 @@ bool txn_late_note(struct txn_late *late, const struct txn_arrival *a, int64_t n
     }
     if (a->slot_epoch > n->slot_epoch) {
         n->slot_epoch = a->slot_epoch;
-        n->connected_us++;
+        n->connected_us += !a->adds;
     }
     bool is_late = a->connected_us < n->connected_us;
     n->connected_us = MAX(n->connected_us, a->connected_us);

@@ -9,7 +9,8 @@
  *
  * A request counts as late if its connection is older than the newest one that the producer has
  * used here. It also does if the slot was away since the producer last used that connection: the
- * request may have been repeated on another node.
+ * request may have been repeated on another node. A request that adds to the transaction counts as
+ * such a use: a client sends the next one only when it has the answer.
  *
  * A client may also use an older connection on purpose. So the caller closes the connection, and
  * the client's next try is accepted.
@@ -33,6 +34,7 @@ struct txn_arrival {
     int16_t epoch;
     int32_t slot, slot_epoch; /* of the transactional id, or of the group */
     int64_t connected_us;
+    bool adds; /* AddPartitionsToTxn or AddOffsetsToTxn */
 };
 
 struct txn_late *txn_late_new(void);

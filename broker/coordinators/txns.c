@@ -69,7 +69,7 @@ enum error_code txns_check(const struct txns *ts, const struct request *req, str
 }
 
 static bool is_late(struct txns *ts, const struct request *req,
-                    const struct command_txn_producer *producer, struct slice group)
+                    const struct command_txn_producer *producer, struct slice group, bool adds)
 {
     thread_assert(&NET);
     bool to_group = !slice_is_null(group);
@@ -82,20 +82,21 @@ static bool is_late(struct txns *ts, const struct request *req,
                                   .epoch = producer->epoch,
                                   .slot = slot,
                                   .slot_epoch = req->image->slots[slot].epoch,
-                                  .connected_us = req->conn->opened_us};
+                                  .connected_us = req->conn->opened_us,
+                                  .adds = adds};
     return txn_late_note(ts->late, &arrival, clock_monotonic_us());
 }
 
 void txns_note(struct txns *ts, const struct request *req,
                const struct command_txn_producer *producer)
 {
-    is_late(ts, req, producer, SLICE_NULL);
+    is_late(ts, req, producer, SLICE_NULL, true);
 }
 
 enum error_code txns_check_late(struct txns *ts, struct request *req,
                                 const struct command_txn_producer *producer, struct slice group)
 {
-    if (!is_late(ts, req, producer, group))
+    if (!is_late(ts, req, producer, group, false))
         return ERR_NONE;
     LOG_INFO("a transaction's request came on an old connection, closing the connection",
              "api=%s id=" SLICE_FMT " peer=%s", req->api->name,

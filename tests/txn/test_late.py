@@ -1,4 +1,5 @@
 """A late marker or request ends no transaction, and a silent leader blocks none."""
+import contextlib
 import time
 
 import txn
@@ -112,4 +113,32 @@ def test_a_fenced_producers_newer_connection_does_not_refuse_its_successor(clust
         assert producer.add(topic) == 0
         former.move()
         assert former.end(commit=True) == txn.INVALID_PRODUCER_EPOCH
+        assert producer.end(commit=True) == 0
+
+
+def test_a_kept_connection_ends_a_new_transaction_after_the_coordinator_was_away(cluster, topic):
+    """KafkaJS keeps its connections, and does not repeat an EndTxn."""
+    node = next(node for node in cluster.ids() if node != cluster.controller())
+    names = [f"kept-{n}" for n in range(90)]
+
+    def is_here(name):
+        return txn.coordinator(cluster, name) == node
+
+    def leave_and_return():
+        cluster.pause(node)
+        cluster.wanted_down.add(node)  # the helpers do not query it
+        until(lambda: not any(map(is_here, names)), what="other coordinators")
+        cluster.resume(node)
+        cluster.wanted_down.discard(node)
+        cluster.await_isr(topic, 3)
+        until(lambda: any(map(is_here, names)), what="slots for the node")
+
+    leave_and_return()  # it then has the slots that a returning node gets
+    with contextlib.ExitStack() as stack:
+        producers = [stack.enter_context(txn.Raw(cluster, name)) for name in filter(is_here, names)]
+        for producer in producers:
+            assert producer.add(topic) == 0 and producer.end(commit=True) == 0
+        leave_and_return()
+        producer = next(p for p in producers if is_here(p.txn_id))
+        succeed(lambda: producer.add(topic))
         assert producer.end(commit=True) == 0
