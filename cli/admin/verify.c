@@ -239,7 +239,8 @@ static bool may_have_moved(const struct verifying *v, const struct comparison *c
     return false;
 }
 
-static void verify_partition(struct verifying *v, const struct metadata_topic_result *topic,
+/* Returns false if the topic was deleted meanwhile. */
+static bool verify_partition(struct verifying *v, const struct metadata_topic_result *topic,
                              const struct metadata_partition *p)
 {
     struct arena kept = cluster_scratch(v->cluster);
@@ -263,9 +264,18 @@ static void verify_partition(struct verifying *v, const struct metadata_topic_re
     if (v->status == STATUS_DONE && !deleted)
         result_tell(v, topic->name, &c);
     v->done += !deleted;
-    v->partitions -= deleted;
     comparison_deinit(&c);
     cluster_scratch_end(v->cluster, kept);
+    return !deleted;
+}
+
+static void verify_topic(struct verifying *v, const struct metadata_topic_result *topic)
+{
+    int i = 0;
+    while (i < topic->partitions_count && v->status == STATUS_DONE &&
+           verify_partition(v, topic, &topic->partitions[i]))
+        i++;
+    v->partitions -= topic->partitions_count - i;
 }
 
 int run_cluster_verify(struct cluster *c, const struct args *a)
@@ -286,9 +296,7 @@ int run_cluster_verify(struct cluster *c, const struct args *a)
     FOR_EACH (topic, m.topics, m.topics_count)
         v.partitions += topic->partitions_count;
     FOR_EACH (topic, m.topics, m.topics_count)
-        FOR_EACH (p, topic->partitions, topic->partitions_count)
-            if (v.status == STATUS_DONE)
-                verify_partition(&v, topic, p);
+        verify_topic(&v, topic);
     progress_clear(&v);
     vec_deinit(&v.silent);
     if (v.status != STATUS_DONE)

@@ -7,6 +7,7 @@ import struct
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Producer
@@ -207,6 +208,21 @@ def test_rate_progress_and_the_comparison_in_the_background(make_cluster):
     cluster.start(node)
     until(lambda: value(scrape(cluster, leader), UNEQUAL) == 0, 40)
     assert not findings(cluster, topic)
+
+
+def test_a_topic_that_is_deleted_meanwhile_is_waited_for_only_once(make_cluster):
+    cluster = make_cluster(3, log_verify_bytes_per_second=SEGMENT // 4)
+    topic = fill(cluster, "gone", partitions=30)  # ten seconds for each would be five minutes
+    ours, terminal = pty.openpty()
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(verify, cluster, topic, stderr=terminal)
+        assert b"of 30" in os.read(ours, 65536)
+        with cluster.connect(cluster.controller()) as conn:
+            api.delete_topics(conn, [topic])
+        done = running.result()
+    os.close(ours)
+    os.close(terminal)
+    assert done.returncode == 0 and "30 partitions" not in done.stdout
 
 
 def test_with_acls_nodes_compare_and_clients_need_rights(make_cluster):
