@@ -31,6 +31,7 @@ SETTINGS = {
     "group.consumer.heartbeat.interval.ms": 300, "group.consumer.assignment.interval.ms": 50,
     "transaction.max.timeout.ms": TXN_TIMEOUT_MS, "queued.max.request.bytes": REQUEST_BYTES,
     "request.timeout.ms": 3000, "num.partitions": 3, "num.network.threads": 3}
+COORDINATOR_NOT_AVAILABLE = 15
 PR_SET_CHILD_SUBREAPER = 36  # of prctl(2)
 
 
@@ -120,9 +121,22 @@ class Load:
                                      f"{[one[0] for one in sent]}") from None
             except TimeoutError:
                 raise AssertionError(f"no answer to {name} {version} {values}") from None
-            visitor.learn(name, values, decode(name, version, answer.data[answer.position:]))
+            response = decode(name, version, answer.data[answer.position:])
+            visitor.learn(name, values, response)
             self.answers += 1
+            if may_be_late(name, response):
+                may_end = silent = True
         return not silent
+
+
+def may_be_late(name, response):
+    """Visitors may name the same producer. The node refuses the one with the older connection, and
+    closes that. Without partitions, a TxnOffsetCommit has no place for the error."""
+    if name == "EndTxn":
+        return response["error_code"] == COORDINATOR_NOT_AVAILABLE
+    return name == "TxnOffsetCommit" and all(
+        partition["error_code"] == COORDINATOR_NOT_AVAILABLE
+        for topic in response["topics"] for partition in topic["partitions"])
 
 
 # ---- what must hold afterwards

@@ -100,7 +100,8 @@ class Visitor:
         self.apis = {name: (max(served[api.key][0], api.versions[0]), served[api.key][1])
                      for name, api in APIS.items()
                      if api.key in served and name not in EXCLUDED}
-        self.apis.update(ListEvents=(0, 0), Explain=(0, 0))  # ApiVersions does not list them
+        # ApiVersions does not list these.
+        self.apis.update(ListEvents=(0, 0), Explain=(0, 0), ChecksumReplica=(0, 0))
         self.begin()
 
     def begin(self):
