@@ -15,10 +15,11 @@
 #define FILE_BYTES_MAX 4096
 #define KEY            "topic_id: "
 #define KEY_MADE       "\nmade: "
+#define LINE_FOREIGN   "foreign: true\n"
 #define STRAYS_MAX     2 /* how many folders of one partition are kept aside */
 
-int partition_metadata_read(const struct fs *fs, const char *dir, struct uuid *topic_id,
-                            int64_t *made_ms)
+static int load(const struct fs *fs, const char *dir, struct uuid *topic_id, int64_t *made_ms,
+                bool *foreign)
 {
     char path[FS_PATH_MAX], *text;
     *made_ms = 0;
@@ -34,32 +35,51 @@ int partition_metadata_read(const struct fs *fs, const char *dir, struct uuid *t
     const char *made = err == 0 ? strstr(at, KEY_MADE) : NULL;
     if (made != NULL)
         *made_ms = strtoll(made + strlen(KEY_MADE), NULL, 10);
+    *foreign = *made_ms == 0 || strstr(text, LINE_FOREIGN) != NULL;
     free(text);
     return err;
 }
 
+int partition_metadata_read(const struct fs *fs, const char *dir, struct uuid *topic_id,
+                            int64_t *made_ms)
+{
+    bool foreign;
+    return load(fs, dir, topic_id, made_ms, &foreign);
+}
+
+int partition_folder_is_foreign(const struct fs *fs, const char *dir)
+{
+    struct uuid id;
+    int64_t made_ms;
+    bool foreign = false;
+    int err = load(fs, dir, &id, &made_ms, &foreign);
+    return err == -ENOENT || err == -EBADMSG ? 0 : err != 0 ? err : foreign;
+}
+
 static int store(const struct fs *fs, const char *dir, struct uuid topic_id, int64_t made_ms,
-                 bool durably)
+                 bool foreign, bool durably)
 {
     char path[FS_PATH_MAX], id[UUID_TEXT_SIZE], text[128];
     uuid_to_text(topic_id, id);
     snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
     int size = snprintf(text, sizeof(text), "version: 0\n" KEY "%s", id);
     if (made_ms > 0)
-        snprintf(text + size, sizeof(text) - (size_t)size, KEY_MADE "%" PRId64 "\n", made_ms);
+        snprintf(text + size, sizeof(text) - (size_t)size, KEY_MADE "%" PRId64 "\n%s", made_ms,
+                 foreign ? LINE_FOREIGN : "");
     return durably ? fs_write_text(fs, path, text) : fs_put_text(fs, path, text);
 }
 
 int partition_metadata_put(const struct fs *fs, const char *dir, struct uuid topic_id,
                            int64_t made_ms)
 {
-    return store(fs, dir, topic_id, made_ms, false);
+    return store(fs, dir, topic_id, made_ms, false, false);
 }
 
 int partition_metadata_replace(const struct fs *fs, const char *dir, struct uuid topic_id,
                                int64_t made_ms)
 {
-    return store(fs, dir, topic_id, made_ms, true);
+    int foreign = partition_folder_is_foreign(fs, dir);
+    return store(fs, dir, topic_id, made_ms, foreign > 0, true);
 }
 
 struct folder {

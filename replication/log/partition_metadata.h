@@ -4,6 +4,7 @@
  *   version: 0
  *   topic_id: 6x-Xc0SbQnG3lTzVqWq5mA
  *   made: 1766404183297                  Millrace's own, in ms; Apache Kafka does not read this far
+ *   foreign: true                        only if `made` was added to another version's folder
  *
  * The file is written when the folder is created, and synced with the first flush. If it is missing
  * or torn, the folder was not finished: no batch in it ever counted. After a power cut, the batches
@@ -27,6 +28,8 @@ int partition_metadata_put(const struct fs *fs, const char *dir, struct uuid top
 /* Replaces the file durably. 0 or -errno. */
 int partition_metadata_replace(const struct fs *fs, const char *dir, struct uuid topic_id,
                                int64_t made_ms) MUST_CHECK;
+/* Whether Apache Kafka or another version created the folder. 1, 0 or -errno. */
+int partition_folder_is_foreign(const struct fs *fs, const char *dir) MUST_CHECK;
 /* The size of the folder's segments, or -errno. */
 int64_t partition_folder_log_bytes(const struct fs *fs, const char *dir) MUST_CHECK;
 /* Returns 1 if a folder has more than it has when it is created, for example batches. 0 or

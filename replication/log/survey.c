@@ -30,14 +30,11 @@ struct walk {
 
 int survey_gap_is_whole(const struct survey *s, int64_t end_offset, int64_t next)
 {
-    struct uuid id;
-    int64_t made_ms;
     if (next < end_offset || next > s->config->cleaned_offset)
         return 0;
     if (next - end_offset >= GAP_OF_A_FOLLOWER)
         return 1;
-    int err = partition_metadata_read(s->fs, s->dir, &id, &made_ms);
-    return err == -ENOENT || err == -EBADMSG ? 0 : err != 0 ? err : made_ms == 0;
+    return partition_folder_is_foreign(s->fs, s->dir);
 }
 
 static int note_base(void *arg, const char *name)

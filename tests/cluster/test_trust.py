@@ -7,6 +7,7 @@ import shutil
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from commands import elect_uncleanly
 from millrace_cluster import until
 from raw import api, records
 
@@ -162,3 +163,34 @@ def test_what_a_new_replica_refuses_is_checked_by_its_leader(shared_nodes):
         cluster.await_isr(topic, 3)
         assert batches_of(cluster, 3, topic) == batches_of(cluster, 2, topic)
         expect_all(cluster, topic)
+
+
+def test_a_gap_of_kafkas_compaction_does_not_end_a_damaged_logs_whole_beginning(make_cluster):
+    cluster = make_cluster(1)
+    topic = cluster.create_topic("t", 1, 1, cleanup_policy="compact", segment_bytes=str(1 << 20),
+                                 min_compaction_lag_ms="3600000")
+    with cluster.connect(1) as conn:
+        for key in range(60):  # ten for each segment
+            batch = records.batch([bytes(100000)], keys=[b"%d" % key])
+            assert api.produce(conn, topic, batch).error == 0
+    cluster.stop(1)
+    folder = cluster.data(1) / "t-0"
+    note = folder / "partition.metadata"
+    note.write_text(note.read_text().split("\nmade")[0])  # as Kafka writes it
+    for path in folder.glob(f"{10:020}.*"):
+        path.unlink()
+    (cluster.data(1) / "cleaner-offset-checkpoint").write_text("0\n1\nt 0 40\n")
+    last = folder / f"{40:020}.log"
+    last.write_bytes(last.read_bytes()[:-10])
+
+    def end_offset():
+        cluster.await_leader(topic)
+        with cluster.connect(1) as conn:
+            return until(lambda: max(api.list_offsets(conn, topic, -1).offset, 0))
+
+    cluster.start(1)
+    until(lambda: elect_uncleanly(cluster, topic) is None, what="the election")
+    assert end_offset() == 49
+    cluster.stop(1)
+    cluster.start(1)
+    assert end_offset() == 49
