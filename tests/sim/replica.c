@@ -357,8 +357,26 @@ void replica_remove_deleted(struct sim *s, struct replica *r)
         log_remove_deleted(partition_log(r->partition), node_age(s, r->node).ms);
 }
 
+static void elect_uncleanly(struct sim *s, int index)
+{
+    struct buffer command = {0};
+    struct command_partition which = {SLICE(TOPIC), index};
+    command_encode_elect_leaders(&command, &(struct elect_leaders){true, &which, 1});
+    quorum_command(s, &command);
+}
+
+/* The last replica in sync is damaged. The operator restores what its disk lost. If the whole disk
+ * is gone, an unclean election has to find another replica with all records. */
+static void operator_help(struct sim *s, struct replica *r)
+{
+    if (r->before != NULL || !s->nodes[r->node].new_disk)
+        node_put_back(s, r);
+    else if (s->now_ms % RETRY_MS == 0)
+        elect_uncleanly(s, r->index);
+}
+
 /* After the faults end, the node of an offline replica is restarted. If the replica is damaged and
- * no replica can lead, the operator restores what the disk lost. */
+ * no replica can lead, the operator helps. */
 static void offline_heal(struct sim *s, struct replica *r)
 {
     const struct image_partition *p = committed_partition(s, r->index);
@@ -372,7 +390,7 @@ static void offline_heal(struct sim *s, struct replica *r)
         node_crash(s, r->node, false);
     else if (damaged && p != NULL && p->leader < 0 && s->plan.script == NULL &&
              s->now_ms > s->healing_ms + PUT_BACK_MS)
-        node_put_back(s, r);
+        operator_help(s, r);
 }
 
 static void offline_step(struct sim *s, struct replica *r)
