@@ -131,8 +131,9 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     kept.log.identified = false; /* a move opens another folder with these settings */
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
                                       e->base.index, &kept, log, said->high_watermark);
-    /* After a clean stop, the metadata asks for a report only if this is an older copy. */
-    e->doubtful = e->doubtful || clean || log->cut_damage;
+    /* After a clean stop, the metadata asks for a report only if this is an older copy. A marker
+     * without an epoch is from a process that never joined the cluster after a crash. */
+    e->doubtful = e->doubtful || (clean && dir->clean_epoch >= 0) || log->has_loss;
     size_t snapshots = log->snapshots.count;
     e->as_closed = clean && !atomic_load(&rs->loaded) && !log->reindexed && snapshots > 0 &&
                    log->snapshots.items[snapshots - 1] == log_end_offset(log);

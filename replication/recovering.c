@@ -8,6 +8,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
@@ -229,8 +230,11 @@ static enum error_code open_again(struct replica_entry *e, const struct partitio
                state->leader_epoch <= e->closed_in_epoch;
     if (led || dir->failed || (e->never_found && state->sure))
         return ERR_KAFKA_STORAGE_ERROR;
-    e->never_found = false;
     enum error_code err = replica_open_log(e, config);
+    if (err == ERR_NONE && e->never_found && log_note_loss(partition_log(e->base.partition)) != 0)
+        LOG_WARN("could not note that a log was missing", "topic=%s partition=%d", e->topic,
+                 e->base.index);
+    e->never_found = e->never_found && err != ERR_NONE;
     if (err == ERR_KAFKA_STORAGE_ERROR)
         e->unopened = dir->full || reserve_help(rs, e->log_dir);
     return err;
@@ -246,7 +250,9 @@ enum error_code replica_recover(struct replica_entry *e, const struct partition_
         err = salvage(e, config);
     if (!e->removed && e->unopened)
         err = open_again(e, state, config);
-    if (e->base.partition != NULL && state->sure)
+    if (e->base.partition != NULL && state->sure) {
         e->doubtful = false;
+        log_forget_loss(partition_log(e->base.partition));
+    }
     return err;
 }

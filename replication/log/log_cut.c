@@ -11,11 +11,12 @@
 #include "proto/base/logging.h"
 #include "replication/log/compact_internal.h"
 #include "replication/log/log_aside.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/partition_metadata.h"
 
 struct cut {
-    const struct log *log;
+    struct log *log;
     const struct log_place *at;
     struct fs_file file; /* of at->segment */
     int64_t size;
@@ -176,6 +177,8 @@ static int cut_open(struct cut *c, const char *path)
     int err = torn < 0 ? torn : c->log->fs->list(c->log->fs->arg, c->log->dir, note_later, c);
     if (err == 0 && (!torn || c->later_records))
         err = copy_rest(c);
+    if (err == 0 && c->aside[0] != '\0')
+        err = log_note_loss(c->log); /* cut_off() syncs the folder before it cuts */
     if (err == 0)
         err = cut_off(c);
     if (err == 0 && c->aside[0] != '\0')
@@ -200,7 +203,6 @@ int log_cut_files(struct log *log, const struct log_place *at)
         return err;
     c.size = fs->size(fs->arg, c.file);
     err = c.size < 0 ? (int)c.size : cut_open(&c, path);
-    log->cut_damage |= c.aside[0] != '\0';
     fs->close(fs->arg, c.file);
     FOR_EACH (name, c.later.items, (ptrdiff_t)c.later.count)
         free(*name);

@@ -26,6 +26,24 @@ void log_doubt_offset(struct log *log, int64_t offset)
     log->doubted_offset = offset;
 }
 
+int log_note_loss(struct log *log)
+{
+    char path[FS_PATH_MAX];
+    log_path(log, LOG_LOSS_FILE, path);
+    log->has_loss = true;
+    return fs_put_text(log->fs, path, ""); /* without bytes, it also fits on a full disk */
+}
+
+void log_forget_loss(struct log *log)
+{
+    char path[FS_PATH_MAX];
+    if (!log->has_loss)
+        return;
+    log_path(log, LOG_LOSS_FILE, path);
+    log->has_loss = false;
+    (void)log->fs->remove(log->fs->arg, path); /* a note that stays only costs a wait */
+}
+
 static int put_note(struct log *log, const char *name, bool *exists)
 {
     char path[FS_PATH_MAX];

@@ -15,6 +15,12 @@ bool log_take_suspicion(struct log *log);
  * transactions and the timestamps may be wrong then, and nothing may be answered from them. */
 bool log_is_doubted(const struct log *log);
 
+/* Notes in the log's folder that acknowledged records may be missing. After the next crash, the log
+ * would look whole without that. The note is not synced. 0 or -errno. */
+int log_note_loss(struct log *log) MUST_CHECK;
+/* Removes the note, if there is one. The log is known to be complete again. */
+void log_forget_loss(struct log *log);
+
 /* A follower does not get past `offset`. The next read from there is checked (first_read.h). */
 void log_doubt_offset(struct log *log, int64_t offset);
 

@@ -82,6 +82,7 @@ struct log {
     bool epochs_unsure;      /* the batches' epochs do not ascend, so they cannot be checked */
     bool has_gaps;           /* LOG_GAPS_FILE exists */
     bool has_mixed_epochs;   /* LOG_MIXED_EPOCHS_FILE exists */
+    bool has_loss;           /* LOG_LOSS_FILE exists */
     bool suspicion, doubted; /* see log_doubt.h */
     int64_t doubted_offset;  /* -1: none */
     struct log_gap gap;
@@ -91,7 +92,6 @@ struct log {
     bool has_indexes;       /* recovery: the folder had any file named *index */
     bool has_checkpoints;   /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
     bool has_epochs;        /* recovery: the same for LOG_EPOCHS_FILE */
-    bool cut_damage;        /* recovery: more than a torn end was cut off, and set aside */
     bool reindexed;         /* recovery: indexes were damaged or missing */
     int64_t txns_from;      /* recovery: transaction indexes from this offset on are rebuilt */
     /* How often it was truncated; a flush that began before the last truncation does not count. */
@@ -214,3 +214,5 @@ int log_delete_first(struct log *log, int64_t now_ms) MUST_CHECK;
 /* The batches' epochs do not ascend, for example because the folder is from another cluster. So
  * they are not compared with LOG_EPOCHS_FILE. */
 #define LOG_MIXED_EPOCHS_FILE "mixed-epochs"
+/* The log may have lost acknowledged records (log_doubt.h). */
+#define LOG_LOSS_FILE "may-lack-records"

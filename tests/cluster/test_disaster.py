@@ -119,6 +119,21 @@ def test_c68_majority_lost_for_good_one_node_goes_on_with_everything(make_cluste
     check_history(acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
 
 
+def test_survivor_that_crashed_and_was_stopped_leads_its_empty_partitions(cluster):
+    """It started again by itself, found no quorum, and is stopped for the restore."""
+    topic = cluster.create_topic("empty", 3)
+    for node in (2, 1, 3):
+        cluster.pause(node)
+    for node in (2, 1, 3):
+        cluster.kill(node)
+    cluster.start_only(2)
+    until(lambda: cluster.log(2).count("logs loaded") == 2, what="its start")
+    cluster.stop(2)
+    assert command(cluster, "restore", through=2).returncode == 0
+    cluster.start(2)
+    cluster.await_isr(topic, 1)
+
+
 def kill_restore(cluster, node, words):
     """Kills a restore shortly after it begins. Returns True if it had not finished."""
     marker = cluster.data(node) / "quorum" / "quorum.properties"

@@ -53,6 +53,12 @@ def empty(cluster, node):
     shutil.rmtree(cluster.data(node))
 
 
+def flip_a_bit(folder):
+    with open(folder / FIRST, "r+b") as log:
+        byte = os.pread(log.fileno(), 1, 100_000)[0]
+        os.pwrite(log.fileno(), bytes([byte ^ 1]), 100_000)
+
+
 def create_on(cluster, topic, replicas, **configs):
     spec = api.topic_spec(topic, -1, -1, assignments=[(0, replicas)],
                           configs={k.replace("_", "."): v for k, v in configs.items()})
@@ -70,9 +76,7 @@ def test_a_bad_bit_in_the_newest_records_of_any_copy_costs_nothing(make_cluster)
     kill_all(cluster)
     for node, topic in topics.items():
         for partition in range(PARTITIONS):
-            with open(cluster.data(node) / f"{topic}-{partition}" / FIRST, "r+b") as log:
-                byte = os.pread(log.fileno(), 1, 100_000)[0]
-                os.pwrite(log.fileno(), bytes([byte ^ 1]), 100_000)
+            flip_a_bit(cluster.data(node) / f"{topic}-{partition}")
     cluster.up_again()
     for topic in topics.values():
         cluster.await_isr(topic, 3)
@@ -136,6 +140,26 @@ def test_a_partition_says_for_which_node_it_waits(make_cluster):
     cluster.start(5)
     cluster.await_isr("t", 3)
     expect(cluster, "t", 300, 1)
+
+
+@pytest.mark.parametrize("harm", [flip_a_bit, shutil.rmtree])
+def test_a_sign_of_lost_records_outlives_the_next_crash(make_cluster, harm):
+    """Node 3 is behind. Only node 5 has everything, and it returns last."""
+    cluster = make_cluster(5, **RARE_CHECKPOINTS)
+    create_on(cluster, "t", [3, 4, 5], min_insync_replicas="2")
+    write(cluster, "t", range(100), 1)
+    cluster.stop(3)
+    write(cluster, "t", range(100, 300), 1)
+    kill_all(cluster)
+    harm(cluster.data(4) / "t-0")
+    start(cluster, 1, 2, 3, 4)
+    until(lambda: "4 (may have lost records" in status(cluster), what="the report")
+    cluster.kill(4)
+    cluster.start(4)
+    cluster.start(5)
+    cluster.await_isr("t", 3)
+    expect(cluster, "t", 300, 1)
+    until(lambda: not (cluster.data(4) / "t-0/may-lack-records").exists(), what="the note to go")
 
 
 def test_an_unclean_election_takes_the_longest_log(make_cluster):
