@@ -195,12 +195,26 @@ static bool stop_all(struct sim *s)
     return true;
 }
 
+/* The victim's log is damaged, and the power cut has left a sign of damage in another one. Then
+ * only the third node can tell what was acknowledged. */
+static bool has_two_suspects(const struct image_partition *p)
+{
+    int damaged = 0, doubtful = 0;
+    FOR_EACH (r, p->reports, p->reports_count) {
+        damaged += r->node_id == run.victim && !log_report_is_usable(r);
+        doubtful += r->node_id != run.victim && r->condition == LOG_DOUBTFUL;
+    }
+    return damaged == 1 && doubtful == 1 && p->reports_count == 2;
+}
+
 static bool all_have(const struct sim *s, int isr_count)
 {
-    for (int i = 0; i < s->plan.partitions; i++)
-        if (committed_partition(s, i)->leader < 0 ||
-            committed_partition(s, i)->isr_count < isr_count)
+    for (int i = 0; i < s->plan.partitions; i++) {
+        const struct image_partition *p = committed_partition(s, i);
+        if ((p->leader < 0 || p->isr_count < isr_count) &&
+            !(run.phase == SECOND_BACK && has_two_suspects(p)))
             return false;
+    }
     return true;
 }
 
