@@ -9,7 +9,7 @@ struct tally {
     int reported;                    /* replicas */
     int awaited;                     /* running replicas without a report */
     int missing;                     /* members without a report */
-    int witnesses;                   /* members that report no loss */
+    int witnesses;                   /* members that are not known to have lost records */
     bool whole;                      /* one of them has no sign of damage either */
 };
 
@@ -83,9 +83,9 @@ static struct tally tally_of(const struct image *img, const struct image_partiti
 static bool is_enough(const struct tally *t, const struct image_partition *p)
 {
     bool most = 2 * t->reported > p->replicas_count;
-    /* The last replica in sync may have lost its log together with every trace of it. */
-    bool vanished = t->member->condition == LOG_DOUBTFUL && t->member->end_offset == 0;
-    return t->missing == 0 ? most || !vanished : most && t->whole;
+    /* What the last replica in sync has lost may still be on those that left before it. */
+    bool suspect = t->member->condition == LOG_DOUBTFUL && !t->whole;
+    return t->missing == 0 ? most || !suspect : most && t->whole;
 }
 
 /* The best log of all that have everything of `least` (NULL: nothing is required). */
@@ -109,11 +109,12 @@ const struct log_report *best_log(const struct image *img, const struct image_pa
                                   bool unclean)
 {
     struct tally t = tally_of(img, p);
-    if (t.witnesses >= (MUTANT(MUTANT_ONE_REPORT_IS_ENOUGH) ? 1 : 2))
+    bool two = t.witnesses >= (MUTANT(MUTANT_ONE_REPORT_IS_ENOUGH) ? 1 : 2);
+    if (two && t.whole)
         return t.member;
     if (t.awaited > 0)
         return NULL;
-    if (t.member != NULL && is_enough(&t, p))
+    if (t.member != NULL && (two || is_enough(&t, p)))
         return best_of_all(img, p, t.member, false);
     return unclean ? best_of_all(img, p, t.member, true) : NULL;
 }

@@ -6,10 +6,11 @@
  * without a trace, so one member's word is not enough. The choice is right as long as one copy at a
  * time is damaged. The most complete log leads when
  *
- *   1. two members report no loss, because one of the two is whole; or
+ *   1. two members report no certain loss, and one of them no sign of damage either; or
  *   2. every replica on a running broker has reported, a member can lead, and
- *      a. all members have reported, so that nothing more can be learned, or
- *      b. a member's log is whole, and most replicas have reported.
+ *      a. two members report no certain loss, or
+ *      b. all members have reported; if none is whole, most replicas must have reported, or
+ *      c. a member's log is whole, and most replicas have reported.
  *
  * In case 2, a replica that is no member leads if it has all that the best member has, and more.
  * An unclean election waits only for running brokers, and may choose a damaged log.

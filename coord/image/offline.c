@@ -77,17 +77,37 @@ static void replica_print(const struct image *img, const struct image_partition 
     buffer_printf(out, ")");
 }
 
-/* Prints the brokers that the partition waits for, and returns their number. Running brokers come
- * first, because nothing is decided without them. */
-static int awaited_print(const struct image *img, const struct image_partition *p, bool running,
+static bool is_down(const struct image *img, const struct image_partition *p, int32_t node_id)
+{
+    (void)p;
+    return image_find_broker(img, node_id) != NULL && !image_broker_active(img, node_id);
+}
+
+static bool is_down_member(const struct image *img, const struct image_partition *p,
+                           int32_t node_id)
+{
+    return partition_has_member(p, node_id) && is_down(img, p, node_id);
+}
+
+static bool a_member_can_lead(const struct image *img, const struct image_partition *p)
+{
+    FOR_EACH (r, p->reports, p->reports_count)
+        if (partition_has_member(p, r->node_id) && image_broker_active(img, r->node_id) &&
+            log_report_is_usable(r))
+            return true;
+    return false;
+}
+
+/* Prints the brokers that the partition waits for, and returns their number. */
+static int awaited_print(const struct image *img, const struct image_partition *p,
+                         bool (*awaits)(const struct image *, const struct image_partition *,
+                                        int32_t node_id),
                          struct buffer *out)
 {
     int count = 0;
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
-        bool down = partition_has_member(p, id) && image_find_broker(img, id) != NULL &&
-                    !image_broker_active(img, id);
-        if (running ? best_log_awaits(img, p, id) : down)
+        if (awaits(img, p, id))
             buffer_printf(out, "%s%d", count++ == 0 ? ": it waits for broker " : ", ", id);
     }
     return count;
@@ -104,7 +124,10 @@ static void explain_by_logs(const struct image *img, const struct image_partitio
         replica_print(img, p, p->replicas[i], out);
         before = ", ";
     }
-    if (awaited_print(img, p, true, out) == 0 && awaited_print(img, p, false, out) == 0)
+    /* Running brokers come first, because nothing is decided without them. */
+    if (awaited_print(img, p, best_log_awaits, out) == 0 &&
+        awaited_print(img, p, is_down_member, out) == 0 &&
+        (!a_member_can_lead(img, p) || awaited_print(img, p, is_down, out) == 0))
         buffer_printf(out, ": it does not come back by itself");
     const struct log_report *best = best_log(img, p, true);
     if (best != NULL)

@@ -196,6 +196,42 @@ static void a_member_with_a_sign_of_loss_waits_for_the_other_member(void **state
     }
 }
 
+static void two_members_with_signs_of_loss_wait_for_a_running_third(void **state)
+{
+    (void)state;
+    for (int third_runs = 0; third_runs < 2; third_runs++) {
+        struct kit k;
+        begin(&k, "2");
+        all_die(&k);
+        if (third_runs)
+            starts(&k, 3);
+        assert_int_equal(returns(&k, "1 doubtful 0-1000 0@0"), -1);
+        assert_int_equal(returns(&k, "2 doubtful 0-2000 0@0"), third_runs ? -1 : 2);
+        if (third_runs) {
+            reports(&k, "3 whole 0-3000 0@0");
+            assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
+            assert_int_equal(partition(&k)->leader, 3);
+        }
+        kit_deinit(&k);
+    }
+}
+
+static void the_last_member_with_a_sign_of_loss_waits_for_most_replicas(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "1");
+    for (int32_t id = 1; id <= 3; id++)
+        assert_int_equal(KIT_FENCE(&k, id), ERR_NONE);
+    assert_int_equal(returns(&k, "3 doubtful 0-1000 0@0"), -1);
+    expect_reason(&k, "the replicas in sync were on broker 3 (may have lost records, up to offset "
+                      "1000): it waits for broker 1, 2; an unclean election continues with broker "
+                      "3 at offset 1000, and may lose records");
+    assert_int_equal(returns(&k, "2 whole 0-3000 0@0"), 2);
+    assert_int_equal(k.changes.unclean_elections, 0);
+    kit_deinit(&k);
+}
+
 static void with_write_caching_all_members_are_heard(void **state)
 {
     (void)state;
@@ -319,6 +355,8 @@ int main(void)
         cmocka_unit_test(an_empty_disk_and_one_whole_copy_are_enough),
         cmocka_unit_test(a_replica_that_is_no_member_leads_only_with_all_that_a_member_has),
         cmocka_unit_test(a_member_with_a_sign_of_loss_waits_for_the_other_member),
+        cmocka_unit_test(two_members_with_signs_of_loss_wait_for_a_running_third),
+        cmocka_unit_test(the_last_member_with_a_sign_of_loss_waits_for_most_replicas),
         cmocka_unit_test(with_write_caching_all_members_are_heard),
         cmocka_unit_test(nothing_is_decided_without_a_broker_that_is_loading_its_logs),
         cmocka_unit_test(an_unclean_election_takes_the_most_complete_log),
