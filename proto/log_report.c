@@ -33,7 +33,7 @@ int log_report_compare(const struct log_report *a, const struct log_report *b)
 bool log_report_extends(const struct log_report *a, const struct log_report *b)
 {
     int32_t epoch = log_report_epoch(b);
-    if (log_report_compare(a, b) <= 0 || a->start_offset < b->start_offset)
+    if (log_report_compare(a, b) <= 0)
         return false;
     if (epoch < 0)
         return true;

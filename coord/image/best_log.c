@@ -114,7 +114,11 @@ const struct log_report *best_log(const struct image *img, const struct image_pa
         return t.member;
     if (t.awaited > 0)
         return NULL;
-    if (t.member != NULL && (two || is_enough(&t, p)))
-        return best_of_all(img, p, t.member, false);
+    if (t.member != NULL && (two || is_enough(&t, p))) {
+        const struct log_report *best = best_of_all(img, p, t.member, false);
+        /* It may have missed a deletion of records. A member that is down could tell. */
+        if (best->start_offset >= t.member->start_offset || t.missing == 0)
+            return best;
+    }
     return unclean ? best_of_all(img, p, t.member, true) : NULL;
 }

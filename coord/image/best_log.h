@@ -13,6 +13,7 @@
  *      c. a member's log is whole, and most replicas have reported.
  *
  * In case 2, a replica that is no member leads if it has all that the best member has, and more.
+ * If it begins earlier, all members must have reported.
  * An unclean election waits only for running brokers, and may choose a damaged log.
  */
 #pragma once

@@ -102,6 +102,8 @@ void check_election(struct sim *s, int index, const struct image_partition *old)
     const struct replica *winner = &s->nodes[p->leader].replicas[index];
     s->seen.by_logs++;
     s->seen.outsiders += !partition_has_member(old, p->leader);
+    if (!partition_has_member(old, p->leader)) /* it may have missed a deletion of records */
+        s->promises[index].deleted_to = 0;
     if (is_readable(s, winner) ? holds_promises(s, winner) : winner->reported_all)
         return;
     bool harmed = false;

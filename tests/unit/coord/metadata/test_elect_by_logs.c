@@ -180,6 +180,17 @@ static void a_replica_that_is_no_member_leads_only_with_all_that_a_member_has(vo
     }
 }
 
+static void a_longer_log_that_begins_earlier_is_never_cut(void **state)
+{
+    (void)state;
+    struct kit k;
+    first_one_is_dropped(&k);
+    assert_int_equal(returns(&k, "2 whole 500-1000 0@500"), -1);
+    assert_int_equal(returns(&k, "1 whole 0-3000 0@0"), -1);
+    assert_int_equal(returns(&k, "3 damaged 0-0"), 1);
+    kit_deinit(&k);
+}
+
 static void a_member_with_a_sign_of_loss_waits_for_the_other_member(void **state)
 {
     (void)state;
@@ -354,6 +365,7 @@ int main(void)
         cmocka_unit_test(a_later_epoch_beats_a_longer_log),
         cmocka_unit_test(an_empty_disk_and_one_whole_copy_are_enough),
         cmocka_unit_test(a_replica_that_is_no_member_leads_only_with_all_that_a_member_has),
+        cmocka_unit_test(a_longer_log_that_begins_earlier_is_never_cut),
         cmocka_unit_test(a_member_with_a_sign_of_loss_waits_for_the_other_member),
         cmocka_unit_test(two_members_with_signs_of_loss_wait_for_a_running_third),
         cmocka_unit_test(the_last_member_with_a_sign_of_loss_waits_for_most_replicas),
