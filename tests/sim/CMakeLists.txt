@@ -135,11 +135,11 @@ function(finds_mutants program)
     set_tests_properties(sim_finds_mutant_${mutant} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
 endfunction()
-finds_mutants(sim 1-4 2-6 3-146 4-18 5-17 6-30 7-7 8-22 10-1 11-1 13-1 15-21 16-1 17-284 27-1 29-5
-              31-63 32-3 33-18 35-75 36-309 37-7 38-48 42-1 48-925 49-6 51-6 53-3 54-14
+finds_mutants(sim 1-4 2-6 3-146 4-18 5-17 6-30 7-7 8-22 10-1 11-1 13-1 15-21 16-1 17-141 27-3 29-6
+              31-148 32-3 33-18 35-59 36-11 37-222 38-86 42-5 48-393 49-5 51-6 53-3 54-59
               55-71 75-7)
 finds_mutants(sim_files 41-49 43-49 50-11 56-128)
-finds_mutants(sim_txn 12-1 19-254 39-1 44-1 60-49 61-4 70-74)
-finds_mutants(sim_compaction 80-1 81-98 82-41 83-476 84-71)
+finds_mutants(sim_txn 12-1 19-532 39-1 44-1 60-49 61-4 70-74)
+finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)
