@@ -15,6 +15,7 @@ FLEXIBLE_FROM.update({api.key: api.flexible_from for api in APIS.values()})
 NUMBERS = {"bool": ">b", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i",
            "uint32": ">I", "int64": ">q", "float64": ">d"}
 ZERO_UUID = uuid.UUID(int=0)
+PRIVATE_TAG_MIN = 10000
 
 
 def has(field, version):
@@ -108,7 +109,8 @@ class Decoder:
     def tagged(self, struct_, out):
         known = {f.tag: f for f in struct_.fields if f.tag is not None and has(f, self.version)}
         for field in known.values():
-            out[field.name] = default(field)
+            if field.tag < PRIVATE_TAG_MIN:  # our own fields count only if they are sent
+                out[field.name] = default(field)
         for _ in range(self.r.uvarint()):
             tag, size = self.r.uvarint(), self.r.uvarint()
             end = self.r.position + size
