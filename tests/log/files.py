@@ -101,6 +101,13 @@ def ours_read_by_kafka(work):
     check_dumps(dumps)
 
 
+def with_epochs_from_the_start(lines):
+    """Kafka notes a deletion of records in its epochs before it notes the log start. If it is
+    killed in between, the first records have no epoch there. We take theirs from the batches."""
+    start = re.match(r"partition \S+ (\d+)", lines)[1]
+    return re.sub(r"^(epoch \d+) \d+$", rf"\1 {start}", lines, count=1, flags=re.M)
+
+
 def kafkas_read_by_us(work):
     cluster = kafka_log.cluster(work / "kafka")
     try:
@@ -122,7 +129,7 @@ def kafkas_read_by_us(work):
     killed, after, stopped = kafka_log.run(["print", killed, "theirs-0"],
                                            ["print", after, "theirs-0"],
                                            ["print", stopped, "theirs-0"])
-    same("Kafka's, killed", ours_killed, killed)
+    same("Kafka's, killed", ours_killed, with_epochs_from_the_start(killed))
     same("Kafka's, killed, recovered by us", ours_killed, after)
     same("Kafka's, stopped", ours_stopped, stopped)
 
