@@ -23,7 +23,8 @@ def delete(cluster, topics):
         assert set(api.delete_topics(conn, topics).values()) == {0}
 
 
-def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(cluster):
+def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(make_cluster):
+    cluster = make_cluster(3, auto_balance="false")
     gone = [f"gone-{number}" for number in range(200)]
     specs = [api.topic_spec(name, -1, -1, assignments=[(0, [3, 1])])
              for name in [*gone, "moved", "stays"]]

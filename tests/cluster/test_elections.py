@@ -1,4 +1,5 @@
 """After crashes and lost disks, the most complete log leads."""
+import functools
 import os
 import shutil
 import signal
@@ -14,6 +15,12 @@ from raw import api
 PARTITIONS = 3  # each node is the preferred leader of one
 FIRST = "00000000000000000000.log"
 RARE_CHECKPOINTS = {"replica_high_watermark_checkpoint_interval_ms": 3_600_000}
+
+
+@pytest.fixture
+def make_cluster(make_cluster):
+    """Replicas stay where a test has put them."""
+    return functools.partial(make_cluster, auto_balance="false")
 
 
 def write(cluster, topic, numbers, partitions=PARTITIONS):
@@ -198,7 +205,7 @@ def test_a_disk_that_was_taken_out_is_missed_at_every_start(make_cluster):
 
 
 def test_the_only_replica_continues_with_what_is_left_when_asked(make_cluster):
-    cluster = make_cluster(3, auto_balance="false")  # both topics stay on node 3
+    cluster = make_cluster(3)  # both topics stay on node 3
     for topic in "cut", "gone":
         create_on(cluster, topic, [3], segment_bytes="1048576")
     write(cluster, "cut", range(4000), 1)

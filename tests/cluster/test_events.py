@@ -210,7 +210,7 @@ def test_a_failover_is_explained_while_the_old_controller_is_dead_and_after(shar
         finally:
             follower.terminate()
     assert says(shared, f"broker {dead}", f"! Broker {dead} is down", "fences it, because") == 1
-    says(shared, "topic one", "has no leader", "when that one starts", moved, "did not answer")
+    says(shared, "topic one", "has no leader", f"waits for broker {dead}", moved, "did not answer")
     says(shared, "topic two", f"{dead} is not in sync in 1 partition", "acks=all", "left the ISR")
     status = run(shared, "cluster", "status")
     assert status.returncode == 1 and f"{dead}  down" in status.stdout
