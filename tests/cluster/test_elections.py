@@ -205,7 +205,7 @@ def test_a_disk_that_was_taken_out_is_missed_at_every_start(make_cluster):
 
 
 def test_the_only_replica_continues_with_what_is_left_when_asked(make_cluster):
-    cluster = make_cluster(3)  # both topics stay on node 3
+    cluster = make_cluster(3)
     for topic in "cut", "gone":
         create_on(cluster, topic, [3], segment_bytes="1048576")
     write(cluster, "cut", range(4000), 1)
