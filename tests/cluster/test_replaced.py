@@ -86,13 +86,13 @@ def test_replaced_disk_of_the_last_in_sync_does_not_empty_the_others(make_cluste
     cluster.start(1)
     for _ in range(2):  # the second start finds the folder that the first one created
         cluster.start(4)
-        until(lambda: "on a disk that is gone" in cluster.log(4), what="its word for it")
+        until(lambda: "in a log folder that is gone" in cluster.log(4), what="its word for it")
         time.sleep(1)  # enough time for a wrong election
         assert cluster.seen_by(2, "last")[0].leader == -1
         cluster.kill(4)
         (cluster.dir / "node-4" / "log").write_text("")
     cluster.start(4)
-    # The remedy that its log names. Records that only node 4 had are lost; the others are kept.
+    # The remedy that the status names. Records that only node 4 had are lost; the others are kept.
     set_topic(cluster.address(2), "last", "unclean.leader.election.enable", "true")
     assert cluster.await_leader("last", node=2, other_than=4) == 1
     cluster.await_isr("last", 2)

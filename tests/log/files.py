@@ -131,7 +131,7 @@ def kafkas_read_by_us(work):
                                            ["print", stopped, "theirs-0"])
     same("Kafka's, killed", ours_killed, with_epochs_from_the_start(killed))
     same("Kafka's, killed, recovered by us", ours_killed, after)
-    same("Kafka's, stopped", ours_stopped, stopped)
+    same("Kafka's, stopped", ours_stopped, with_epochs_from_the_start(stopped))
 
 
 def main():
