@@ -299,6 +299,9 @@ static enum error_code open_folder(struct loading *l, int log_dir, const char *n
     struct partition_config config = config_without_role();
     struct replica_entry *e = replica_entry_new(rs, log_dir, topic, id, index);
     e->checkpointed = checkpoints_of(&rs->dirs[log_dir], topic, index, id);
+    struct uuid noted;
+    e->brought = rs->dirs[log_dir].clean &&
+                 !(id_find(&rs->dirs[log_dir], topic, index, &noted) && uuid_equal(noted, id));
     config.log.identified = rc == 0;
     if (rc == 0)
         take_made(e, true, made);

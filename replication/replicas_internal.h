@@ -65,6 +65,7 @@ struct replica_entry {
     struct partition *left;
     bool retired;        /* no folder has the replica's name any more */
     VEC(char *) folders; /* its renamed folders, which will be deleted */
+    bool brought;        /* constant: somebody put its folder here after a clean stop */
     bool kept_aside;     /* on removal, its folder is kept as *-stray */
     int wanted_dir;      /* the log folder to which it shall move; -1: none */
     struct move *move;   /* its copy in another log folder; NULL: none. Only the mover writes it */

@@ -16,6 +16,7 @@ struct sorting {
     enum folder_fate (*fate)(void *arg, struct uuid topic_id, int32_t index);
     void *arg;
     int removed;
+    struct map deleted; /* topic id -> any pointer */
 };
 
 static void sort_out(void *arg, struct replica *r)
@@ -24,19 +25,29 @@ static void sort_out(void *arg, struct replica *r)
     enum folder_fate fate = s->fate(s->arg, r->topic_id, r->index);
     if (fate == FOLDER_SERVED)
         return;
+    bool kept = fate == FOLDER_UNKNOWN || ENTRY(r)->brought;
     mutex_lock(&r->lock);
-    ENTRY(r)->kept_aside |= fate == FOLDER_UNKNOWN;
+    ENTRY(r)->kept_aside |= kept;
     mutex_unlock(&r->lock);
-    s->removed += fate == FOLDER_REMOVED;
+    s->removed += !kept;
+    if (!kept && fate == FOLDER_DELETED)
+        (void)map_put(&s->deleted, MAP_KEY(r->topic_id), s);
     (void)replica_remove(ENTRY(r));
+}
+
+static bool was_deleted(void *arg, struct uuid topic_id)
+{
+    return map_find(&((struct sorting *)arg)->deleted, MAP_KEY(topic_id)) != NULL;
 }
 
 void strays_sort_out(struct replicas *rs,
                      enum folder_fate (*fate)(void *arg, struct uuid topic_id, int32_t index),
                      void *arg)
 {
-    struct sorting s = {fate, arg, 0};
+    struct sorting s = {.fate = fate, .arg = arg};
     replicas_each(rs, sort_out, &s);
+    strays_delete(rs, was_deleted, &s);
+    map_deinit(&s.deleted);
     if (s.removed > 0)
         LOG_INFO("deleting replicas that were removed while this node was down", "replicas=%d",
                  s.removed);

@@ -9,13 +9,15 @@
 
 enum folder_fate {
     FOLDER_SERVED,  /* the metadata has the replica on this node */
-    FOLDER_REMOVED, /* the cluster deleted its topic, or moved the replica away */
+    FOLDER_DELETED, /* the cluster deleted its topic */
+    FOLDER_MOVED,   /* the cluster moved the replica away */
     /* The folder may come from a backup or another cluster, or the metadata may be older. */
     FOLDER_UNKNOWN
 };
 
-/* Compares the logs that were loaded with the first complete metadata image. Removed ones are
- * deleted. Unknown ones are renamed to <name>.<id>-stray and kept, as Apache Kafka does. */
+/* Compares the logs that were loaded with the first complete metadata image. Deleted and moved ones
+ * are deleted, the former with all that was set aside of their topics. Unknown ones are renamed to
+ * <name>.<id>-stray and kept, as Apache Kafka does. So is a folder that was put here by hand. */
 void strays_sort_out(struct replicas *rs,
                      enum folder_fate (*fate)(void *arg, struct uuid topic_id, int32_t index),
                      void *arg);

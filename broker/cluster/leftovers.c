@@ -34,10 +34,8 @@ static bool was_removed(const struct known *k, struct uuid topic_id, int32_t ind
 static bool was_deleted(void *arg, struct uuid topic_id)
 {
     const struct known *k = arg;
-    if (image_find_topic_by_id(k->img, topic_id) != NULL)
-        return false;
-    return k->before != NULL ? image_find_topic_by_id(k->before, topic_id) != NULL
-                             : was_removed(k, topic_id, -1);
+    return image_find_topic_by_id(k->before, topic_id) != NULL &&
+           image_find_topic_by_id(k->img, topic_id) == NULL;
 }
 
 static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
@@ -47,7 +45,9 @@ static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
     const struct image_partition *p = t ? image_find_partition(t, index) : NULL;
     if (p != NULL && ids_contain(p->replicas, p->replicas_count, k->node_id))
         return FOLDER_SERVED;
-    return was_removed(k, topic_id, t != NULL ? index : -1) ? FOLDER_REMOVED : FOLDER_UNKNOWN;
+    if (!was_removed(k, topic_id, t != NULL ? index : -1))
+        return FOLDER_UNKNOWN;
+    return t != NULL ? FOLDER_MOVED : FOLDER_DELETED;
 }
 
 void leftovers_sort_out(struct replicas *rs, struct quorum *quorum, const struct image *img,
@@ -57,7 +57,6 @@ void leftovers_sort_out(struct replicas *rs, struct quorum *quorum, const struct
     if (quorum_each_removal(quorum, node_id, removal_found, &k) != 0)
         LOG_WARN("could not read which topics were deleted", "next=\"their folders are kept\"");
     strays_sort_out(rs, fate_of, &k);
-    strays_delete(rs, was_deleted, &k);
     map_deinit(&k.removed);
 }
 
