@@ -164,6 +164,18 @@ static const struct image_partition *partition_in(const struct image *img, int i
     return t != NULL ? image_find_partition(t, index) : NULL;
 }
 
+/* A replica is given up only when all that remain are in sync. */
+static void check_removal(struct sim *s, const struct image_partition *old,
+                          const struct image_partition *p)
+{
+    bool removed = false;
+    FOR_EACH (id, old->replicas, old->replicas_count)
+        removed = removed || !among(*id, p->replicas, p->replicas_count);
+    FOR_EACH (id, p->replicas, removed ? p->replicas_count : 0)
+        if (!among(*id, old->isr, old->isr_count) && !among(*id, p->isr, p->isr_count))
+            fail(s, "a move has ended, and node %d is not in sync", *id);
+}
+
 /* Epochs only grow. The leader is in the ISR, and the ISR is never empty. The replicas that were in
  * sync are remembered until there is a leader. */
 static void check_change(struct sim *s, int index, const struct image_partition *old)
@@ -180,6 +192,7 @@ static void check_change(struct sim *s, int index, const struct image_partition 
     for (int i = 0; old->leader < 0 && p->leader < 0 && i < p->replicas_count; i++)
         if (partition_has_member(old, p->replicas[i]) && !partition_has_member(p, p->replicas[i]))
             fail(s, "node %d was in sync, and is forgotten", p->replicas[i]);
+    check_removal(s, old, p);
     check_election(s, index, old);
     s->seen.shrinks += p->isr_count < old->isr_count;
     s->seen.expansions += p->isr_count > old->isr_count;
