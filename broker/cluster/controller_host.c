@@ -38,6 +38,7 @@ struct probe {
     struct list link;
     struct controller_host *host;
     int32_t node_id;
+    bool repeated;
     struct client *client;
 };
 
@@ -58,6 +59,14 @@ static void probe_free(void *arg)
 }
 
 static void effects_run(struct controller_host *h, struct controller_effects *fx);
+static void probe_run(void *arg);
+
+static void probe_start(struct controller_host *h, int32_t node_id, bool repeated)
+{
+    struct probe *p = mem_zalloc(sizeof(*p));
+    *p = (struct probe){.host = h, .node_id = node_id, .repeated = repeated};
+    net_call(h->parts.thread, probe_run, p);
+}
 
 static void probe_answered(void *arg, int err, const void *response)
 {
@@ -77,6 +86,9 @@ static void probe_answered(void *arg, int err, const void *response)
         image_unref(img);
         effects_run(h, &fx);
     }
+    /* A dying process may close its listener after its connections. It has done so by now. */
+    if (err == -ECONNRESET && !p->repeated)
+        probe_start(h, p->node_id, true);
     /* This runs later, because functions of the client are still on the stack. */
     net_call(h->parts.thread, probe_free, p);
 }
@@ -104,11 +116,8 @@ static void effects_run(struct controller_host *h, struct controller_effects *fx
     for (size_t i = 0; i < fx->commands.count; i++)
         quorum_submit(h->parts.quorum, buffer_slice(&fx->commands.items[i]), COMMAND_TIMEOUT_MS,
                       command_done, h);
-    for (size_t i = 0; i < fx->probes.count; i++) {
-        struct probe *p = mem_zalloc(sizeof(*p));
-        *p = (struct probe){.host = h, .node_id = fx->probes.items[i]};
-        net_call(h->parts.thread, probe_run, p);
-    }
+    for (size_t i = 0; i < fx->probes.count; i++)
+        probe_start(h, fx->probes.items[i], false);
     controller_effects_deinit(fx);
 }
 
