@@ -26,6 +26,8 @@ struct groups;
 struct txns;
 struct txn_batches;
 struct publisher;
+struct shares;
+struct homes;
 struct producer_ids;
 struct fetch_sessions;
 struct quotas;
@@ -64,6 +66,8 @@ struct node {
     struct txns *txns;               /* the transaction coordinator */
     struct txn_batches *txn_batches; /* batches that wait for their transaction */
     struct publisher *publisher;     /* fills __consumer_offsets */
+    struct shares *shares;           /* the share-partitions that this node leads */
+    struct homes *homes;             /* stores their state */
     struct producer_ids *producer_ids;
     struct mutex fetch_sessions_lock;
     struct fetch_sessions *fetch_sessions; /* guarded by fetch_sessions_lock */

@@ -8,7 +8,10 @@
 #include "broker/config/node_settings.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/topic_config.h"
+#include "coord/image/topic_name.h"
 #include "proto/frame.h"
+
+#define QUEUES_SEGMENT_BYTES (64 << 20)
 
 /* Returns the name of the broker setting that gives a topic setting its value. */
 static struct slice broker_name(const char *name)
@@ -140,6 +143,16 @@ static void rules_settings(const struct config *c, const struct image *img,
     out->level = (int)topic_setting_number(c, img, topic, level, CODEC_LEVEL_DEFAULT);
 }
 
+/* No setting may lose the state of share groups. Its leaders delete what is outdated. */
+static void queues_settings(struct partition_config *out)
+{
+    out->write_caching = false;
+    out->log.segment_bytes = QUEUES_SEGMENT_BYTES;
+    out->log.retention_ms = out->log.retention_bytes = -1;
+    out->log.delete_enabled = true;
+    out->log.compact_enabled = false;
+}
+
 void topic_partition_config(const struct config *c, const struct image *img,
                             const struct image_topic *topic, struct partition_config *out)
 {
@@ -152,6 +165,8 @@ void topic_partition_config(const struct config *c, const struct image *img,
     };
     log_settings(c, img, topic, &out->log);
     rules_settings(c, img, topic, &out->rules);
+    if (topic_holds_queues(topic))
+        queues_settings(out);
 }
 
 #undef NUMBER

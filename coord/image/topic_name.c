@@ -6,6 +6,18 @@
 #include "coord/image/image_internal.h"
 #include "proto/base/vec.h"
 
+bool topic_name_is_internal(struct slice name)
+{
+    return slice_equals_text(name, "__consumer_offsets") ||
+           slice_equals_text(name, "__transaction_state") || slice_equal(name, QUEUES_TOPIC);
+}
+
+bool topic_holds_queues(const struct image_topic *t)
+{
+    return t != NULL && memcmp(&t->id, QUEUES_TOPIC_ID, strlen(QUEUES_TOPIC_ID)) == 0 &&
+           slice_equal(t->name, QUEUES_TOPIC);
+}
+
 static bool character_allowed(uint8_t c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||

@@ -6,6 +6,15 @@
 
 #define TOPIC_NAME_SIZE_MAX 249
 
+/* The topic in which the brokers store the state of share groups, and the first half of its id. */
+#define QUEUES_TOPIC    SLICE("__millrace_queues")
+#define QUEUES_TOPIC_ID "queues::"
+
+/* Returns true for that topic and for Kafka's internal ones. */
+bool topic_name_is_internal(struct slice name);
+/* Returns true if this is that topic, and no client has created it. `t` may be NULL. */
+bool topic_holds_queues(const struct image_topic *t);
+
 /* Returns true if the name has the form that topic_name_check() asks for. */
 bool topic_name_valid(struct slice name);
 /* A name has 1 to 249 letters, digits, '.', '_' and '-', and is neither "." nor "..".

@@ -83,4 +83,22 @@ enum mutant {
     MUTANT_REPLAY_UNSYNCED = 95,      /* the journal is removed before its replay is on disk */
     MUTANT_JOURNAL_NOT_DRAINED = 96,  /* a stop removes the journal without syncing the segments */
     MUTANT_JOURNAL_DAMAGE_IGNORED = 97, /* the logs of a damaged journal look whole */
+    MUTANT_SHARE_ANSWERED_EARLY = 120, /* an acknowledgement is answered before it is stored */
+    MUTANT_SHARE_ANY_HOLDER = 121, /* any member may acknowledge a held record */
+    MUTANT_SHARE_LATEST_UNSTORED = 122, /* records go out before the first start is stored */
+    MUTANT_SHARE_DELETED_DELIVERED = 123, /* the log's start is not followed */
+    MUTANT_SHARE_KEYS_IGNORED = 124, /* a record does not wait for its key */
+    MUTANT_SHARE_DUE_FORGOTTEN = 125, /* a backoff is not stored */
+    MUTANT_SHARE_HOLES_STAY = 126, /* offsets without a batch stay available */
+    MUTANT_SHARE_CLOSE_KEEPS = 127, /* a session's end releases nothing */
+    MUTANT_SHARE_POISON_SHARED = 128, /* a last delivery has several records */
+    MUTANT_SHARE_COUNT_UNSTORED = 129, /* a release is not stored */
+    MUTANT_ANY_TICKET_UPDATES = 130,  /* a home takes updates of a claim that was replaced */
+    MUTANT_LATE_UPDATE_COUNTS = 131,  /* a home applies an update that comes after a newer one */
+    MUTANT_HOME_CUT_EARLY = 132,      /* a home's log is cut before all have a newer snapshot */
+    MUTANT_OLD_STATE_KEPT = 133,      /* a claim gets the state of an older state epoch */
+    MUTANT_STATE_BEYOND_LOG = 134,    /* loaded state is not cut where the log differs */
+    MUTANT_LOST_UPDATE_DROPPED = 135, /* an update without an answer is not sent again */
+    MUTANT_HOME_ANSWERS_EARLY = 136,  /* a home answers before the update is committed */
+    MUTANT_UPDATE_GAP_IGNORED = 137, /* a home takes an update although it has lost earlier ones */
 };

@@ -57,15 +57,15 @@ ROOM_MAY_INCLUDE = {
 # Subfolders of broker/: each may include those before it, and broker/self.h. Only handlers and the
 # files in broker/ itself know the whole node.
 BROKER_ROOMS = ("config", "net", "quotas", "access", "events", "cluster", "backup", "requests",
-                "verify", "audit", "coordinators", "offsets_topic", "why", "http", "metrics",
-                "inspect", "console", "handlers")
+                "verify", "audit", "shares", "coordinators", "offsets_topic", "why", "http",
+                "metrics", "inspect", "console", "handlers")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
 GENERATED = {"proto/messages.h"}
 SOURCE_FOLDERS = ("proto", "replication", "coord", "broker", "cli")
 
 # Modules that get time, I/O and threads from their caller, so that the simulator controls them.
-PURE = re.compile(r"(replication/(partition/\w+|waiters)|coord/groups/\w+|"
+PURE = re.compile(r"(replication/(partition/\w+|shares/\w+|waiters)|coord/groups/\w+|"
                   r"proto/client/\w+|"
                   r"coord/(controller/controller|metadata/(placement|slots|elect|txn\w*)))\.c$")
 

@@ -4,21 +4,16 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
+#include "coord/image/topic_name.h"
 
 #define TIMEOUT_MS_MIN 1000 /* time for the disk: clients that do not wait for replicas send 0 */
-
-static bool is_internal(struct slice topic)
-{
-    return slice_equals_text(topic, "__consumer_offsets") ||
-           slice_equals_text(topic, "__transaction_state");
-}
 
 static enum error_code check_topic(struct request *req, const struct image_topic *topic)
 {
     struct config_node node = topic_config_node(&req->node->config);
     if (topic == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (is_internal(topic->name))
+    if (topic_name_is_internal(topic->name))
         return ERR_INVALID_TOPIC_EXCEPTION;
     /* Deleting is allowed for a topic with an empty cleanup.policy. */
     if (topic_config_list_has(req->image, topic, "cleanup.policy", "compact", &node) &&

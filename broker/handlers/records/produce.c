@@ -8,6 +8,7 @@
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
+#include "coord/image/topic_name.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
 
@@ -220,7 +221,7 @@ static enum error_code topic_check(struct request *req, const struct produce_top
         return ERR_UNKNOWN_TOPIC_ID;
     enum error_code err =
         access_check(req, ACL_TOPIC, topic != NULL ? topic->name : in->name, ACL_WRITE);
-    if (err == ERR_NONE && offsets_topic_is(topic))
+    if (err == ERR_NONE && (offsets_topic_is(topic) || topic_holds_queues(topic)))
         return ERR_INVALID_TOPIC_EXCEPTION;
     return err == ERR_NONE && topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
 }

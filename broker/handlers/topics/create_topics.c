@@ -11,6 +11,7 @@
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
 #include "broker/requests/submissions.h"
+#include "coord/image/topic_name.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
@@ -123,6 +124,11 @@ static bool settle_early(struct request *req, const struct map *named, const str
     if (named_twice(named, c->name)) {
         o->error_code = ERR_INVALID_REQUEST;
         o->error_message = SLICE("the topic is named twice in the request");
+        return true;
+    }
+    if (slice_equal(c->name, QUEUES_TOPIC)) {
+        o->error_code = ERR_INVALID_TOPIC_EXCEPTION;
+        o->error_message = SLICE("the brokers create this topic for the first share group");
         return true;
     }
     char reason[200] = "";

@@ -6,6 +6,7 @@
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
 #include "broker/requests/submissions.h"
+#include "coord/image/topic_name.h"
 #include "coord/metadata/command.h"
 
 #define VERSION_BY_ID  6
@@ -81,6 +82,10 @@ static void delete_one(struct request *req, struct submissions *all, const struc
         o->error_code =
             (int16_t)(named_twice(named, key_of(req, t)) ? ERR_INVALID_REQUEST
                                                          : find(req, t->name, t->id, &topic));
+    if (o->error_code == ERR_NONE && topic_holds_queues(topic)) {
+        o->error_code = ERR_INVALID_TOPIC_EXCEPTION;
+        o->error_message = SLICE("the topic holds the state of all share groups");
+    }
     if (o->error_code == ERR_NONE)
         o->error_code =
             (int16_t)request_count_partitions(req, STRICT_VERSION, topic->partitions_count);

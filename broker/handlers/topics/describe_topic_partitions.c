@@ -58,8 +58,7 @@ static void topic_fill(struct walk *w, const struct image_topic *t, int32_t firs
     struct describe_topic_partitions_topic_result *o = &w->out->topics[w->out->topics_count++];
     o->name = t->name;
     o->topic_id = t->id;
-    o->is_internal = slice_equals_text(t->name, "__consumer_offsets") ||
-                     slice_equals_text(t->name, "__transaction_state");
+    o->is_internal = topic_name_is_internal(t->name);
     o->topic_authorized_operations = access_operations(w->req, ACL_TOPIC, t->name);
     count = MAX(count, 0);
     o->partitions = describe_topic_partitions_partition_array(&w->req->arena, count);

@@ -71,13 +71,6 @@ static void partition_fill(struct request *req, const struct image_partition *p,
         o->error_code = ERR_LEADER_NOT_AVAILABLE;
 }
 
-/* The topics in which Apache Kafka keeps data that is in the metadata log here. */
-static bool is_internal(struct slice name)
-{
-    return slice_equals_text(name, "__consumer_offsets") ||
-           slice_equals_text(name, "__transaction_state");
-}
-
 static void topic_fill(struct request *req, const struct image_topic *t,
                        struct metadata_topic_result *o)
 {
@@ -86,7 +79,7 @@ static void topic_fill(struct request *req, const struct image_topic *t,
     o->error_code = ERR_NONE;
     o->name = t->name;
     o->topic_id = t->id;
-    o->is_internal = is_internal(t->name);
+    o->is_internal = topic_name_is_internal(t->name);
     o->topic_authorized_operations = in->include_topic_authorized_operations
                                          ? access_operations(req, ACL_TOPIC, t->name)
                                          : OPERATIONS_NOT_ASKED;
@@ -261,13 +254,13 @@ static void created(struct request *req, void *arg, enum error_code err, struct 
         audit_topic_created(req->node->events, req, *(const struct slice *)arg);
 }
 
-/* Kafka always has __consumer_offsets, so whoever may see it gets it. Kafka's other topic is not
- * created: a tool that reads it then gets an error, and does not wait for records. */
+/* Kafka always has __consumer_offsets, so whoever may see it gets it. Other internal topics are not
+ * created: a tool that reads one then gets an error, and does not wait for records. */
 static bool is_created(struct request *req, const struct metadata_topic *t)
 {
     thread_assert(&NET);
     bool always = offsets_topic_is_meant(req->image, t->name);
-    if (is_by_id(t) || (!always && (!creates(req, req->in) || is_internal(t->name))))
+    if (is_by_id(t) || (!always && (!creates(req, req->in) || topic_name_is_internal(t->name))))
         return false;
     return topic_name_valid(t->name) && image_find_topic(req->image, t->name) == NULL &&
            access_check(req, ACL_TOPIC, t->name, ACL_DESCRIBE) == ERR_NONE &&
