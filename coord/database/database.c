@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "coord/image/image_resources.h"
+#include "coord/image/image_shares.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/logging.h"
 
@@ -43,6 +44,9 @@ static const char *const statements[DATABASE_STATEMENTS] = {
                             " AND principal=? AND host=? AND operation=? AND permission=?",
     [DATABASE_PUT_TOKEN] = "INSERT OR REPLACE INTO delegation_tokens VALUES(?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_TOKEN] = "DELETE FROM delegation_tokens WHERE token_id=?",
+    [DATABASE_PUT_SHARE] = "INSERT OR REPLACE INTO share_partitions VALUES(?,?,?,?,?,?)",
+    [DATABASE_DELETE_SHARE] =
+        "DELETE FROM share_partitions WHERE group_id=? AND topic_id=? AND partition=?",
     [DATABASE_PUT_GROUP] = "INSERT OR REPLACE INTO \"groups\" VALUES(?,?)",
     [DATABASE_DELETE_GROUP] = "DELETE FROM \"groups\" WHERE group_id=?",
     [DATABASE_PUT_GROUP_PART] = "INSERT OR REPLACE INTO group_parts VALUES(?,?,?)",
@@ -413,6 +417,22 @@ static void put_acl(struct database *s, const struct image *img, const struct ac
     run(s, which);
 }
 
+static void put_share(struct database *s, const struct image *img, const struct change *c)
+{
+    const struct image_share *share = image_find_share(img, c->key, c->topic_id, c->partition);
+    enum database_statement which = share != NULL ? DATABASE_PUT_SHARE : DATABASE_DELETE_SHARE;
+    sqlite3_stmt *st = s->statements[which];
+    database_bind_text(st, 1, c->key);
+    database_bind_blob(st, 2, MAP_KEY(c->topic_id));
+    sqlite3_bind_int(st, 3, c->partition);
+    if (share != NULL) {
+        sqlite3_bind_int(st, 4, share->home);
+        sqlite3_bind_int64(st, 5, share->epoch);
+        sqlite3_bind_int64(st, 6, share->start_offset);
+    }
+    run(s, which);
+}
+
 static void put_group(struct database *s, const struct change *c)
 {
     enum database_statement which =
@@ -626,6 +646,9 @@ static void put(struct database *s, const struct change *c, const struct image *
         break;
     case CHANGE_TOKEN:
         put_token(s, img, c->key);
+        break;
+    case CHANGE_SHARE:
+        put_share(s, img, c);
         break;
     case CHANGE_ACL:
         put_acl(s, img, c->acl);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "coord/database/database_internal.h"
+#include "coord/image/image_shares.h"
 
 static struct slice copy_column(sqlite3_stmt *st, int at, struct arena *arena)
 {
@@ -283,6 +284,26 @@ static void load_acls(struct database *s, struct metadata *m, struct arena *aren
     vec_deinit(&list);
 }
 
+static void load_shares(struct database *s, struct metadata *m, struct arena *arena)
+{
+    VEC(struct image_share) list = {0};
+    sqlite3_stmt *st = database_prepare(s->db, "SELECT group_id, topic_id, partition, home, "
+                                               "state_epoch, start_offset FROM share_partitions");
+    while (database_step(s->db, st)) {
+        struct image_share share = {.group = copy_column(st, 0, arena),
+                                    .topic_id = database_column_uuid(st, 1),
+                                    .partition = sqlite3_column_int(st, 2),
+                                    .home = sqlite3_column_int(st, 3),
+                                    .epoch = sqlite3_column_int64(st, 4),
+                                    .start_offset = sqlite3_column_int64(st, 5)};
+        vec_push(&list, share);
+    }
+    sqlite3_finalize(st);
+    if (list.count > 0)
+        metadata_load_shares(m, list.items, (int)list.count);
+    vec_deinit(&list);
+}
+
 static void load_rest(struct database *s, struct metadata *m)
 {
     sqlite3_stmt *st =
@@ -319,6 +340,7 @@ struct metadata *database_load(struct database *s)
     load_users(s, m, &arena);
     load_tokens(s, m, &arena);
     load_acls(s, m, &arena);
+    load_shares(s, m, &arena);
     load_rest(s, m);
     metadata_load_done(m);
     arena_deinit(&arena);

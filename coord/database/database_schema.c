@@ -51,6 +51,10 @@ const char database_schema[] =
     " committed_offset INTEGER NOT NULL, leader_epoch INTEGER NOT NULL, metadata TEXT,"
     " commit_time_ms INTEGER NOT NULL, expire_time_ms INTEGER NOT NULL,"
     " PRIMARY KEY(group_id, topic, partition)) WITHOUT ROWID;"
+    /* start_offset is where the state epoch began, not how far the group is. */
+    "CREATE TABLE share_partitions(group_id TEXT, topic_id BLOB, partition INTEGER,"
+    " home INTEGER NOT NULL, state_epoch INTEGER NOT NULL, start_offset INTEGER NOT NULL,"
+    " PRIMARY KEY(group_id, topic_id, partition)) WITHOUT ROWID;"
     /* state: 0 Empty, 1 Ongoing, 2 PrepareCommit, 3 PrepareAbort, 4, 5 Complete... */
     "CREATE TABLE transactions(transactional_id TEXT PRIMARY KEY, state INTEGER NOT NULL,"
     " producer_id INTEGER NOT NULL, producer_epoch INTEGER NOT NULL, start_ms INTEGER NOT NULL,"

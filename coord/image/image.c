@@ -316,6 +316,7 @@ struct image *image_copy(const struct image *img)
     copy->users = image_list_ref(img->users);
     copy->tokens = image_list_ref(img->tokens);
     copy->acls = image_list_ref(img->acls);
+    copy->shares = image_list_ref(img->shares);
     return copy;
 }
 
@@ -350,6 +351,7 @@ void image_unref(struct image *img)
     image_list_unref(img->users);
     image_list_unref(img->tokens);
     image_list_unref(img->acls);
+    image_list_unref(img->shares);
     slice_free(img->cluster_id);
     free(img);
 }

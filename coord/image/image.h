@@ -110,6 +110,7 @@ struct image {
     struct image_resources *resources; /* all other settings (image_resources.h); NULL: none */
     struct image_list *users, *acls;   /* credentials and ACLs (image_access.h); NULL: none */
     struct image_list *tokens;         /* delegation tokens, likewise */
+    struct image_list *shares;         /* share-partitions (image_shares.h); NULL: none */
 };
 
 struct image *image_ref(struct image *img);

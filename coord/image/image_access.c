@@ -1,36 +1,7 @@
-/*
- * Credentials and ACLs in an image, as sorted lists. A list never changes: an edit makes the next
- * one, which shares the texts of the rows that stay. So an edit costs one pass over the list, also
- * when it adds thousands of rows.
- */
+/* Credentials, tokens and ACLs in an image, as sorted lists. */
 #include "coord/image/image_access.h"
 
-#include <stdlib.h>
-
-#include "proto/base/check.h"
-#include "proto/base/vec.h"
-
-/* The texts of one row, in one piece of memory. The row's first slice points to its beginning. */
-struct texts {
-    atomic_int refs;
-    uint8_t bytes[];
-};
-
-/* What the lists differ in. */
-struct row_kind {
-    size_t size;
-    size_t slices_at; /* where the row has its slices, one after the other */
-    int slices;
-    int (*compare)(const void *, const void *);
-};
-
-struct image_list {
-    atomic_int refs;
-    const struct row_kind *kind;
-    int64_t version; /* index of the image that it was made for */
-    int count;
-    char *rows;
-};
+#include "coord/image/image_list.h"
 
 static int compare_acls(const void *a, const void *b)
 {
@@ -61,115 +32,6 @@ _Static_assert(offsetof(struct acl, host) == offsetof(struct acl, name) + 2 * si
 _Static_assert(offsetof(struct image_user, credential.server_key) == 3 * sizeof(struct slice),
                "the slices of a user follow each other");
 
-static struct slice *slices_of(const struct row_kind *kind, void *row)
-{
-    return (struct slice *)(void *)((char *)row + kind->slices_at);
-}
-
-static struct texts *texts_of(const struct row_kind *kind, void *row)
-{
-    return CONTAINER_OF(slices_of(kind, row)->data, struct texts, bytes);
-}
-
-struct image_list *image_list_ref(struct image_list *list)
-{
-    if (list != NULL)
-        atomic_fetch_add_explicit(&list->refs, 1, memory_order_relaxed);
-    return list;
-}
-
-void image_list_unref(struct image_list *list)
-{
-    if (list == NULL || atomic_fetch_sub_explicit(&list->refs, 1, memory_order_acq_rel) > 1)
-        return;
-    for (int i = 0; i < list->count; i++) {
-        struct texts *texts = texts_of(list->kind, list->rows + (size_t)i * list->kind->size);
-        if (atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
-            free(texts);
-    }
-    free(list->rows);
-    free(list);
-}
-
-/* Appends a row that shares its texts with `row`. */
-static void push_shared(struct image_list *list, void *row)
-{
-    atomic_fetch_add_explicit(&texts_of(list->kind, row)->refs, 1, memory_order_relaxed);
-    memcpy(list->rows + (size_t)list->count++ * list->kind->size, row, list->kind->size);
-}
-
-/* Appends a row with texts of its own. */
-static void push_copy(struct image_list *list, const void *row)
-{
-    const struct row_kind *kind = list->kind;
-    char *to = list->rows + (size_t)list->count++ * kind->size;
-    memcpy(to, row, kind->size);
-    struct slice *slices = slices_of(kind, to);
-    size_t size = 0;
-    for (int i = 0; i < kind->slices; i++)
-        size += slices[i].size;
-    struct texts *texts = mem_alloc(sizeof(*texts) + size);
-    atomic_init(&texts->refs, 1);
-    uint8_t *at = texts->bytes;
-    for (int i = 0; i < kind->slices; i++) {
-        if (slices[i].size > 0)
-            memcpy(at, slices[i].data, slices[i].size);
-        slices[i].data = at;
-        at += slices[i].size;
-    }
-}
-
-/* Makes the next list. `changes` are sorted rows that are added or replaced, or else removed. */
-static void merge(struct image_list *next, const struct image_list *old, const char *changes,
-                  int count, bool removed)
-{
-    const struct row_kind *kind = next->kind;
-    int old_count = old != NULL ? old->count : 0;
-    for (int i = 0, j = 0; i < old_count || j < count;) {
-        char *row = i < old_count ? old->rows + (size_t)i * kind->size : NULL;
-        const char *change = j < count ? changes + (size_t)j * kind->size : NULL;
-        int order = row == NULL ? 1 : change == NULL ? -1 : kind->compare(row, change);
-        if (order < 0) {
-            push_shared(next, row);
-            i++;
-            continue;
-        }
-        j++;
-        if (j < count && kind->compare(change, changes + (size_t)j * kind->size) == 0)
-            continue; /* the change is named twice */
-        i += order == 0;
-        if (!removed)
-            push_copy(next, change);
-    }
-}
-
-static void edit(struct image *img, struct image_list **list, const struct row_kind *kind,
-                 const void *changes, int count, bool removed)
-{
-    struct image_list *old = *list;
-    struct image_list *next = mem_zalloc(sizeof(*next));
-    size_t room = (size_t)(old != NULL ? old->count : 0) + (size_t)(removed ? 0 : count);
-    char *sorted = mem_alloc((size_t)count * kind->size);
-    if (count > 0)
-        memcpy(sorted, changes, (size_t)count * kind->size);
-    qsort(sorted, (size_t)count, kind->size, kind->compare);
-    atomic_init(&next->refs, 1);
-    next->kind = kind;
-    next->version = img->index;
-    next->rows = mem_alloc(room * kind->size);
-    merge(next, old, sorted, count, removed);
-    free(sorted);
-    image_list_unref(old);
-    *list = next;
-}
-
-static void *find(const struct image_list *list, const void *row)
-{
-    if (list == NULL || list->count == 0)
-        return NULL;
-    return bsearch(row, list->rows, (size_t)list->count, list->kind->size, list->kind->compare);
-}
-
 const struct acl *image_acls(const struct image *img, int *count)
 {
     *count = img->acls != NULL ? img->acls->count : 0;
@@ -183,17 +45,17 @@ int64_t image_acls_version(const struct image *img)
 
 bool image_has_acl(const struct image *img, const struct acl *acl)
 {
-    return find(img->acls, acl) != NULL;
+    return image_list_find(img->acls, acl) != NULL;
 }
 
 void image_add_acls(struct image *img, const struct acl *acls, int count)
 {
-    edit(img, &img->acls, &ACLS, acls, count, false);
+    image_list_edit(img, &img->acls, &ACLS, acls, count, false);
 }
 
 void image_remove_acls(struct image *img, const struct acl *acls, int count)
 {
-    edit(img, &img->acls, &ACLS, acls, count, true);
+    image_list_edit(img, &img->acls, &ACLS, acls, count, true);
 }
 
 struct slice image_scram_secret(const struct image *img)
@@ -216,14 +78,14 @@ bool image_scram_credential(const struct image *img, struct slice user, int mech
                             struct scram_credential *out)
 {
     struct image_user key = {.name = user, .mechanism = (int8_t)mechanism};
-    const struct image_user *found = find(img->users, &key);
+    const struct image_user *found = image_list_find(img->users, &key);
     *out = found != NULL ? found->credential : (struct scram_credential){0};
     return found != NULL;
 }
 
 void image_put_users(struct image *img, const struct image_user *users, int count)
 {
-    edit(img, &img->users, &USERS, users, count, false);
+    image_list_edit(img, &img->users, &USERS, users, count, false);
 }
 
 void image_put_scram_secret(struct image *img, struct slice secret)
@@ -237,7 +99,7 @@ void image_put_scram_secret(struct image *img, struct slice secret)
 void image_remove_user(struct image *img, struct slice name, int8_t mechanism)
 {
     struct image_user key = {.name = name, .mechanism = mechanism};
-    edit(img, &img->users, &USERS, &key, 1, true);
+    image_list_edit(img, &img->users, &USERS, &key, 1, true);
 }
 
 const struct image_token *image_tokens(const struct image *img, int *count)
@@ -248,15 +110,15 @@ const struct image_token *image_tokens(const struct image *img, int *count)
 
 const struct image_token *image_find_token(const struct image *img, struct slice id)
 {
-    return find(img->tokens, &(struct image_token){.id = id});
+    return image_list_find(img->tokens, &(struct image_token){.id = id});
 }
 
 void image_put_tokens(struct image *img, const struct image_token *tokens, int count)
 {
-    edit(img, &img->tokens, &TOKENS, tokens, count, false);
+    image_list_edit(img, &img->tokens, &TOKENS, tokens, count, false);
 }
 
 void image_remove_tokens(struct image *img, const struct image_token *tokens, int count)
 {
-    edit(img, &img->tokens, &TOKENS, tokens, count, true);
+    image_list_edit(img, &img->tokens, &TOKENS, tokens, count, true);
 }

@@ -108,6 +108,9 @@
 /* A broker closes a user's connections when another one asks it to (CloseConnections). */
 #define LEVEL_DISCONNECTS 4
 
+/* There are share groups and streams groups. */
+#define LEVEL_SHARE_GROUPS 4
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -314,6 +314,31 @@ static void fields_delete_offsets(const struct codec *k, struct delete_offsets *
     codec_partitions(k, &c->partitions, &c->partitions_count);
 }
 
+static void fields_put_shares(const struct codec *k, struct put_shares *c)
+{
+    codec_i32(k, &c->slot);
+    codec_i32(k, &c->slot_epoch);
+    codec_slice(k, &c->group);
+    codec_bool(k, &c->reset);
+    CODEC_ARRAY(k, c->shares, &c->shares_count, 32);
+    FOR_EACH (share, c->shares, c->shares_count) {
+        codec_uuid(k, &share->topic_id);
+        codec_i32(k, &share->partition);
+        codec_i32(k, &share->home);
+        codec_i64(k, &share->start_offset);
+    }
+}
+
+static void fields_delete_shares(const struct codec *k, struct delete_shares *c)
+{
+    codec_i32(k, &c->slot);
+    codec_i32(k, &c->slot_epoch);
+    codec_slice(k, &c->group);
+    CODEC_ARRAY(k, c->topic_ids, &c->topic_ids_count, 16);
+    FOR_EACH (id, c->topic_ids, c->topic_ids_count)
+        codec_uuid(k, id);
+}
+
 static void fields_init_txn_producer(const struct codec *k, struct init_txn_producer *c)
 {
     codec_slice(k, &c->transactional_id);

@@ -47,6 +47,8 @@
     X(COMMIT_OFFSETS, 15, 1, commit_offsets, commit_offsets)                                       \
     X(DELETE_OFFSETS, 16, 1, delete_offsets, delete_offsets)                                       \
     X(PUT_GROUP_PARTS, 17, 3, put_group_parts, put_group_parts)                                    \
+    X(PUT_SHARES, 18, 4, put_shares, put_shares)                                                   \
+    X(DELETE_SHARES, 19, 4, delete_shares, delete_shares)                                          \
     X(ALTER_RESOURCE, 20, 1, alter_resource, alter_resource)                                       \
     X(ALTER_REASSIGNMENT, 21, 1, alter_reassignment, alter_reassignment)                           \
     X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
@@ -267,7 +269,7 @@ struct put_group {
     int32_t slot;
     int32_t slot_epoch;
     struct slice group;
-    struct slice value; /* the group's state; null deletes it */
+    struct slice value; /* the group's state; null deletes it, and its share-partitions */
 };
 
 struct command_part {
@@ -311,6 +313,34 @@ struct delete_offsets {
     struct slice group;
     struct command_partition *partitions;
     int32_t partitions_count; /* -1: all of the group */
+};
+
+struct command_share {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t home;
+    int64_t start_offset;
+};
+
+/* Adds share-partitions of a group (image_shares.h), each with a new state epoch. Those that exist
+ * stay as they are, unless `reset` is set. Partitions that do not exist are left out.
+ *   ERR_POLICY_VIOLATION  the cluster has too many */
+struct put_shares {
+    int32_t slot;
+    int32_t slot_epoch;
+    struct slice group;
+    bool reset;
+    struct command_share *shares;
+    int32_t shares_count;
+};
+
+/* Deletes a group's share-partitions of these topics. */
+struct delete_shares {
+    int32_t slot;
+    int32_t slot_epoch;
+    struct slice group;
+    struct uuid *topic_ids;
+    int32_t topic_ids_count;
 };
 
 /*

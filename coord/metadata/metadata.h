@@ -17,6 +17,7 @@
 #include "proto/base/vec.h"
 
 struct metadata;
+struct image_share;
 
 enum change_kind {
     CHANGE_CLUSTER,      /* cluster id */
@@ -38,6 +39,7 @@ enum change_kind {
     CHANGE_TXN_OFFSET,      /* as CHANGE_OFFSET, pending until producer `number` ends its txn */
     CHANGE_TXN_OFFSETS_END, /* pending offsets of producer `number`: see enum txn_offsets_end */
     CHANGE_USER,            /* credential of user `key` for mechanism `number` */
+    CHANGE_SHARE,           /* the share-partition of group `key`, topic_id and `partition` */
     CHANGE_TOKEN,           /* the delegation token with the id in `key` */
     CHANGE_ACL              /* `acl`, which the image has or has no more */
 };
@@ -111,6 +113,7 @@ void metadata_load_stream(struct metadata *m, int32_t node_id, struct uuid incar
                           int64_t sequence, struct slice results);
 void metadata_load_users(struct metadata *m, const struct image_user *users, int count);
 void metadata_load_tokens(struct metadata *m, const struct image_token *tokens, int count);
+void metadata_load_shares(struct metadata *m, const struct image_share *shares, int count);
 void metadata_load_acls(struct metadata *m, const struct acl *acls, int count);
 /* Loads one transactional id (txn.h). Bytes that do not decode are a broken invariant. */
 void metadata_load_txn(struct metadata *m, struct slice id, struct slice value);

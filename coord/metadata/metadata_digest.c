@@ -2,6 +2,7 @@
 #include "coord/metadata/metadata.h"
 
 #include "coord/image/image_resources.h"
+#include "coord/image/image_shares.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
 
@@ -108,6 +109,20 @@ static void digest_access(struct wire_writer *w, const struct image *img)
     }
 }
 
+static void digest_shares(struct wire_writer *w, const struct image *img)
+{
+    int count;
+    const struct image_share *shares = image_shares(img, &count);
+    FOR_EACH (share, shares, count) {
+        wire_put_bytes(w, true, true, share->group);
+        wire_put_uuid(w, share->topic_id);
+        wire_put_i32(w, share->partition);
+        wire_put_i32(w, share->home);
+        wire_put_i64(w, share->epoch);
+        wire_put_i64(w, share->start_offset);
+    }
+}
+
 static void digest_image(struct wire_writer *w, const struct image *img)
 {
     wire_put_bytes(w, true, true, img->cluster_id);
@@ -127,6 +142,7 @@ static void digest_image(struct wire_writer *w, const struct image *img)
         digest_configs(w, rs->items[i].configs, rs->items[i].configs_count);
     }
     digest_access(w, img);
+    digest_shares(w, img);
 }
 
 uint64_t metadata_digest(const struct metadata *m)

@@ -24,6 +24,8 @@ enum error_code apply_put_group(struct apply *a, const struct put_group *c)
     enum error_code err = check_slot(a, c->slot, c->slot_epoch, c->group);
     if (err == ERR_NONE)
         apply_changed(a, (struct change){.kind = CHANGE_GROUP, .key = c->group, .value = c->value});
+    if (err == ERR_NONE && slice_is_null(c->value))
+        shares_forget_group(a, c->group);
     return err;
 }
 

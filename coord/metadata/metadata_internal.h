@@ -115,6 +115,13 @@ bool commit_is_late(const struct apply *a, const struct command_offset *row);
 bool commits_newest(const struct apply *a);
 enum error_code check_offsets(struct apply *a, const struct commit_offsets *c);
 
+/* metadata_shares.c */
+enum error_code apply_put_shares(struct apply *a, const struct put_shares *c);
+enum error_code apply_delete_shares(struct apply *a, const struct delete_shares *c);
+/* Delete the share-partitions of a topic or a group that was deleted. */
+void shares_forget_topic(struct apply *a, struct uuid topic_id);
+void shares_forget_group(struct apply *a, struct slice group);
+
 /* metadata_txns.c */
 enum error_code apply_init_txn_producer(struct apply *a, const struct init_txn_producer *c);
 enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c);

@@ -233,6 +233,7 @@ enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c
     image_remove_topic(apply_image(a), c->topic_id);
     topic_changed(a, c->topic_id);
     removal_note(a, c->topic_id, -1, -1);
+    shares_forget_topic(a, c->topic_id);
     /* Delete the committed offsets. Otherwise groups would begin at them in a new topic of the same
      * name. */
     apply_changed(a, (struct change){.kind = CHANGE_OFFSET_GONE,

@@ -1,0 +1,123 @@
+/* Copies, merges and searches the sorted lists of an image. */
+#include "coord/image/image_list.h"
+
+#include <stdlib.h>
+
+#include "coord/image/image_access.h"
+#include "proto/base/check.h"
+#include "proto/base/vec.h"
+
+/* The texts of one row, in one piece of memory. The row's first slice points to its beginning. */
+struct texts {
+    atomic_int refs;
+    uint8_t bytes[];
+};
+
+static struct slice *slices_of(const struct row_kind *kind, void *row)
+{
+    return (struct slice *)(void *)((char *)row + kind->slices_at);
+}
+
+static struct texts *texts_of(const struct row_kind *kind, void *row)
+{
+    return CONTAINER_OF(slices_of(kind, row)->data, struct texts, bytes);
+}
+
+struct image_list *image_list_ref(struct image_list *list)
+{
+    if (list != NULL)
+        atomic_fetch_add_explicit(&list->refs, 1, memory_order_relaxed);
+    return list;
+}
+
+void image_list_unref(struct image_list *list)
+{
+    if (list == NULL || atomic_fetch_sub_explicit(&list->refs, 1, memory_order_acq_rel) > 1)
+        return;
+    for (int i = 0; i < list->count; i++) {
+        struct texts *texts = texts_of(list->kind, list->rows + (size_t)i * list->kind->size);
+        if (atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
+            free(texts);
+    }
+    free(list->rows);
+    free(list);
+}
+
+/* Appends a row that shares its texts with `row`. */
+static void push_shared(struct image_list *list, void *row)
+{
+    atomic_fetch_add_explicit(&texts_of(list->kind, row)->refs, 1, memory_order_relaxed);
+    memcpy(list->rows + (size_t)list->count++ * list->kind->size, row, list->kind->size);
+}
+
+/* Appends a row with texts of its own. */
+static void push_copy(struct image_list *list, const void *row)
+{
+    const struct row_kind *kind = list->kind;
+    char *to = list->rows + (size_t)list->count++ * kind->size;
+    memcpy(to, row, kind->size);
+    struct slice *slices = slices_of(kind, to);
+    size_t size = 0;
+    for (int i = 0; i < kind->slices; i++)
+        size += slices[i].size;
+    struct texts *texts = mem_alloc(sizeof(*texts) + size);
+    atomic_init(&texts->refs, 1);
+    uint8_t *at = texts->bytes;
+    for (int i = 0; i < kind->slices; i++) {
+        if (slices[i].size > 0)
+            memcpy(at, slices[i].data, slices[i].size);
+        slices[i].data = at;
+        at += slices[i].size;
+    }
+}
+
+/* Makes the next list. `changes` are sorted rows that are added or replaced, or else removed. */
+static void merge(struct image_list *next, const struct image_list *old, const char *changes,
+                  int count, bool removed)
+{
+    const struct row_kind *kind = next->kind;
+    int old_count = old != NULL ? old->count : 0;
+    for (int i = 0, j = 0; i < old_count || j < count;) {
+        char *row = i < old_count ? old->rows + (size_t)i * kind->size : NULL;
+        const char *change = j < count ? changes + (size_t)j * kind->size : NULL;
+        int order = row == NULL ? 1 : change == NULL ? -1 : kind->compare(row, change);
+        if (order < 0) {
+            push_shared(next, row);
+            i++;
+            continue;
+        }
+        j++;
+        if (j < count && kind->compare(change, changes + (size_t)j * kind->size) == 0)
+            continue; /* the change is named twice */
+        i += order == 0;
+        if (!removed)
+            push_copy(next, change);
+    }
+}
+
+void image_list_edit(struct image *img, struct image_list **list, const struct row_kind *kind,
+                     const void *changes, int count, bool removed)
+{
+    struct image_list *old = *list;
+    struct image_list *next = mem_zalloc(sizeof(*next));
+    size_t room = (size_t)(old != NULL ? old->count : 0) + (size_t)(removed ? 0 : count);
+    char *sorted = mem_alloc((size_t)count * kind->size);
+    if (count > 0)
+        memcpy(sorted, changes, (size_t)count * kind->size);
+    qsort(sorted, (size_t)count, kind->size, kind->compare);
+    atomic_init(&next->refs, 1);
+    next->kind = kind;
+    next->version = img->index;
+    next->rows = mem_alloc(room * kind->size);
+    merge(next, old, sorted, count, removed);
+    free(sorted);
+    image_list_unref(old);
+    *list = next;
+}
+
+void *image_list_find(const struct image_list *list, const void *row)
+{
+    if (list == NULL || list->count == 0)
+        return NULL;
+    return bsearch(row, list->rows, (size_t)list->count, list->kind->size, list->kind->compare);
+}

@@ -1,0 +1,33 @@
+/*
+ * The share-partitions of the cluster: one row for each share group and partition. A row changes
+ * only when the group begins to use the partition, and when its offsets are reset or deleted. It is
+ * deleted with its topic or group. The state of the records is in the row's home.
+ */
+#pragma once
+
+#include "coord/image/image.h"
+
+#define SHARE_START_UNSET (-1) /* the leader decides by share.auto.offset.reset */
+
+struct image_share {
+    struct slice group;
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t home; /* the partition of the internal topic that stores the state */
+    /* The state epoch. It grows over the whole cluster and is never given out twice. State of
+     * another epoch is void. */
+    int64_t epoch;
+    int64_t start_offset; /* where the epoch begins, or SHARE_START_UNSET */
+};
+
+/* All rows, sorted by group, topic id and partition. `img->shares` differs between two images if
+ * the rows do. */
+const struct image_share *image_shares(const struct image *img, int *count);
+/* The rows of one group. */
+const struct image_share *image_shares_of(const struct image *img, struct slice group, int *count);
+const struct image_share *image_find_share(const struct image *img, struct slice group,
+                                           struct uuid topic_id, int32_t partition);
+
+/* For the state machine only, on an image with refs == 1. They copy their arguments. */
+void image_put_shares(struct image *img, const struct image_share *shares, int count);
+void image_remove_shares(struct image *img, const struct image_share *shares, int count);
