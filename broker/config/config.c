@@ -122,7 +122,7 @@ struct slice config_set_text(const struct config *c, const char *name)
 int config_parse_number(enum config_key key, const char *text, int64_t *number)
 {
     char *usual = config_value_usual(&ENTRIES[key].rule, text);
-    *number = usual != NULL ? strtoll(usual, NULL, 10) : 0;
+    *number = usual == NULL ? 0 : strcmp(usual, "true") == 0 ? 1 : strtoll(usual, NULL, 10);
     free(usual);
     return usual != NULL ? 0 : -EINVAL;
 }

@@ -1,10 +1,18 @@
-/* Checks the settings of the consumer protocol, of a broker and of a group. */
+/* Checks the settings of groups, of a broker and of one group. */
 #include "broker/config/config_groups.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coord/image/topic_config.h"
+#include "broker/config/topic_settings.h"
+#include "coord/image/resource_config.h"
+
+/* A group's setting, the broker's key that groups without their own setting use, and the broker's
+ * limits. A min of CONFIG_COUNT stands for 0. */
+struct config_bounded {
+    const char *name;
+    enum config_key key, min, max;
+};
 
 static const struct config_bounded BOUNDED[] = {
     {"consumer.session.timeout.ms", CONFIG_CONSUMER_SESSION_MS, CONFIG_CONSUMER_SESSION_MIN_MS,
@@ -13,45 +21,95 @@ static const struct config_bounded BOUNDED[] = {
      CONFIG_CONSUMER_HEARTBEAT_MIN_MS, CONFIG_CONSUMER_HEARTBEAT_MAX_MS},
     {"consumer.assignment.interval.ms", CONFIG_CONSUMER_ASSIGNMENT_MS,
      CONFIG_CONSUMER_ASSIGNMENT_MIN_MS, CONFIG_CONSUMER_ASSIGNMENT_MAX_MS},
+    {"share.session.timeout.ms", CONFIG_SHARE_SESSION_MS, CONFIG_SHARE_SESSION_MIN_MS,
+     CONFIG_SHARE_SESSION_MAX_MS},
+    {"share.heartbeat.interval.ms", CONFIG_SHARE_HEARTBEAT_MS, CONFIG_SHARE_HEARTBEAT_MIN_MS,
+     CONFIG_SHARE_HEARTBEAT_MAX_MS},
+    {"share.assignment.interval.ms", CONFIG_SHARE_ASSIGNMENT_MS, CONFIG_SHARE_ASSIGNMENT_MIN_MS,
+     CONFIG_SHARE_ASSIGNMENT_MAX_MS},
+    {"share.record.lock.duration.ms", CONFIG_SHARE_LOCK_MS, CONFIG_SHARE_LOCK_MIN_MS,
+     CONFIG_SHARE_LOCK_MAX_MS},
+    {"share.delivery.count.limit", CONFIG_SHARE_DELIVERIES, CONFIG_SHARE_DELIVERIES_MIN,
+     CONFIG_SHARE_DELIVERIES_MAX},
+    {"share.partition.max.record.locks", CONFIG_SHARE_LOCKS, CONFIG_SHARE_LOCKS_MIN,
+     CONFIG_SHARE_LOCKS_MAX},
+    {"streams.session.timeout.ms", CONFIG_STREAMS_SESSION_MS, CONFIG_STREAMS_SESSION_MIN_MS,
+     CONFIG_STREAMS_SESSION_MAX_MS},
+    {"streams.heartbeat.interval.ms", CONFIG_STREAMS_HEARTBEAT_MS, CONFIG_STREAMS_HEARTBEAT_MIN_MS,
+     CONFIG_STREAMS_HEARTBEAT_MAX_MS},
+    {"streams.assignment.interval.ms", CONFIG_STREAMS_ASSIGNMENT_MS,
+     CONFIG_STREAMS_ASSIGNMENT_MIN_MS, CONFIG_STREAMS_ASSIGNMENT_MAX_MS},
+    {"streams.num.standby.replicas", CONFIG_STREAMS_STANDBYS, CONFIG_COUNT,
+     CONFIG_STREAMS_STANDBYS_MAX},
 };
 
-const struct config_bounded *config_bounded_find(struct slice name)
+/* A heartbeat interval, and the session timeout that it must be below. */
+static const enum config_key BEATS[][2] = {
+    {CONFIG_CONSUMER_HEARTBEAT_MS, CONFIG_CONSUMER_SESSION_MS},
+    {CONFIG_SHARE_HEARTBEAT_MS, CONFIG_SHARE_SESSION_MS},
+    {CONFIG_STREAMS_HEARTBEAT_MS, CONFIG_STREAMS_SESSION_MS},
+};
+
+static const struct config_bounded *bounded_find(struct slice name)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(BOUNDED); i++)
-        if (slice_equals_text(name, BOUNDED[i].name))
-            return &BOUNDED[i];
+    FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
+        if (slice_equals_text(name, b->name))
+            return b;
     return NULL;
+}
+
+static int64_t within(const struct config *c, const struct config_bounded *b, int64_t value)
+{
+    int64_t min = b->min != CONFIG_COUNT ? config_number(c, b->min) : 0;
+    return MIN(MAX(value, min), config_number(c, b->max));
+}
+
+bool config_group_default_fits(const struct config *c, enum config_key key, int64_t value)
+{
+    FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
+        if (b->key == key)
+            return value <= config_number(c, b->max) &&
+                   (b->min == CONFIG_COUNT || value >= config_number(c, b->min));
+    return true;
 }
 
 int config_check_groups(const struct config *c)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(BOUNDED); i++) {
-        const struct config_bounded *b = &BOUNDED[i];
-        int64_t value = config_number(c, b->key);
-        if (value < config_number(c, b->min) || value > config_number(c, b->max))
+    FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
+        if (!config_group_default_fits(c, b->key, config_number(c, b->key)))
             return config_refuse(c, b->key,
                                  "between the minimum and the maximum that other keys set");
+    for (size_t i = 0; i < ARRAY_COUNT(BEATS); i++) {
+        char right[64];
+        snprintf(right, sizeof(right), "less than %s", config_name(BEATS[i][1]));
+        if (config_number(c, BEATS[i][0]) >= config_number(c, BEATS[i][1]))
+            return config_refuse(c, BEATS[i][0], right);
     }
-    int64_t heartbeat_ms = config_number(c, CONFIG_CONSUMER_HEARTBEAT_MS);
-    if (heartbeat_ms >= config_number(c, CONFIG_CONSUMER_SESSION_MS))
-        return config_refuse(c, CONFIG_CONSUMER_HEARTBEAT_MS,
-                             "less than group.consumer.session.timeout.ms");
     return 0;
 }
 
 enum error_code config_check_group(const struct config *c, struct slice name, struct slice value,
                                    char reason[200])
 {
-    const struct config_bounded *b = config_bounded_find(name);
+    const struct config_bounded *b = bounded_find(name);
     char text[24] = "";
     if (b == NULL || slice_is_null(value))
         return ERR_NONE;
     memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
     int64_t number = strtoll(text, NULL, 10);
-    bool small = number < config_number(c, b->min);
+    bool small = b->min != CONFIG_COUNT && number < config_number(c, b->min);
     if (!small && number <= config_number(c, b->max))
         return ERR_NONE;
     snprintf(reason, 200, "%s must be %s than or equal to %s", b->name, small ? "greater" : "less",
              config_name(small ? b->min : b->max));
     return ERR_INVALID_CONFIG;
+}
+
+int64_t config_group_number(const struct config *c, const struct image *img, struct slice group,
+                            const char *name)
+{
+    const struct config_bounded *b = bounded_find(slice_from_text(name));
+    struct config_node node = topic_config_node(c);
+    int64_t value = group_config_number(img, group, name, &node);
+    return b != NULL ? within(c, b, value) : value;
 }

@@ -1,22 +1,19 @@
-/* Checks of the consumer protocol's settings, which must fit together, on a broker and on a
- * group. */
+/* The settings of groups that a broker gives defaults and limits for: their checks, and the values
+ * in force. */
 #pragma once
 
 #include "broker/config/config.h"
-#include "proto/errors.h"
-
-/* A group's setting, the broker's key that groups without their own setting use, and the broker's
- * limits. */
-struct config_bounded {
-    const char *name;
-    enum config_key key, min, max;
-};
-
-/* Returns NULL if a broker has no limits for this setting. */
-const struct config_bounded *config_bounded_find(struct slice name);
+#include "coord/image/image.h"
 
 /* A part of config_check(). */
 int config_check_groups(const struct config *c) MUST_CHECK;
+/* False if `key` is such a default, and the value is outside of its limits. */
+bool config_group_default_fits(const struct config *c, enum config_key key, int64_t value);
 /* Checks a group's setting against this broker's limits. Its format is checked elsewhere. */
 enum error_code config_check_group(const struct config *c, struct slice name, struct slice value,
                                    char reason[200]) MUST_CHECK;
+
+/* The group's own value or else the broker's, within this broker's limits. The setting must exist
+ * and be a number or a boolean (0, 1). */
+int64_t config_group_number(const struct config *c, const struct image *img, struct slice group,
+                            const char *name);

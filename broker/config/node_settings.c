@@ -8,6 +8,7 @@
 
 #include "broker/config/address_overrides.h"
 #include "broker/config/config_foreign.h"
+#include "broker/config/config_groups.h"
 #include "coord/image/image_resources.h"
 
 static const enum config_key DYNAMIC[] = {
@@ -24,7 +25,11 @@ static const enum config_key DYNAMIC[] = {
     CONFIG_MOVES_RATE,
     CONFIG_REPLICA_MOVE_RATE,      /* replica_throttle.h */
     CONFIG_PRODUCER_EXPIRATION_MS, /* topic_settings.h */
-    CONFIG_CONSUMER_ASSIGNMENT_MS, /* groups_kind.c */
+    CONFIG_CONSUMER_ASSIGNMENT_MS,
+    CONFIG_SHARE_ASSIGNMENT_MS,
+    CONFIG_STREAMS_ASSIGNMENT_MS, /* config_groups.h */
+    CONFIG_LETTERS_PREFIX,
+    CONFIG_LETTERS_CREATE, /* share_settings.h */
 };
 
 /* Kafka changes these to at most twice and at least half the current value in one step. */
@@ -154,16 +159,18 @@ static const char *not_now(const struct config *c, const struct image *img, enum
         return address_overrides_valid(value) ? NULL : "it has to be a list of address:count";
     if (key == CONFIG_CORDONED_LOG_DIRS)
         return NULL; /* cordons_check_change() checks it */
+    if (key == CONFIG_LETTERS_PREFIX)
+        return NULL;
     if (parse(key, value, &number) != 0)
-        return "it has to be a number within the limits of this setting";
+        return key == CONFIG_LETTERS_CREATE
+                   ? "it has to be true or false"
+                   : "it has to be a number within the limits of this setting";
     if (key == CONFIG_NETWORK_THREADS && number == 0)
         return "it has to be at least 1";
     if (key == CONFIG_CONNECTIONS_PER_IP && number == 0 &&
         node_setting_text(c, img, CONFIG_CONNECTIONS_PER_IP_OVERRIDES).size == 0)
         return "it can be 0 only where max.connections.per.ip.overrides is set";
-    if (key == CONFIG_CONSUMER_ASSIGNMENT_MS &&
-        (number < config_number(c, CONFIG_CONSUMER_ASSIGNMENT_MIN_MS) ||
-         number > config_number(c, CONFIG_CONSUMER_ASSIGNMENT_MAX_MS)))
+    if (!config_group_default_fits(c, key, number))
         return "it has to be between the minimum and the maximum that other keys set";
     return NULL;
 }

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "broker/coordinators/group_kind.h"
 #include "broker/coordinators/takeover.h"
 #include "broker/events/from_groups.h"
 #include "broker/requests/scans.h"
@@ -115,7 +116,8 @@ static enum error_code load(struct groups *gs, struct slice id, struct hosted_gr
 static size_t bytes_of(const struct hosted_group *g)
 {
     return sizeof(*g) + MAPS_BYTES + g->id_size + group_classic_bytes(&g->classic) +
-           (g->consumer != NULL ? group_consumer_bytes(g->consumer) : 0);
+           (g->consumer != NULL ? group_consumer_bytes(g->consumer) : 0) +
+           (g->kind != NULL ? g->kind->bytes(g->state) : 0);
 }
 
 static void measure(struct hosted_group *g)
@@ -207,7 +209,7 @@ struct group_outcome *group_outcome_new(void)
     return o;
 }
 
-static void outcome_unref(struct group_outcome *o)
+void group_outcome_unref(struct group_outcome *o)
 {
     if (atomic_fetch_sub(&o->refs, 1) > 1)
         return;
@@ -220,7 +222,7 @@ static void reply_run(struct request *req, void *arg)
     struct group_wait *wait = arg;
     struct group_outcome *o = wait->outcome;
     wait->done(req, &o->fx.replies.items[wait->index]);
-    outcome_unref(o);
+    group_outcome_unref(o);
 }
 
 /* Runs on the QUORUM thread, or on any thread while the quorum stops. */
@@ -241,7 +243,7 @@ static enum error_code write_error(enum error_code err)
 }
 
 /* If the write failed, the group is removed from memory and read again when it is needed. A group
- * of the consumer protocol may have made further decisions, which depend on the lost one. Waiting
+ * that is not a classic one may have made further decisions, which depend on the lost one. Waiting
  * requests get an error, and the clients repeat them. */
 static void consumer_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
                                struct hosted_group *g, const struct group_write *w)
@@ -250,10 +252,12 @@ static void consumer_persisted(struct groups *gs, struct group_slot *slot, struc
                                struct hosted_group *g, const struct group_write *w)
 {
     struct group_outcome *o = group_outcome_new();
-    if (w->err == ERR_NONE)
-        group_consumer_persisted(g->consumer, w->number, &o->fx);
+    if (w->err != ERR_NONE)
+        group_abandon(g, write_error(w->err), &o->fx);
+    else if (g->kind != NULL)
+        group_kind_persisted(gs, slot, id, g, w->number);
     else
-        group_consumer_abandon(g->consumer, write_error(w->err), &o->fx);
+        group_consumer_persisted(g->consumer, w->number, &o->fx);
     group_outcome_apply(gs, slot, id, g, o);
     if (w->err == ERR_NONE)
         group_slot_due(gs, slot, g);
@@ -289,7 +293,7 @@ static void write_arrived(struct inbox_message *message)
      * nothing. */
     if (g != NULL && g->life != w->life)
         g = NULL;
-    if (g != NULL && g->consumer != NULL)
+    if (g != NULL && (g->consumer != NULL || g->kind != NULL))
         consumer_persisted(gs, slot, id, g, w);
     else if (g != NULL)
         classic_persisted(gs, slot, id, g, w);
@@ -332,7 +336,7 @@ void group_outcome_apply(struct groups *gs, struct group_slot *slot, struct slic
         wait->index = i;
         request_resume(wait->req, reply_run, wait);
     }
-    outcome_unref(o);
+    group_outcome_unref(o);
 }
 
 /* --- Time --- */
@@ -389,7 +393,10 @@ static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
                  struct hosted_group *g, int64_t now_ms)
 {
     struct group_outcome *o = group_outcome_new();
-    group_tick(gs, id, g, now_ms, &o->fx);
+    if (g->kind != NULL)
+        group_kind_tick(gs, slot, id, g, now_ms);
+    else
+        group_tick(gs, id, g, now_ms, &o->fx);
     group_outcome_apply(gs, slot, id, g, o);
     g->due_ms = group_is_idle(g) ? now_ms + IDLE_MS : group_deadline(g);
     measure(g);

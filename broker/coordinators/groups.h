@@ -88,13 +88,14 @@ void groups_commit_txn(struct groups *gs, struct request *req, const struct grou
 struct group_view {
     enum error_code err;
     struct slice id;
+    const char *type; /* as in ListGroups; only a classic group has `members` */
     const char *state;
     struct slice protocol_type;
     struct slice protocol_name;
     struct group_view_member *members;
     int32_t members_count;
     bool exists;
-    bool is_consumer; /* groups_describe() does not show its members */
+    bool is_consumer;
 };
 
 struct group_view_member {

@@ -17,7 +17,7 @@ static enum error_code enter(struct groups *gs, struct group_slot *slot, struct 
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE)
         err = group_slot_find(gs, slot, id, make, g);
-    if (err == ERR_NONE && (*g == NULL || ((*g)->consumer == NULL && !make)))
+    if (err == ERR_NONE && (*g == NULL || (*g)->kind != NULL || ((*g)->consumer == NULL && !make)))
         err = ERR_GROUP_ID_NOT_FOUND;
     return err;
 }

@@ -156,10 +156,12 @@ static enum error_code check_delete_offsets(struct groups *gs, struct group_slot
                                             struct slice id, struct hosted_group **g)
 {
     enum error_code err = check_delete(gs, slot, id, g);
+    if (*g != NULL && !group_commits_offsets(*g))
+        return ERR_GROUP_ID_NOT_FOUND;
     /* For a consumer group with members, the coordinator knows the subscribed topics. The offsets
      * of other topics may be deleted. */
-    if (err == ERR_NON_EMPTY_GROUP &&
-        ((*g)->consumer != NULL || slice_equals_text((*g)->classic.protocol_type, "consumer")))
+    if (err == ERR_NON_EMPTY_GROUP && ((*g)->consumer != NULL || (*g)->kind != NULL ||
+                                       slice_equals_text((*g)->classic.protocol_type, "consumer")))
         return ERR_NONE;
     return err;
 }
@@ -228,6 +230,12 @@ static void expire_submit(struct groups *gs, struct group_slot *slot, struct del
 static bool group_expired(const struct hosted_group *g, const struct group_offset_age *age,
                           int64_t now_ms, int64_t retention_ms)
 {
+    if (g != NULL && g->kind != NULL) {
+        int64_t since_ms = MAX(age->commit_time_ms, group_is_empty(g) ? g->since_ms : 0);
+        return !group_subscribes(g, age->topic) &&
+               (age->expire_time_ms >= 0 ? now_ms >= age->expire_time_ms
+                                         : now_ms - since_ms >= retention_ms);
+    }
     if (g != NULL && g->consumer != NULL)
         return group_consumer_offset_expired(g->consumer, g->since_ms, age, now_ms, retention_ms);
     return group_offset_expired(g ? &g->classic : NULL, g ? g->since_ms : 0, age, now_ms,
@@ -281,7 +289,8 @@ static void expire_group(struct groups *gs, struct slice id)
     bool owned = false;
     mutex_lock(&slot->lock);
     if (slot->ours && map_find(&slot->committing, id) == NULL &&
-        group_slot_peek(gs, slot, id, &g, &owned) == ERR_NONE)
+        group_slot_peek(gs, slot, id, &g, &owned) == ERR_NONE &&
+        (g == NULL || group_commits_offsets(g))) /* a share group never expires */
         expire_rows(gs, slot, id, g);
     mutex_unlock(&slot->lock);
     if (owned)

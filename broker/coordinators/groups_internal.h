@@ -4,9 +4,23 @@
 #include "broker/coordinators/groups.h"
 #include "proto/base/map.h"
 
+struct group_kind;
+
+/* Replies that wait for the write with this number. */
+struct group_held {
+    struct group_outcome *outcome;
+    uint64_t number;
+};
+
 struct hosted_group {
+    /* A share group or a streams group (group_kind.h). NULL: the group is one of the two below. */
+    const struct group_kind *kind;
+    void *state;
+    bool unwritten; /* `state` changed since the last write began */
+    VEC(struct group_held) held;
+
     struct group_consumer *consumer; /* NULL: the group is a classic one */
-    struct group_classic classic;    /* empty while `consumer` is set */
+    struct group_classic classic;    /* empty while `consumer` or `kind` is set */
     int64_t due_ms;                  /* the next time something is due, or GROUP_NEVER */
     int64_t since_ms;                /* self_stamp_ms() when it was last written */
     uint64_t life; /* unique in the slot, even if an id is used again; see group_slot.lives */
@@ -64,6 +78,7 @@ struct group_wait {
 };
 
 struct group_outcome *group_outcome_new(void);
+void group_outcome_unref(struct group_outcome *o);
 /* Makes a token for the request. After group_wait_park() the request must get its reply. */
 struct group_wait *group_wait_new(struct request *req, group_replied *done);
 void group_wait_park(struct group_wait *wait);
@@ -98,7 +113,7 @@ enum error_code group_charge(struct group_slot *slot, struct slice id, struct ho
 /* Makes the group a new classic one. The numbers of its writes continue. */
 void group_reset(struct groups *gs, struct hosted_group *g);
 
-/* --- For both kinds of groups (groups_kind.c) --- */
+/* --- For all kinds of groups (groups_kind.c) --- */
 
 struct hosted_group *group_new(struct groups *gs);
 /* Decodes the database's bytes. Returns false if they cannot be read; the group is then a new
@@ -134,6 +149,8 @@ void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int6
                 struct group_effects *fx);
 void group_revive(struct hosted_group *g, int64_t now_ms);
 void group_abandon(struct hosted_group *g, enum error_code err, struct group_effects *fx);
+/* False for a share group. */
+bool group_commits_offsets(const struct hosted_group *g);
 bool group_subscribes(const struct hosted_group *g, struct slice topic);
 
 /* --- Members of the classic protocol in a group of the consumer protocol (groups_consumer.c)

@@ -1,5 +1,5 @@
 /*
- * What both kinds of groups have in common. A group starts as a classic one. While it has no
+ * What all kinds of groups have in common. A group starts as a classic one. While it has no
  * members, the first member that joins decides its protocol. With members it can change its
  * protocol by group_upgrade() and group_downgrade().
  */
@@ -9,12 +9,9 @@
 #include "broker/access/acl/authorizer.h"
 #include "broker/config/config_access.h"
 #include "broker/config/config_groups.h"
-#include "broker/config/topic_settings.h"
-#include "broker/coordinators/groups_internal.h"
+#include "broker/coordinators/group_kind.h"
 #include "coord/image/image_access.h"
-#include "coord/image/image_resources.h"
 #include "coord/image/level.h"
-#include "coord/image/resource_config.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
@@ -49,6 +46,7 @@ void group_free(struct hosted_group *g)
     if (g == NULL)
         return;
     consumer_free(g);
+    group_kind_free(g);
     group_classic_deinit(&g->classic);
     charge_end(&g->charge);
     free(g);
@@ -60,6 +58,7 @@ void group_reset(struct groups *gs, struct hosted_group *g)
     uint64_t writes = g->consumer ? g->consumer->writes : g->classic.writes;
     uint64_t ended = g->consumer ? g->consumer->writes_ended : g->classic.writes_ended;
     consumer_free(g);
+    group_kind_free(g);
     group_classic_deinit(&g->classic);
     group_classic_init(&g->classic, &config);
     g->classic.writes = writes; /* earlier writes may still be under way */
@@ -69,18 +68,10 @@ void group_reset(struct groups *gs, struct hosted_group *g)
 
 /* --- Settings --- */
 
-/* Returns the group's own setting, limited to this broker's bounds, or else the broker's
- * setting. */
 static int32_t setting(struct groups *gs, struct slice id, const struct image *img,
                        const char *name)
 {
-    const struct config *c = gs->parts.config;
-    const struct config_bounded *b = config_bounded_find(slice_from_text(name));
-    struct config_node node = topic_config_node(c);
-    int64_t value = group_config_number(img, id, b->name, &node);
-    if (slice_is_null(image_resource_config(img, RESOURCE_GROUP, id, slice_from_text(b->name))))
-        return (int32_t)value;
-    return (int32_t)MIN(MAX(value, config_number(c, b->min)), config_number(c, b->max));
+    return (int32_t)config_group_number(gs->parts.config, img, id, name);
 }
 
 void group_configure(struct groups *gs, struct slice id, struct hosted_group *g,
@@ -229,6 +220,8 @@ void group_downgrade(struct groups *gs, struct slice id, struct hosted_group *g,
 
 bool group_decode(struct groups *gs, struct slice id, struct slice blob, struct hosted_group *g)
 {
+    if (group_kind_of(blob) != NULL)
+        return group_kind_decode(gs, id, blob, g);
     if (!group_consumer_is_blob(blob))
         return group_classic_decode(&g->classic, blob, clock_monotonic_ms(), &g->since_ms) == 0;
     struct consumer_event event = group_event(gs);
@@ -279,7 +272,9 @@ void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to
     struct buffer blob = {0};
     if (g->consumer != NULL && parts_encode(gs, g, to, command))
         return;
-    if (g->consumer != NULL)
+    if (g->kind != NULL)
+        g->kind->encode(g->state, g->since_ms, &blob);
+    else if (g->consumer != NULL)
         group_consumer_encode(g->consumer, g->since_ms, &blob);
     else
         group_classic_encode(&g->classic, g->since_ms, &blob);
@@ -292,27 +287,42 @@ void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to
 
 bool group_is_idle(const struct hosted_group *g)
 {
+    if (g->kind != NULL)
+        return group_is_empty(g) && !g->unwritten && group_classic_is_idle(&g->classic);
     return g->consumer ? group_consumer_is_idle(g->consumer) : group_classic_is_idle(&g->classic);
 }
 
 bool group_is_empty(const struct hosted_group *g)
 {
+    if (g->kind != NULL)
+        return g->kind->members(g->state) == 0;
     return g->consumer ? g->consumer->members_count == 0 : g->classic.state == GROUP_EMPTY;
 }
 
 int32_t group_members_count(const struct hosted_group *g)
 {
+    if (g->kind != NULL)
+        return g->kind->members(g->state);
     return g->consumer ? g->consumer->members_count : g->classic.members_count;
+}
+
+bool group_commits_offsets(const struct hosted_group *g)
+{
+    return g->kind == NULL || g->kind->check_commit != NULL;
 }
 
 bool group_subscribes(const struct hosted_group *g, struct slice topic)
 {
+    if (g->kind != NULL)
+        return g->kind->subscribes != NULL && g->kind->subscribes(g->state, topic);
     return g->consumer ? group_consumer_subscribes(g->consumer, topic)
                        : group_classic_subscribes(&g->classic, topic);
 }
 
 int64_t group_deadline(const struct hosted_group *g)
 {
+    if (g->kind != NULL)
+        return g->kind->deadline(g->state);
     return g->consumer ? group_consumer_deadline(g->consumer) : group_classic_deadline(&g->classic);
 }
 
@@ -351,7 +361,9 @@ void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int6
 
 void group_revive(struct hosted_group *g, int64_t now_ms)
 {
-    if (g->consumer != NULL)
+    if (g->kind != NULL)
+        g->kind->revive(g->state, now_ms);
+    else if (g->consumer != NULL)
         group_consumer_revive(g->consumer, now_ms);
     else
         group_classic_revive(&g->classic, now_ms);
@@ -359,7 +371,9 @@ void group_revive(struct hosted_group *g, int64_t now_ms)
 
 void group_abandon(struct hosted_group *g, enum error_code err, struct group_effects *fx)
 {
-    if (g->consumer != NULL)
+    if (g->kind != NULL)
+        group_kind_abandon(g, err, fx);
+    else if (g->consumer != NULL)
         group_consumer_abandon(g->consumer, err, fx);
     else
         group_classic_abandon(&g->classic, err, fx);

@@ -14,11 +14,13 @@
  * Commits from outside the group are not checked: that is how tools reset offsets. The comparison
  * is with the database, so it does not see a newer commit that is still being written.
  */
-#include "broker/coordinators/groups_internal.h"
+#include "broker/coordinators/group_kind.h"
 
 /* Returns NULL if the group has no such member. */
 static int64_t *last_connection(struct hosted_group *g, struct slice member_id)
 {
+    if (g->kind != NULL)
+        return g->kind->connected_us != NULL ? g->kind->connected_us(g->state, member_id) : NULL;
     if (g->consumer != NULL) {
         struct consumer_member *m = group_consumer_find(g->consumer, member_id);
         return m != NULL ? &m->connected_us : NULL;

@@ -2,7 +2,7 @@
  * Requests to groups. Each function locks the group's slot, checks that this node coordinates it,
  * and passes the event to the group's state machine.
  */
-#include "broker/coordinators/groups_internal.h"
+#include "broker/coordinators/group_kind.h"
 #include "broker/coordinators/txns.h"
 
 #include <stdlib.h>
@@ -40,12 +40,12 @@ static enum error_code enter(struct groups *gs, struct group_slot *slot, struct 
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE)
         err = group_slot_find(gs, slot, id, make, g);
-    if (err == ERR_NONE && *g == NULL)
+    if (err == ERR_NONE && (*g == NULL || ((*g)->kind != NULL && !make)))
         err = ERR_UNKNOWN_MEMBER_ID;
     return err;
 }
 
-/* The same for a JoinGroup. If the group is one of the consumer protocol but has no members, it
+/* The same for a JoinGroup. A consumer group or a streams group without members
  * becomes a classic one. */
 static enum error_code enter_join(struct groups *gs, struct group_slot *slot, struct slice id,
                                   bool make, struct hosted_group **g) HOLDS(slot->lock);
@@ -53,8 +53,12 @@ static enum error_code enter_join(struct groups *gs, struct group_slot *slot, st
                                   bool make, struct hosted_group **g)
 {
     enum error_code err = enter(gs, slot, id, make, g);
-    if (err != ERR_NONE || (*g)->consumer == NULL || !group_is_empty(*g))
+    if (err != ERR_NONE)
         return err;
+    if ((*g)->kind != NULL && (!group_is_empty(*g) || !group_commits_offsets(*g)))
+        return ERR_INCONSISTENT_GROUP_PROTOCOL;
+    if (((*g)->consumer == NULL && (*g)->kind == NULL) || !group_is_empty(*g))
+        return ERR_NONE;
     if (!make)
         return ERR_UNKNOWN_MEMBER_ID;
     if (!group_is_idle(*g))
@@ -204,6 +208,8 @@ enum error_code groups_check_fetch(struct groups *gs, struct slice id, struct sl
         err = group_slot_find(gs, slot, id, false, &g);
         if (err == ERR_NONE && g != NULL && g->consumer != NULL)
             err = group_consumer_check_fetch(g->consumer, member_id, epoch);
+        else if (err == ERR_NONE && g != NULL && g->kind != NULL && group_commits_offsets(g))
+            err = g->kind->check_fetch(g->state, member_id, epoch);
     }
     mutex_unlock(&slot->lock);
     return err;
@@ -240,6 +246,18 @@ static enum error_code check_consumer_commit(const struct groups *gs, const stru
     return err;
 }
 
+static enum error_code check_kind_commit(const struct groups *gs, const struct hosted_group *g,
+                                         const struct group_committer *who,
+                                         const struct commit_offsets *c)
+{
+    if (!group_commits_offsets(g))
+        return ERR_GROUP_ID_NOT_FOUND;
+    struct image *img = quorum_image(gs->parts.quorum);
+    enum error_code err = g->kind->check_commit(g->state, img, who, c);
+    image_unref(img);
+    return err;
+}
+
 static enum error_code check_commit(struct groups *gs, struct group_slot *slot,
                                     const struct commit_offsets *c,
                                     const struct group_committer *who) HOLDS(slot->lock);
@@ -255,6 +273,8 @@ static enum error_code check_commit(struct groups *gs, struct group_slot *slot,
         err = group_slot_find(gs, slot, id, false, &g);
     if (err != ERR_NONE)
         return err;
+    if (g != NULL && g->kind != NULL)
+        return check_kind_commit(gs, g, who, c);
     if (g != NULL && g->consumer != NULL)
         return check_consumer_commit(gs, g, who, c);
     if (g != NULL)
@@ -345,8 +365,12 @@ static enum error_code check_txn_commit(struct groups *gs, struct group_slot *sl
                                         const struct commit_offsets *c,
                                         const struct group_committer *who)
 {
-    if (who->generation < 0 && who->member_id.size == 0 && slice_is_null(who->instance_id))
-        return group_slot_check(gs, slot);
+    if (who->generation < 0 && who->member_id.size == 0 && slice_is_null(who->instance_id)) {
+        const struct hosted_group *g = map_find(&slot->groups, c->group);
+        bool is_share = g != NULL && !group_commits_offsets(g);
+        enum error_code err = group_slot_check(gs, slot);
+        return err == ERR_NONE && is_share ? ERR_GROUP_ID_NOT_FOUND : err;
+    }
     enum error_code err = check_commit(gs, slot, c, who);
     if (err == ERR_STALE_MEMBER_EPOCH)
         return ERR_ILLEGAL_GENERATION; /* the error code that producers know */
@@ -397,6 +421,7 @@ static void view_fill_consumer(const struct group_consumer *g, struct group_view
 {
     view->exists = true;
     view->is_consumer = true;
+    view->type = "consumer";
     view->state = group_consumer_state_name(g);
     view->protocol_type = SLICE("consumer");
 }
@@ -410,6 +435,12 @@ static void view_fill(const struct hosted_group *group, struct arena *arena, boo
         return;
     }
     view->exists = true;
+    if (group->kind != NULL) {
+        view->type = group->kind->type;
+        view->protocol_type = slice_from_text(view->type);
+        view->state = group->kind->state_name(group->state);
+        return;
+    }
     view->state = group_state_name(g->state);
     if (!slice_is_null(g->protocol_type))
         view->protocol_type = arena_copy(arena, g->protocol_type);
@@ -421,15 +452,19 @@ static void view_fill(const struct hosted_group *group, struct arena *arena, boo
 
 static struct group_view view_of(struct slice id)
 {
-    return (struct group_view){
-        .id = id, .state = "Dead", .protocol_type = SLICE(""), .protocol_name = SLICE("")};
+    return (struct group_view){.id = id,
+                               .type = "classic",
+                               .state = "Dead",
+                               .protocol_type = SLICE(""),
+                               .protocol_name = SLICE("")};
 }
 
 /* Returns true for a group that has only given out member ids, and none of them has joined yet.
  * Such a group is not shown. */
 static bool is_unborn(const struct hosted_group *g)
 {
-    return g->consumer == NULL && g->classic.state == GROUP_EMPTY && g->classic.generation == 0;
+    return g->consumer == NULL && g->kind == NULL && g->classic.state == GROUP_EMPTY &&
+           g->classic.generation == 0;
 }
 
 struct group_view groups_describe(struct groups *gs, struct slice id, struct arena *arena)

@@ -137,6 +137,7 @@ struct group_reply {
     int32_t members_count;
     struct slice assignment;
     struct group_reply_heartbeat beat;
+    const void *more; /* the rest of a streams group's answer */
 };
 
 struct group_effects {
@@ -144,6 +145,7 @@ struct group_effects {
     VEC(struct group_reply) replies;
     VEC(struct group_note) notes;
     uint64_t persist_number; /* not 0: write the group, then call group_classic_persisted() */
+    bool changed;            /* of share groups and streams groups: the durable state has changed */
 };
 
 void group_effects_init(struct group_effects *fx);

@@ -3,7 +3,7 @@
 
 #include "coord/groups/group_consumer.h"
 
-static void add(struct group_effects *fx, struct group_note n)
+void group_note_add(struct group_effects *fx, struct group_note n)
 {
     n.member = arena_copy(&fx->arena, n.member);
     n.client = arena_copy(&fx->arena, n.client);
@@ -14,18 +14,21 @@ static void add(struct group_effects *fx, struct group_note n)
 void group_note(struct group_effects *fx, enum group_note_kind kind, const struct group_member *m,
                 int32_t number)
 {
-    add(fx, (struct group_note){kind, m->id, m->client_id, m->client_host, .number = number});
+    group_note_add(
+        fx, (struct group_note){kind, m->id, m->client_id, m->client_host, .number = number});
 }
 
 void group_note_consumer(struct group_effects *fx, enum group_note_kind kind,
                          const struct consumer_member *m, int32_t number)
 {
-    add(fx, (struct group_note){kind, m->id, m->client_id, m->client_host, .number = number});
+    group_note_add(
+        fx, (struct group_note){kind, m->id, m->client_id, m->client_host, .number = number});
 }
 
 void group_note_rebalanced(struct group_effects *fx, int32_t generation, int32_t members)
 {
-    add(fx, (struct group_note){NOTE_REBALANCED, .number = generation, .members = members});
+    group_note_add(fx,
+                   (struct group_note){NOTE_REBALANCED, .number = generation, .members = members});
 }
 
 void group_note_said(struct group_effects *fx, size_t at, struct slice said)

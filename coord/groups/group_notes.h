@@ -33,6 +33,8 @@ void group_note(struct group_effects *fx, enum group_note_kind kind, const struc
                 int32_t number);
 void group_note_consumer(struct group_effects *fx, enum group_note_kind kind,
                          const struct consumer_member *m, int32_t number);
+/* Copies the texts. */
+void group_note_add(struct group_effects *fx, struct group_note note);
 void group_note_rebalanced(struct group_effects *fx, int32_t generation, int32_t members);
 /* Adds a reason to the note at this position, if there is one. */
 void group_note_said(struct group_effects *fx, size_t at, struct slice said);

@@ -2,11 +2,16 @@
  * force. */
 #include "coord/image/resource_config.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The broker settings give the limits for settings that begin with "consumer.". The broker checks
- * them when a value is set, and applies them when a value is used. */
+#include "coord/image/topic_name.h"
+
+#define DELAY_MAX_MS (3650 * 86400000LL)
+
+/* Where a broker setting gives the default, others give narrower limits. The broker checks them
+ * when a value is set, and applies them when a value is used. */
 const struct topic_config group_configs[] = {
     {"consumer.assignment.interval.ms", CONFIG_INT, "1000", "group.consumer.assignment.interval.ms",
      0, INT32_MAX, NULL, "Shortest time between two assignments of the group.", false},
@@ -21,39 +26,55 @@ const struct topic_config group_configs[] = {
     {"errors.deadletterqueue.topic.name", CONFIG_STRING, "", NULL, 0, 0, NULL,
      "Where a share group puts records that it could not process.", false},
     {"share.assignment.interval.ms", CONFIG_INT, "1000", "group.share.assignment.interval.ms", 0,
-     15000, NULL, "Shortest time between two assignments of the share group.", false},
+     INT32_MAX, NULL, "Shortest time between two assignments of the share group.", false},
     {"share.auto.offset.reset", CONFIG_STRING, "latest", NULL, 0, 0, NULL,
      "Where a share group begins: latest, earliest, or by_duration: and a duration.", false},
-    {"share.delivery.count.limit", CONFIG_INT, "5", "group.share.delivery.count.limit", 2, 10, NULL,
+    {"share.delay.header", CONFIG_STRING, "", NULL, 0, 0, NULL,
+     "A header that says when a record is due, in milliseconds since 1970.", true},
+    {"share.delivery.count.limit", CONFIG_INT, "5", "group.share.delivery.count.limit", 2, 25, NULL,
      "How often a share group delivers a record at most.", false},
-    {"share.heartbeat.interval.ms", CONFIG_INT, "5000", "group.share.heartbeat.interval.ms", 5000,
-     15000, NULL, "Time between two heartbeats of a share group's member.", false},
+    {"share.delivery.delay.ms", CONFIG_LONG, "0", NULL, 0, DELAY_MAX_MS, NULL,
+     "How long after its timestamp a record is due.", true},
+    {"share.heartbeat.interval.ms", CONFIG_INT, "5000", "group.share.heartbeat.interval.ms", 1,
+     INT32_MAX, NULL, "Time between two heartbeats of a share group's member.", false},
     {"share.isolation.level", CONFIG_STRING, "read_uncommitted", NULL, 0, 0,
      "read_uncommitted read_committed", "Which records a share group sees.", false},
+    {"share.offset.fetch.enable", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Whether OffsetFetch answers the end minus the lag, for tools that know only consumer groups.",
+     true},
+    {"share.ordering", CONFIG_STRING, "none", NULL, 0, 0, "none key",
+     "With key, a record waits until the earlier ones with its key are finished.", true},
     {"share.partition.max.record.locks", CONFIG_INT, "2000",
-     "group.share.partition.max.record.locks", 100, 4000, NULL,
+     "group.share.partition.max.record.locks", 100, 10000, NULL,
      "How many records of a partition a share group may hold.", false},
+    {"share.paused", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Whether the share group's members get no records.", true},
     {"share.record.lock.duration.ms", CONFIG_INT, "30000", "group.share.record.lock.duration.ms",
-     15000, 60000, NULL, "How long a share group's member may hold a record.", false},
+     1000, 3600000, NULL, "How long a share group's member may hold a record.", false},
     {"share.renew.acknowledge.enable", CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL,
      "Whether a share group's member may hold a record for longer.", false},
-    {"share.session.timeout.ms", CONFIG_INT, "45000", "group.share.session.timeout.ms", 45000,
-     60000, NULL, "Time without a heartbeat after which a share group's member is removed.", false},
+    {"share.retry.backoff.max.ms", CONFIG_INT, "300000", NULL, 0, INT32_MAX, NULL,
+     "How long the wait before another delivery may grow.", true},
+    {"share.retry.backoff.ms", CONFIG_INT, "0", NULL, 0, INT32_MAX, NULL,
+     "The wait before a record's second delivery. It doubles with each further one.", true},
+    {"share.session.timeout.ms", CONFIG_INT, "45000", "group.share.session.timeout.ms", 1,
+     INT32_MAX, NULL, "Time without a heartbeat after which a share group's member is removed.",
+     false},
     {"streams.assignment.interval.ms", CONFIG_INT, "1000", "group.streams.assignment.interval.ms",
-     0, 15000, NULL, "Shortest time between two assignments of the streams group.", false},
+     0, INT32_MAX, NULL, "Shortest time between two assignments of the streams group.", false},
     {"streams.assignor.name", CONFIG_STRING, "sticky", NULL, 0, 0, NULL,
      "Assignor of a streams group's tasks.", false},
-    {"streams.heartbeat.interval.ms", CONFIG_INT, "5000", "group.streams.heartbeat.interval.ms",
-     5000, 15000, NULL, "Time between two heartbeats of a streams group's member.", false},
+    {"streams.heartbeat.interval.ms", CONFIG_INT, "5000", "group.streams.heartbeat.interval.ms", 1,
+     INT32_MAX, NULL, "Time between two heartbeats of a streams group's member.", false},
     {"streams.initial.rebalance.delay.ms", CONFIG_INT, "3000",
      "group.streams.initial.rebalance.delay.ms", 0, INT32_MAX, NULL,
      "How long a new streams group waits for more members.", false},
-    {"streams.num.standby.replicas", CONFIG_INT, "0", "group.streams.num.standby.replicas", 0, 2,
-     NULL, "Standby copies of a streams group's stores.", false},
+    {"streams.num.standby.replicas", CONFIG_INT, "0", "group.streams.num.standby.replicas", 0,
+     INT32_MAX, NULL, "Standby copies of a streams group's stores.", false},
     {"streams.rack.aware.assignment.tags", CONFIG_STRING, "", NULL, 0, 0, NULL,
      "Client tags over which a streams group spreads standby copies.", false},
-    {"streams.session.timeout.ms", CONFIG_INT, "45000", "group.streams.session.timeout.ms", 45000,
-     60000, NULL, "Time without a heartbeat after which a streams group's member is removed.",
+    {"streams.session.timeout.ms", CONFIG_INT, "45000", "group.streams.session.timeout.ms", 1,
+     INT32_MAX, NULL, "Time without a heartbeat after which a streams group's member is removed.",
      false},
 };
 const int group_configs_count = (int)ARRAY_COUNT(group_configs);
@@ -102,19 +123,53 @@ static bool is_number(struct slice value)
     return value.size > signs;
 }
 
-/* Returns true for what a share group can begin with, such as by_duration:PT1H. */
-static bool reset_allowed(struct slice value)
+/* Reads ISO 8601's PnDTnHnMn.nS, in any letter case. Returns -1 for anything else. */
+static int64_t duration_ms(const char *text)
 {
-    static const char DURATION[] = "by_duration:P";
-    size_t size = sizeof(DURATION) - 1;
-    if (slice_equals_text(value, "latest") || slice_equals_text(value, "earliest"))
-        return true;
-    if (value.size <= size || memcmp(value.data, DURATION, size) != 0)
-        return false;
-    for (size_t i = size; i < value.size; i++)
-        if (memchr("0123456789.DTHMS", value.data[i], 16) == NULL)
-            return false;
-    return true;
+    static const char UNITS[] = "DHMS";
+    static const double UNIT_MS[] = {86400000, 3600000, 60000, 1000};
+    double ms = 0;
+    size_t next = 0;
+    bool time = false;
+    if (toupper((unsigned char)*text++) != 'P')
+        return -1;
+    do {
+        if (!time && toupper((unsigned char)*text) == 'T')
+            time = true, text++;
+        size_t digits = strspn(text, "0123456789"), size = digits;
+        if (text[size] == '.')
+            size += 1 + strspn(text + size + 1, "0123456789");
+        const char *unit = memchr(UNITS + next, toupper((unsigned char)text[size]), 4 - next);
+        if (digits == 0 || unit == NULL || (*unit != 'D') != time ||
+            (size > digits && *unit != 'S'))
+            return -1;
+        ms += strtod(text, NULL) * UNIT_MS[unit - UNITS];
+        next = (size_t)(unit - UNITS) + 1;
+        text += size + 1;
+    } while (*text != '\0');
+    return (int64_t)MIN(ms, 1e18);
+}
+
+int64_t share_reset_duration_ms(struct slice value)
+{
+    static const char PREFIX[] = "by_duration:";
+    char text[80] = "";
+    if (value.size == 0 || value.size >= sizeof(text) || memchr(value.data, 0, value.size) != NULL)
+        return -1;
+    memcpy(text, value.data, value.size);
+    return strncmp(text, PREFIX, strlen(PREFIX)) == 0 ? duration_ms(text + strlen(PREFIX)) : -1;
+}
+
+/* Returns what a text of a share group has to be, or NULL if it is so. */
+static const char *text_right(const char *name, struct slice value)
+{
+    if (strcmp(name, "share.auto.offset.reset") == 0 && !slice_equals_text(value, "latest") &&
+        !slice_equals_text(value, "earliest") && share_reset_duration_ms(value) < 0)
+        return "it has to be latest, earliest, or by_duration:PT1H or another duration";
+    if (strcmp(name, "errors.deadletterqueue.topic.name") == 0 && value.size > 0 &&
+        (!topic_name_valid(value) || (value.size >= 2 && memcmp(value.data, "__", 2) == 0)))
+        return "it has to be the name of a topic, and must not begin with __";
+    return NULL;
 }
 
 enum error_code resource_config_check(int8_t kind, struct slice name, struct slice value,
@@ -125,10 +180,10 @@ enum error_code resource_config_check(int8_t kind, struct slice name, struct sli
     const struct topic_config *config = resource_config_find(kind, name);
     if (config == NULL)
         return unknown_name(kind, name, reason);
-    if (strcmp(config->name, "share.auto.offset.reset") == 0 && !reset_allowed(value)) {
+    const char *right = text_right(config->name, value);
+    if (right != NULL) {
         snprintf(reason, 200, "Invalid value %.*s for configuration %s: %s",
-                 (int)MIN(value.size, 40), (const char *)value.data, config->name,
-                 "it has to be latest, earliest, or by_duration:PT1H or another duration");
+                 (int)MIN(value.size, 40), (const char *)value.data, config->name, right);
         return ERR_INVALID_CONFIG;
     }
     enum error_code err = topic_config_check(config, value, reason);

@@ -30,3 +30,6 @@ int resource_config_layers(const struct image *img, int8_t kind, struct slice re
 /* The value in force for a group. The setting must exist and be a number or a boolean (0, 1). */
 int64_t group_config_number(const struct image *img, struct slice group, const char *name,
                             const struct config_node *node);
+
+/* The duration in a share.auto.offset.reset such as by_duration:PT1H. -1: it has none. */
+int64_t share_reset_duration_ms(struct slice value);

@@ -6,6 +6,7 @@
 #include "broker/requests/request.h"
 #include "broker/requests/submissions.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 #include "coord/metadata/command.h"
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
@@ -43,6 +44,8 @@ static enum error_code check(struct request *req, int index, char reason[200])
         snprintf(range, sizeof(range), "This cluster only supports versions %d-%d", f->min, f->max);
         return refuse(reason, u, range);
     }
+    if (u->max_version_level > 0 && level_of(req->image) < f->level)
+        return refuse(reason, u, "Run `millrace cluster upgrade` first.");
     int16_t now = feature_level(req->image, f);
     if (type < UPGRADE || type > UNSAFE_DOWNGRADE)
         return refuse(reason, u, "The upgrade type is not known.");

@@ -10,8 +10,8 @@ static void describe(struct request *req, struct slice id, bool operations,
 {
     thread_assert(&NET);
     struct group_view view = groups_describe(req->node->groups, id, &req->arena);
-    if (view.is_consumer) {
-        /* This API has only classic groups. ConsumerGroupDescribe shows the others. */
+    if (strcmp(view.type, "classic") != 0) {
+        /* This API has only classic groups. Each other kind has an API of its own. */
         view.exists = false;
         view.state = "Dead";
         view.protocol_type = SLICE("");

@@ -29,7 +29,7 @@ static void fill(struct request *req)
     out->error_code = (int16_t)groups_list(req->node->groups, &req->arena, &views, &count);
     out->groups = list_groups_group_array(&req->arena, count);
     for (int i = 0; i < count; i++) {
-        const char *type = views[i].is_consumer ? "consumer" : "classic";
+        const char *type = views[i].type;
         if (!wanted(in->states_filter, in->states_filter_count, views[i].state) ||
             !wanted(in->types_filter, in->types_filter_count, type) ||
             !(all || access_view_shows(view, ACL_GROUP, views[i].id, ACL_DESCRIBE)))
