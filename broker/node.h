@@ -27,6 +27,8 @@ struct txns;
 struct txn_batches;
 struct publisher;
 struct shares;
+struct mirrors;
+struct moving;
 struct homes;
 struct producer_ids;
 struct fetch_sessions;
@@ -66,6 +68,8 @@ struct node {
     struct txns *txns;               /* the transaction coordinator */
     struct txn_batches *txn_batches; /* batches that wait for their transaction */
     struct publisher *publisher;     /* fills __consumer_offsets */
+    struct mirrors *mirrors;         /* copies the records of mirrored partitions */
+    struct moving *moving;           /* copies all else of a mirror, and promotes its topics */
     struct shares *shares;           /* the share-partitions that this node leads */
     struct homes *homes;             /* stores their state */
     struct producer_ids *producer_ids;

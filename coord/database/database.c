@@ -84,6 +84,21 @@ static const char *const statements[DATABASE_STATEMENTS] = {
         " WHERE producer_id=? AND commit_time_ms>=0 ORDER BY group_id, topic, partition",
     [DATABASE_DELETE_TXN_OFFSETS] = "DELETE FROM txn_offsets WHERE producer_id=?",
     [DATABASE_GROUPS_OF_PRODUCER] = "SELECT DISTINCT group_id FROM txn_offsets WHERE producer_id=?",
+    [DATABASE_PUT_MIRRORED] = "INSERT INTO mirrored_topics VALUES(?,?,?,?,?,?,?,?)",
+    [DATABASE_GET_MIRRORED] = "SELECT mirror, source_id, state, reason, changed_ms, attempt,"
+                              " limit_ms FROM mirrored_topics WHERE topic_id=?",
+    [DATABASE_DELETE_MIRRORED] = "DELETE FROM mirrored_topics WHERE topic_id=?",
+    [DATABASE_PUT_MIRRORED_PARTITION] =
+        "INSERT OR REPLACE INTO mirrored_partitions VALUES(?,?,?,?,?,?,?,?,?,?)",
+    [DATABASE_DELETE_MIRRORED_PARTITIONS] = "DELETE FROM mirrored_partitions WHERE topic_id=?",
+    [DATABASE_PUT_MIRROR_POINT] = "INSERT OR REPLACE INTO mirror_points VALUES(?,?)",
+    [DATABASE_DELETE_MIRROR_POINT] = "DELETE FROM mirror_points WHERE mirror=?",
+    /* LIMIT makes SQLite read the JSON once. */
+    [DATABASE_LOWER_OFFSETS] =
+        "WITH ends AS (SELECT json_extract(value,'$[0]') AS t,"
+        " json_extract(value,'$[1]') AS p, json_extract(value,'$[2]') AS o FROM json_each(?)"
+        " LIMIT -1) UPDATE group_offsets SET committed_offset=o, leader_epoch=-1 FROM ends"
+        " WHERE topic=t AND partition=p AND committed_offset>o",
     [DATABASE_PUT_SLOT] = "INSERT OR REPLACE INTO slots VALUES(?,?,?)",
     [DATABASE_PUT_STREAM] = "INSERT OR REPLACE INTO streams VALUES(?,?,?,?)",
     [DATABASE_DELETE_STREAM] = "DELETE FROM streams WHERE node_id=? AND incarnation=?",
@@ -319,6 +334,7 @@ static void put_partition(struct database *s, const struct image_topic *t, int32
     bind_brokers(st, 14, p->unsure, p->unsure_count);
     bind_reports(st, 15, p);
     run(s, DATABASE_PUT_PARTITION);
+    database_put_mirrored_partition(s, t, index);
 }
 
 static void put_topic(struct database *s, const struct image *img, struct uuid id)
@@ -326,6 +342,7 @@ static void put_topic(struct database *s, const struct image *img, struct uuid i
     const struct image_topic *t = image_find_topic_by_id(img, id);
     database_bind_blob(s->statements[DATABASE_DELETE_PARTITIONS], 1, MAP_KEY(id));
     run(s, DATABASE_DELETE_PARTITIONS);
+    database_put_mirrored(s, id, t);
     put_configs(s, MAP_KEY(id), t ? t->configs : NULL, t ? t->configs_count : 0);
     if (t == NULL) {
         database_bind_blob(s->statements[DATABASE_DELETE_TOPIC], 1, MAP_KEY(id));
@@ -586,6 +603,40 @@ static void put_partition_row(struct database *s, const struct change *c, const 
     /* else: the topic was deleted later in the same entry, and that change removes the rows */
 }
 
+/* Writes a change that needs no image. */
+static void put_row(struct database *s, const struct change *c)
+{
+    switch (c->kind) {
+    case CHANGE_GROUP_PART:
+        put_group_part(s, c);
+        break;
+    case CHANGE_GROUP:
+    case CHANGE_GROUP_HEAD:
+        put_group(s, c);
+        break;
+    case CHANGE_OFFSET:
+        put_offset(s, c);
+        break;
+    case CHANGE_OFFSET_GONE:
+        delete_offsets(s, c);
+        break;
+    case CHANGE_MIRROR_POINT:
+        database_put_mirror_point(s, c);
+        break;
+    case CHANGE_TXN:
+        put_txn(s, c);
+        break;
+    case CHANGE_TXN_OFFSET:
+        put_txn_offset(s, c);
+        break;
+    case CHANGE_TXN_OFFSETS_END:
+        end_txn_offsets(s, c);
+        break;
+    default:
+        CHECK(false);
+    }
+}
+
 static void put(struct database *s, const struct change *c, const struct image *img)
 {
     switch (c->kind) {
@@ -619,28 +670,6 @@ static void put(struct database *s, const struct change *c, const struct image *
     case CHANGE_STREAM:
         put_stream(s, c);
         break;
-    case CHANGE_GROUP_PART:
-        put_group_part(s, c);
-        break;
-    case CHANGE_GROUP:
-    case CHANGE_GROUP_HEAD:
-        put_group(s, c);
-        break;
-    case CHANGE_OFFSET:
-        put_offset(s, c);
-        break;
-    case CHANGE_OFFSET_GONE:
-        delete_offsets(s, c);
-        break;
-    case CHANGE_TXN:
-        put_txn(s, c);
-        break;
-    case CHANGE_TXN_OFFSET:
-        put_txn_offset(s, c);
-        break;
-    case CHANGE_TXN_OFFSETS_END:
-        end_txn_offsets(s, c);
-        break;
     case CHANGE_USER:
         put_user(s, img, c);
         break;
@@ -653,6 +682,8 @@ static void put(struct database *s, const struct change *c, const struct image *
     case CHANGE_ACL:
         put_acl(s, img, c->acl);
         break;
+    default:
+        put_row(s, c);
     }
 }
 
@@ -747,6 +778,8 @@ static bool apply_once(struct database *s, int64_t index, const struct changes *
     while (c < end) {
         if (is_of_deleted_topic(c))
             c = put_deleted_topics(s, c, end, img);
+        else if (c->kind == CHANGE_OFFSETS_LOWERED)
+            c = database_lower_offsets(s, c, end);
         else
             put(s, c++, img);
     }

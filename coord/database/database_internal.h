@@ -53,6 +53,14 @@ enum database_statement {
     DATABASE_COMMIT_TXN_OFFSETS,
     DATABASE_DELETE_TXN_OFFSETS,
     DATABASE_GROUPS_OF_PRODUCER,
+    DATABASE_PUT_MIRRORED,
+    DATABASE_GET_MIRRORED,
+    DATABASE_DELETE_MIRRORED,
+    DATABASE_PUT_MIRRORED_PARTITION,
+    DATABASE_DELETE_MIRRORED_PARTITIONS,
+    DATABASE_PUT_MIRROR_POINT,
+    DATABASE_DELETE_MIRROR_POINT,
+    DATABASE_LOWER_OFFSETS,
     DATABASE_PUT_SLOT,
     DATABASE_PUT_STREAM,
     DATABASE_DELETE_STREAM,
@@ -97,6 +105,16 @@ sqlite3 *database_adopt(sqlite3 *snapshot);
  * database in memory; the caller frees them. Returns SQLITE_OK, or the reason why a page could not
  * be read. Any thread. */
 int database_copy(sqlite3 *from, unsigned char **bytes, int64_t *size) MUST_CHECK;
+
+/* database_mirrors.c. `t` is NULL for a topic that was deleted. */
+void database_put_mirrored(struct database *s, struct uuid id, const struct image_topic *t);
+void database_put_mirrored_partition(struct database *s, const struct image_topic *t,
+                                     int32_t index);
+void database_put_mirror_point(struct database *s, const struct change *c);
+/* Returns the first change that is no CHANGE_OFFSETS_LOWERED. */
+const struct change *database_lower_offsets(struct database *s, const struct change *c,
+                                            const struct change *end);
+void database_load_mirrored(struct database *s, struct image_topic *t, struct arena *arena);
 
 /* True when the writer's last error means that the disk is full. */
 bool database_lacks_room(struct database *s);

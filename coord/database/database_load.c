@@ -197,6 +197,7 @@ static void load_topics(struct database *s, struct metadata *m, struct arena *ar
                                 .name = copy_column(st, 1, arena)};
         load_partitions(&of, &t, arena);
         t.configs = load_configs(&of, MAP_KEY(t.id), arena, &t.configs_count);
+        database_load_mirrored(s, &t, arena);
         metadata_load_topic(m, &t);
     }
     sqlite3_finalize(st);

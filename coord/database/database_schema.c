@@ -20,6 +20,16 @@ const char database_schema[] =
     " last_known_leader INTEGER NOT NULL DEFAULT -1, offline TEXT NOT NULL DEFAULT '',"
     " awaits_leader INTEGER NOT NULL DEFAULT 0, unsure TEXT NOT NULL DEFAULT '',"
     " reports TEXT NOT NULL DEFAULT '', PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    /* The fields are those of image_mirrors.h. */
+    "CREATE TABLE mirrored_topics(topic_id BLOB PRIMARY KEY, mirror TEXT NOT NULL,"
+    " source_id BLOB NOT NULL, state INTEGER NOT NULL, reason TEXT NOT NULL,"
+    " changed_ms INTEGER NOT NULL, attempt INTEGER NOT NULL, limit_ms INTEGER NOT NULL)"
+    " WITHOUT ROWID;"
+    "CREATE TABLE mirrored_partitions(topic_id BLOB, partition INTEGER,"
+    " end_offset INTEGER NOT NULL, end_epoch INTEGER NOT NULL, own_epoch INTEGER NOT NULL,"
+    " cuts INTEGER NOT NULL, lost_offset INTEGER NOT NULL, lost_end_offset INTEGER NOT NULL,"
+    " held_offset INTEGER NOT NULL, commits BLOB, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    "CREATE TABLE mirror_points(mirror TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;"
     /* The newest replicas that left a node, in order. -1 and -1: the whole topic was deleted. */
     "CREATE TABLE removals(number INTEGER PRIMARY KEY, topic_id BLOB NOT NULL,"
     " partition INTEGER NOT NULL, node_id INTEGER NOT NULL);"

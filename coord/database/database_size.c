@@ -101,6 +101,8 @@ static bool grows(struct database *s, const struct command *c, struct arena *are
     case COMMAND_CREATE_TOPIC:
     case COMMAND_CREATE_PARTITIONS:
     case COMMAND_CREATE_TOKEN:
+    case COMMAND_CREATE_MIRROR:
+    case COMMAND_MIRROR_TOPIC:
         return true;
     case COMMAND_COMMIT_OFFSETS:
         return offsets_grow(s, &c->commit_offsets, arena);

@@ -6,6 +6,7 @@
 
 #include "coord/image/image_access.h"
 #include "coord/image/image_internal.h"
+#include "coord/image/image_mirrors.h"
 #include "coord/image/image_resources.h"
 #include "proto/base/check.h"
 #include "proto/base/map.h"
@@ -263,6 +264,7 @@ struct image_topic *image_topic_copy(const struct image_topic *topic)
         partition_copy(&copy->partitions[i], &topic->partitions[i]);
     copy->configs = configs_copy(topic->configs, topic->configs_count);
     copy->configs_count = topic->configs_count;
+    copy->mirror = topic_mirror_copy(topic->mirror, 0);
     return copy;
 }
 
@@ -274,6 +276,7 @@ void image_topic_unref(struct image_topic *topic)
         partition_deinit(p);
     free(topic->partitions);
     configs_free(topic->configs, topic->configs_count);
+    topic_mirror_free(topic->mirror);
     slice_free(topic->name);
     free(topic);
 }

@@ -20,6 +20,7 @@
 
 struct image_resources;
 struct image_list;
+struct topic_mirror;
 
 /* The numbers are Kafka's. */
 enum security_protocol {
@@ -88,6 +89,7 @@ struct image_topic {
     int32_t partitions_count;
     struct image_config *configs; /* only what was set on the topic, sorted by name */
     int configs_count;
+    struct topic_mirror *mirror; /* image_mirrors.h; NULL: it never had one */
 };
 
 struct image_slot {

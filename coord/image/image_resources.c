@@ -60,6 +60,13 @@ const struct image_resource *image_find_resource(const struct image *img, int8_t
     return is_at(img->resources, at, kind, name) ? &img->resources->items[at] : NULL;
 }
 
+const struct image_resource *image_resources_of(const struct image *img, int8_t kind, int *count)
+{
+    int first = position(img->resources, kind, SLICE(""));
+    *count = position(img->resources, (int8_t)(kind + 1), SLICE("")) - first;
+    return *count > 0 ? &img->resources->items[first] : NULL;
+}
+
 struct slice image_resource_config(const struct image *img, int8_t kind, struct slice name,
                                    struct slice config)
 {

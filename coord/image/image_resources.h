@@ -12,8 +12,10 @@ enum image_resource_kind {
     RESOURCE_BROKER = 4, /* name: its node id */
     RESOURCE_CLIENT_METRICS = 16,
     RESOURCE_GROUP = 32,
-    RESOURCE_QUOTA = 100,  /* name: the entity, see broker/quotas/quota_entity.h */
-    RESOURCE_FEATURE = 101 /* name: "cluster"; its settings are feature names with their levels */
+    RESOURCE_QUOTA = 100,   /* name: the entity, see broker/quotas/quota_entity.h */
+    RESOURCE_FEATURE = 101, /* name: "cluster"; its settings are feature names with their levels */
+    RESOURCE_MIRROR = 102,  /* image_mirrors.h */
+    RESOURCE_MIRROR_LEDGER = 110 /* what a mirror has made in this cluster */
 };
 
 #define FEATURES_RESOURCE SLICE("cluster") /* the resource that holds the features' levels */
@@ -34,6 +36,8 @@ struct image_resources {
 /* NULL when the resource has no settings. */
 const struct image_resource *image_find_resource(const struct image *img, int8_t kind,
                                                  struct slice name);
+/* The resources of one kind, by name. NULL when there is none. */
+const struct image_resource *image_resources_of(const struct image *img, int8_t kind, int *count);
 /* A null slice when it is not set. */
 struct slice image_resource_config(const struct image *img, int8_t kind, struct slice name,
                                    struct slice config);

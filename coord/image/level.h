@@ -111,6 +111,9 @@
 /* There are share groups and streams groups. */
 #define LEVEL_SHARE_GROUPS 4
 
+/* There are mirrors. */
+#define LEVEL_MIRRORS 4
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -456,6 +456,84 @@ static void fields_expire_token(const struct codec *k, struct expire_token *c)
     codec_i64(k, &c->expiry_ms);
 }
 
+static void fields_create_mirror(const struct codec *k, struct create_mirror *c)
+{
+    codec_slice(k, &c->name);
+    codec_configs(k, &c->configs, &c->configs_count);
+}
+
+static void fields_delete_mirror(const struct codec *k, struct delete_mirror *c)
+{
+    codec_slice(k, &c->name);
+    codec_bool(k, &c->stops);
+    codec_i64(k, &c->time_ms);
+}
+
+static void fields_mirror_topic(const struct codec *k, struct mirror_topic *c)
+{
+    codec_slice(k, &c->mirror);
+    codec_uuid(k, &c->source_id);
+    codec_i32(k, &c->source_epoch);
+    codec_i64(k, &c->time_ms);
+    fields_create_topic(k, &c->create);
+}
+
+static void fields_change_mirrored(const struct codec *k, struct change_mirrored *c)
+{
+    codec_slice(k, &c->mirror);
+    codec_i8(k, &c->from);
+    codec_i8(k, &c->state);
+    codec_nullable(k, &c->reason);
+    codec_i64(k, &c->time_ms);
+    codec_i64(k, &c->attempt);
+    codec_i64(k, &c->limit_ms);
+    codec_bool(k, &c->cuts);
+    CODEC_ARRAY(k, c->topics, &c->topics_count, 33);
+    FOR_EACH (topic, c->topics, c->topics_count) {
+        codec_uuid(k, &topic->topic_id);
+        codec_uuid(k, &topic->source_id);
+        CODEC_ARRAY(k, topic->ends, &topic->ends_count, 17);
+        FOR_EACH (end, topic->ends, topic->ends_count) {
+            codec_i64(k, &end->offset);
+            codec_i32(k, &end->epoch);
+            codec_i32(k, &end->own_epoch);
+            codec_nullable(k, &end->commits);
+        }
+    }
+}
+
+static void fields_note_mirrored(const struct codec *k, struct note_mirrored *c)
+{
+    CODEC_ARRAY(k, c->notes, &c->notes_count, 45);
+    FOR_EACH (note, c->notes, c->notes_count) {
+        codec_i8(k, &note->kind);
+        codec_uuid(k, &note->topic_id);
+        codec_i32(k, &note->partition);
+        codec_i32(k, &note->leader_epoch);
+        codec_i32(k, &note->epoch);
+        codec_i64(k, &note->offset);
+        codec_i64(k, &note->end_offset);
+    }
+}
+
+static void fields_import_txns(const struct codec *k, struct import_txns *c)
+{
+    codec_i64(k, &c->time_ms);
+    codec_i32(k, &c->coordinator_epoch);
+    codec_bool(k, &c->replaces);
+    CODEC_ARRAY(k, c->txns, &c->txns_count, 15);
+    FOR_EACH (txn, c->txns, c->txns_count) {
+        codec_txn_producer(k, &txn->producer);
+        codec_i32(k, &txn->timeout_ms);
+    }
+}
+
+static void fields_put_mirror_point(const struct codec *k, struct put_mirror_point *c)
+{
+    codec_slice(k, &c->mirror);
+    codec_slice(k, &c->value);
+}
+
 /* A field that was added later, stored as a tagged field. It is not written when zero, and reads as
  * zero when absent. */
 struct later {

@@ -66,7 +66,14 @@
     X(DELETE_ACLS, 42, 3, delete_acls, change_acls)                                                \
     X(FORM_WITH_USERS, 43, 1, form_with_users, form_with_users)                                    \
     X(CREATE_TOKEN, 44, 3, create_token, create_token)                                             \
-    X(EXPIRE_TOKEN, 45, 3, expire_token, expire_token)
+    X(EXPIRE_TOKEN, 45, 3, expire_token, expire_token)                                             \
+    X(CREATE_MIRROR, 50, 4, create_mirror, create_mirror)                                          \
+    X(DELETE_MIRROR, 51, 4, delete_mirror, delete_mirror)                                          \
+    X(MIRROR_TOPIC, 52, 4, mirror_topic, mirror_topic)                                             \
+    X(CHANGE_MIRRORED, 53, 4, change_mirrored, change_mirrored)                                    \
+    X(NOTE_MIRRORED, 54, 4, note_mirrored, note_mirrored)                                          \
+    X(IMPORT_TXNS, 55, 4, import_txns, import_txns)                                                \
+    X(PUT_MIRROR_POINT, 56, 4, put_mirror_point, put_mirror_point)
 
 enum command_kind {
 #define COMMAND_KIND(KIND, number, level, name, type) COMMAND_##KIND = number,
@@ -468,6 +475,121 @@ struct create_token {
 struct expire_token {
     struct slice id;
     int64_t time_ms, expiry_ms;
+};
+
+/* Mirrors (image_mirrors.h). A command for a mirror that does not exist gets
+ * ERR_RESOURCE_NOT_FOUND. ALTER_RESOURCE changes a mirror's settings. */
+
+/* Creates a mirror. With its first one, the cluster moves to a range of producer ids of its own.
+ * The settings must have MIRROR_CLUSTER_ID.
+ *   ERR_DUPLICATE_RESOURCE, ERR_INVALID_REQUEST */
+struct create_mirror {
+    struct slice name;
+    struct image_config *configs;
+    int32_t configs_count;
+};
+
+/* Deletes a mirror, but none of its topics. With `stops`, topics that follow it are STOPPED, and
+ * sealed ones take writes again. Otherwise they are a reason for ERR_INVALID_REQUEST. */
+struct delete_mirror {
+    struct slice name;
+    bool stops;
+    int64_t time_ms;
+};
+
+/* Creates a topic that follows a mirror. If it follows that mirror already, with the same
+ * source_id, it grows to create.partitions. source_epoch is the highest leader epoch of its
+ * partitions at the source, or -1. The errors are those of CREATE_TOPIC. */
+struct mirror_topic {
+    struct slice mirror;
+    struct uuid source_id;
+    int32_t source_epoch;
+    int64_t time_ms;
+    struct create_topic create;
+};
+
+/* Fields as in struct mirror_partition. */
+struct command_mirror_end {
+    int64_t offset;
+    int32_t epoch;
+    int32_t own_epoch; /* only for a topic that begins to follow */
+    struct slice commits;
+};
+
+struct command_mirrored {
+    struct uuid topic_id;
+    struct uuid source_id; /* only for a topic that begins to follow */
+    /* One for each partition, or none. Without them, a promotion ends where each log ends. */
+    struct command_mirror_end *ends;
+    int32_t ends_count;
+};
+
+/* Changes the state of topics, of all or none. `from` has a MIRROR_BIT for each state that they may
+ * have. A topic that is CLOSING leaves that state only if `attempt` is its own, or 0.
+ * - To PROMOTED: each partition gets a new leader epoch. With `cuts`, logs and committed offsets go
+ *   back to `ends`.
+ * - From NONE, PROMOTED or SEALED to FOLLOWING: the topic begins to follow a copy of itself that
+ *   was promoted. `ends` are that copy's, and the logs are cut there.
+ * - From SEALED to PROMOTED: it takes writes again, and nothing else changes.
+ *   ERR_UNKNOWN_TOPIC_ID, ERR_INVALID_REQUEST */
+struct change_mirrored {
+    struct slice mirror;
+    int8_t from;
+    int8_t state; /* enum mirror_state */
+    struct slice reason;
+    int64_t time_ms, attempt, limit_ms;
+    bool cuts;
+    struct command_mirrored *topics;
+    int32_t topics_count;
+};
+
+enum mirror_note_kind {
+    MIRROR_NOTE_EPOCH, /* the source has leader epoch `epoch`: ours is raised above it */
+    MIRROR_NOTE_CUT,   /* the leader will cut its log at `offset`, in a new leader epoch */
+    MIRROR_NOTE_LOST,  /* the copy leaves out [offset, end_offset) */
+    MIRROR_NOTE_END,   /* a promoted partition's mirror end is `offset` and `epoch` */
+    MIRROR_NOTE_HOLD   /* held_offset is `offset` */
+};
+
+struct mirror_note {
+    int8_t kind; /* enum mirror_note_kind */
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch; /* of the partition here; -1: any */
+    int32_t epoch;
+    int64_t offset, end_offset;
+};
+
+/* Value: one error code for each note (command_value_error). CUT also lowers the committed offsets
+ * above `offset`, unless end_offset is -1: then the log is copied anew. */
+struct note_mirrored {
+    struct mirror_note *notes;
+    int32_t notes_count;
+};
+
+struct command_imported_txn {
+    struct command_txn_producer producer;
+    int32_t timeout_ms;
+};
+
+/* Takes over transactional ids of a source, as they are between two transactions. An id with an
+ * open transaction here stays as it is. So does one that is here with a later epoch of the same
+ * producer id, and without `replaces` one with another producer id. coordinator_epoch is the
+ * highest one in the source's markers, or -1; ours are raised above it.
+ * Value: the number of ids that were taken (command_value_int64). */
+struct import_txns {
+    int64_t time_ms;
+    int32_t coordinator_epoch;
+    bool replaces;
+    struct command_imported_txn *txns;
+    int32_t txns_count;
+};
+
+/* Stores the newest state of the source to which a failover can go back without tearing a
+ * transaction. The state machine does not look into it. */
+struct put_mirror_point {
+    struct slice mirror;
+    struct slice value;
 };
 
 struct command {

@@ -35,6 +35,8 @@ enum change_kind {
     CHANGE_GROUP_PART,      /* `part` of the group in `key` */
     CHANGE_OFFSET,          /* committed offset: see struct change */
     CHANGE_OFFSET_GONE,     /* committed offsets are deleted: see struct change */
+    CHANGE_OFFSETS_LOWERED, /* committed offsets of `topic` and `partition` go down to `offset` */
+    CHANGE_MIRROR_POINT,    /* of the mirror in `key`: `value` (null: deleted) */
     CHANGE_TXN,             /* transactional id in `key`, its state in `value` (null: deleted) */
     CHANGE_TXN_OFFSET,      /* as CHANGE_OFFSET, pending until producer `number` ends its txn */
     CHANGE_TXN_OFFSETS_END, /* pending offsets of producer `number`: see enum txn_offsets_end */

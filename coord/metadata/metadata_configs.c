@@ -277,6 +277,8 @@ static enum error_code check_resource(const struct image *img, const struct alte
     if (c->name.size == 0 || c->name.size > RESOURCE_NAME_MAX)
         return refuse(reason, ERR_INVALID_REQUEST, "A resource's name must have 1 to %d bytes",
                       RESOURCE_NAME_MAX);
+    if (r == NULL && c->kind == RESOURCE_MIRROR)
+        return refuse(reason, ERR_RESOURCE_NOT_FOUND, "There is no such mirror");
     if (r == NULL && img->resources != NULL && img->resources->count >= RESOURCES_MAX)
         return refuse(reason, ERR_POLICY_VIOLATION, "More than %d resources have settings",
                       RESOURCES_MAX);

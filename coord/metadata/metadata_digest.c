@@ -71,6 +71,7 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
         digest_ids(w, p->removing, p->removing_count);
     }
     digest_configs(w, topic->configs, topic->configs_count);
+    topic_mirror_digest(topic, w);
 }
 
 static void digest_access(struct wire_writer *w, const struct image *img)

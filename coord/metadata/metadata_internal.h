@@ -68,6 +68,19 @@ enum error_code apply_create_partitions(struct apply *a, const struct create_par
 /* Remembers that a replica was removed from a node; with -1 and -1, that the topic was deleted. */
 void removal_note(struct apply *a, struct uuid topic_id, int32_t partition, int32_t node_id);
 
+/* CREATE_PARTITIONS, also for a topic that follows a mirror. */
+enum error_code partitions_add(struct apply *a, const struct create_partitions *c);
+
+/* metadata_mirrors.c */
+enum error_code apply_create_mirror(struct apply *a, const struct create_mirror *c);
+enum error_code apply_delete_mirror(struct apply *a, const struct delete_mirror *c);
+enum error_code apply_mirror_topic(struct apply *a, const struct mirror_topic *c);
+enum error_code apply_change_mirrored(struct apply *a, const struct change_mirrored *c);
+enum error_code apply_note_mirrored(struct apply *a, const struct note_mirrored *c);
+enum error_code apply_put_mirror_point(struct apply *a, const struct put_mirror_point *c);
+struct wire_writer;
+void topic_mirror_digest(const struct image_topic *topic, struct wire_writer *w);
+
 /* metadata_configs.c */
 enum error_code apply_alter_configs(struct apply *a, const struct alter_configs *c);
 enum error_code apply_alter_resource(struct apply *a, const struct alter_resource *c);
@@ -130,9 +143,9 @@ enum error_code apply_end_txn(struct apply *a, const struct end_txn *c);
 enum error_code apply_time_out_txn(struct apply *a, const struct time_out_txn *c);
 enum error_code apply_complete_txn(struct apply *a, const struct complete_txn *c);
 enum error_code apply_forget_txn(struct apply *a, const struct forget_txn *c);
+enum error_code apply_import_txns(struct apply *a, const struct import_txns *c);
 void metadata_txns_free(struct metadata *m);
 /* Writes every transactional id and its state, in a fixed order. */
-struct wire_writer;
 void metadata_txns_digest(const struct metadata *m, struct wire_writer *w);
 
 /* Gives every slot without an active coordinator to an active broker. Then evens out the numbers of

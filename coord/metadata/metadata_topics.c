@@ -1,4 +1,5 @@
 /* Topics: creation, more partitions, deletion. */
+#include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_config_set.h"
@@ -243,9 +244,8 @@ enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c
     return ERR_NONE;
 }
 
-enum error_code metadata_check_create_partitions(const struct image *img,
-                                                 const struct create_partitions *c,
-                                                 char reason[200])
+static enum error_code check_more(const struct image *img, const struct create_partitions *c,
+                                  char reason[REASON_SIZE])
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
     if (topic == NULL)
@@ -272,9 +272,26 @@ enum error_code metadata_check_create_partitions(const struct image *img,
     return ERR_NONE;
 }
 
+enum error_code metadata_check_create_partitions(const struct image *img,
+                                                 const struct create_partitions *c,
+                                                 char reason[200])
+{
+    const struct image_topic *topic = image_find_topic(img, c->topic);
+    if (topic_is_mirrored(topic) || topic_mirror_state(topic) == MIRROR_SEALED)
+        return refuse(reason, ERR_POLICY_VIOLATION,
+                      "This topic is a mirror's copy. Add the partitions at its source");
+    return check_more(img, c, reason);
+}
+
 enum error_code apply_create_partitions(struct apply *a, const struct create_partitions *c)
 {
     enum error_code err = metadata_check_create_partitions(a->m->img, c, a->reason);
+    return err == ERR_NONE ? partitions_add(a, c) : err;
+}
+
+enum error_code partitions_add(struct apply *a, const struct create_partitions *c)
+{
+    enum error_code err = check_more(a->m->img, c, a->reason);
     if (err != ERR_NONE)
         return err;
     const struct image_topic *old = image_find_topic(a->m->img, c->topic);

@@ -5,7 +5,9 @@
  */
 #include <stdlib.h>
 
+#include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"
+#include "coord/metadata/marker_epochs.h"
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/mutant.h"
@@ -137,6 +139,20 @@ static void verify(struct apply *a, const struct txn *t, const struct add_to_txn
     a->value = slice_of(bytes, size);
 }
 
+static bool is_sealed(const struct apply *a, struct uuid topic_id)
+{
+    return topic_mirror_state(image_find_topic_by_id(a->m->img, topic_id)) == MIRROR_SEALED;
+}
+
+/* A transaction that has a sealed topic may go on, so that it can end. Others have to wait. */
+static bool may_add_sealed(const struct apply *a, const struct txn *t)
+{
+    FOR_EACH (p, t->partitions.items, (ptrdiff_t)t->partitions.count)
+        if (t->state == TXN_ONGOING && is_sealed(a, p->topic_id))
+            return true;
+    return false;
+}
+
 enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
 {
     struct txn *t;
@@ -153,6 +169,11 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, p->topic_id);
         if (topic == NULL || image_find_partition(topic, p->partition) == NULL)
             return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        enum mirror_state state = topic_mirror_state(topic);
+        if (state == MIRROR_CLOSING || (state == MIRROR_SEALED && !may_add_sealed(a, t)))
+            return ERR_CONCURRENT_TRANSACTIONS; /* clients try again */
+        if (topic_is_mirrored(topic))           /* no marker could be written there */
+            return ERR_POLICY_VIOLATION;
     }
     bool changed = t->state != TXN_ONGOING;
     begin(a, t, c->now_ms);
@@ -266,6 +287,53 @@ enum error_code apply_forget_txn(struct apply *a, const struct forget_txn *c)
     apply_changed(a, (struct change){.kind = CHANGE_TXN, .key = c->transactional_id});
     map_remove(&a->m->txns, c->transactional_id);
     txn_free(t);
+    return ERR_NONE;
+}
+
+static bool import_one(struct apply *a, const struct import_txns *c,
+                       const struct command_imported_txn *in)
+{
+    const struct command_txn_producer *p = &in->producer;
+    const struct txn *old = find(a, p->transactional_id);
+    if (p->transactional_id.size == 0 || p->producer_id < 0 || p->epoch < 0 ||
+        p->epoch == INT16_MAX || in->timeout_ms <= 0)
+        return false;
+    if (old != NULL &&
+        (old->state == TXN_ONGOING || txn_is_ending(old->state) ||
+         (old->producer_id == p->producer_id ? old->epoch >= p->epoch : !c->replaces)))
+        return false;
+    struct txn *t = txn_new(p->transactional_id);
+    t->producer_id = p->producer_id;
+    t->epoch = p->epoch;
+    t->timeout_ms = in->timeout_ms;
+    t->updated_ms = c->time_ms;
+    store(a, t);
+    txn_free(map_remove(&a->m->txns, t->id));
+    map_put(&a->m->txns, t->id, t);
+    return true;
+}
+
+/* A leader refuses a marker with a lower coordinator epoch than the producer's last one. */
+static void slots_raise(struct apply *a, int32_t coordinator_epoch)
+{
+    static const struct marker_epochs NONE_LOST;
+    int32_t epoch = coordinator_epoch / marker_epoch(&NONE_LOST, 0, 1) + 1;
+    for (int slot = 0; slot < COORDINATOR_SLOTS; slot++) {
+        if (a->m->img->slots[slot].epoch >= epoch)
+            continue;
+        apply_image(a)->slots[slot].epoch = epoch;
+        apply_changed(a, (struct change){.kind = CHANGE_SLOT, .number = slot});
+    }
+}
+
+enum error_code apply_import_txns(struct apply *a, const struct import_txns *c)
+{
+    int64_t taken = 0;
+    FOR_EACH (in, c->txns, c->txns_count)
+        taken += import_one(a, c, in);
+    if (c->coordinator_epoch >= 0)
+        slots_raise(a, c->coordinator_epoch);
+    apply_answer_int64(a, taken);
     return ERR_NONE;
 }
 

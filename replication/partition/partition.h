@@ -24,6 +24,25 @@
 
 #define REPLICAS_MAX 32 /* the most replicas that a partition may have */
 
+/* Who may append to a partition. */
+enum partition_writers {
+    WRITERS_CLIENTS,
+    WRITERS_SOURCE,      /* a mirror's source */
+    WRITERS_SOURCE_LAST, /* likewise, but clients soon may */
+    WRITERS_TRANSACTIONS /* only transactions, until they have ended */
+};
+
+/* What the metadata says about a partition's mirror; all zero without one. The fields are those of
+ * struct mirror_partition in coord/image/image_mirrors.h. */
+struct partition_mirroring {
+    enum partition_writers writers;
+    bool cuts, holds, keeps_longer;
+    int32_t end_epoch, own_epoch;
+    int64_t end_offset, lost_offset, lost_end_offset, held_offset;
+    struct slice commits; /* valid during partition_apply() only */
+    int64_t wall_ms;      /* the time for markers that it writes */
+};
+
 /* The controller's decision about a partition, copied from the metadata image. */
 struct partition_state {
     int32_t leader; /* -1: none */
@@ -38,6 +57,7 @@ struct partition_state {
     /* Bit i is set when replicas[i] is offline, or when its broker is fenced or shutting down.
      * These bits may change while both epochs stay the same. */
     uint32_t absent;
+    struct partition_mirroring mirror; /* this, too */
 };
 
 /* The topic settings that the partition needs in addition to the log's settings. */
