@@ -291,6 +291,8 @@ void conn_close(struct conn *c, const char *reason)
     }
     if (c->hello)
         c->all->parts.broker_lost(c->all->parts.node, c->number);
+    if (c->member)
+        c->all->parts.member_lost(c->all->parts.node, c->number);
     unsettle(c);
     output_deinit(&c->output);
     charge_end(&c->charge);

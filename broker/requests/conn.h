@@ -55,6 +55,8 @@ struct server_parts {
     void (*ended)(struct request *req);
     /* A connection on which a broker's hellos came was closed. */
     void (*broker_lost)(struct node *node, uint64_t connection);
+    /* A connection that has had a share session was closed. */
+    void (*member_lost)(struct node *node, uint64_t connection);
 };
 
 /* A request, or the waiting answers of a connection, may take this much without a charge. */
@@ -130,6 +132,7 @@ struct conn {
     bool counted;        /* address_limits.h counts this connection */
     uint64_t number;     /* identifies the connection within this process */
     bool hello;          /* a broker's hellos come here; the controller learns when it breaks */
+    bool member;         /* it has had a share session, which ends with it */
 };
 
 /* Takes over an accepted socket. `tls` is NULL if it is plain, or if the listener's handshake has
