@@ -58,6 +58,26 @@ AUDIT(offset_delete)
         audit_entry(a, out->error_code, "group", in->group_id, "offsets were deleted");
 }
 
+AUDIT(alter_share_group_offsets)
+{
+    for (int i = 0; i < out->responses_count; i++) {
+        const struct alter_share_group_offsets_topic *t = &in->topics[i];
+        for (int k = 0; k < t->partitions_count; k++)
+            audit_part(a, out->responses[i].partitions[k].error_code, SLICE_FMT "-%d=%lld",
+                       SLICE_ARG(t->topic_name), t->partitions[k].partition_index,
+                       (long long)t->partitions[k].start_offset);
+    }
+    audit_entry(a, out->error_code, "group", in->group_id, "offsets were set");
+}
+
+AUDIT(delete_share_group_offsets)
+{
+    FOR_EACH (t, out->responses, out->responses_count)
+        audit_part(a, t->error_code, SLICE_FMT "=[deleted]", SLICE_ARG(t->topic_name));
+    if (a->change.size > 0 || out->error_code != ERR_NONE)
+        audit_entry(a, out->error_code, "group", in->group_id, "offsets were deleted");
+}
+
 AUDIT(delete_groups)
 {
     FOR_EACH (o, out->results, out->results_count)

@@ -2,10 +2,12 @@
  * written. The writes are numbered in the group's empty `classic`. */
 #include "broker/coordinators/group_kind.h"
 
+#include "broker/coordinators/groups_share.h"
 #include "proto/base/clock.h"
 
 /* Ends with NULL. */
 static const struct group_kind *const KINDS[] = {
+    &SHARE_KIND,
     NULL,
 };
 

@@ -94,6 +94,7 @@ struct group_view {
     struct slice protocol_name;
     struct group_view_member *members;
     int32_t members_count;
+    int32_t size; /* the number of members, of any type */
     bool exists;
     bool is_consumer;
 };

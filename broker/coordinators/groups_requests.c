@@ -430,6 +430,7 @@ static void view_fill(const struct hosted_group *group, struct arena *arena, boo
                       struct group_view *view)
 {
     const struct group_classic *g = &group->classic;
+    view->size = group_members_count(group);
     if (group->consumer != NULL) {
         view_fill_consumer(group->consumer, view);
         return;

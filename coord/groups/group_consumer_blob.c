@@ -38,7 +38,7 @@ bool group_consumer_is_blob(struct slice blob)
 
 /* --- Encoding --- */
 
-static void put_partitions(struct wire_writer *w, const struct partition_set *set)
+void consumer_set_encode(struct wire_writer *w, const struct partition_set *set)
 {
     int32_t topics = 0;
     for (size_t i = 0; i < set->count; i = partition_set_topic_end(set, i))
@@ -96,9 +96,9 @@ static void put_member(struct wire_writer *w, const struct consumer_member *m)
     wire_put_i32(w, m->epoch);
     wire_put_i32(w, m->previous_epoch);
     wire_put_i8(w, (int8_t)m->state);
-    put_partitions(w, &m->assigned);
-    put_partitions(w, &m->revoking);
-    put_partitions(w, &m->target);
+    consumer_set_encode(w, &m->assigned);
+    consumer_set_encode(w, &m->revoking);
+    consumer_set_encode(w, &m->target);
     put_tags(w, m);
 }
 
@@ -187,7 +187,7 @@ bool group_consumer_encode_parts(struct group_consumer *g, int64_t time_ms, int3
 
 /* --- Decoding --- */
 
-static void get_partitions(struct wire_reader *r, struct partition_set *set)
+void consumer_set_decode(struct wire_reader *r, struct partition_set *set)
 {
     struct wire_item topic = {TOPIC_WIRE_MIN, 1}, partition = {PARTITION_WIRE_MIN, 1};
     int32_t topics = 0;
@@ -260,9 +260,9 @@ static void get_member(struct wire_reader *r, struct group_consumer *g, int64_t 
     m->epoch = wire_get_i32(r);
     m->previous_epoch = wire_get_i32(r);
     int8_t state = wire_get_i8(r);
-    get_partitions(r, &m->assigned);
-    get_partitions(r, &m->revoking);
-    get_partitions(r, &m->target);
+    consumer_set_decode(r, &m->assigned);
+    consumer_set_decode(r, &m->revoking);
+    consumer_set_decode(r, &m->target);
     get_tags(r, m);
     if (state < CONSUMER_STABLE || state > CONSUMER_UNRELEASED)
         wire_fail(r, -EBADMSG);

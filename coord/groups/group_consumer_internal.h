@@ -1,4 +1,4 @@
-/* Parts of a group of the consumer protocol. Only group_consumer*.c use them. */
+/* Parts of a group of the consumer protocol. For the files of this folder. */
 #pragma once
 
 #include "coord/groups/group_consumer.h"
@@ -46,6 +46,13 @@ bool consumer_names_have(const struct consumer_names *names, struct slice name);
 void consumer_names_free(struct consumer_names *names);
 /* Sorts and copies the names. */
 void consumer_names_set(struct consumer_names *names, const struct slice *items, int32_t count);
+
+/* --- The durable state (group_consumer_blob.c) --- */
+
+struct wire_reader;
+struct wire_writer;
+void consumer_set_encode(struct wire_writer *w, const struct partition_set *set);
+void consumer_set_decode(struct wire_reader *r, struct partition_set *set);
 
 /* --- Assignment (group_consumer_assign.c) --- */
 

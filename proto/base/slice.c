@@ -1,11 +1,20 @@
 /* Comparing and copying bytes, and the text form of ids. */
 #include "proto/base/slice.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "proto/base/check.h"
 
 static const char BASE64_URL[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+bool slice_is_blank(struct slice s)
+{
+    for (size_t i = 0; i < s.size; i++)
+        if (!isspace(s.data[i]))
+            return false;
+    return !slice_is_null(s);
+}
 
 int slice_compare(struct slice a, struct slice b)
 {

@@ -54,6 +54,9 @@ static inline bool slice_equals_text(struct slice a, const char *text)
  * first. */
 int slice_compare(struct slice a, struct slice b);
 
+/* True for a text that is empty or has only white space. Null is not blank. */
+bool slice_is_blank(struct slice s);
+
 /* Returns a copy with a final NUL, which the caller frees; NULL for a null slice. */
 char *slice_to_text(struct slice s);
 

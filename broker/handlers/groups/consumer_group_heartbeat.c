@@ -1,7 +1,5 @@
 /* ConsumerGroupHeartbeat (KIP-848): a member of the consumer protocol joins, sends a heartbeat, or
  * leaves. */
-#include <ctype.h>
-
 #include "broker/config/features.h"
 #include "broker/coordinators/groups.h"
 #include "broker/node.h"
@@ -46,15 +44,6 @@ static void refuse(struct request *req, enum error_code err, const char *text)
     replied(req, &reply);
 }
 
-/* Returns true for a text that is empty or has only white space. Null is not blank. */
-static bool is_blank(struct slice s)
-{
-    for (size_t i = 0; i < s.size; i++)
-        if (!isspace(s.data[i]))
-            return false;
-    return !slice_is_null(s);
-}
-
 static const char *check_join(const struct consumer_group_heartbeat_request *in)
 {
     if (in->rebalance_timeout_ms < 0)
@@ -72,13 +61,13 @@ static const char *check(const struct request *req,
                          const struct consumer_group_heartbeat_request *in)
 {
     bool needs_id = req->header.api_version >= VERSION_OWN_ID || in->member_epoch != 0;
-    if (needs_id && is_blank(in->member_id))
+    if (needs_id && slice_is_blank(in->member_id))
         return "MemberId can't be empty.";
-    if (is_blank(in->group_id))
+    if (slice_is_blank(in->group_id))
         return "GroupId can't be empty.";
-    if (is_blank(in->instance_id))
+    if (slice_is_blank(in->instance_id))
         return "InstanceId can't be empty.";
-    if (is_blank(in->rack_id))
+    if (slice_is_blank(in->rack_id))
         return "RackId can't be empty.";
     if (in->member_epoch == 0)
         return check_join(in);

@@ -47,7 +47,7 @@ static struct found find(struct request *req, int8_t key_type, struct slice key)
     }
     if (key_type == KEY_SHARE && share_key_valid(key)) {
         f.err = ERR_COORDINATOR_NOT_AVAILABLE;
-        f.message = "Share groups are switched off";
+        f.message = "No broker coordinates the state of share groups here";
         return f;
     }
     if (key_type != KEY_GROUP && key_type != KEY_TRANSACTION) {
