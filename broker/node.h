@@ -41,6 +41,7 @@ struct metrics;
 struct inspector;
 struct checksummer;
 struct patrol;
+struct tiering;
 struct web_port;
 
 struct node {
@@ -72,6 +73,7 @@ struct node {
     struct moving *moving;           /* copies all else of a mirror, and promotes its topics */
     struct shares *shares;           /* the share-partitions that this node leads */
     struct homes *homes;             /* stores their state */
+    struct tiering *tiering;         /* tiered storage; NULL: it is switched off */
     struct producer_ids *producer_ids;
     struct mutex fetch_sessions_lock;
     struct fetch_sessions *fetch_sessions; /* guarded by fetch_sessions_lock */

@@ -18,6 +18,7 @@ static struct replica_view view_of(struct replica *r)
         .at_min_isr = partition_is_at_min_isr(p),
         .replicated = partition_is_replicated(p),
         .log_start_offset = log_start_offset(log),
+        .local_start_offset = log_start_offset(log),
         .log_end_offset = log_end_offset(log),
         .high_watermark = partition_high_watermark(p),
         .size_bytes = log_size_bytes(log),
@@ -96,7 +97,7 @@ enum error_code replica_list_offset(struct replica *r, int32_t current_leader_ep
                                     int64_t timestamp, enum partition_read_upto upto,
                                     struct replica_offset *out)
 {
-    *out = (struct replica_offset){-1, -1, -1};
+    *out = (struct replica_offset){.offset = -1, .timestamp = -1, .leader_epoch = -1};
     mutex_lock(&r->lock);
     enum error_code err = check_role(r->partition, current_leader_epoch, false);
     bool by_time = timestamp >= 0 || timestamp == -3;

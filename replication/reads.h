@@ -19,6 +19,7 @@ struct replica_view {
     bool at_min_isr;    /* partition_is_at_min_isr() */
     bool replicated;    /* partition_is_replicated() */
     int64_t log_start_offset;
+    int64_t local_start_offset; /* above log_start_offset only in a tiered topic */
     int64_t log_end_offset;
     int64_t high_watermark;
     int64_t size_bytes;
@@ -57,6 +58,8 @@ struct replica_offset {
     int64_t offset; /* -1: there is no such record */
     int64_t timestamp;
     int32_t leader_epoch;
+    bool tier_pending; /* there is no answer yet; both as in struct partition_read */
+    int64_t tier_loads;
 };
 enum error_code replica_list_offset(struct replica *r, int32_t current_leader_epoch,
                                     int64_t timestamp, enum partition_read_upto upto,

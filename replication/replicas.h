@@ -19,6 +19,7 @@
 #include "replication/upkeep/scrubber.h"
 
 struct replicas;
+struct tier_reader;
 
 struct replicas_callbacks {
     void *arg;
@@ -243,7 +244,9 @@ enum waiter_kind {
     /* A follower's Fetch: records were appended or deleted, or an error. */
     WAIT_APPENDED_DATA,
     /* DeleteRecords: partition_low_watermark() has reached the offset. */
-    WAIT_LOW_WATERMARK
+    WAIT_LOW_WATERMARK,
+    /* A read from the store: something more was loaded than `offset` counts (tier_loads). */
+    WAIT_TIER_LOAD
 };
 
 struct waiter {

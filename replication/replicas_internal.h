@@ -76,6 +76,7 @@ struct replica_entry {
     /* The log folder that it has left, where its old folder still has its name; -1: none. */
     int former_dir;
     bool flush_reserved; /* no flush may start, because the mover waits for its turn */
+    int64_t tier_loads;  /* how many of its loads from the store have ended */
     uint64_t cuts;       /* how often records at the log's end were removed */
     /* It is kept while the replica is offline, so that the next start knows how much was on
      * disk. */
@@ -137,8 +138,9 @@ struct replica_keys {
 
 struct replicas {
     struct replicas_options options;
-    const struct fs *fs;  /* constant: &file_table */
-    struct fs file_table; /* constant: the caller's table, with a limit on open files */
+    struct tier_reader *tier; /* constant once the logs are loaded; NULL: there is no store */
+    const struct fs *fs;      /* constant: &file_table */
+    struct fs file_table;     /* constant: the caller's table, with a limit on open files */
     struct log_dir *dirs;
     int dirs_count;
 

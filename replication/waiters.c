@@ -34,7 +34,7 @@ static bool ready(const struct replica_entry *e, const struct waiter *w, enum er
     /* Consumers may read from a follower as well. And a leader that has become a follower learns
      * there whether an appended batch is committed. */
     bool leads = partition_role(p) == PARTITION_LEADER;
-    if (!leads && !appended && w->kind != WAIT_COMMITTED_DATA) {
+    if (!leads && !appended && w->kind != WAIT_COMMITTED_DATA && w->kind != WAIT_TIER_LOAD) {
         *err = ERR_NOT_LEADER_OR_FOLLOWER;
         return true;
     }
@@ -51,6 +51,8 @@ static bool ready(const struct replica_entry *e, const struct waiter *w, enum er
         return partition_high_watermark(p) > w->offset;
     case WAIT_LOW_WATERMARK:
         return partition_low_watermark(p) >= w->offset;
+    case WAIT_TIER_LOAD:
+        return e->tier_loads != w->offset;
     case WAIT_APPENDED_DATA:
         return log_end_offset(partition_log(p)) > w->offset;
     }

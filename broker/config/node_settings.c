@@ -23,7 +23,11 @@ static const enum config_key DYNAMIC[] = {
     CONFIG_CLEANER_BUFFER,
     CONFIG_CLEANER_RATE, /* cleaner.h */
     CONFIG_MOVES_RATE,
-    CONFIG_REPLICA_MOVE_RATE,      /* replica_throttle.h */
+    CONFIG_REPLICA_MOVE_RATE, /* replica_throttle.h */
+    CONFIG_TIER_COPY_RATE,
+    CONFIG_TIER_FETCH_RATE, /* tiering.c */
+    CONFIG_TIER_FETCH_WAIT_MS,
+    CONFIG_TIER_LIST_WAIT_MS,
     CONFIG_PRODUCER_EXPIRATION_MS, /* topic_settings.h */
     CONFIG_CONSUMER_ASSIGNMENT_MS,
     CONFIG_SHARE_ASSIGNMENT_MS,

@@ -30,6 +30,8 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_PUT_PARTITION] =
         "INSERT OR REPLACE INTO partitions VALUES(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_PARTITIONS] = "DELETE FROM partitions WHERE topic_id=?",
+    [DATABASE_PUT_TIER] = "INSERT OR REPLACE INTO tiers VALUES(?,?,?,?,?,?,?,?,?,?)",
+    [DATABASE_DELETE_TIERS] = "DELETE FROM tiers WHERE topic_id=?",
     [DATABASE_PUT_REMOVAL] = "INSERT INTO removals VALUES(NULL,?,?,?)",
     [DATABASE_TRIM_REMOVALS] =
         "DELETE FROM removals WHERE number <= (SELECT max(number) FROM removals) - ?",
@@ -347,6 +349,7 @@ static void put_topic(struct database *s, const struct image *img, struct uuid i
     if (t == NULL) {
         database_bind_blob(s->statements[DATABASE_DELETE_TOPIC], 1, MAP_KEY(id));
         run(s, DATABASE_DELETE_TOPIC);
+        database_put_tier(s, img, &(struct change){.topic_id = id});
         return;
     }
     database_bind_blob(s->statements[DATABASE_PUT_TOPIC], 1, MAP_KEY(id));
@@ -651,6 +654,9 @@ static void put(struct database *s, const struct change *c, const struct image *
         break;
     case CHANGE_PARTITION:
         put_partition_row(s, c, img);
+        break;
+    case CHANGE_TIER:
+        database_put_tier(s, img, c);
         break;
     case CHANGE_REMOVAL:
         put_removal(s, c);

@@ -19,6 +19,8 @@ enum database_statement {
     DATABASE_DELETE_TOPIC,
     DATABASE_PUT_PARTITION,
     DATABASE_DELETE_PARTITIONS,
+    DATABASE_PUT_TIER,
+    DATABASE_DELETE_TIERS,
     DATABASE_PUT_REMOVAL,
     DATABASE_TRIM_REMOVALS,
     DATABASE_PUT_CONFIG,
@@ -100,6 +102,10 @@ struct database {
 /* Copies the rows into tables that have the columns of this version (database_adopt.c). Takes the
  * snapshot. */
 sqlite3 *database_adopt(sqlite3 *snapshot);
+
+/* database_tier.c. The first writes one head, or deletes all of a topic that is gone. */
+void database_put_tier(struct database *s, const struct image *img, const struct change *c);
+void database_load_tiers(struct database *s, struct metadata *m);
 
 /* Copies all pages of a database that holds a read transaction. The bytes can be opened as a
  * database in memory; the caller frees them. Returns SQLITE_OK, or the reason why a page could not

@@ -337,6 +337,7 @@ struct metadata *database_load(struct database *s)
     load_cluster(s, m, &arena);
     load_brokers(s, m, &arena);
     load_topics(s, m, &arena);
+    database_load_tiers(s, m);
     load_resources(s, m, &arena);
     load_users(s, m, &arena);
     load_tokens(s, m, &arena);

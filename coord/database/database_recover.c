@@ -1,6 +1,8 @@
 /* After a disaster, one node is left. This file changes the state so that this node can go on with
  * it. */
 #include "coord/database/database_internal.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
 #include "proto/base/buffer.h"
 #include "proto/base/logging.h"
 
@@ -22,6 +24,13 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
 {
     struct buffer sql = {0};
     buffer_append(&sql, TAKE_OVER, strlen(TAKE_OVER));
+    /* The store may have objects that this state does not know. They must not count as garbage.
+     * The clock tells two restores from one backup apart. */
+    buffer_printf(&sql,
+                  "INSERT INTO resource_configs VALUES(%d, '" SLICE_FMT "', '" TIER_GENERATION "',"
+                  " strftime('%%s', 'now')) ON CONFLICT DO UPDATE"
+                  " SET value=max(value+1, excluded.value+0);",
+                  RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
     if (own_log)
         /* If this node is in sync or eligible, it has everything that was committed. So it need not
          * wait for replicas that are gone. Replicas that still exist follow it. */

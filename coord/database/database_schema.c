@@ -30,6 +30,11 @@ const char database_schema[] =
     " cuts INTEGER NOT NULL, lost_offset INTEGER NOT NULL, lost_end_offset INTEGER NOT NULL,"
     " held_offset INTEGER NOT NULL, commits BLOB, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
     "CREATE TABLE mirror_points(mirror TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;"
+    /* Tiered partitions: the store has the records from start_offset to below end_offset. */
+    "CREATE TABLE tiers(topic_id BLOB, partition INTEGER, version INTEGER NOT NULL,"
+    " life INTEGER NOT NULL, start_offset INTEGER NOT NULL, end_offset INTEGER NOT NULL,"
+    " last_epoch INTEGER NOT NULL, bytes INTEGER NOT NULL, objects INTEGER NOT NULL,"
+    " entries BLOB NOT NULL, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
     /* The newest replicas that left a node, in order. -1 and -1: the whole topic was deleted. */
     "CREATE TABLE removals(number INTEGER PRIMARY KEY, topic_id BLOB NOT NULL,"
     " partition INTEGER NOT NULL, node_id INTEGER NOT NULL);"

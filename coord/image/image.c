@@ -8,6 +8,7 @@
 #include "coord/image/image_internal.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
 #include "proto/base/check.h"
 #include "proto/base/map.h"
 #include "proto/base/thread.h"
@@ -225,6 +226,7 @@ static void state_copy(struct image_partition *to, const struct image_partition 
     to->partition_epoch = from->partition_epoch;
     to->last_known_leader = from->last_known_leader;
     to->awaits_leader = from->awaits_leader;
+    to->tier = image_tier_ref(from->tier);
     members_copy(to, to->isr, &to->isr_count, from->isr, from->isr_count);
     members_copy(to, to->elr, &to->elr_count, from->elr, from->elr_count);
     members_copy(to, to->offline, &to->offline_count, from->offline, from->offline_count);
@@ -238,6 +240,7 @@ static void state_copy(struct image_partition *to, const struct image_partition 
 static void partition_deinit(struct image_partition *p)
 {
     free(p->replicas);
+    image_tier_unref(p->tier);
     free(p->reports);
 }
 

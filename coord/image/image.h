@@ -19,6 +19,7 @@
 #define IMAGE_REPLICAS_MAX 32 /* most replicas of a partition */
 
 struct image_resources;
+struct image_tier;
 struct image_list;
 struct topic_mirror;
 
@@ -74,6 +75,7 @@ struct image_partition {
     int adding_count;
     int32_t *removing;
     int removing_count;
+    struct image_tier *tier; /* image_tier.h; NULL: it never had records in the store */
 };
 
 struct image_config {

@@ -15,6 +15,7 @@ enum image_resource_kind {
     RESOURCE_QUOTA = 100,   /* name: the entity, see broker/quotas/quota_entity.h */
     RESOURCE_FEATURE = 101, /* name: "cluster"; its settings are feature names with their levels */
     RESOURCE_MIRROR = 102,  /* image_mirrors.h */
+    RESOURCE_TIER = 103,    /* image_tier.h */
     RESOURCE_MIRROR_LEDGER = 110 /* what a mirror has made in this cluster */
 };
 

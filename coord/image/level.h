@@ -114,6 +114,9 @@
 /* There are mirrors. */
 #define LEVEL_MIRRORS 4
 
+/* Topics may keep their records in an object store (TIER_COMMIT). */
+#define LEVEL_TIERS 4
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

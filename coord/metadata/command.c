@@ -256,6 +256,20 @@ static void fields_alter_partition(const struct codec *k, struct alter_partition
     }
 }
 
+static void fields_tier_commit(const struct codec *k, struct tier_commit *c)
+{
+    codec_uuid(k, &c->topic_id);
+    codec_i32(k, &c->partition);
+    codec_i32(k, &c->leader_epoch);
+    codec_i64(k, &c->version);
+    codec_i64(k, &c->start_offset);
+    codec_i64(k, &c->end_offset);
+    codec_i32(k, &c->last_epoch);
+    codec_i64(k, &c->bytes);
+    codec_i64(k, &c->objects);
+    codec_nullable(k, &c->index);
+}
+
 static void fields_elect_leaders(const struct codec *k, struct elect_leaders *c)
 {
     codec_bool(k, &c->unclean);

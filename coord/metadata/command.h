@@ -54,6 +54,7 @@
     X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
     X(REPORT_LOGS, 23, 4, report_logs, report_logs)                                                \
     X(FENCE_BROKERS, 24, 4, fence_brokers, fence_brokers)                                          \
+    X(TIER_COMMIT, 29, 4, tier_commit, tier_commit)                                                \
     X(INIT_TXN_PRODUCER, 30, 1, init_txn_producer, init_txn_producer)                              \
     X(ADD_TO_TXN, 31, 1, add_to_txn, add_to_txn)                                                   \
     X(COMMIT_TXN_OFFSETS, 32, 1, commit_txn_offsets, commit_txn_offsets)                           \
@@ -250,6 +251,23 @@ struct report_logs {
     int64_t broker_epoch;
     struct command_log *logs;
     int32_t logs_count;
+};
+
+#define TIER_RAISE_START (-1) /* as version: only start_offset counts, on any version */
+
+/* A leader replaces the head of a tiered partition (image_tier.h). Its start and end never go back.
+ *   ERR_FENCED_LEADER_EPOCH     the partition is in another leader epoch
+ *   ERR_INVALID_UPDATE_VERSION  the head has changed since `version`; no head has version 0
+ *   ERR_INVALID_CONFIG          the topic is not tiered */
+struct tier_commit {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+    int64_t version;
+    int64_t start_offset, end_offset;
+    int32_t last_epoch;
+    int64_t bytes, objects;
+    struct slice index;
 };
 
 struct command_partition {

@@ -25,6 +25,7 @@ enum change_kind {
     CHANGE_TOPIC,        /* topic row, all partitions and configs of topic_id; removed likewise */
     CHANGE_PARTITION,    /* one partition row of topic_id */
     CHANGE_REMOVAL,      /* `partition` of topic_id left node_id; both -1: the topic was deleted */
+    CHANGE_TIER,         /* the head of `partition` of topic_id */
     CHANGE_SLOT,         /* slot number in `number` */
     CHANGE_CONFIG,       /* cluster-wide broker configs */
     CHANGE_RESOURCE,     /* settings of a resource: its kind in `number`, its name in `key` */
@@ -106,6 +107,9 @@ void metadata_load_cluster(struct metadata *m, struct slice cluster_id, int64_t 
                            int64_t next_producer_id);
 void metadata_load_broker(struct metadata *m, const struct image_broker *broker);
 void metadata_load_topic(struct metadata *m, const struct image_topic *topic);
+/* The topic was loaded before. */
+void metadata_load_tier(struct metadata *m, struct uuid topic_id, int32_t partition,
+                        const struct image_tier *head);
 void metadata_load_slot(struct metadata *m, int slot, const struct image_slot *value);
 void metadata_load_broker_config(struct metadata *m, struct slice name, struct slice value);
 /* One setting of a resource. */
@@ -137,6 +141,9 @@ enum error_code metadata_check_create_partitions(const struct image *img,
 /* The same for settings. c->topic is null for cluster-wide settings. */
 enum error_code metadata_check_alter_configs(const struct image *img, const struct alter_configs *c,
                                              char reason[200]) MUST_CHECK;
+/* The settings of c->topic after a change that this check has allowed; for configs_free(). */
+struct image_config *metadata_altered_configs(const struct image *img,
+                                              const struct alter_configs *c, int *count);
 enum error_code metadata_check_alter_resource(const struct image *img,
                                               const struct alter_resource *c,
                                               char reason[200]) MUST_CHECK;

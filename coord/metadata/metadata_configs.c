@@ -2,6 +2,7 @@
  * once. */
 #include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/image/resource_config.h"
 #include "coord/image/topic_config.h"
@@ -242,6 +243,16 @@ enum error_code metadata_check_alter_configs(const struct image *img, const stru
     return err;
 }
 
+struct image_config *metadata_altered_configs(const struct image *img,
+                                              const struct alter_configs *c, int *count)
+{
+    struct settings s;
+    char reason[REASON_SIZE];
+    CHECK(check(img, c, true, &s, reason) == ERR_NONE);
+    *count = s.count;
+    return s.configs;
+}
+
 enum error_code apply_alter_configs(struct apply *a, const struct alter_configs *c)
 {
     struct settings s;
@@ -251,11 +262,14 @@ enum error_code apply_alter_configs(struct apply *a, const struct alter_configs 
     struct image *img = apply_image(a);
     if (!slice_is_null(c->topic)) {
         struct image_topic *topic = image_edit_topic(img, image_find_topic(img, c->topic)->id);
+        bool was_tiered = image_topic_is_tiered(img, topic);
         configs_free(topic->configs, topic->configs_count);
         topic->configs = s.configs;
         topic->configs_count = s.count;
         struct uuid id = topic->id;
         apply_changed(a, (struct change){.kind = CHANGE_TOPIC, .topic_id = id});
+        if (was_tiered && !image_topic_is_tiered(img, topic))
+            tier_switch_off(a, id);
         topic_reconsider(a, id);
         return ERR_NONE;
     }

@@ -3,6 +3,7 @@
 
 #include "coord/image/image_resources.h"
 #include "coord/image/image_shares.h"
+#include "coord/image/image_tier.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
 
@@ -29,6 +30,20 @@ static void digest_reports(struct wire_writer *w, const struct image_partition *
         log_report_print(&p->reports[i], &text);
     wire_put_bytes(w, true, true, buffer_slice(&text));
     buffer_deinit(&text);
+}
+
+static void digest_tier(struct wire_writer *w, const struct image_tier *head)
+{
+    if (head == NULL)
+        return;
+    wire_put_i64(w, head->version);
+    wire_put_i64(w, head->life);
+    wire_put_i64(w, head->start_offset);
+    wire_put_i64(w, head->end_offset);
+    wire_put_i32(w, head->last_epoch);
+    wire_put_i64(w, head->bytes);
+    wire_put_i64(w, head->objects);
+    wire_put_bytes(w, true, true, head->index);
 }
 
 static void digest_broker(struct wire_writer *w, const struct image_broker *b)
@@ -67,6 +82,7 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
         wire_put_bool(w, p->awaits_leader);
         digest_ids(w, p->unsure, p->unsure_count);
         digest_reports(w, p);
+        digest_tier(w, p->tier);
         digest_ids(w, p->adding, p->adding_count);
         digest_ids(w, p->removing, p->removing_count);
     }

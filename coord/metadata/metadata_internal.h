@@ -113,6 +113,11 @@ enum error_code apply_report_logs(struct apply *a, const struct report_logs *c);
 /* A broker registered again. Its replicas are no longer marked offline, and have to report anew. */
 void replicas_return(struct apply *a, int32_t node_id);
 
+/* metadata_tier.c */
+enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c);
+/* Empties the heads of a topic. Its objects are garbage then. */
+void tier_switch_off(struct apply *a, struct uuid topic_id);
+
 /* metadata_groups.c */
 enum error_code apply_put_group(struct apply *a, const struct put_group *c);
 enum error_code apply_put_group_parts(struct apply *a, const struct put_group_parts *c);

@@ -110,4 +110,13 @@ enum mutant {
     MUTANT_LOST_UPDATE_DROPPED = 135, /* an update without an answer is not sent again */
     MUTANT_HOME_ANSWERS_EARLY = 136,  /* a home answers before the update is committed */
     MUTANT_UPDATE_GAP_IGNORED = 137,  /* a home takes an update although it has lost earlier ones */
+    MUTANT_TIER_COMMIT_OF_ANY_EPOCH = 140, /* a replaced leader commits its objects */
+    MUTANT_TIER_LOCAL_GOES_FIRST = 141,    /* segments are deleted before their object counts */
+    MUTANT_TIER_START_RAISED_LATE = 142,   /* objects are deleted before the start is raised */
+    MUTANT_TIER_UNSTABLE_UPLOADED = 143,   /* records of open transactions are uploaded */
+    MUTANT_TIER_PRODUCERS_LOST = 144,      /* a new replica does not get the producers' state */
+    MUTANT_TIER_HISTORY_IGNORED = 145,     /* a leader goes on although the store has more */
+    MUTANT_TIER_SWEEPS_NEWER = 146,        /* a replaced leader deletes its successor's objects */
+    MUTANT_TIER_CHUNKS_TRUSTED = 147,      /* what the store sends is not checked */
+    MUTANT_TIER_FAILURE_SKIPS = 148,       /* a failing store gives "out of range" */
 };

@@ -25,6 +25,16 @@
 struct log;
 struct batch_header;
 
+/* The settings of a tiered topic. Its retention.ms and retention.bytes are applied by the leader
+ * (replication/tier/). The log's own retention only frees the disk, and its start is the local
+ * one. */
+struct log_tier_config {
+    bool enabled;                  /* remote.storage.enable */
+    bool copy_disabled;            /* remote.log.copy.disable */
+    int64_t local_ms, local_bytes; /* local.retention.*; -1: no limit */
+    int64_t lag_ms, lag_bytes; /* remote.copy.lag.*; 0: no delay; -1: this one does not end it */
+};
+
 /* The topic settings that the log needs. log_configure() changes them at any time. */
 struct log_config {
     int32_t segment_bytes;             /* segment.bytes */
@@ -42,6 +52,7 @@ struct log_config {
     int64_t min_compaction_lag_ms;     /* min.compaction.lag.ms */
     int64_t max_compaction_lag_ms;     /* max.compaction.lag.ms */
     double min_cleanable_dirty_ratio;  /* min.cleanable.dirty.ratio */
+    struct log_tier_config tier;
     /* Only for log_open(): the offset in the folder's cleaner checkpoint. Below it, compaction may
      * have left gaps. */
     int64_t cleaned_offset;
@@ -126,6 +137,7 @@ bool log_is_uncleanable(const struct log *log);
 enum error_code log_restore(struct log *log, int64_t start_offset,
                             int64_t cleaned_offset) MUST_CHECK;
 
+/* The first offset on this disk. Clients get partition_start_offset(). */
 int64_t log_start_offset(const struct log *log);
 int64_t log_stored_start_offset(const struct log *log); /* the log start after a crash */
 /* The base offset of the first segment. It is at or below the log start. */
@@ -174,6 +186,7 @@ struct log_read {
     /* Size 0: there is nothing to read. release() returns the segment, on any thread. */
     struct file_range range;
     int64_t first_offset; /* base offset of the first batch */
+    int64_t tiered_end;   /* not 0: the range is from the store, and ends at this offset */
     bool unread;          /* these bytes were not read since the log was opened: see first_read.h */
     /* How often the log was truncated; a later truncation may have changed the bytes. */
     int64_t truncations;

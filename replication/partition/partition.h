@@ -43,6 +43,15 @@ struct partition_mirroring {
     int64_t wall_ms;      /* the time for markers that it writes */
 };
 
+/* The head of a tiered partition, copied from the metadata (partition_tier.h). The store has the
+ * records [start_offset, end_offset). All is 0 if there is no head. */
+struct partition_tier {
+    int64_t version, life;
+    int64_t start_offset, end_offset;
+    int32_t last_epoch; /* of the record before end_offset; -1: not known */
+    struct slice index; /* replication/tier/index.h */
+};
+
 /* The controller's decision about a partition, copied from the metadata image. */
 struct partition_state {
     int32_t leader; /* -1: none */
@@ -57,6 +66,7 @@ struct partition_state {
     /* Bit i is set when replicas[i] is offline, or when its broker is fenced or shutting down.
      * These bits may change while both epochs stay the same. */
     uint32_t absent;
+    struct partition_tier tier;        /* it changes while both epochs stay the same */
     struct partition_mirroring mirror; /* this, too */
 };
 
@@ -201,6 +211,10 @@ struct partition_read {
     bool diverging; /* last_fetched_epoch does not match this log's history; nothing was read */
     int32_t diverging_epoch;
     int64_t diverging_end_offset;
+    /* The records are still on their way from the store, so there are none. WAIT_TIER_LOAD with
+     * `tier_loads` tells when to read again. */
+    bool tier_pending;
+    int64_t tier_loads;
 };
 
 /* For Fetch. last_fetched_epoch is -1 when it is not given. `out` has the offsets even after
@@ -282,6 +296,9 @@ struct fetched {
     int64_t log_start_offset;
     int32_t diverging_epoch; /* -1: the histories do not diverge */
     int64_t diverging_end_offset;
+    /* With ERR_OFFSET_MOVED_TO_TIERED_STORAGE: where to begin. `records` are the producers' state
+     * there. Not above 0: the leader did not tell. */
+    int64_t tail_offset;
 };
 enum error_code partition_fetched(struct partition *p, const struct fetched *answer, int64_t now_ms,
                                   struct partition_effects *fx) MUST_CHECK;

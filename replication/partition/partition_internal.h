@@ -55,6 +55,8 @@ struct partition {
     int64_t high_watermark;
     int64_t clock_ms; /* the latest monotonic time seen */
 
+    struct partition_tier tier; /* owns its index; state.tier is not used */
+
     /* partition_purges.c */
     struct partition_copy copy;
     bool awaits_replica;      /* one is down, */

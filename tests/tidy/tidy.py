@@ -56,9 +56,9 @@ ROOM_MAY_INCLUDE = {
 }
 # Subfolders of broker/: each may include those before it, and broker/self.h. Only handlers and the
 # files in broker/ itself know the whole node.
-BROKER_ROOMS = ("config", "net", "quotas", "access", "events", "cluster", "mirror", "backup",
-                "requests", "verify", "audit", "shares", "coordinators", "offsets_topic", "why",
-                "http", "metrics", "inspect", "console", "handlers")
+BROKER_ROOMS = ("config", "net", "quotas", "access", "events", "store", "cluster", "tiering",
+                "mirror", "backup", "requests", "verify", "audit", "shares", "coordinators",
+                "offsets_topic", "why", "http", "metrics", "inspect", "console", "handlers")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
 GENERATED = {"proto/messages.h"}
