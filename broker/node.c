@@ -31,6 +31,7 @@
 #include "broker/requests/scans.h"
 #include "broker/requests/server.h"
 #include "broker/service.h"
+#include "broker/shares/homes.h"
 #include "broker/verify/checksummer.h"
 #include "broker/verify/patrol.h"
 #include "broker/web_port.h"
@@ -156,6 +157,7 @@ static void on_applied(void *arg, const struct image *img)
     const struct node *n = arg;
     server_resize(n->server, node_network_threads(&n->config, img));
     publisher_applied(n->publisher, img);
+    homes_applied(n->homes, img);
 }
 
 static void on_answered(struct node *n, const struct handler *handler, int64_t duration_us)
@@ -396,6 +398,8 @@ static void coordinators_start(struct node *n)
     n->groups = groups_start(&parts);
     n->txns = txns_start(&parts);
     n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
+    n->homes = homes_start(
+        &(struct homes_parts){&n->config, &n->self, n->quorum, n->replicas, n->peers, &n->net});
 }
 
 static int events_begin(struct node *n)
@@ -527,6 +531,7 @@ void node_stop(struct node *n)
     checksummer_free(n->checksummer);
     groups_stop(n->groups);
     txns_stop(n->txns);
+    homes_stop(n->homes);
     scans_stop(n->scans); /* groups and transactions use it */
     peers_stop(n->peers);
     controller_host_stop(n->controller);
@@ -554,6 +559,7 @@ void node_stop(struct node *n)
     scans_free(n->scans);
     groups_free(n->groups);
     txns_free(n->txns);
+    homes_free(n->homes);
     txn_batches_free(n->txn_batches);
     producer_ids_free(n->producer_ids);
     suspects_free(n->suspects);

@@ -20,6 +20,7 @@
 #include "coord/quorum/quorum.h"
 
 struct homes;
+struct home_call;
 struct claim;
 struct share_update;
 
@@ -40,6 +41,8 @@ void homes_free(struct homes *h);
 
 /* The replicas have the roles of a new image. */
 void homes_applied(struct homes *h, const struct image *img);
+/* Serves another node's StoreShares (home_host.h). */
+void homes_serve(struct homes *h, const struct home_call *call);
 
 struct claim_terms {
     struct slice group; /* it is copied */
