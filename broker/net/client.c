@@ -43,6 +43,8 @@ struct client {
     struct tls_conn *secure; /* of the current connection; NULL until it is connected */
     bool without_tls;        /* TLS is optional, and this address does not speak it */
     bool complained;         /* a failure was logged; the next one is logged only after a success */
+    bool silent;             /* no failure is logged */
+    char reason[200];        /* of the last failure of TLS */
     int fd;                  /* -1: not connected */
     bool connecting;
     struct resolve *resolving; /* the look-up of the host's name */
@@ -169,7 +171,7 @@ static void address_silent(struct client *c)
     char text[NI_MAXHOST] = "";
     getnameinfo((const struct sockaddr *)&c->addresses.items[i], c->addresses.sizes[i], text,
                 sizeof(text), NULL, 0, NI_NUMERICHOST);
-    if (c->addresses.count > 1 && !c->complained) {
+    if (c->addresses.count > 1 && !c->complained && !c->silent) {
         LOG_WARN("an address of a broker does not answer, trying another one",
                  "host=%s port=%d address=%s", c->host, c->port, text);
         c->complained = true;
@@ -243,6 +245,16 @@ void client_on_lost(struct client *c, void (*lost)(void *arg), void *arg)
 int client_error(const struct client *c)
 {
     return c->last_error;
+}
+
+void client_log_nothing(struct client *c)
+{
+    c->silent = true;
+}
+
+const char *client_reason(const struct client *c)
+{
+    return c->reason;
 }
 
 bool client_is(const struct client *c, const char *host, int32_t port)
@@ -343,9 +355,11 @@ static void broken(struct client *c)
     int err = -errno;
     if (again_without_tls(c))
         return;
-    if (err == -EPROTO && !c->complained)
+    if (err == -EPROTO)
+        snprintf(c->reason, sizeof(c->reason), "%s", tls_conn_error(c->secure));
+    if (err == -EPROTO && !c->complained && !c->silent)
         LOG_WARN("no connection to a broker, trying again", "host=%s port=%d reason=\"%s\"",
-                 c->host, c->port, tls_conn_error(c->secure));
+                 c->host, c->port, c->reason);
     c->complained = c->complained || err == -EPROTO;
     fail_all(c, err);
 }

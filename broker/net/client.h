@@ -28,6 +28,10 @@ bool client_is(const struct client *c, const char *host, int32_t port);
 /* Why the last request had no answer, as -errno; 0 after an answer. -ECONNRESET: the other side
  * closed the connection, for example because it does not serve the request there. */
 int client_error(const struct client *c) ON(NET);
+/* Why TLS failed, after -EPROTO. */
+const char *client_reason(const struct client *c) ON(NET);
+/* For a caller that reports failures itself. */
+void client_log_nothing(struct client *c) ON(NET);
 
 /* Sends a request. `answered` is called once, on this thread, but never before this function
  * returns. */

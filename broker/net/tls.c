@@ -324,6 +324,22 @@ int tls_new_for_nodes(const struct config *c, bool connects, bool optional, stru
     return start(t, out);
 }
 
+int tls_new_for_client(const struct config *c, struct tls **out, struct buffer *why)
+{
+    struct tls *t = mem_zalloc(sizeof(*t));
+    *t = (struct tls){
+        .config = c, .listener = "", .shows = "", .connects = true, .verify_mode = SSL_VERIFY_PEER};
+    mutex_init(&t->lock);
+    t->check_host = text_of(t, CONFIG_SSL_HOST_CHECK) != NULL;
+    t->context = tls_context_new(t, NULL);
+    *out = t->context != NULL ? t : NULL;
+    if (*out != NULL)
+        return 0;
+    buffer_printf(why, "%s: %s", config_name(t->fault.key), t->fault.reason);
+    tls_context_free(t);
+    return -EINVAL;
+}
+
 bool tls_is_optional(const struct tls *t)
 {
     return t->optional;

@@ -40,6 +40,9 @@ int tls_new(const struct config *c, const struct listener_address *listener,
  * warning. A cluster that begins to use TLS must not lose nodes by it. */
 int tls_new_for_nodes(const struct config *c, bool connects, bool optional,
                       struct tls **out) MUST_CHECK;
+/* The same for a client of another cluster. Only the texts of `c` count, and must outlive it. The
+ * files are not watched. The reason of -EINVAL is appended to `why`. */
+int tls_new_for_client(const struct config *c, struct tls **out, struct buffer *why) MUST_CHECK;
 bool tls_is_optional(const struct tls *t);
 void tls_context_free(struct tls *t); /* after its connections are closed; NULL is allowed */
 
