@@ -32,6 +32,7 @@
 #include "broker/requests/server.h"
 #include "broker/service.h"
 #include "broker/shares/homes.h"
+#include "broker/shares/shares.h"
 #include "broker/verify/checksummer.h"
 #include "broker/verify/patrol.h"
 #include "broker/web_port.h"
@@ -158,6 +159,7 @@ static void on_applied(void *arg, const struct image *img)
     server_resize(n->server, node_network_threads(&n->config, img));
     publisher_applied(n->publisher, img);
     homes_applied(n->homes, img);
+    shares_applied(n->shares, img);
 }
 
 static void on_answered(struct node *n, const struct handler *handler, int64_t duration_us)
@@ -173,6 +175,11 @@ static void on_ended(struct request *req)
 static void on_broker_lost(struct node *n, uint64_t connection)
 {
     controller_host_connection_lost(n->controller, connection);
+}
+
+static void on_member_lost(struct node *n, uint64_t connection)
+{
+    shares_connection_lost(n->shares, connection);
 }
 
 /* --- Start --- */
@@ -381,7 +388,8 @@ static void server_open(struct node *n)
                                                    .answered = on_answered,
                                                    .handle = HANDLER_FUNCTIONS,
                                                    .ended = on_ended,
-                                                   .broker_lost = on_broker_lost});
+                                                   .broker_lost = on_broker_lost,
+                                                   .member_lost = on_member_lost});
 }
 
 static void coordinators_start(struct node *n)
@@ -400,6 +408,8 @@ static void coordinators_start(struct node *n)
     n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
     n->homes = homes_start(
         &(struct homes_parts){&n->config, &n->self, n->quorum, n->replicas, n->peers, &n->net});
+    n->shares = shares_start(&(struct shares_parts){&n->config, &n->self, &n->net, n->quorum,
+                                                    n->replicas, n->peers, n->homes, n->memory});
 }
 
 static int events_begin(struct node *n)
@@ -512,6 +522,7 @@ void node_stop(struct node *n)
     LOG_INFO("stopping, handing leaderships over", "node_id=%d", n->self.id);
     replicas_cancel_load(n->replicas);
     pthread_join(n->loader, NULL);
+    shares_drain(n->shares); /* first: their homes take no updates during the handover */
     /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
      * enough to wait for it. */
     if (has_successor(n))
@@ -531,6 +542,7 @@ void node_stop(struct node *n)
     checksummer_free(n->checksummer);
     groups_stop(n->groups);
     txns_stop(n->txns);
+    shares_stop(n->shares);
     homes_stop(n->homes);
     scans_stop(n->scans); /* groups and transactions use it */
     peers_stop(n->peers);
@@ -559,6 +571,7 @@ void node_stop(struct node *n)
     scans_free(n->scans);
     groups_free(n->groups);
     txns_free(n->txns);
+    shares_free(n->shares);
     homes_free(n->homes);
     txn_batches_free(n->txn_batches);
     producer_ids_free(n->producer_ids);

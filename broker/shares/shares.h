@@ -1,8 +1,8 @@
 /*
  * The share-partitions whose partitions this node leads. Here they are called queues.
  *
- * A queue is loaded from its home (homes.h) when a member fetches from it, or when someone asks for
- * its figures. It is dropped when another node leads, or when its row in the image changes.
+ * A queue is loaded from its home (homes.h) as soon as this node leads, also without members. It is
+ * dropped when another node leads, or when its row in the image changes.
  */
 #pragma once
 
@@ -31,8 +31,10 @@ struct shares_parts {
 };
 
 struct shares *shares_start(const struct shares_parts *parts);
-/* The roles of an image were taken over. Any thread. */
-void shares_applied(struct shares *s);
+/* The replicas have the roles of this image. */
+void shares_applied(struct shares *s, const struct image *img);
+/* Ends the sessions of a connection, and releases what their members hold. Any thread. */
+void shares_connection_lost(struct shares *s, uint64_t connection);
 /* Before a clean stop: hands out no more records, and gives the members a moment to acknowledge
  * those that they hold. Main thread. */
 void shares_drain(struct shares *s);
@@ -43,7 +45,7 @@ void shares_free(struct shares *s);
 
 /* --- Figures. Any thread; they do not wait. --- */
 
-#define QUEUE_WHY_SIZE 256
+#define QUEUE_WHY_SIZE 400
 
 struct queue_figures {
     struct slice group; /* in the arena */
@@ -55,15 +57,15 @@ struct queue_figures {
     bool loaded;
     /* Its start_offset and lag are -1 until the first fetch has applied share.auto.offset.reset. */
     struct share_figures records;
-    /* The timestamp of the oldest record that is available or held, at most a few seconds old. -1:
-     * there is none, or it is not known yet. */
+    /* About the timestamp of the oldest record that is available or held. -1: there is none, or it
+     * has to be read from the disk first. */
     int64_t oldest_ms;
     int64_t load_ms;          /* how long loading took */
     char why[QUEUE_WHY_SIZE]; /* why the load or dead letters wait; "": they do not */
 };
 
 /* Returns the figures of all queues of this group whose partitions this node leads, or of all
- * groups if `group` is null. Queues that are not loaded begin to load. */
+ * groups if `group` is null. */
 struct queue_figures *shares_figures(struct shares *s, struct slice group, struct arena *arena,
                                      int32_t *count);
 

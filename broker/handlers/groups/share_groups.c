@@ -2,20 +2,6 @@
  * cluster with that level. */
 #include "broker/requests/request.h"
 
-HANDLER(share_fetch)
-{
-    thread_assert(&NET);
-    out->error_code = ERR_UNSUPPORTED_VERSION;
-    request_reply(req);
-}
-
-HANDLER(share_acknowledge)
-{
-    thread_assert(&NET);
-    out->error_code = ERR_UNSUPPORTED_VERSION;
-    request_reply(req);
-}
-
 HANDLER(describe_share_group_offsets)
 {
     thread_assert(&NET);
