@@ -99,7 +99,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
 static void again_at(struct homes *h, int64_t at_ms)
 {
-    int64_t ms = MAX(at_ms - clock_monotonic_ms(), (int64_t)1);
+    int64_t left_ms = at_ms - clock_monotonic_ms(), ms = MAX(left_ms, (int64_t)1);
     if (h->timer == NULL)
         h->timer = evtimer_new(h->thread->base, on_timer, h);
     CHECK(h->timer != NULL);
