@@ -93,6 +93,17 @@ static const struct option CONSUME[] = {
     {'q', "quiet", NULL, "no effect; kcat has this option"},
     {0}};
 
+static const struct option QUEUE_CONSUME[] = {
+    {'x', "exec", "COMMAND",
+     "run this for each record, with the value as its input;\n"
+     "status 0 accepts, 65 rejects, any other releases"},
+    {0, "release", NULL, "release the printed records, so that they come again"},
+    {0, "reject", NULL, "reject the printed records, so that they become dead letters"},
+    {'c', "count", "COUNT", "stop after COUNT deliveries"},
+    {0, "timeout", "MS", "stop when no record arrives for this time"},
+    {'f', "format", "FORMAT", "as for millrace consume; %D is the number of the delivery"},
+    {0}};
+
 /* `acl remove` has all these options. `acl test` skips the first two, and the other commands skip
  * the first. */
 static const struct option ACL[] = {
@@ -306,6 +317,23 @@ const struct cli_command COMMAND_TABLE[] = {
      run_transaction_hanging, CONNECTED},
     {"doctor", NULL, "", 0, 0, NULL, "Checks the connection and the cluster for common problems.",
      run_doctor, LOCAL},
+
+    HEADING("Work with queues:"),
+    {"queue", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists share groups, with their waiting records.",
+     run_queue_list, CONNECTED},
+    {"queue", "describe", "GROUP ...", 1, MANY, NULL,
+     "Shows available, held and delayed records, and members.", run_queue_describe, CONNECTED},
+    {"queue", "consume", "GROUP TOPIC ...", 2, MANY, QUEUE_CONSUME,
+     "Prints and accepts records, or runs a command for each.\n"
+     "A new group begins at the end, unless its share.auto.offset.reset says otherwise.\n"
+     "A command finds RECORD_TOPIC, RECORD_PARTITION, RECORD_OFFSET, RECORD_KEY and\n"
+     "RECORD_DELIVERY in its environment. See docs/queues.md.",
+     run_queue_consume, CONNECTED},
+    {"queue", "pause", "GROUP", 1, 1, NULL,
+     "Stops deliveries.\nMembers can still acknowledge the records that they hold.",
+     run_queue_pause, CONNECTED},
+    {"queue", "resume", "GROUP", 1, 1, NULL, "Starts deliveries again.", run_queue_pause,
+     CONNECTED},
 
     HEADING("Operate a Millrace cluster:"),
     {"cluster", "status", "", 0, 0, STATUS, "Shows brokers, and counts unhealthy partitions.",

@@ -62,6 +62,11 @@ int run_group_reset(struct cluster *c, const struct args *a);
 int run_group_delete(struct cluster *c, const struct args *a);
 /* consume.c */
 int run_consume(struct cluster *c, const struct args *a);
+/* queue.c, queue_consume.c */
+int run_queue_list(struct cluster *c, const struct args *a);
+int run_queue_describe(struct cluster *c, const struct args *a);
+int run_queue_pause(struct cluster *c, const struct args *a); /* also `queue resume` */
+int run_queue_consume(struct cluster *c, const struct args *a);
 /* dump.c */
 int run_dump(struct cluster *c, const struct args *a);
 /* produce.c */

@@ -95,7 +95,7 @@ int format_read(struct format *f, const char *text, char *wrong)
         }
         struct format_part part = {.token = at[1]};
         *wrong = at[1];
-        if (at[1] == '\0' || strchr("skvSKRtpoThed%", at[1]) == NULL)
+        if (at[1] == '\0' || strchr("skvSKRtpoThedD%", at[1]) == NULL)
             return -EINVAL;
         at += 2;
         if (part.token == '%') {
@@ -196,6 +196,9 @@ static void part_write(const struct format *f, const struct format_part *part,
     switch (part->token) {
     case '"':
         buffer_append(out, part->text, part->text_size);
+        break;
+    case 'D':
+        buffer_printf(out, "%d", MAX(r->delivery, 1));
         break;
     case 's':
     case 'v':

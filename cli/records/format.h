@@ -5,6 +5,7 @@
  *   %t %p %o                 topic, partition, offset             %T   time in ms
  *   %h                       headers as name=value,...            %%   a percent sign
  *   %v %e                    value, leader epoch                  %d   time, as in RFC 3339
+ *   %D                       which delivery of a share group this is
  *   %d{strftime[%H:%M]}      time in another form, in UTC
  *   {hex} {base64} {json}    behind %s, %v or %k: the bytes in this form
  *   %h{%k=%v }               each header in this form
@@ -19,6 +20,7 @@
 struct shown {
     struct slice topic;
     int32_t partition, leader_epoch, broker;
+    int32_t delivery; /* of a share group, from 1 on; else 0 */
     int64_t offset, timestamp;
     bool log_append_time;
     struct slice key, value;

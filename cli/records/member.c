@@ -40,9 +40,8 @@ void member_start(struct member *m, struct cluster *c, struct reader *r, struct 
 
 /* --- the coordinator --- */
 
-/* Opens a connection of its own, because the one for records is blocked by a waiting Fetch. Returns
- * Kafka's error code if there is no coordinator now, or if this user may not ask for it. */
-static int16_t coordinator_find(struct member *m)
+/* Opens a connection of its own, because the one for records is blocked by a waiting Fetch. */
+int16_t member_connect(struct member *m)
 {
     struct cluster *c = m->cluster;
     struct find_coordinator_request in = {.coordinator_keys = &m->group,
@@ -72,22 +71,21 @@ static int16_t coordinator_find(struct member *m)
     return m->coordinator != NULL ? ERR_NONE : ERR_COORDINATOR_NOT_AVAILABLE;
 }
 
-static void coordinator_drop(struct member *m)
+void member_disconnect(struct member *m)
 {
     channel_close(m->coordinator);
     m->coordinator = NULL;
 }
 
-/* Asks the coordinator. Returns false if there is none now. */
-static bool ask(struct member *m, int16_t api_key, int16_t version_max, const void *in, void *out)
+bool member_ask(struct member *m, int16_t api_key, int16_t version_max, const void *in, void *out)
 {
-    if (coordinator_find(m) != ERR_NONE)
+    if (member_connect(m) != ERR_NONE)
         return false;
     int16_t version = channel_version(m->coordinator, api_key, version_max);
     if (version >= 0 &&
         channel_ask(m->coordinator, api_key, version, in, &m->cluster->arena, out, ASK_MS) == 0)
         return true;
-    coordinator_drop(m);
+    member_disconnect(m);
     return false;
 }
 
@@ -126,7 +124,7 @@ static int16_t commit(struct member *m)
     int16_t error = ERR_NONE;
     if (in.topics_count == 0 || m->commits == COMMIT_NEVER)
         return ERR_NONE;
-    if (!ask(m, API_OFFSET_COMMIT, 9, &in, &out))
+    if (!member_ask(m, API_OFFSET_COMMIT, 9, &in, &out))
         return ERR_COORDINATOR_NOT_AVAILABLE;
     FOR_EACH (topic, out.topics, out.topics_count)
         FOR_EACH (p, topic->partitions, topic->partitions_count)
@@ -135,7 +133,7 @@ static int16_t commit(struct member *m)
         if (error == ERR_NONE)
             part->committed = part->position;
     if (error == ERR_NOT_COORDINATOR)
-        coordinator_drop(m);
+        member_disconnect(m);
     return error;
 }
 
@@ -158,7 +156,7 @@ static int begin(struct member *m, struct slice topic, int32_t partition)
     do {
         error = ERR_COORDINATOR_NOT_AVAILABLE;
         place.offset = -1;
-        if (!ask(m, API_OFFSET_FETCH, 9, &in, &out) || out.groups_count != 1)
+        if (!member_ask(m, API_OFFSET_FETCH, 9, &in, &out) || out.groups_count != 1)
             continue;
         error = out.groups->error_code;
         FOR_EACH (it, out.groups->topics, out.groups->topics_count)
@@ -273,7 +271,7 @@ static void rejoin(struct member *m)
     m->beat_ms = 0;
 }
 
-static int beat_failed(struct member *m, int16_t error, struct slice message)
+int member_beat_failed(struct member *m, int16_t error, struct slice message)
 {
     int64_t now_ms = clock_monotonic_ms();
     if (error == ERR_FENCED_MEMBER_EPOCH || error == ERR_UNKNOWN_MEMBER_ID) {
@@ -283,7 +281,7 @@ static int beat_failed(struct member *m, int16_t error, struct slice message)
     if (!error_is_retriable(error) && error != ERR_UNRELEASED_INSTANCE_ID)
         return say_refused(error, message, "group " SLICE_FMT, SLICE_ARG(m->group));
     if (error == ERR_NOT_COORDINATOR)
-        coordinator_drop(m);
+        member_disconnect(m);
     m->lost_ms = m->lost_ms != 0 ? m->lost_ms : now_ms;
     m->beat_ms = now_ms + AGAIN_MS;
     return now_ms - m->lost_ms < LOST_MAX_MS
@@ -295,17 +293,17 @@ static int beat_failed(struct member *m, int16_t error, struct slice message)
 static int beat(struct member *m)
 {
     struct consumer_group_heartbeat_response out;
-    int16_t error = coordinator_find(m);
+    int16_t error = member_connect(m);
     if (error != ERR_NONE)
-        return beat_failed(m, error, SLICE_NULL);
+        return member_beat_failed(m, error, SLICE_NULL);
     if (channel_version(m->coordinator, API_CONSUMER_GROUP_HEARTBEAT, INT16_MAX) < 1)
         return say(STATUS_REFUSED, "this cluster does not have the consumer protocol of Kafka 4.0, "
                                    "which millrace consume -g needs");
     struct consumer_group_heartbeat_request in = beat_request(m, m->epoch);
-    if (!ask(m, API_CONSUMER_GROUP_HEARTBEAT, INT16_MAX, &in, &out))
-        return beat_failed(m, ERR_COORDINATOR_NOT_AVAILABLE, SLICE_NULL);
+    if (!member_ask(m, API_CONSUMER_GROUP_HEARTBEAT, INT16_MAX, &in, &out))
+        return member_beat_failed(m, ERR_COORDINATOR_NOT_AVAILABLE, SLICE_NULL);
     if (out.error_code != ERR_NONE)
-        return beat_failed(m, out.error_code, out.error_message);
+        return member_beat_failed(m, out.error_code, out.error_message);
     m->lost_ms = 0;
     m->epoch = out.member_epoch;
     m->beat_ms = clock_monotonic_ms() + out.heartbeat_interval_ms;
@@ -346,10 +344,10 @@ int member_stop(struct member *m, bool printed)
             pause_ms(AGAIN_MS);
         }
         struct consumer_group_heartbeat_request in = beat_request(m, EPOCH_LEAVE);
-        if (!ask(m, API_CONSUMER_GROUP_HEARTBEAT, INT16_MAX, &in, &out))
+        if (!member_ask(m, API_CONSUMER_GROUP_HEARTBEAT, INT16_MAX, &in, &out))
             out.error_code = ERR_NONE; /* the coordinator will notice by itself */
     }
-    coordinator_drop(m);
+    member_disconnect(m);
     return error == ERR_NONE
                ? STATUS_DONE
                : say_refused(error, SLICE_NULL, "the last offsets were not committed");

@@ -40,3 +40,14 @@ int member_turn(struct member *m) MUST_CHECK;
 int member_wait_ms(const struct member *m);
 /* Leaves the group. With `printed`, it commits before. Returns an exit status. */
 int member_stop(struct member *m, bool printed) MUST_CHECK;
+
+/* --- For members of share groups, too --- */
+
+/* Connects to the coordinator, unless that is done. Returns Kafka's error code if there is none
+ * now, or if this user may not ask for it. */
+int16_t member_connect(struct member *m);
+void member_disconnect(struct member *m);
+/* Asks the coordinator. Returns false if there is none now. */
+bool member_ask(struct member *m, int16_t api_key, int16_t version_max, const void *in, void *out);
+/* Plans the next heartbeat after an error. Returns an exit status. */
+int member_beat_failed(struct member *m, int16_t error, struct slice message);

@@ -106,7 +106,7 @@ static int leaders_take(struct reader *r, const struct metadata_response *m)
     return STATUS_DONE;
 }
 
-static int leaders_look(struct reader *r)
+int reader_find_leaders(struct reader *r)
 {
     struct cluster *c = r->cluster;
     struct metadata_response m;
@@ -164,6 +164,21 @@ static bool is_aborted(struct aborted *a, struct slice batch, const struct batch
     return false;
 }
 
+struct shown reader_shown(struct slice topic, int32_t partition, int32_t broker,
+                          const struct batch_header *h, const struct record *record)
+{
+    return (struct shown){.topic = topic,
+                          .partition = partition,
+                          .leader_epoch = h->leader_epoch,
+                          .broker = broker,
+                          .offset = h->base_offset + record->offset_delta,
+                          .timestamp = record_timestamp(h, record),
+                          .log_append_time = batch_is_log_append_time(h),
+                          .key = record->key,
+                          .value = record->value,
+                          .headers = record->headers};
+}
+
 /* Delivers the records of one batch. 0 or -errno. */
 static int batch_deliver(struct reader *r, struct reader_part *part, struct slice batch,
                          const struct batch_header *h)
@@ -173,16 +188,7 @@ static int batch_deliver(struct reader *r, struct reader_part *part, struct slic
     int rc = batch_body(batch, h, BODY_BYTES_MAX, &r->scratch, &body);
     struct record_iter it = record_iter(body);
     while (rc == 0 && !part->done && !r->stopped && (rc = record_next(&it, &record)) > 0) {
-        struct shown shown = {.topic = part->topic,
-                              .partition = part->partition,
-                              .leader_epoch = h->leader_epoch,
-                              .broker = part->leader,
-                              .offset = h->base_offset + record.offset_delta,
-                              .timestamp = record_timestamp(h, &record),
-                              .log_append_time = batch_is_log_append_time(h),
-                              .key = record.key,
-                              .value = record.value,
-                              .headers = record.headers};
+        struct shown shown = reader_shown(part->topic, part->partition, part->leader, h, &record);
         rc = 0;
         if (shown.offset < part->position)
             continue;
@@ -345,7 +351,7 @@ static bool is_silent(const struct channel *stream)
 int reader_turn(struct reader *r, int wait_ms)
 {
     struct cluster *c = r->cluster;
-    int status = leaders_look(r);
+    int status = reader_find_leaders(r);
     FOR_EACH (part, r->parts.items, r->parts.count)
         if (part->lost && status == STATUS_DONE)
             status = position_mend(r, part);

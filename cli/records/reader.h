@@ -46,3 +46,10 @@ int reader_stop_at(struct reader *r, const struct place *places, size_t count,
  * signal ends the waiting. Returns an exit status. */
 int reader_turn(struct reader *r, int wait_ms) MUST_CHECK;
 bool reader_is_done(const struct reader *r);
+/* Looks the leaders up again if `leaders_unknown` is set. Returns an exit status. */
+int reader_find_leaders(struct reader *r) MUST_CHECK;
+
+struct batch_header;
+struct record;
+struct shown reader_shown(struct slice topic, int32_t partition, int32_t broker,
+                          const struct batch_header *h, const struct record *record);

@@ -1,0 +1,252 @@
+/* Shows share groups with their records, and pauses them. */
+#include "cli/commands.h"
+#include "cli/output/table.h"
+#include "proto/base/clock.h"
+#include "proto/base/json.h"
+#include "proto/text/events_row.h"
+#include "proto/text/queue_sums.h"
+
+#define LEVEL_QUEUES   4
+#define RESOURCE_GROUP 32
+
+enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+
+/* A null name asks for all. */
+static int queues_read(struct cluster *c, struct slice name, struct describe_queues_response *out)
+{
+    struct describe_queues_request in = {.group = name};
+    if (channel_level(c->first) < LEVEL_QUEUES)
+        return say(STATUS_REFUSED,
+                   "the broker at %s:%d is not Millrace, or an older version. For Apache Kafka, "
+                   "use kafka-share-groups",
+                   c->first->host, c->first->port);
+    int status = cluster_ask(c, NULL, API_DESCRIBE_QUEUES, 0, &in, out);
+    if (status != STATUS_DONE)
+        return status;
+    if (out->error_code != ERR_NONE)
+        return say_refused(out->error_code, out->error_message, "%s" SLICE_FMT,
+                           slice_is_null(name) ? "queues" : "queue ", SLICE_ARG(name));
+    bool fits = slice_is_null(name) || out->queues_count == 1;
+    FOR_EACH (q, out->queues, out->queues_count)
+        fits = fits && q->first_row >= 0 && q->rows_count >= 0 &&
+               q->rows_count <= out->rows_count - q->first_row;
+    return fits ? STATUS_DONE : say(STATUS_REFUSED, "cannot read the broker's answer");
+}
+
+static const char *state_of(const struct describe_queues_queue *q)
+{
+    return q->paused ? "Paused" : q->size > 0 ? "Stable" : "Empty";
+}
+
+/* --- JSON --- */
+
+static void number_json(struct buffer *b, const char *key, int64_t value)
+{
+    json_key(b, key);
+    if (value >= 0)
+        json_number(b, value);
+    else
+        json_text(b, SLICE_NULL);
+}
+
+static void figures_json(struct buffer *b, const struct queue_row *rows, int32_t count)
+{
+    struct queue_row sum = queue_sums(rows, count);
+    number_json(b, "lag", sum.lag);
+    number_json(b, "available", sum.available);
+    number_json(b, "held", sum.held);
+    number_json(b, "delayed", sum.delayed);
+    number_json(b, "archiving", sum.archiving);
+    number_json(b, "oldest_age_ms", queue_age_ms(&sum, clock_wall_ms()));
+}
+
+static void details_json(struct buffer *b, const struct describe_queues_queue *q,
+                         const struct queue_row *rows)
+{
+    json_key_text(b, "dead_letters", q->letters_topic.size > 0 ? q->letters_topic : SLICE_NULL);
+    json_key(b, "member_list");
+    json_open(b, '[');
+    FOR_EACH (m, q->members, q->members_count) {
+        json_open(b, '{');
+        json_key_text(b, "member", m->id);
+        json_key_text(b, "client", m->client_id);
+        json_key_text(b, "host", m->host);
+        json_key_number(b, "partitions", m->partitions);
+        json_close(b, '}');
+    }
+    json_close(b, ']');
+    json_key(b, "partitions");
+    json_open(b, '[');
+    FOR_EACH (row, rows, q->rows_count) {
+        json_open(b, '{');
+        json_key_text(b, "topic", row->topic);
+        json_key_number(b, "partition", row->partition);
+        number_json(b, "start", row->start_offset);
+        number_json(b, "end", row->end_offset);
+        figures_json(b, row, 1);
+        json_key_text(b, "waits_for", row->why.size > 0 ? row->why : SLICE_NULL);
+        json_close(b, '}');
+    }
+    json_close(b, ']');
+}
+
+static void queue_json(const struct describe_queues_queue *q, const struct queue_row *rows,
+                       bool details)
+{
+    struct buffer b = {0};
+    json_open(&b, '{');
+    json_key_text(&b, "group", q->group);
+    json_key_text(&b, "state", slice_from_text(state_of(q)));
+    json_key_number(&b, "members", q->size);
+    figures_json(&b, rows, q->rows_count);
+    if (details)
+        details_json(&b, q, rows);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+/* --- Text --- */
+
+#define FIGURES ">AVAILABLE|>HELD|>DELAYED|>ARCHIVING|>OLDEST"
+
+static void number_add(struct table *t, int64_t value)
+{
+    if (value >= 0)
+        table_add_number(t, value);
+    else
+        table_add(t, "-");
+}
+
+static void figures_add(struct table *t, const struct queue_row *rows, int32_t count)
+{
+    struct queue_row sum = queue_sums(rows, count);
+    struct buffer age = {0};
+    number_add(t, sum.available);
+    number_add(t, sum.held);
+    number_add(t, sum.delayed);
+    number_add(t, sum.archiving);
+    int64_t age_ms = queue_age_ms(&sum, clock_wall_ms());
+    if (age_ms > 0)
+        events_duration(&age, age_ms);
+    table_add_text(t, age_ms > 0 ? buffer_slice(&age) : SLICE("-"));
+    buffer_deinit(&age);
+}
+
+static void line_print(struct slice text)
+{
+    struct buffer b = {0};
+    text_show(&b, text, false);
+    printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&b)));
+    buffer_deinit(&b);
+}
+
+static void queue_print(struct cluster *c, const struct describe_queues_queue *q,
+                        const struct queue_row *rows)
+{
+    struct table t = {.heads = "TOPIC|>PARTITION|>START|>END|" FIGURES};
+    struct table members = {.heads = "MEMBER|CLIENT|HOST|>PARTITIONS"};
+    line_print(arena_printf(&c->arena, "queue " SLICE_FMT ": %s, %d member%s%s" SLICE_FMT,
+                            SLICE_ARG(q->group), state_of(q), q->size, q->size == 1 ? "" : "s",
+                            q->letters_topic.size > 0 ? ", dead letters go to " : "",
+                            SLICE_ARG(q->letters_topic)));
+    putchar('\n');
+    FOR_EACH (row, rows, q->rows_count) {
+        table_add_text(&t, row->topic);
+        table_add_number(&t, row->partition);
+        number_add(&t, row->start_offset);
+        number_add(&t, row->end_offset);
+        figures_add(&t, row, 1);
+    }
+    if (q->rows_count > 0)
+        table_print(&t);
+    else
+        puts("It has no partitions.");
+    FOR_EACH (row, rows, q->rows_count)
+        if (row->why.size > 0)
+            line_print(arena_printf(&c->arena, "! " SLICE_FMT "-%d: " SLICE_FMT,
+                                    SLICE_ARG(row->topic), row->partition, SLICE_ARG(row->why)));
+    FOR_EACH (m, q->members, q->members_count) {
+        table_add_text(&members, m->id);
+        table_add_text(&members, m->client_id);
+        table_add_text(&members, m->host);
+        table_add_number(&members, m->partitions);
+    }
+    if (q->members_count > 0) {
+        putchar('\n');
+        table_print(&members);
+    }
+}
+
+/* --- Commands --- */
+
+int run_queue_list(struct cluster *c, const struct args *a)
+{
+    const char *text = a->words.count > 0 ? a->words.items[0] : "";
+    struct table t = {.heads = "GROUP|STATE|>MEMBERS|" FIGURES};
+    struct describe_queues_response out = {0};
+    bool names = arg(a, "names") != NULL;
+    int status = queues_read(c, SLICE_NULL, &out);
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (q, out.queues, out.queues_count) {
+        if (memmem(q->group.data, q->group.size, text, strlen(text)) == NULL)
+            continue;
+        if (names) {
+            line_print(q->group);
+        } else if (c->json) {
+            queue_json(q, out.rows + q->first_row, false);
+        } else {
+            table_add_text(&t, q->group);
+            table_add(&t, "%s", state_of(q));
+            table_add_number(&t, q->size);
+            figures_add(&t, out.rows + q->first_row, q->rows_count);
+        }
+    }
+    if (t.cells.count > 0)
+        table_print(&t);
+    else if (!c->json && !names)
+        puts(*text != '\0' ? "No share group has this in its name."
+                           : "There are no share groups, or none that this user may see.");
+    return STATUS_DONE;
+}
+
+int run_queue_describe(struct cluster *c, const struct args *a)
+{
+    for (size_t i = 0; i < a->words.count; i++) {
+        struct describe_queues_response out = {0};
+        int status = queues_read(c, slice_from_text(a->words.items[i]), &out);
+        if (status != STATUS_DONE)
+            return status;
+        if (i > 0 && !c->json)
+            putchar('\n');
+        if (c->json)
+            queue_json(out.queues, out.rows + out.queues->first_row, true);
+        else
+            queue_print(c, out.queues, out.rows + out.queues->first_row);
+    }
+    return STATUS_DONE;
+}
+
+/* Any name can have settings, so a misspelled one is refused first. */
+int run_queue_pause(struct cluster *c, const struct args *a)
+{
+    bool pause = strcmp(a->command->verb, "pause") == 0;
+    struct incremental_alter_configs_config config = {SLICE("share.paused"),
+                                                      pause ? OPERATION_SET : OPERATION_DELETE,
+                                                      pause ? SLICE("true") : SLICE_NULL};
+    struct incremental_alter_configs_resource group = {
+        RESOURCE_GROUP, slice_from_text(a->words.items[0]), &config, 1};
+    struct incremental_alter_configs_request in = {.resources = &group, .resources_count = 1};
+    struct incremental_alter_configs_response out;
+    struct describe_queues_response found;
+    int status = queues_read(c, group.resource_name, &found);
+    if (status == STATUS_DONE)
+        status = cluster_ask(c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
+    if (status == STATUS_DONE && out.responses_count == 1 && out.responses->error_code != ERR_NONE)
+        return say_refused(out.responses->error_code, out.responses->error_message, "queue %s",
+                           a->words.items[0]);
+    if (status == STATUS_DONE && !c->json)
+        puts(pause ? "paused" : "resumed");
+    return status;
+}

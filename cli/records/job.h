@@ -1,0 +1,16 @@
+/* Runs a shell command for one record of a queue. */
+#pragma once
+
+#include <sys/types.h>
+
+#include "cli/records/format.h"
+
+struct job {
+    pid_t pid;
+    int fd; /* readable when the process has ended */
+};
+
+/* The command reads the value from standard input, and finds the rest in variables. 0 or -errno. */
+int job_start(struct job *j, const char *command, const struct shown *record) MUST_CHECK;
+/* Returns the exit status as a shell shows it, or -1 if the command still runs after wait_ms. */
+int job_wait(struct job *j, int wait_ms);
