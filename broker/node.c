@@ -23,6 +23,7 @@
 #include "broker/inspect/inspector.h"
 #include "broker/metrics/metrics.h"
 #include "broker/metrics/telemetry.h"
+#include "broker/mirror/mirrors.h"
 #include "broker/net/relay.h"
 #include "broker/net/tls.h"
 #include "broker/node_data.h"
@@ -158,6 +159,7 @@ static void on_applied(void *arg, const struct image *img)
     const struct node *n = arg;
     server_resize(n->server, node_network_threads(&n->config, img));
     publisher_applied(n->publisher, img);
+    mirrors_apply(n->mirrors, img);
     homes_applied(n->homes, img);
     shares_applied(n->shares, img);
 }
@@ -328,6 +330,8 @@ static int cluster_start(struct node *n)
                                                           .replicas = n->replicas,
                                                           .throttle = n->replica_throttle,
                                                           .suspects = n->suspects});
+    n->mirrors = mirrors_start(
+        &(struct mirrors_parts){&n->config, n->self.id, &n->net, n->quorum, n->replicas});
     n->controller = controller_host_start(
         &(struct controller_host_parts){.config = &n->config,
                                         .quorum = n->quorum,
@@ -550,6 +554,7 @@ void node_stop(struct node *n)
     link_stop(n->link);
     wiring_stop(n->wiring);     /* it uses the quorum and the fetchers */
     fetchers_stop(n->fetchers); /* they append to the replicas */
+    mirrors_stop(n->mirrors);
     publisher_stop(n->publisher);
     /* The last answers may still be on their way to the network threads, and may use the quorum and
      * the replicas. A replica that closes also posts messages to these threads. So nothing is freed
@@ -568,6 +573,7 @@ void node_stop(struct node *n)
     tls_context_free(n->tls);
     quorum_free(n->quorum);
     publisher_free(n->publisher);
+    mirrors_free(n->mirrors);
     scans_free(n->scans);
     groups_free(n->groups);
     txns_free(n->txns);

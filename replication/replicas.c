@@ -386,7 +386,7 @@ static enum error_code entry_create(struct replicas *rs, struct slice topic, str
  * just created has no log anywhere yet. */
 static bool may_be_elsewhere(const struct replicas *rs, const struct partition_state *state)
 {
-    bool created = state->leader_epoch == 0 && state->partition_epoch == 0;
+    bool created = state->partition_epoch == 0;
     bool counted =
         state->eligible || ids_contain(state->isr, state->isr_count, rs->options.node_id);
     return counted && !created && replicas_any_dir_failed(rs);

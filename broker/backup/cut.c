@@ -2,6 +2,8 @@
  * was true when the metadata was taken, so the last such offset is never before that moment. */
 #include "broker/backup/cut.h"
 
+#include "coord/image/image_mirrors.h"
+
 #define CLOCKS_APART_MS  60000 /* the metadata may be from another machine than the log */
 #define FILE_TIME_LAG_MS 10    /* the kernel takes the times of files from a coarse clock */
 
@@ -26,8 +28,11 @@ static bool seems_later(const struct cut *cut, const struct txn *t, const struct
 static bool is_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
                      int64_t written_ms)
 {
-    if (t != NULL ? h->producer_epoch > t->epoch
-                  : h->producer_id >= cut->metadata->next_producer_id)
+    /* Ids of other ranges came through a mirror. */
+    int64_t next = cut->metadata->next_producer_id;
+    bool is_new = h->producer_id >= next &&
+                  h->producer_id >> PRODUCER_RANGE_BITS == next >> PRODUCER_RANGE_BITS;
+    if (t != NULL ? h->producer_epoch > t->epoch : is_new)
         return true;
     if (!batch_is_control(h) || (t != NULL && h->producer_epoch < t->epoch))
         return false;

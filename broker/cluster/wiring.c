@@ -9,6 +9,7 @@
 #include "broker/cluster/failures.h"
 #include "broker/cluster/leftovers.h"
 #include "broker/cluster/log_reports.h"
+#include "broker/cluster/mirroring.h"
 #include "broker/config/node_settings.h"
 #include "broker/config/topic_settings.h"
 #include "coord/image/best_log.h"
@@ -130,6 +131,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     struct replicas *replicas = w->parts.replicas;
     struct partition_config config = w->defaults;
     bool by_logs = level_of(img) >= LEVEL_LOGS_COMPARED;
+    int64_t wall_ms = topic->mirror != NULL ? self_wall_ms(w->parts.self) : 0;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
     fetchers_note_topic(w->parts.fetchers, before, topic);
@@ -145,6 +147,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
             continue; /* the next start creates what is missing */
         struct partition_state state;
         state_of(img, p, self, by_logs, &state);
+        state.mirror = mirroring_of(img, topic, i, wall_ms);
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
         if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))

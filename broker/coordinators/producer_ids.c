@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "coord/image/image_mirrors.h"
 #include "coord/metadata/command.h"
 
 struct producer_ids {
@@ -10,6 +11,7 @@ struct producer_ids {
     struct mutex lock;
     int64_t next; /* guarded by lock */
     int64_t end;  /* guarded by lock */
+    int mirrors;  /* guarded by lock: how many there were at the last request */
 };
 
 struct producer_id_wait {
@@ -52,7 +54,13 @@ static void allocated(struct request *req, void *arg, enum error_code err, struc
 void producer_ids_next(struct producer_ids *ids, struct request *req, int64_t timeout_ms,
                        producer_id_done *done)
 {
+    int mirrors = 0;
+    if (req->image != NULL)
+        (void)image_mirrors(req->image, &mirrors);
     mutex_lock(&ids->lock);
+    if (mirrors != ids->mirrors) /* the cluster may have moved to another range of ids */
+        ids->next = ids->end;
+    ids->mirrors = mirrors;
     int64_t id = ids->next < ids->end ? ids->next++ : -1;
     mutex_unlock(&ids->lock);
     if (id >= 0) {

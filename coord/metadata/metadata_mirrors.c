@@ -1,5 +1,6 @@
 /* Mirrors, the states of their topics, and the numbers that two clusters must not share. */
 #include "coord/image/image_mirrors.h"
+#include "coord/image/image_tier.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 #include "proto/wire.h"
@@ -238,6 +239,11 @@ static enum error_code check_ends(struct apply *a, const struct change_mirrored 
         if (c->state == MIRROR_PROMOTED && epoch > INT32_MAX - 10 * MIRROR_EPOCHS_PROMOTED)
             return refuse(a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' has no leader epochs left",
                           NAME_ARG(topic->name));
+        const struct image_tier *tier = topic->partitions[i].tier;
+        if ((follows || c->state == MIRROR_SEALED) && tier != NULL && tier->objects > 0)
+            return refuse(a->reason, ERR_INVALID_REQUEST,
+                          "Topic '%.*s' has records in the store, where they cannot be cut",
+                          NAME_ARG(topic->name));
         if (end != NULL && (end->offset < (follows || c->cuts ? 0 : -1) || end->epoch < -1 ||
                             end->commits.size % 8 != 0))
             return refuse(a->reason, ERR_INVALID_REQUEST, "The end of %.*s-%d is not valid",
@@ -293,7 +299,7 @@ static void ends_set(struct apply *a, const struct change_mirrored *c, struct im
         m->commits = end->commits.size > 0 ? slice_dup(end->commits) : SLICE_NULL;
         if (follows)
             m->lost_offset = m->lost_end_offset = 0;
-        if (m->cuts)
+        if (m->cuts || t->ends_count <= 0)
             m->held_offset = -1;
         if (m->cuts)
             offsets_lower(a, topic, i, end->offset);

@@ -65,12 +65,18 @@ void partition_configure(struct partition *p, const struct partition_config *con
 
 /* --- Roles --- */
 
-static enum error_code become_leader(struct partition *p, int64_t now_ms)
+static enum error_code become_leader(struct partition *p, int64_t now_ms,
+                                     struct partition_effects *fx)
 {
+    bool writes = !partition_is_mirrored(p) || MUTANT(MUTANT_MIRROR_BEGINS_EPOCH);
+    enum error_code err = mirror_before_leading(p, fx);
     p->epoch_start_offset = log_end_offset(p->log);
-    enum error_code err = purges_lead(p);
-    if (err == ERR_NONE && !MUTANT(MUTANT_NO_EMPTY_EPOCHS))
+    if (err == ERR_NONE)
+        err = purges_lead(p);
+    if (err == ERR_NONE && writes && !MUTANT(MUTANT_NO_EMPTY_EPOCHS))
         err = log_begin_epoch(p->log, p->state.leader_epoch);
+    if (err == ERR_NONE)
+        err = mirror_after_leading(p, fx);
     isr_reset(p, now_ms);
     p->proposal_retry_ms = now_ms;
     LOG_INFO("became leader",
@@ -83,6 +89,7 @@ static enum error_code become_leader(struct partition *p, int64_t now_ms)
 static enum error_code become_follower(struct partition *p, int64_t now_ms)
 {
     p->proposed = false;
+    p->mirror = (struct partition_mirror){0};
     LOG_INFO("became follower", "topic=%s partition=%d leader=%d leader_epoch=%d end=%lld",
              p->topic, p->index, p->state.leader, p->state.leader_epoch,
              (long long)log_end_offset(p->log));
@@ -103,9 +110,13 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
 {
     CHECK(state->replicas_count <= REPLICAS_MAX && state->isr_count <= REPLICAS_MAX);
     p->clock_ms = MAX(p->clock_ms, now_ms);
-    if (!is_newer(p, state)) {
-        if (state->partition_epoch == p->state.partition_epoch)
-            p->state.absent = state->absent;
+    bool newer = is_newer(p, state);
+    if (!newer && state->partition_epoch != p->state.partition_epoch)
+        return ERR_NONE;
+    if (!newer && !p->mirror.unready) {
+        p->state.absent = state->absent;
+        p->state.mirror = state->mirror;
+        p->state.mirror.commits = SLICE_NULL;
         return ERR_NONE;
     }
 
@@ -113,13 +124,14 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     p->state = *state;
     enum partition_role role = state->leader == p->node_id ? PARTITION_LEADER : PARTITION_FOLLOWER;
     enum error_code err = ERR_NONE;
-    if (state->leader_epoch > before.leader_epoch) {
+    if (state->leader_epoch > before.leader_epoch || p->mirror.unready) {
         p->role = role;
         fx->role_changed = true;
-        err = role == PARTITION_LEADER ? become_leader(p, now_ms) : become_follower(p, now_ms);
+        err = role == PARTITION_LEADER ? become_leader(p, now_ms, fx) : become_follower(p, now_ms);
     } else if (role == PARTITION_LEADER) {
         isr_update(p, &before);
     }
+    p->state.mirror.commits = SLICE_NULL;
     if (p->role == PARTITION_LEADER)
         isr_advance_watermark(p, now_ms, fx);
     if (log_flushed_end_offset(p->log) < log_end_offset(p->log))
@@ -129,13 +141,15 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
 
 /* --- Leader --- */
 
-static enum error_code check_append(const struct partition *p, int16_t acks)
+static enum error_code check_append(const struct partition *p, const struct batch_header *header,
+                                    int16_t acks)
 {
     if (p->role != PARTITION_LEADER)
         return ERR_NOT_LEADER_OR_FOLLOWER;
-    if (acks == -1 && partition_is_under_min_isr(p))
+    enum error_code err = mirror_check_append(p, header);
+    if (err == ERR_NONE && acks == -1 && partition_is_under_min_isr(p))
         return ERR_NOT_ENOUGH_REPLICAS;
-    return ERR_NONE;
+    return err;
 }
 
 /* The result for an idempotent batch that is in the log already. The request waits for the end of
@@ -155,13 +169,15 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
 {
     *out = (struct partition_append_result){
         .base_offset = -1, .log_append_time_ms = -1, .log_start_offset = log_start_offset(p->log)};
-    enum error_code err = check_append(p, acks);
+    enum error_code err = check_append(p, header, acks);
     if (err != ERR_NONE)
         return err;
 
     if (batch_has_producer(header) && !MUTANT(MUTANT_DEDUPLICATION_OFF)) {
         int64_t base_offset = -1, append_time_ms = -1;
-        switch (log_check_producer(p->log, header, now_ms, &err, &base_offset, &append_time_ms)) {
+        enum log_producer_check check =
+            log_check_producer(p->log, header, now_ms, &err, &base_offset, &append_time_ms);
+        switch (mirror_is_other_producer(p, header, check, base_offset) ? PRODUCER_OK : check) {
         case PRODUCER_OK:
             break;
         case PRODUCER_DUPLICATE:
@@ -233,6 +249,21 @@ static void note_repeat(struct partition *p, struct follower *f, int64_t offset,
     }
 }
 
+/* Whether the follower is told to truncate, or was just told so. A mirror's log grows by the same
+ * records that the follower is about to remove. So the same fetch again would seem to prove that it
+ * has them. */
+static bool may_truncate(const struct partition *p, struct follower *f, int64_t offset, bool told,
+                         int64_t now_ms)
+{
+    if (told && partition_is_mirrored(p)) {
+        f->cut_from = offset;
+        f->cut_ms = now_ms;
+    } else if (offset != f->cut_from || now_ms - f->cut_ms >= FOLLOWER_CUT_MS) {
+        f->cut_from = 0;
+    }
+    return told || (f->cut_from > 0 && !MUTANT(MUTANT_MIRROR_COUNTS_CUT));
+}
+
 enum error_code partition_follower_fetched(struct partition *p, const struct follower_fetch *fetch,
                                            int64_t now_ms, struct partition_effects *fx)
 {
@@ -248,10 +279,11 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
 
     int32_t our_epoch;
     int64_t our_end_offset;
-    if (diverges(p, fetch->last_fetched_epoch, fetch->fetch_offset, &our_epoch, &our_end_offset))
-        return ERR_NONE;
-    if (is_out_of_range(p, fetch->last_fetched_epoch, fetch->fetch_offset))
-        return ERR_OFFSET_OUT_OF_RANGE;
+    bool differs =
+        diverges(p, fetch->last_fetched_epoch, fetch->fetch_offset, &our_epoch, &our_end_offset);
+    bool outside = !differs && is_out_of_range(p, fetch->last_fetched_epoch, fetch->fetch_offset);
+    if (may_truncate(p, f, fetch->fetch_offset, differs || outside, now_ms))
+        return outside ? ERR_OFFSET_OUT_OF_RANGE : ERR_NONE;
 
     /* This fetch does not name a broker epoch, although earlier ones did. It may be the last fetch
      * of an earlier process, whose disk was lost since then. So it proves nothing. */
@@ -637,6 +669,9 @@ static enum error_code append_fetched(struct partition *p, struct slice records,
     if (batch_header_decode(records, &header) != 0)
         return ERR_CORRUPT_MESSAGE;
     bool holds_start = log_start_offset(p->log) == end && batch_last_offset(&header) >= end;
+    if (header.base_offset < end && !holds_start && batch_last_offset(&header) >= end &&
+        mirror_is_filler(&header)) /* this replica had copied more of the source than the leader */
+        return truncate_to(p, header.base_offset, now_ms, "left_out", fx);
     if (header.base_offset < end && !holds_start)
         return ERR_NONE; /* the answer to a fetch from an earlier position */
     enum error_code err = ERR_NONE;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "replication/partition/partition.h"
+#include "replication/partition/partition_mirror.h"
 
 /* How long the leader waits before it sends a refused proposal again, or proposes its follower
  * again. The pause doubles with each refusal, up to the second value. It saves space in the
@@ -15,6 +16,9 @@
 #define ISR_JOINING_WAIT_MS 1000
 /* A time long ago. The present time can be subtracted from it without an overflow. */
 #define FOLLOWER_NEVER (INT64_MIN / 2)
+
+/* An answer that tells a follower to truncate has arrived after this time, or never will. */
+#define FOLLOWER_CUT_MS 6000
 
 /* What the leader knows of a replica in the current leader epoch. */
 #define FOLLOWER_STUCK_MS 500
@@ -31,6 +35,7 @@ struct follower {
     int refusals;     /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
     int64_t checked_start;    /* its log start when partition_check_starts() last looked */
+    int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
     bool deleted_early;       /* what that found */
 };
 
@@ -63,6 +68,7 @@ struct partition {
     int64_t awaited_since_ms; /* since this time */
 
     /* leader only */
+    struct partition_mirror mirror;
     int64_t epoch_start_offset;
     struct follower followers[REPLICAS_MAX]; /* in the order of state.replicas */
     bool proposed;                           /* `proposal` is unsettled and in the maximal ISR */

@@ -12,7 +12,7 @@ int partition_apply_retention(struct partition *p, struct age age)
 {
     struct log_expiry what = {.producers = age.expires,
                               .records = age.expires && p->role == PARTITION_LEADER};
-    return log_retain(p->log, age.ms, p->high_watermark, what);
+    return log_retain(p->log, age.ms, partition_upkeep_end(p), what);
 }
 
 /* Whether this log has a record below `offset` that retention must keep. */

@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/log/age_clock.h"
+#include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/replicas_internal.h"
 
@@ -71,8 +72,7 @@ static void consider(void *arg, struct replica *r)
     (void)may_purge(choice->cleaner, r); /* it notes since when a replica is down */
     struct log *log = moves(r) ? NULL : log_of(r);
     double ratio =
-        log != NULL ? log_dirty_ratio(log, choice->now_ms, partition_high_watermark(r->partition))
-                    : -1;
+        log != NULL ? log_dirty_ratio(log, choice->now_ms, partition_upkeep_end(r->partition)) : -1;
     mutex_unlock(&r->lock);
     if (ratio < 0 || ratio <= choice->ratio)
         return;
@@ -133,7 +133,7 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
     options.keeps_tombstones = !may_purge(cleaner, r);
     if (log != NULL)
         work.compaction =
-            compaction_begin(log, &options, now_ms, partition_high_watermark(r->partition));
+            compaction_begin(log, &options, now_ms, partition_upkeep_end(r->partition));
     mutex_unlock(&r->lock);
     if (work.compaction == NULL)
         return -ECANCELED;

@@ -4,6 +4,7 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
+#include "coord/image/image_mirrors.h"
 #include "coord/image/topic_name.h"
 
 #define TIMEOUT_MS_MIN 1000 /* time for the disk: clients that do not wait for replicas send 0 */
@@ -15,6 +16,8 @@ static enum error_code check_topic(struct request *req, const struct image_topic
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (topic_name_is_internal(topic->name))
         return ERR_INVALID_TOPIC_EXCEPTION;
+    if (topic_is_mirrored(topic)) /* the source decides */
+        return ERR_POLICY_VIOLATION;
     /* Deleting is allowed for a topic with an empty cleanup.policy. */
     if (topic_config_list_has(req->image, topic, "cleanup.policy", "compact", &node) &&
         !topic_config_list_has(req->image, topic, "cleanup.policy", "delete", &node))

@@ -8,6 +8,7 @@
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
+#include "coord/image/image_mirrors.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
@@ -246,6 +247,9 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
             err = append(req, topic, &topic_in->partition_data[k], scratch, p);
         if (err != ERR_NONE)
             p->error_code = (int16_t)err;
+        if (err == ERR_POLICY_VIOLATION && topic_is_mirrored(topic))
+            p->error_message = SLICE("This topic is a mirror's copy. Write to its source, or "
+                                     "promote it: millrace mirror promote");
     }
 }
 
@@ -290,6 +294,15 @@ static bool is_ours(const struct request *req, const struct image_topic *topic, 
     return p != NULL && p->leader == req->node->self.id;
 }
 
+/* Returns true if all topics are about to be promoted. The batches then wait for that. */
+static bool all_closing(const struct request *req, const struct produce_request *in)
+{
+    for (int i = 0; req->image != NULL && i < in->topic_data_count; i++)
+        if (topic_mirror_state(topic_of(req, &in->topic_data[i])) != MIRROR_CLOSING)
+            return false;
+    return true;
+}
+
 /* Returns true if a partition's first batch has the attribute for transactions. The batches are
  * validated later. */
 static bool any_transactional(const struct produce_request *in)
@@ -328,7 +341,7 @@ static void await_all(struct request *req)
 HANDLER(produce)
 {
     thread_assert(&NET);
-    if (handover_began(&req->node->self) && !req->roles_awaited &&
+    if ((handover_began(&req->node->self) || all_closing(req, in)) && !req->roles_awaited &&
         any_partition(req, in, is_ours)) {
         request_when_changed(req, handle_produce);
         return;

@@ -1,0 +1,31 @@
+/* See mirroring.h. */
+#include "replication/mirroring.h"
+
+#include "replication/replicas_internal.h"
+#include "replication/upkeep/mending.h"
+
+enum error_code replica_mirror(struct replica *r, bool writes, replica_step *step, void *arg)
+{
+    struct replica_entry *e = ENTRY(r);
+    struct partition_effects fx = {0};
+    mutex_lock(&r->lock);
+    const struct log *log = e->closing ? NULL : replica_log(r);
+    if (log == NULL || (writes && atomic_load(&e->owner->dirs[e->log_dir].full))) {
+        mutex_unlock(&r->lock);
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    int64_t start = log_start_offset(log);
+    enum error_code err = step(arg, r->partition, &fx);
+    if (log_start_offset(log) != start) { /* followers take it over, and a flush stores it */
+        waiters_wake(e, WAIT_APPENDED_DATA, ERR_NONE);
+        flush_queue(e);
+    }
+    if (fx.appended || fx.watermark_advanced || log_start_offset(log) != start)
+        replica_effects(e, &fx);
+    if (err == ERR_KAFKA_STORAGE_ERROR && log_is_failed(log))
+        replica_offline(e, "append as mirror");
+    else if (err == ERR_KAFKA_STORAGE_ERROR && log_met_full_disk(log))
+        reserve_give(e->owner, e->log_dir);
+    mutex_unlock(&r->lock);
+    return err;
+}

@@ -1,0 +1,318 @@
+/* Takes the source's answers: see partition_mirror.h. What a new leader does is in
+ * partition_mirror_lead.c. */
+#include "replication/partition/partition_mirror.h"
+
+#include "proto/base/logging.h"
+#include "proto/base/mutant.h"
+#include "proto/records.h"
+#include "replication/log/log_internal.h"
+#include "replication/partition/partition_internal.h"
+
+#define MAGIC_POSITION 16 /* in all formats */
+/* One empty batch fills 2^31 offsets at most. A log begins anew after a larger loss. */
+#define FILLED_MAX (INT64_C(1) << 36)
+
+bool partition_is_mirrored(const struct partition *p)
+{
+    enum partition_writers writers = p->state.mirror.writers;
+    return writers == WRITERS_SOURCE || writers == WRITERS_SOURCE_LAST;
+}
+
+static bool copies(const struct partition *p)
+{
+    return p->role == PARTITION_LEADER && partition_is_mirrored(p) && !p->mirror.unready;
+}
+
+static bool is_empty(const struct partition *p)
+{
+    return log_start_offset(p->log) == log_end_offset(p->log);
+}
+
+static struct mirror_position position(const struct partition *p)
+{
+    int64_t end = log_end_offset(p->log), from = p->state.mirror.lost_end_offset;
+    if (is_empty(p) && log_latest_epoch(p->log, NULL) < 0)
+        from = MAX(from, p->mirror.source_start_offset);
+    if (from > end)
+        return (struct mirror_position){from, -1};
+    /* An empty log has nothing that could differ, but may know an epoch that the source forgot. */
+    return (struct mirror_position){end, is_empty(p) ? -1 : log_latest_epoch(p->log, NULL)};
+}
+
+static bool is_at(const struct partition *p, struct mirror_position at)
+{
+    struct mirror_position now = position(p);
+    return copies(p) && now.offset == at.offset && now.last_epoch == at.last_epoch;
+}
+
+bool partition_mirror_position(struct partition *p, struct mirror_position *out)
+{
+    int64_t end = log_end_offset(p->log);
+    *out = position(p);
+    return copies(p) &&
+           (p->high_watermark >= end ||
+            log_bytes_between(p->log, p->high_watermark, end) < MIRROR_UNCOMMITTED_BYTES_MAX);
+}
+
+static void need_cut(struct partition *p, enum mirror_need_kind kind, int64_t offset,
+                     int64_t start_offset, struct mirror_need *need)
+{
+    start_offset = start_offset >= 0 ? start_offset : log_start_offset(p->log);
+    *need = p->mirror.cut =
+        (struct mirror_need){.kind = kind, .offset = offset, .end_offset = start_offset};
+}
+
+/* As a follower finds it (KIP-279). */
+static enum error_code diverged(struct partition *p, const struct fetched *answer,
+                                struct mirror_need *need)
+{
+    int32_t epoch;
+    int64_t end, start;
+    log_epoch_end(p->log, answer->diverging_epoch, &epoch, &end);
+    int64_t offset =
+        epoch == answer->diverging_epoch ? MIN(end, answer->diverging_end_offset) : end;
+    if (end < 0)
+        offset = MIN(log_start_offset(p->log), answer->diverging_end_offset);
+    bool nothing = offset >= log_end_offset(p->log) && log_latest_epoch(p->log, &start) == epoch;
+    if (answer->diverging_end_offset < 0 || nothing)
+        return ERR_CORRUPT_MESSAGE;
+    need_cut(p, NEED_CUT, offset, answer->log_start_offset, need);
+    return ERR_NONE;
+}
+
+/* --- Batches --- */
+
+static bool is_valid(const struct batch_header *h, struct slice batch, int64_t high_watermark)
+{
+    struct control_record marker;
+    if (h->base_offset < 0 || h->last_offset_delta < 0 || h->base_offset >= high_watermark ||
+        high_watermark - h->base_offset <= h->last_offset_delta)
+        return false; /* the checksum does not cover the offset */
+    if (h->leader_epoch < -1 || batch_codec(h) > CODEC_ZSTD || h->records_count < 0 ||
+        h->records_count - 1 > h->last_offset_delta)
+        return false;
+    return !batch_is_control(h) || h->records_count == 0 ||
+           batch_control_decode(batch, &marker) == 0;
+}
+
+/* The batches at the beginning of an answer that can be appended now. */
+struct sound {
+    struct slice records;
+    int64_t base_offset, max_timestamp;
+    bool thinned; /* compaction has removed records */
+    enum error_code err;
+};
+
+static struct sound sound_of(const struct partition *p, int64_t offset,
+                             const struct fetched *answer, struct mirror_need *need)
+{
+    struct sound s = {.records = slice_of(answer->records.data, 0), .max_timestamp = -1};
+    struct slice rest = answer->records, batch;
+    struct batch_header h;
+    while (rest.size > MAGIC_POSITION) {
+        if (rest.data[MAGIC_POSITION] < BATCH_MAGIC) {
+            *need = (struct mirror_need){.kind = NEED_FORMAT, .offset = offset};
+            break;
+        }
+        int found = batch_next(&rest, &batch, &h);
+        if (found < 0 || (found > 0 && (!is_valid(&h, batch, answer->high_watermark) ||
+                                        batch_last_offset(&h) < offset)))
+            s.err = ERR_CORRUPT_MESSAGE;
+        if (found <= 0 || s.err != ERR_NONE)
+            break;
+        if (h.leader_epoch >= p->state.leader_epoch && !MUTANT(MUTANT_MIRROR_EPOCH_STAYS)) {
+            *need = (struct mirror_need){.kind = NEED_EPOCH, .epoch = h.leader_epoch};
+            break;
+        }
+        s.base_offset = s.records.size == 0 ? h.base_offset : s.base_offset;
+        s.thinned = s.thinned || h.base_offset > offset || h.records_count <= h.last_offset_delta;
+        s.max_timestamp = MAX(s.max_timestamp, h.max_timestamp);
+        s.records.size += batch.size;
+        offset = batch_next_offset(&h);
+    }
+    return s;
+}
+
+/* Whether the source may have purged a tombstone or a marker that this log has not got. */
+static bool is_stale(const struct partition *p, int64_t wall_ms)
+{
+    const struct log_config *config = &p->config.log;
+    return config->compact_enabled && !p->mirror.fresh && !is_empty(p) &&
+           wall_ms - p->mirror.current_ms > config->delete_retention_ms &&
+           !MUTANT(MUTANT_MIRROR_KEEPS_STALE);
+}
+
+/* --- Lost records --- */
+
+bool mirror_is_filler(const struct batch_header *h)
+{
+    return h->records_count == 0 && !batch_has_producer(h);
+}
+
+static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset, int32_t epoch,
+                         int64_t wall_ms)
+{
+    struct batch_builder b;
+    batch_builder_init(&b);
+    b.header.base_offset = offset;
+    b.header.leader_epoch = epoch;
+    b.header.last_offset_delta = (int32_t)(end_offset - offset - 1);
+    b.header.base_timestamp = b.header.max_timestamp = wall_ms;
+    CHECK(batch_builder_finish(&b, CODEC_NONE, 0, out) == 0);
+    batch_builder_deinit(&b);
+}
+
+/* The markers come last. So a follower that had got further than this leader ends within an empty
+ * batch, and sees that. */
+static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wall_ms)
+{
+    struct buffer batches = {0};
+    int64_t offset = log_end_offset(p->log);
+    int32_t epoch = log_latest_epoch(p->log, NULL);
+    const struct producers *ps = &p->log->producers;
+    int64_t markers = 0;
+    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
+        markers += txn->last_offset < 0 && markers < end_offset - offset;
+    LOG_WARN("a mirror leaves out records", "topic=%s partition=%d from=%lld to=%lld aborted=%lld",
+             p->topic, p->index, (long long)offset, (long long)end_offset, (long long)markers);
+    /* Their time is that of the records before, so that they do not delay retention. */
+    int64_t time_ms = MIN(p->mirror.current_ms, wall_ms);
+    for (int64_t to; offset < end_offset - markers; offset = to) {
+        to = MIN(end_offset - markers, offset + INT32_MAX);
+        filler_build(&batches, offset, to, epoch, time_ms);
+    }
+    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count) {
+        const struct producer *of = map_find(&ps->by_id, MAP_KEY(txn->producer_id));
+        size_t at = batches.size;
+        if (txn->last_offset >= 0 || offset == end_offset)
+            continue;
+        struct control_record abort = {CONTROL_ABORT, MAX(of->coordinator_epoch, 0)};
+        batch_build_control(&batches, of->id, of->epoch, &abort, time_ms);
+        batch_set_offset_and_epoch(batches.data + at, offset++, epoch);
+    }
+    enum error_code err = log_append_as_follower(p->log, buffer_slice(&batches), wall_ms);
+    buffer_deinit(&batches);
+    return err;
+}
+
+/* Makes the log end where the first batch of an answer begins, unless compaction left that gap. */
+static enum error_code approach(struct partition *p, int64_t asked, int64_t base_offset,
+                                int64_t wall_ms, struct mirror_need *need)
+{
+    int64_t end = log_end_offset(p->log), to = MIN(asked, base_offset);
+    if (to == end)
+        return ERR_NONE;
+    if (is_empty(p))
+        *need = (struct mirror_need){.kind = NEED_BEGIN, .offset = to};
+    else if (to < end) /* the source has another batch here */
+        *need = (struct mirror_need){.kind = NEED_HISTORY, .offset = end};
+    else if (to - end > FILLED_MAX)
+        need_cut(p, NEED_ANEW, to, to, need);
+    else
+        return fill(p, to, wall_ms);
+    return ERR_NONE;
+}
+
+/* --- Answers --- */
+
+static enum error_code append(struct partition *p, int64_t asked, const struct fetched *answer,
+                              int64_t wall_ms, struct mirror_need *need)
+{
+    struct mirror_need then = {0};
+    struct sound s = sound_of(p, asked, answer, &then);
+    enum error_code err = ERR_NONE;
+    if (s.thinned && is_stale(p, wall_ms))
+        need_cut(p, NEED_ANEW, log_end_offset(p->log), answer->log_start_offset, need);
+    else if (s.records.size > 0 || answer->high_watermark == asked)
+        err = approach(p, asked, s.records.size > 0 ? s.base_offset : asked, wall_ms, need);
+    if (err != ERR_NONE || need->kind != NEED_NOTHING)
+        return err;
+    p->mirror.cut.kind = NEED_NOTHING;
+    p->mirror.fresh = p->mirror.fresh || is_empty(p);
+    if (s.records.size > 0)
+        err = log_append_as_follower(p->log, s.records, wall_ms);
+    if (err != ERR_NONE)
+        return err;
+    bool caught_up = log_end_offset(p->log) >= answer->high_watermark;
+    p->mirror.current_ms =
+        caught_up ? wall_ms : MAX(p->mirror.current_ms, MIN(s.max_timestamp, wall_ms));
+    p->mirror.fresh = p->mirror.fresh && !caught_up;
+    *need = then;
+    return s.err;
+}
+
+enum error_code partition_mirrored(struct partition *p, struct mirror_position at,
+                                   const struct fetched *answer, int64_t wall_ms,
+                                   struct mirror_need *need, struct partition_effects *fx)
+{
+    *need = (struct mirror_need){0};
+    if (!is_at(p, at))
+        return ERR_NONE;
+    if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE) { /* Kafka does not say its offsets then */
+        need->kind = NEED_START;
+        return ERR_NONE;
+    }
+    if (answer->error_code != ERR_NONE)
+        return answer->error_code;
+    if (answer->diverging_epoch >= 0)
+        return diverged(p, answer, need);
+    if (answer->high_watermark < 0 || answer->high_watermark > INT64_MAX / 2)
+        return ERR_CORRUPT_MESSAGE;
+    int64_t end = log_end_offset(p->log);
+    enum error_code err = append(p, at.offset, answer, wall_ms, need);
+    p->mirror.source_start_offset = MIN(answer->log_start_offset, answer->high_watermark);
+    fx->appended = fx->appended || log_end_offset(p->log) > end;
+    isr_advance_watermark(p, p->clock_ms, fx);
+    return err;
+}
+
+void partition_mirror_started(struct partition *p, struct mirror_position at, int64_t start_offset,
+                              struct mirror_need *need)
+{
+    int64_t end = log_end_offset(p->log);
+    *need = (struct mirror_need){0};
+    if (!is_at(p, at) || start_offset < 0 || start_offset >= INT64_MAX / 2)
+        return;
+    if (start_offset > at.offset && end == 0 && p->state.mirror.lost_end_offset == 0) {
+        p->mirror.source_start_offset = start_offset;
+        *need = (struct mirror_need){.kind = NEED_BEGIN, .offset = start_offset};
+    } else if (start_offset > at.offset) {
+        *need = (struct mirror_need){.kind = NEED_LOST, .offset = end, .end_offset = start_offset};
+    } else if (is_empty(p) && start_offset < end && at.offset == end) {
+        need_cut(p, NEED_CUT, start_offset, start_offset, need); /* the source went back */
+    } else if (start_offset < at.offset) {
+        *need = (struct mirror_need){.kind = NEED_HISTORY, .offset = at.offset};
+    }
+}
+
+enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
+                                       struct partition_effects *fx)
+{
+    if (!copies(p) || !is_empty(p))
+        return ERR_NONE;
+    fx->cut = fx->appended = fx->watermark_advanced = true; /* everybody has to look again */
+    fx->cut_to = 0;
+    enum error_code err = log_truncate_fully(p->log, offset);
+    p->high_watermark = p->epoch_start_offset = log_end_offset(p->log);
+    return err;
+}
+
+enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    int64_t start = log_start_offset(p->log);
+    *behind = false;
+    /* Records before a lost range are the last copy. Only retention here deletes them. */
+    if (!copies(p) || m->keeps_longer || start < m->lost_offset ||
+        p->mirror.source_start_offset <= start)
+        return ERR_NONE;
+    int64_t to = MIN(p->mirror.source_start_offset, p->high_watermark);
+    *behind = to < p->mirror.source_start_offset;
+    return log_raise_start(p->log, to);
+}
+
+int64_t partition_upkeep_end(const struct partition *p)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    return m->holds ? MIN(m->held_offset, p->high_watermark) : p->high_watermark;
+}

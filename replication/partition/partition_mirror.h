@@ -1,0 +1,100 @@
+/*
+ * A leader that follows another cluster, the source of a mirror. Pure, like partition.h.
+ *
+ * It appends the source's batches unchanged, so its log has the source's leader epochs. It begins
+ * no epoch of its own until it is promoted. Flush, ISR and high watermark work as for a Produce.
+ *
+ * 1. Our leader epoch is above every epoch in the log. A batch waits until that is true.
+ * 2. The log is cut only when a leader epoch begins. So followers and consumers look at it again.
+ *    What is cut is set aside.
+ * 3. Where the source has deleted records that were not copied, empty batches fill the log, and
+ *    transactions that were open are aborted.
+ * 4. A promoted leader ends the source's open transactions before anybody writes.
+ * 5. A producer of this cluster may have an id that the source has given out, too. What the log
+ *    knows of the other one neither refuses its batches nor takes them for duplicates.
+ *
+ * Lock: the partition's.
+ */
+#pragma once
+
+#include "replication/partition/partition.h"
+
+#define MIRROR_UNCOMMITTED_BYTES_MAX (32 << 20) /* above the high watermark of a partition */
+
+struct mirror_position {
+    int64_t offset;
+    int32_t last_epoch; /* -1: none */
+};
+
+/* Where to fetch from the source. Returns false if this is no leader of a mirrored partition, or if
+ * too much waits for the disks. */
+bool partition_mirror_position(struct partition *p, struct mirror_position *out);
+
+/* What the caller has to do before the copy can go on. */
+enum mirror_need_kind {
+    NEED_NOTHING,
+    NEED_EPOCH,  /* have our leader epoch raised above `epoch` */
+    NEED_CUT,    /* have a new leader epoch begun; the log then ends at `offset` */
+    NEED_ANEW,   /* likewise; the log is then empty */
+    NEED_LOST,   /* have the metadata note that [offset, end_offset) is lost */
+    NEED_START,  /* ask the source where its log starts, for partition_mirror_started() */
+    NEED_BEGIN,  /* call partition_mirror_begin() with `offset`, which waits for the disk */
+    NEED_FORMAT, /* give up: the batch at `offset` is older than format 2 */
+    NEED_HISTORY /* give up: the source's log does not reach `offset`, and cannot say why */
+};
+
+struct mirror_need {
+    enum mirror_need_kind kind;
+    int32_t epoch;
+    int64_t offset, end_offset;
+};
+
+/* One partition of the source's answer to a consumer's Fetch from `at`. An answer for another
+ * position than the present one is ignored. answer->leader_epoch is not used.
+ *   ERR_CORRUPT_MESSAGE  a batch is not valid; those before it were appended
+ *   the source's error, and those of the log */
+enum error_code partition_mirrored(struct partition *p, struct mirror_position at,
+                                   const struct fetched *answer, int64_t wall_ms,
+                                   struct mirror_need *need,
+                                   struct partition_effects *fx) MUST_CHECK;
+/* The source's log starts at start_offset, and it has refused a Fetch from `at`. */
+void partition_mirror_started(struct partition *p, struct mirror_position at, int64_t start_offset,
+                              struct mirror_need *need);
+/* Lets an empty log begin at `offset`. */
+enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
+                                       struct partition_effects *fx) MUST_CHECK;
+/* Takes over the source's log start, as far as the high watermark allows. *behind: call it again
+ * when that has advanced. */
+enum error_code partition_mirror_take_start(struct partition *p, bool *behind) MUST_CHECK;
+
+/* The mirror end of a promoted leader: where the source's records end, and their last leader epoch.
+ * Returns false until that is committed. */
+bool partition_mirror_end(const struct partition *p, struct mirror_position *out);
+
+/* Retention and compaction leave the records from this offset on alone. It is the high watermark,
+ * unless a mirror holds them. */
+int64_t partition_upkeep_end(const struct partition *p);
+
+/* --- For partition.c --- */
+
+struct partition_mirror {
+    bool unready;       /* this leader has not cut its log, or not ended the transactions, yet */
+    bool fresh;         /* it began with an empty log, and has not caught up since */
+    int64_t current_ms; /* the source wrote what this log lacks after this time */
+    int64_t source_start_offset; /* as last heard */
+    int64_t own_offset;          /* the first one after the source's records; -1: it has none */
+    int64_t purged_offset;  /* followers below it have records from before the log was emptied */
+    struct mirror_need cut; /* what the next leader epoch does */
+};
+
+bool partition_is_mirrored(const struct partition *p);
+/* Call them before and after a leader has begun its epoch. They may be repeated after an error. */
+enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx) MUST_CHECK;
+enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx) MUST_CHECK;
+enum error_code mirror_check_append(const struct partition *p,
+                                    const struct batch_header *h) MUST_CHECK;
+/* Rule 5: whether a batch is appended although log_check_producer() has returned `check`. */
+bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
+                              enum log_producer_check check, int64_t duplicate_offset);
+/* Whether it is a batch of rule 3. */
+bool mirror_is_filler(const struct batch_header *h);

@@ -1,0 +1,223 @@
+/* What a leader of a mirrored or promoted partition does when its epoch begins, and which batches
+ * of clients it takes: see partition_mirror.h. */
+#include "replication/partition/partition_mirror.h"
+
+#include "proto/base/logging.h"
+#include "proto/base/mutant.h"
+#include "proto/records.h"
+#include "replication/log/log_aside.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
+#include "replication/log/log_txn.h"
+#include "replication/partition/partition_internal.h"
+
+/* --- Cuts --- */
+
+struct cut {
+    int64_t offset;
+    /* Not -1: all records go, and the log begins here. */
+    int64_t anew_offset;
+    const char *event;
+};
+
+static enum error_code cut_do(struct partition *p, struct cut cut, struct partition_effects *fx)
+{
+    char aside[FS_PATH_MAX];
+    int64_t end = log_end_offset(p->log);
+    bool all = cut.anew_offset >= 0 || cut.offset <= log_first_base_offset(p->log);
+    enum error_code err =
+        log_set_aside(p->log, all ? log_first_base_offset(p->log) : cut.offset, aside);
+    if (err != ERR_NONE)
+        return err;
+    if (cut.offset < end || cut.anew_offset >= 0)
+        LOG_WARN(cut.event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic,
+                 p->index, (long long)cut.offset, (long long)end, aside);
+    fx->cut = true;
+    fx->cut_to = all ? 0 : cut.offset;
+    err = all ? log_truncate_fully(p->log, cut.anew_offset >= 0 ? cut.anew_offset : cut.offset)
+              : log_truncate(p->log, cut.offset, p->state.mirror.wall_ms);
+    p->high_watermark =
+        MAX(MIN(p->high_watermark, log_end_offset(p->log)), log_start_offset(p->log));
+    p->mirror.source_start_offset = 0;
+    /* A follower that returns later may find nothing that differs. This makes it begin anew. */
+    p->mirror.purged_offset = cut.anew_offset >= 0 ? end + 1 : p->mirror.purged_offset;
+    return err;
+}
+
+/* Compaction may have removed older values in favor of records that are cut. A log that follows can
+ * get them again. */
+static int64_t anew_offset(const struct partition *p, int64_t offset, int64_t start_offset)
+{
+    bool whole = offset >= MAX(log_cleaned_offset(p->log), log_start_offset(p->log));
+    return whole || !partition_is_mirrored(p) ? -1 : MIN(start_offset, offset);
+}
+
+static enum error_code cut_at_mirror_end(struct partition *p, struct partition_effects *fx)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    int32_t epoch, latest = log_latest_epoch(p->log, NULL);
+    int64_t offset = MIN(m->end_offset, log_end_offset(p->log)), epoch_end;
+    if (!m->cuts || latest < 0 || latest >= m->own_epoch || MUTANT(MUTANT_MIRROR_NO_FAILBACK_CUT))
+        return ERR_NONE;
+    if (m->end_epoch >= 0) {
+        log_epoch_end(p->log, m->end_epoch, &epoch, &epoch_end);
+        offset = MIN(offset, epoch_end >= 0 ? epoch_end : log_start_offset(p->log));
+    }
+    if (offset == log_end_offset(p->log)) /* only epochs without records go */
+        return log_truncate(p->log, offset, m->wall_ms);
+    return cut_do(p,
+                  (struct cut){offset, anew_offset(p, offset, log_start_offset(p->log)),
+                               "records after the mirror end are set aside"},
+                  fx);
+}
+
+static enum error_code cut_as_needed(struct partition *p, struct partition_effects *fx)
+{
+    const struct mirror_need *n = &p->mirror.cut;
+    if (n->kind == NEED_ANEW)
+        return cut_do(p, (struct cut){n->offset, n->end_offset, "a mirror copies a log anew"}, fx);
+    if (n->kind != NEED_CUT || MUTANT(MUTANT_MIRROR_NEVER_CUTS))
+        return ERR_NONE;
+    return cut_do(p,
+                  (struct cut){n->offset, anew_offset(p, n->offset, n->end_offset),
+                               "the source lost records, the mirror cuts them too"},
+                  fx);
+}
+
+/* --- A new leader --- */
+
+static int64_t newest_ms(const struct log *log)
+{
+    for (size_t i = log->segments.count; i > 0; i--)
+        if (log->segments.items[i - 1]->size > 0)
+            return segment_newest_ms(log->segments.items[i - 1]);
+    return 0;
+}
+
+/* Call it before the leader's epoch is in the log. */
+static int64_t own_offset(const struct partition *p)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    int32_t epoch;
+    int64_t end;
+    if (log_latest_epoch(p->log, NULL) < m->own_epoch)
+        return log_end_offset(p->log);
+    log_epoch_end(p->log, m->own_epoch - 1, &epoch, &end);
+    return end >= 0 ? end : MIN(m->end_offset, log_first_epoch_start(p->log));
+}
+
+enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx)
+{
+    bool mirrored = partition_is_mirrored(p), promoted = !mirrored && p->state.mirror.own_epoch > 0;
+    p->mirror.unready = mirrored || promoted;
+    enum error_code err = p->mirror.unready ? cut_at_mirror_end(p, fx) : ERR_NONE;
+    if (err == ERR_NONE && mirrored)
+        err = cut_as_needed(p, fx);
+    if (err != ERR_NONE)
+        return err;
+    p->mirror.cut.kind = NEED_NOTHING;
+    p->mirror.own_offset = promoted ? own_offset(p) : -1;
+    if (mirrored && p->mirror.current_ms == 0)
+        p->mirror.current_ms = MIN(newest_ms(p->log), p->state.mirror.wall_ms);
+    return ERR_NONE;
+}
+
+static bool commits(const struct partition *p, int64_t producer_id)
+{
+    struct slice ids = p->state.mirror.commits;
+    for (size_t at = 0; at + 8 <= ids.size; at += 8)
+        if ((int64_t)wire_load(ids.data + at, 8) == producer_id)
+            return true;
+    return false;
+}
+
+/* The marker has the producer's next epoch, so that none of its batches comes after it. */
+static enum error_code txn_end(struct partition *p, int64_t producer_id)
+{
+    const struct producer *of = map_find(&p->log->producers.by_id, MAP_KEY(producer_id));
+    struct control_record marker = {commits(p, producer_id) ? CONTROL_COMMIT : CONTROL_ABORT,
+                                    MAX(of->coordinator_epoch, 0)};
+    int64_t wall_ms = p->state.mirror.wall_ms, offset;
+    struct buffer batch = {0};
+    LOG_INFO("ending a transaction of the source",
+             "topic=%s partition=%d producer_id=%lld first_offset=%lld result=%s", p->topic,
+             p->index, (long long)producer_id, (long long)of->txn_first_offset,
+             marker.type == CONTROL_COMMIT ? "commit" : "abort");
+    batch_build_control(&batch, producer_id, (int16_t)(of->epoch + (of->epoch < INT16_MAX)),
+                        &marker, wall_ms);
+    enum error_code err =
+        log_append(p->log, batch.data, batch.size, p->state.leader_epoch, wall_ms, &offset);
+    buffer_deinit(&batch);
+    return err;
+}
+
+enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx)
+{
+    const struct producers *ps = &p->log->producers;
+    enum error_code err = ERR_NONE;
+    if (!p->mirror.unready)
+        return ERR_NONE;
+    if (p->mirror.purged_offset > log_purges(p->log).end_offset) {
+        int rc = log_purges_store(p->log, p->mirror.purged_offset);
+        if (rc != 0)
+            return log_disk_error(p->log, "note purged records", rc);
+    }
+    for (size_t i = 0; err == ERR_NONE && i < ps->txns.count; i++) {
+        struct producer_txn txn = ps->txns.items[i];
+        if (txn.last_offset >= 0 || txn.first_offset >= p->mirror.own_offset ||
+            MUTANT(MUTANT_MIRROR_NO_ABORT))
+            continue;
+        err = txn_end(p, txn.producer_id);
+        fx->appended = true;
+    }
+    p->mirror.unready = err != ERR_NONE;
+    return err;
+}
+
+bool partition_mirror_end(const struct partition *p, struct mirror_position *out)
+{
+    int64_t end;
+    out->offset = p->mirror.own_offset;
+    log_epoch_end(p->log, p->state.mirror.own_epoch - 1, &out->last_epoch, &end);
+    return p->role == PARTITION_LEADER && !p->mirror.unready && p->state.mirror.own_epoch > 0 &&
+           out->offset >= 0 && p->high_watermark >= out->offset;
+}
+
+/* --- Batches of clients --- */
+
+enum error_code mirror_check_append(const struct partition *p, const struct batch_header *h)
+{
+    enum partition_writers writers = p->state.mirror.writers;
+    if (writers == WRITERS_SOURCE)
+        return ERR_POLICY_VIOLATION;
+    bool soon = writers == WRITERS_SOURCE_LAST || p->mirror.unready ||
+                (writers == WRITERS_TRANSACTIONS && !batch_is_transactional(h));
+    return soon ? ERR_NOT_ENOUGH_REPLICAS : ERR_NONE; /* clients try again after this one */
+}
+
+static bool is_in_log(struct log *log, const struct batch_header *h, int64_t offset)
+{
+    struct batch_header found;
+    int64_t position;
+    return offset >= log_first_base_offset(log) &&
+           segment_find(log->segments.items[log_segment_floor(log, offset)], offset, &position,
+                        &found) > 0 &&
+           found.base_offset == offset && found.base_timestamp == h->base_timestamp;
+}
+
+/* A producer's first batch for a partition has sequence number 0. One that has moved here from the
+ * source goes on with its numbers, or repeats a batch that is in the log. */
+bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
+                              enum log_producer_check check, int64_t duplicate_offset)
+{
+    int64_t own = p->state.mirror.own_epoch > 0 ? p->mirror.own_offset : -1;
+    if (own <= 0 || check == PRODUCER_OK || batch_is_control(h) ||
+        MUTANT(MUTANT_MIRROR_TRUSTS_STATE))
+        return false;
+    bool wrote_here = log_producer_last_offset(p->log, h->producer_id) >= own ||
+                      log_txn_marker(p->log, h->producer_id) >= own;
+    if (check == PRODUCER_REFUSED)
+        return !wrote_here && h->base_sequence == 0;
+    return duplicate_offset < own && (wrote_here || h->base_sequence == 0) &&
+           !is_in_log(p->log, h, duplicate_offset);
+}
