@@ -8,7 +8,7 @@
 #include "proto/base/crc32c.h"
 #include "proto/wire.h"
 
-#define VERSION         1
+#define VERSION         2
 #define CHECKSUM_SIZE   4
 #define ENTRY_HEAD_SIZE 29
 
@@ -81,23 +81,25 @@ int journal_entry_next(struct slice *rest, struct journal_entry *entry)
     return 1;
 }
 
-void journal_block_seal(struct buffer *block, int64_t id, int64_t number, int32_t unit)
+void journal_block_seal(struct buffer *block, int64_t id, struct journal_numbers n, int32_t unit)
 {
     size_t padding = ((size_t)unit - block->size % (size_t)unit) % (size_t)unit;
     wire_store(block->data + 4, block->size, 4);
     wire_store(block->data + 8, (uint64_t)id, 8);
-    wire_store(block->data + 16, (uint64_t)number, 8);
+    wire_store(block->data + 16, (uint64_t)n.own, 8);
+    wire_store(block->data + 24, (uint64_t)n.commit, 8);
     wire_store(block->data, checksum(block->data, block->size), CHECKSUM_SIZE);
     memset(buffer_reserve(block, padding), 0, padding);
     block->size += padding;
 }
 
 size_t journal_block_peek(const uint8_t head[JOURNAL_BLOCK_HEAD_SIZE],
-                          const struct journal_header *h, int64_t *number)
+                          const struct journal_header *h, struct journal_numbers *n)
 {
     size_t size = wire_load(head + 4, 4);
-    *number = (int64_t)wire_load(head + 16, 8);
-    bool counts = (int64_t)wire_load(head + 8, 8) == h->id && *number >= h->first_number;
+    n->own = (int64_t)wire_load(head + 16, 8);
+    n->commit = (int64_t)wire_load(head + 24, 8);
+    bool counts = (int64_t)wire_load(head + 8, 8) == h->id && n->own >= h->first_number;
     return counts && size > JOURNAL_BLOCK_HEAD_SIZE && size <= JOURNAL_BLOCK_BYTES_MAX ? size : 0;
 }
 
@@ -110,18 +112,21 @@ struct slice journal_block_entries(struct slice block)
 
 static int number_compare(const void *a, const void *b)
 {
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
+    const struct journal_numbers *x = a, *y = b;
+    return (x->own > y->own) - (x->own < y->own);
 }
 
-bool journal_is_whole(int64_t first_number, int64_t *numbers, size_t count)
+bool journal_is_whole(int64_t first_number, struct journal_numbers *found, size_t count)
 {
+    int64_t missing = first_number;
     if (count == 0)
         return true;
-    qsort(numbers, count, sizeof(*numbers), number_compare);
+    qsort(found, count, sizeof(*found), number_compare);
     /* A number can be there twice, because a block whose write failed gives it to the next one. */
-    for (size_t i = 1; i < count; i++)
-        if (numbers[i - 1] < numbers[i] - 1)
+    FOR_EACH (n, found, (ptrdiff_t)count) {
+        if (missing < n->commit)
             return false;
-    return numbers[0] == first_number;
+        missing += n->own == missing;
+    }
+    return true;
 }

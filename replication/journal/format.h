@@ -3,12 +3,12 @@
  *
  *   file    header, then blocks; each begins at a multiple of the unit, and is padded with zeros
  *   header  checksum 4, version 4, id 8, first number 8, file size 8
- *   block   checksum 4, size 4, id 8, number 8, entries
+ *   block   checksum 4, size 4, id 8, number 8, first of its commit 8, entries
  *   entry   mark 8, segment 8, position 8, size 4, name size 1, name, batches
  *
  * A checksum covers what follows it, without the padding. The id is random, so nothing that a
- * client writes looks like a block. One block is written at a time, and is synced before the next
- * one. So only the block with the highest number can be torn.
+ * client writes looks like a block. A commit is one or more blocks and one sync. All blocks before
+ * its first one are on disk, so only those of the newest commit can be torn.
  */
 #pragma once
 
@@ -16,13 +16,18 @@
 
 #define JOURNAL_FILE            ".millrace-journal"
 #define JOURNAL_HEADER_SIZE     32
-#define JOURNAL_BLOCK_HEAD_SIZE 24
+#define JOURNAL_BLOCK_HEAD_SIZE 32
 #define JOURNAL_BLOCK_BYTES_MAX (2 << 20)
 
 struct journal_header {
     int64_t id;
     int64_t first_number; /* of the blocks that count; the segments have all earlier ones */
     int64_t file_size;    /* the file is at least this long */
+};
+
+struct journal_numbers {
+    int64_t own;
+    int64_t commit; /* of the first block that was not synced when this one was written */
 };
 
 /* Batches of one log, and their place. */
@@ -46,12 +51,12 @@ uint8_t *journal_entry_add(struct buffer *block, const struct journal_entry *ent
 int journal_entry_next(struct slice *rest, struct journal_entry *entry) MUST_CHECK;
 
 /* Completes a block with entries, and pads it. */
-void journal_block_seal(struct buffer *block, int64_t id, int64_t number, int32_t unit);
+void journal_block_seal(struct buffer *block, int64_t id, struct journal_numbers n, int32_t unit);
 /* Returns the size of the block that begins with `head`, if it may be one that counts. Else 0. */
 size_t journal_block_peek(const uint8_t head[JOURNAL_BLOCK_HEAD_SIZE],
-                          const struct journal_header *h, int64_t *number);
+                          const struct journal_header *h, struct journal_numbers *n);
 /* Returns the block's entries; a null slice if its checksum is wrong. */
 struct slice journal_block_entries(struct slice block);
 
-/* Whether no block is missing before the newest one. Sorts the numbers of the blocks found. */
-bool journal_is_whole(int64_t first_number, int64_t *numbers, size_t count);
+/* Whether no block is missing before the newest commit. Sorts the numbers of the blocks found. */
+bool journal_is_whole(int64_t first_number, struct journal_numbers *found, size_t count);

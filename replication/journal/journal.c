@@ -13,8 +13,19 @@
 #include "replication/journal/ring.h"
 #include "replication/log/segment.h"
 
-#define FILL_UNITS        256 /* zeros ahead of the head */
-#define SMALL_BLOCK_UNITS 16  /* only such blocks gain from the zeros */
+#define BLOCK_UNITS 256 /* a block ends with the entry that reaches this size */
+#define FILL_UNITS  64  /* zeros ahead of the head */
+#define SMALL_UNITS 16  /* only such commits gain from the zeros */
+/* A sync waits several times for all that the disk has queued. Beside a drain, the journal keeps
+ * its share of the disk only with large commits. */
+#define COMMIT_UNITS 4096
+
+/* What was added since the last commit. */
+struct commit {
+    int64_t entries;
+    int64_t bytes; /* that were written */
+    int error;     /* of a write */
+};
 
 struct journal {
     struct journal_place place;
@@ -25,10 +36,11 @@ struct journal {
     struct ring drained; /* the ring when the last drain began */
     int64_t filled_size; /* the file has disk blocks up to here */
     struct buffer block; /* the next one */
-    int64_t block_entries;
+    struct commit commit;
+    int64_t unsynced_number;        /* all blocks before this one are on disk */
     VEC(struct segment *) segments; /* for the next drain, with references */
     int64_t drains;                 /* the number of the next drain */
-    bool undrained;                 /* a block was written since the last drain began */
+    bool undrained;                 /* a commit was made since the last drain began */
     _Atomic int64_t last_mark;
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
@@ -70,7 +82,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     j->counts = counts;
     j->header = (struct journal_header){.id = new_id(), .first_number = 1};
     j->filled_size = place->unit;
-    j->drains = 1;
+    j->drains = j->unsynced_number = 1;
     atomic_init(&j->last_mark, j->header.id);
     ring_init(&j->ring, place->unit, bytes_max);
     file_path(place, path);
@@ -174,12 +186,6 @@ static int64_t size_with(const struct journal *j, const struct journal_entry *en
                      journal_entry_size(entry));
 }
 
-bool journal_block_is_full(const struct journal *j, const struct log_flush *flush)
-{
-    struct journal_entry entry = entry_of(flush);
-    return size_with(j, &entry) > JOURNAL_BLOCK_BYTES_MAX;
-}
-
 /* The batches come from the page cache. If the kernel has failed to write a page and dropped it,
  * they are wrong, and only a sync of the segment tells the error. */
 static bool batches_read(const struct log_flush *flush, uint8_t *to, size_t size)
@@ -195,39 +201,13 @@ static bool batches_read(const struct log_flush *flush, uint8_t *to, size_t size
     return rest.size == 0;
 }
 
-bool journal_add(struct journal *j, const struct log_flush *flush)
-{
-    if (flush->mark == 0 || journal_is_broken(j) || journal_block_is_full(j, flush))
-        return false;
-    struct segment *seg = flush->segments[0];
-    struct journal_entry entry = entry_of(flush);
-    size_t size = j->block.size;
-    bool too_many = j->place.segments_max > 0 && j->segments.count >= j->place.segments_max &&
-                    seg->drain != j->drains;
-    if (too_many || ring_place(&j->ring, size_with(j, &entry)) < 0) {
-        atomic_fetch_add(&j->counts->of[JOURNAL_REFUSALS], 1);
-        return false;
-    }
-    if (!batches_read(flush, journal_entry_add(&j->block, &entry), entry.batches.size)) {
-        j->block.size = size;
-        return false;
-    }
-    j->block_entries++;
-    if (seg->drain != j->drains) {
-        seg->drain = j->drains;
-        segment_ref(seg);
-        vec_push(&j->segments, seg);
-    }
-    return true;
-}
-
 /* The header names the file's size before a block relies on it. So a start can tell a file that was
  * cut short. */
 static int grow(struct journal *j, int64_t end)
 {
     const struct fs *fs = j->place.fs;
     struct journal_header h = j->header;
-    h.file_size = MIN(MAX(2 * end, FILL_UNITS * j->ring.unit), j->ring.limit);
+    h.file_size = MIN(MAX(2 * end, BLOCK_UNITS * j->ring.unit), j->ring.limit);
     int err = fs->truncate(fs->arg, j->file, h.file_size);
     if (err != 0)
         return err;
@@ -243,7 +223,7 @@ static int grow(struct journal *j, int64_t end)
  * allocated many at a time, by zeros. */
 static void fill(struct journal *j, int64_t end)
 {
-    bool small = (int64_t)j->block.size <= SMALL_BLOCK_UNITS * j->ring.unit;
+    bool small = j->commit.bytes + (int64_t)j->block.size <= SMALL_UNITS * j->ring.unit;
     if (end <= j->filled_size)
         return;
     j->filled_size = small ? MIN(end + FILL_UNITS * j->ring.unit, j->header.file_size) : end;
@@ -254,37 +234,91 @@ static void fill(struct journal *j, int64_t end)
     }
 }
 
-static int block_store(struct journal *j)
+/* Without a sync. An error is kept for the commit. */
+static void block_write(struct journal *j)
 {
-    const struct fs *fs = j->place.fs;
+    struct journal_numbers n = {.own = j->ring.next_number, .commit = j->unsynced_number};
+    journal_block_seal(&j->block, j->header.id, n, j->place.unit);
     int64_t size = (int64_t)j->block.size, position = ring_place(&j->ring, size);
     int err = position + size > j->header.file_size ? grow(j, position + size) : 0;
     if (err == 0)
-        err = fs_write_at(fs, j->file, j->block.data, j->block.size, position);
-    if (err != 0)
-        return err;
-    fill(j, position + size);
-    return MUTANT(MUTANT_JOURNAL_UNSYNCED) ? 0 : fs_error_final(fs->sync(fs->arg, j->file));
+        err = fs_write_at(j->place.fs, j->file, j->block.data, j->block.size, position);
+    if (err == 0) {
+        fill(j, position + size);
+        ring_wrote(&j->ring, size);
+        j->commit.bytes += size;
+    }
+    j->commit.error = err;
+    buffer_clear(&j->block);
+}
+
+bool journal_add(struct journal *j, const struct log_flush *flush)
+{
+    if (flush->mark == 0 || journal_is_broken(j))
+        return false;
+    if ((int64_t)j->block.size >= BLOCK_UNITS * j->ring.unit)
+        block_write(j);
+    struct segment *seg = flush->segments[0];
+    struct journal_entry entry = entry_of(flush);
+    size_t size = j->block.size;
+    if (j->commit.error != 0 || size_with(j, &entry) > JOURNAL_BLOCK_BYTES_MAX)
+        return false;
+    bool too_many = j->place.segments_max > 0 && j->segments.count >= j->place.segments_max &&
+                    seg->drain != j->drains;
+    if (too_many || ring_place(&j->ring, size_with(j, &entry)) < 0) {
+        atomic_fetch_add(&j->counts->of[JOURNAL_REFUSALS], 1);
+        return false;
+    }
+    if (!batches_read(flush, journal_entry_add(&j->block, &entry), entry.batches.size)) {
+        j->block.size = size;
+        return false;
+    }
+    j->commit.entries++;
+    if (seg->drain != j->drains) {
+        seg->drain = j->drains;
+        segment_ref(seg);
+        vec_push(&j->segments, seg);
+    }
+    return true;
+}
+
+bool journal_commit_is_due(const struct journal *j)
+{
+    return j->commit.bytes >= COMMIT_UNITS * j->ring.unit;
+}
+
+/* Only a start reads the journal. Under a heavy load, its pages would push records out. */
+static void uncache(const struct journal *j)
+{
+    int64_t from = MAX(j->ring.head - j->commit.bytes, j->ring.unit);
+    if (j->commit.bytes > SMALL_UNITS * j->ring.unit)
+        j->place.fs->uncache(j->place.fs->arg, j->file, from, j->ring.head - from);
 }
 
 int journal_commit(struct journal *j, int64_t now_ms)
 {
-    if (j->block_entries == 0)
+    const struct fs *fs = j->place.fs;
+    if (j->commit.entries == 0)
         return 0;
-    journal_block_seal(&j->block, j->header.id, j->ring.next_number, j->place.unit);
-    int err = block_store(j);
+    if (j->block.size > 0)
+        block_write(j);
+    int err = j->commit.error;
+    if (err == 0 && !MUTANT(MUTANT_JOURNAL_UNSYNCED))
+        err = fs_error_final(fs->sync(fs->arg, j->file));
     if (err == 0) {
-        ring_wrote(&j->ring, (int64_t)j->block.size, !j->undrained, now_ms);
+        j->unsynced_number = j->ring.next_number;
+        uncache(j);
+        if (!j->undrained)
+            j->ring.since_ms = now_ms;
         j->undrained = true;
         atomic_fetch_add(&j->counts->of[JOURNAL_SYNCS], 1);
-        atomic_fetch_add(&j->counts->of[JOURNAL_ENTRIES], j->block_entries);
-        atomic_fetch_add(&j->counts->of[JOURNAL_WRITTEN_BYTES], (int64_t)j->block.size);
+        atomic_fetch_add(&j->counts->of[JOURNAL_ENTRIES], j->commit.entries);
+        atomic_fetch_add(&j->counts->of[JOURNAL_WRITTEN_BYTES], j->commit.bytes);
         atomic_store(&j->counts->of[JOURNAL_USED_BYTES], ring_used_bytes(&j->ring));
     } else if (!fs_error_passes(err)) {
         give_up(j, "write a block", err);
     }
-    buffer_clear(&j->block);
-    j->block_entries = 0;
+    j->commit = (struct commit){0};
     return err;
 }
 
@@ -294,13 +328,13 @@ int64_t journal_drain_due_ms(const struct journal *j)
 {
     if (j->segments.count == 0)
         return INT64_MAX;
-    /* Without a block, the segments are those of a write that failed. */
+    /* Without a commit, the segments are those of a write that failed. */
     return journal_is_broken(j) || !j->undrained ? INT64_MIN : ring_drain_due_ms(&j->ring);
 }
 
 void journal_drain_begin(struct journal *j, struct drain *drain)
 {
-    CHECK(j->block_entries == 0);
+    CHECK(j->commit.entries == 0);
     *drain = (struct drain){0};
     j->drained = j->ring;
     FOR_EACH (seg, j->segments.items, (ptrdiff_t)j->segments.count)

@@ -62,13 +62,13 @@ int64_t journal_new_mark(struct journal *j);
 /* A sync has failed, so it takes nothing more. Any thread. */
 bool journal_is_broken(const struct journal *j);
 
-/* Whether the flush does not fit into the next block any more, which should be committed first. */
-bool journal_block_is_full(const struct journal *j, const struct log_flush *flush);
-/* Copies the batches of a flush into the next block. Returns false if it cannot take them; the
+/* Whether so much was added that a larger commit would only delay it. */
+bool journal_commit_is_due(const struct journal *j);
+/* Copies the batches of a flush into the next commit. Returns false if it cannot take them; the
  * caller then uses log_flush_sync(). The log's lock is not needed. */
 bool journal_add(struct journal *j, const struct log_flush *flush) MUST_CHECK;
-/* Writes and syncs the block. After 0, its flushes are durable, and log_flush_end() follows. After
- * an -errno they still need log_flush_sync(). */
+/* Writes and syncs what was added. After 0, those flushes are durable, and log_flush_end() follows.
+ * After an -errno they still need log_flush_sync(). */
 int journal_commit(struct journal *j, int64_t now_ms) MUST_CHECK;
 
 /* As ring_drain_due_ms() and ring_drainers(). */

@@ -26,9 +26,9 @@ struct replay {
     struct journal_header header;
     const char *damage; /* NULL: none */
     struct buffer block, compared;
-    VEC(int64_t) numbers; /* of the blocks */
-    struct map segments;  /* mark and base offset -> its segment; the replay, if it is void */
-    struct drain drain;   /* has the references */
+    VEC(struct journal_numbers) numbers; /* of the blocks */
+    struct map segments; /* mark and base offset -> its segment; the replay, if it is void */
+    struct drain drain;  /* has the references */
     int64_t entries, bytes;
 };
 
@@ -133,7 +133,8 @@ static int block_use(struct replay *r, int64_t position, int64_t *size)
 {
     const struct fs *fs = r->place->fs;
     uint8_t head[JOURNAL_BLOCK_HEAD_SIZE] = {0};
-    int64_t number, got = fs->read(fs->arg, r->file, head, sizeof(head), position);
+    struct journal_numbers number;
+    int64_t got = fs->read(fs->arg, r->file, head, sizeof(head), position);
     size_t wanted = got > 0 ? journal_block_peek(head, &r->header, &number) : 0;
     *size = 0;
     if (wanted == 0)

@@ -30,12 +30,10 @@ int64_t ring_place(const struct ring *r, int64_t size)
     return r->unit + size < r->tail || MUTANT(MUTANT_FULL_JOURNAL_WRAPS) ? r->unit : -1;
 }
 
-void ring_wrote(struct ring *r, int64_t size, bool first, int64_t now_ms)
+void ring_wrote(struct ring *r, int64_t size)
 {
     r->head = ring_place(r, size) + size;
     r->next_number++;
-    if (first)
-        r->since_ms = now_ms;
 }
 
 void ring_release(struct ring *r, const struct ring *then)
@@ -61,7 +59,7 @@ int64_t ring_drain_due_ms(const struct ring *r)
 int ring_drainers(const struct ring *r)
 {
     int64_t sixteenths = 16 * ring_used_bytes(r) / r->limit;
-    return MIN(1 << MAX(sixteenths - 8, 0), RING_DRAINERS_MAX);
+    return sixteenths < 8 ? 1 : MIN(4 << (sixteenths - 8), RING_DRAINERS_MAX);
 }
 
 bool ring_pays(int64_t bytes, int flushing)

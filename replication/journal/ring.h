@@ -20,14 +20,14 @@ struct ring {
     int64_t limit; /* of the file's size */
     int64_t head, tail;
     int64_t next_number, first_number; /* of the blocks at head and tail */
-    int64_t since_ms;                  /* when the oldest block that no drain covers was written */
+    int64_t since_ms;                  /* of the oldest commit that no drain covers */
 };
 
 void ring_init(struct ring *r, int64_t unit, int64_t limit);
 /* Returns the position for a block of `size` bytes, or -1 if there is no room. */
 int64_t ring_place(const struct ring *r, int64_t size);
-/* Notes that this block is on disk. `first`: no earlier block waits for the next drain. */
-void ring_wrote(struct ring *r, int64_t size, bool first, int64_t now_ms);
+/* Notes that this block was written. */
+void ring_wrote(struct ring *r, int64_t size);
 /* Frees the blocks that were there when the ring was `then`. */
 void ring_release(struct ring *r, const struct ring *then);
 int64_t ring_used_bytes(const struct ring *r);

@@ -35,7 +35,7 @@ struct writer {
     pthread_t thread;
 
     /* Only for the thread. */
-    VEC(struct taken) taken; /* the flushes of the next block */
+    VEC(struct taken) taken; /* the flushes of the next commit */
     bool draining;
     struct drain drain;
 };
@@ -96,14 +96,14 @@ static void add(struct writer *w, struct replica_entry *e)
     }
     /* More may have been appended since it was queued. */
     bool wanted = t.flush.mark != 0 && pays(w, t.flush.end_position - t.flush.position);
-    if (wanted && journal_block_is_full(w->journal, &t.flush))
-        commit(w);
     if (wanted && journal_add(w->journal, &t.flush)) {
         vec_push(&w->taken, t);
     } else {
         flush_pass_on(e, &t.flush);
         replica_unref(&e->base);
     }
+    if (journal_commit_is_due(w->journal))
+        commit(w);
 }
 
 /* --- Drains --- */

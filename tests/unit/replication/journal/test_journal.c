@@ -341,6 +341,52 @@ static void a_torn_last_block_is_no_damage(void **state)
     replicas_close(rs);
 }
 
+/* Returns the position of a commit of several blocks, in which each partition got 30 records. */
+static int64_t large_commit(struct replicas *rs, int partitions)
+{
+    struct buffer bytes = {0};
+    struct batch_header h;
+    struct partition_append_result out;
+    const struct journal_counts *counts = writer_counts(rs, 0);
+    for (int i = 0; i <= partitions; i++)
+        journaled(rs, leader(rs, i));
+    int64_t syncs = counts->of[JOURNAL_SYNCS];
+    int64_t position = 2 * JOURNAL_UNIT + counts->of[JOURNAL_WRITTEN_BYTES];
+    gate_set(true);
+    (void)produce(rs, leader(rs, partitions));
+    gate_await(&gate.waiting, 1);
+    build_batch(&bytes, (struct batch_spec){.records = 30, .value_size = 1000});
+    assert_int_equal(batch_header_decode(buffer_slice(&bytes), &h), 0);
+    int64_t ends[64];
+    for (int i = 0; i < partitions; i++) {
+        assert_int_equal(replica_append(rs, leader(rs, i), bytes.data, bytes.size, &h, -1, &out),
+                         ERR_NONE);
+        ends[i] = out.end_offset;
+    }
+    gate_set(false);
+    for (int i = 0; i < partitions; i++)
+        AWAIT(watermark_of(leader(rs, i)) == ends[i]);
+    assert_int_equal(counts->of[JOURNAL_SYNCS], syncs + 2);
+    buffer_deinit(&bytes);
+    return position;
+}
+
+static void any_block_of_the_last_commit_may_be_torn(void **state)
+{
+    (void)state;
+    gate.of = JOURNAL_FILE;
+    disk.options.journal.bytes = 8 * JOURNAL_BYTES;
+    struct replicas *rs = start();
+    int64_t position = large_commit(rs, 50);
+    int64_t first_end = watermark_of(leader(rs, 0)), last_end = watermark_of(leader(rs, 49));
+    lose_power(rs);
+    flip(position + 60);
+    rs = start();
+    assert_whole(rs, 0, first_end - 30);
+    assert_whole(rs, 49, last_end);
+    replicas_close(rs);
+}
+
 static void a_damaged_block_before_it_is_reported(void **state)
 {
     (void)state;
@@ -486,6 +532,7 @@ int main(void)
         JOURNAL_TEST(a_failed_sync_of_a_segment_keeps_its_entries),
         JOURNAL_TEST(after_a_failed_sync_of_the_journal_the_segments_are_synced),
         JOURNAL_TEST(a_torn_last_block_is_no_damage),
+        JOURNAL_TEST(any_block_of_the_last_commit_may_be_torn),
         JOURNAL_TEST(a_damaged_block_before_it_is_reported),
         JOURNAL_TEST(a_damaged_header_is_reported_and_the_blocks_are_used),
         JOURNAL_TEST(a_journal_that_is_cut_short_is_reported),

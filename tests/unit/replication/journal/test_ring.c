@@ -34,7 +34,7 @@ static void a_block_never_takes_the_room_of_one_that_counts(void **state)
             owners[k] = r.next_number;
         }
         if (at >= 0)
-            ring_wrote(&r, units * 8, false, 0);
+            ring_wrote(&r, units * 8);
         else
             assert_true(ring_drain_due_ms(&r) < 0); /* so room comes again */
         if (rng_below(&rng, 4) != 0)
@@ -52,13 +52,15 @@ static void a_drain_is_due_when_it_is_half_full_or_old(void **state)
     struct ring r;
     ring_init(&r, 8, 800);
     assert_int_equal(ring_drain_due_ms(&r), INT64_MAX);
-    ring_wrote(&r, 8, true, 1000);
-    ring_wrote(&r, 384, false, 2000);
+    r.since_ms = 1000;
+    ring_wrote(&r, 8);
+    ring_wrote(&r, 384);
     assert_int_equal(ring_drain_due_ms(&r), 1000 + RING_AGE_MS);
-    ring_wrote(&r, 8, false, 3000);
-    assert_true(ring_drain_due_ms(&r) < 0);
     assert_int_equal(ring_drainers(&r), 1);
-    ring_wrote(&r, 200, false, 4000);
+    ring_wrote(&r, 8);
+    assert_true(ring_drain_due_ms(&r) < 0);
+    assert_int_equal(ring_drainers(&r), 4);
+    ring_wrote(&r, 200);
     assert_int_equal(ring_drainers(&r), RING_DRAINERS_MAX);
 }
 
@@ -89,12 +91,13 @@ static void no_bit_of_a_block_changes_unnoticed(void **state)
     struct journal_header h = {.id = 77, .first_number = 5};
     struct journal_entry entry = {SLICE("t-0"), 78, 100, 4000, SLICE("batches")}, found;
     struct buffer block = {0};
-    int64_t number;
+    struct journal_numbers number = {5, 4};
     memcpy(journal_entry_add(&block, &entry), "batches", 7);
     size_t size = block.size;
-    journal_block_seal(&block, 77, 5, 256);
+    journal_block_seal(&block, 77, number, 256);
     assert_int_equal(block.size, 256);
     assert_int_equal(journal_block_peek(block.data, &h, &number), size);
+    assert_true(number.own == 5 && number.commit == 4);
     struct slice rest = journal_block_entries(slice_of(block.data, size));
     assert_int_equal(journal_entry_next(&rest, &found), 1);
     assert_true(found.mark == 78 && found.segment == 100 && found.position == 4000);
@@ -125,13 +128,16 @@ static void a_later_version_is_not_taken_for_damage(void **state)
     assert_int_equal(journal_header_decode(slice_of(bytes, sizeof(bytes)), &h), -EPROTO);
 }
 
-static void only_the_newest_block_may_be_missing(void **state)
+static void only_blocks_of_the_newest_commit_may_be_missing(void **state)
 {
     (void)state;
     assert_true(journal_is_whole(4, NULL, 0));
-    assert_true(journal_is_whole(4, (int64_t[]){6, 4, 5, 5}, 4));
-    assert_false(journal_is_whole(4, (int64_t[]){6, 4}, 2));
-    assert_false(journal_is_whole(4, (int64_t[]){5, 6}, 2));
+    assert_true(journal_is_whole(4, (struct journal_numbers[]){{6, 6}, {4, 4}, {5, 5}, {5, 5}}, 4));
+    assert_false(journal_is_whole(4, (struct journal_numbers[]){{6, 6}, {4, 4}}, 2));
+    assert_false(journal_is_whole(4, (struct journal_numbers[]){{5, 5}, {6, 6}}, 2));
+    assert_true(journal_is_whole(4, (struct journal_numbers[]){{4, 4}, {6, 5}, {8, 5}}, 3));
+    assert_false(journal_is_whole(4, (struct journal_numbers[]){{4, 4}, {6, 5}, {7, 7}}, 3));
+    assert_false(journal_is_whole(4, (struct journal_numbers[]){{4, 4}, {5, 4}, {7, 7}}, 3));
 }
 
 int main(void)
@@ -143,7 +149,7 @@ int main(void)
         cmocka_unit_test(only_flushes_in_a_short_time_demand_a_journal),
         cmocka_unit_test(no_bit_of_a_block_changes_unnoticed),
         cmocka_unit_test(a_later_version_is_not_taken_for_damage),
-        cmocka_unit_test(only_the_newest_block_may_be_missing),
+        cmocka_unit_test(only_blocks_of_the_newest_commit_may_be_missing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
