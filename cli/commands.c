@@ -58,6 +58,15 @@ static const struct option GROUP_RESET[] = {
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 
+static const struct option QUEUE_REDRIVE[] = {
+    {0, "rate", "COUNT", "records a second (1000)"},
+    {'c', "count", "COUNT", "stop after so many records"},
+    {0, "from", "WHERE", "begin at other letters: beginning, OFFSET or @TIME, as in @-1h"},
+    {'t', "topic", "TOPIC", "where the letters are, if not in the group's topic for them"},
+    {0, "dry-run", NULL, "only count the records"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
+
 static const struct option PRODUCE[] = {
     {'K', "key-delimiter", "TEXT", "the text between key and value"},
     {'k', "with-key", "KEY", "the key for records that have none"},
@@ -329,6 +338,10 @@ const struct cli_command COMMAND_TABLE[] = {
      "A command finds RECORD_TOPIC, RECORD_PARTITION, RECORD_OFFSET, RECORD_KEY and\n"
      "RECORD_DELIVERY in its environment. See docs/queues.md.",
      run_queue_consume, CONNECTED},
+    {"queue", "redrive", "GROUP", 1, 1, QUEUE_REDRIVE,
+     "Delivers the records of dead letters to their group again.\n"
+     "It goes on where the last redrive has stopped. Other groups get nothing.",
+     run_queue_redrive, CONNECTED},
     {"queue", "pause", "GROUP", 1, 1, NULL,
      "Stops deliveries.\nMembers can still acknowledge the records that they hold.",
      run_queue_pause, CONNECTED},

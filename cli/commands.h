@@ -60,6 +60,8 @@ int run_group_list(struct cluster *c, const struct args *a);
 int run_group_describe(struct cluster *c, const struct args *a);
 int run_group_reset(struct cluster *c, const struct args *a);
 int run_group_delete(struct cluster *c, const struct args *a);
+/* queue_redrive.c */
+int run_queue_redrive(struct cluster *c, const struct args *a);
 /* consume.c */
 int run_consume(struct cluster *c, const struct args *a);
 /* queue.c, queue_consume.c */

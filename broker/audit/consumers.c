@@ -78,6 +78,18 @@ AUDIT(delete_share_group_offsets)
         audit_entry(a, out->error_code, "group", in->group_id, "offsets were deleted");
 }
 
+AUDIT(redrive_shares)
+{
+    const struct image *img = a->req->image;
+    const struct image_topic *t = img != NULL ? image_find_topic_by_id(img, in->topic_id) : NULL;
+    struct slice topic = t != NULL ? t->name : SLICE("?");
+    if (in->offsets_count > 0)
+        audit_add(&a->change, SLICE_FMT "-%d=%lld..%lld records=%d", SLICE_ARG(topic),
+                  in->partition, (long long)in->offsets[0],
+                  (long long)in->offsets[in->offsets_count - 1], in->offsets_count);
+    audit_entry(a, out->error_code, "group", in->group_id, "records were redriven");
+}
+
 AUDIT(delete_groups)
 {
     FOR_EACH (o, out->results, out->results_count)

@@ -31,6 +31,7 @@ bool proxy_serves(int16_t api_key)
         API_CREATE_TOPICS,
         API_DELETE_TOPICS,
         API_DELETE_RECORDS,
+        API_REDRIVE_SHARES,
         API_CREATE_ACLS,
         API_DELETE_ACLS,
         API_DESCRIBE_CONFIGS,

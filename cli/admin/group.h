@@ -38,4 +38,7 @@ int group_add_others(struct cluster *c, struct group *g) MUST_CHECK;
 /* Commits offsets for a group without members. The places of a topic stand together. */
 int group_commit(struct cluster *c, struct slice group, const struct place *places,
                  size_t count) MUST_CHECK;
+/* The same, but the offsets expire after this time, not by offsets.retention.minutes. */
+int group_commit_for(struct cluster *c, struct slice group, const struct place *places,
+                     size_t count, int64_t retention_ms) MUST_CHECK;
 struct group_part *group_part(struct group *g, struct slice topic, int32_t partition);

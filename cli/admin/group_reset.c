@@ -120,10 +120,16 @@ static void show(const struct cluster *c, const struct group *old, const struct 
 
 int group_commit(struct cluster *c, struct slice group, const struct place *places, size_t count)
 {
+    return group_commit_for(c, group, places, count, -1);
+}
+
+int group_commit_for(struct cluster *c, struct slice group, const struct place *places,
+                     size_t count, int64_t retention_ms)
+{
     struct offset_commit_request in = {.group_id = group,
                                        .generation_id_or_member_epoch = -1,
                                        .member_id = slice_from_text(""),
-                                       .retention_time_ms = -1};
+                                       .retention_time_ms = retention_ms};
     struct offset_commit_response out;
     struct offset_commit_topic *topic = NULL;
     struct channel *channel;
@@ -140,7 +146,7 @@ int group_commit(struct cluster *c, struct slice group, const struct place *plac
     }
     int status = cluster_coordinator(c, group, &channel);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, channel, API_OFFSET_COMMIT, 9, &in, &out);
+        status = cluster_ask(c, channel, API_OFFSET_COMMIT, retention_ms < 0 ? 9 : 4, &in, &out);
     for (int32_t i = 0; status == STATUS_DONE && i < out.topics_count; i++)
         FOR_EACH (p, out.topics[i].partitions, out.topics[i].partitions_count)
             if (p->error_code != ERR_NONE)

@@ -1,6 +1,9 @@
 /* The headers of a dead letter (KIP-1191). Their values are text. */
 #pragma once
 
+#include "proto/base/check.h"
+#include "proto/base/slice.h"
+
 #define LETTER_TOPIC      "__dlq.errors.topic"
 #define LETTER_PARTITION  "__dlq.errors.partition"
 #define LETTER_OFFSET     "__dlq.errors.offset"
@@ -8,3 +11,18 @@
 #define LETTER_DELIVERIES "__dlq.errors.delivery.count"
 #define LETTER_MESSAGE    "__dlq.errors.message"
 #define LETTER_NOT_COPIED "__dlq.errors.not.copied" /* Kafka lacks this one */
+
+/* A redrive commits how far it has read the letters. Its consumer group has the name of the share
+ * group, and this. The offsets must not expire before the letters do. */
+#define REDRIVE_SUFFIX       ".redrive"
+#define REDRIVE_RETENTION_MS (100 * 365 * 86400000LL)
+
+/* The record that a letter is about. */
+struct letter_source {
+    struct slice group, topic;
+    int32_t partition;
+    int64_t offset;
+};
+
+/* `headers` is as in struct record. Returns false if they are not those of a dead letter. */
+bool letter_source_read(struct slice headers, struct letter_source *out) MUST_CHECK;

@@ -1,0 +1,305 @@
+/*
+ * millrace queue redrive: reads a group's dead letters, and has their records delivered to that
+ * group again. Nothing is produced, so other groups see nothing.
+ */
+#include "cli/admin/group.h"
+#include "cli/commands.h"
+#include "cli/records/reader.h"
+#include "proto/base/clock.h"
+#include "proto/base/json.h"
+#include "proto/base/map.h"
+#include "proto/text/letter_headers.h"
+
+#define RESOURCE_GROUP 32
+#define STEP_MAX       1000 /* letters between two commits */
+#define WAIT_MS        200
+#define PATIENCE_MS    30000
+
+struct letter {
+    int32_t partition; /* this and the next: of the letter */
+    int64_t offset;
+    bool repeated; /* an earlier letter is about the same record */
+    struct letter_source source;
+};
+
+struct redrive {
+    struct cluster *c;
+    struct slice group, progress_group;
+    struct slice topic; /* of the letters */
+    int64_t rate, count_max;
+    struct place *places; /* where each partition of that topic goes on */
+    size_t places_count;
+    VEC(struct letter) letters;
+    struct arena names;
+    struct map topics, records; /* that the letters are about */
+    int64_t reopened, missing;
+};
+
+/* --- Finding the letters --- */
+
+static int topic_find(struct redrive *r)
+{
+    struct slice key = SLICE("errors.deadletterqueue.topic.name");
+    struct describe_configs_resource resource = {RESOURCE_GROUP, r->group, &key, 1};
+    struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
+    struct describe_configs_response out;
+    int status = cluster_ask(r->c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (result, out.results, out.results_count) {
+        if (result->error_code != ERR_NONE)
+            return say_refused(result->error_code, result->error_message, "group " SLICE_FMT,
+                               SLICE_ARG(r->group));
+        r->topic = result->configs_count == 1 ? result->configs->value : SLICE_NULL;
+    }
+    return r->topic.size > 0
+               ? STATUS_DONE
+               : say(STATUS_REFUSED,
+                     "group " SLICE_FMT " has no " SLICE_FMT ". Name one with --topic",
+                     SLICE_ARG(r->group), SLICE_ARG(key));
+}
+
+/* Without --from, it goes on where the last redrive has stopped. */
+static int places_find(struct redrive *r, const char *from)
+{
+    struct range range = {.from.kind = POSITION_BEGINNING};
+    struct metadata_response m;
+    struct group progress = {0};
+    if (from != NULL && (range_read(from, clock_wall_ms(), &range) < 0 ||
+                         range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
+        return say(STATUS_USAGE, "\"%s\" is not a position in a partition", from);
+    int status = cluster_topics(r->c, &r->topic, 1, &m);
+    if (status != STATUS_DONE)
+        return status;
+    r->places_count = places_of(r->c, &m, &r->places);
+    status = offsets_resolve(r->c, r->places, r->places_count, range.from, 0);
+    if (status == STATUS_DONE)
+        status = places_say_errors(r->places, r->places_count);
+    if (status == STATUS_DONE && from == NULL)
+        status = group_look(r->c, r->progress_group, &progress);
+    FOR_EACH (p, progress.parts.items, progress.parts.count)
+        if (slice_equal(p->topic, r->topic) && (size_t)p->partition < r->places_count)
+            r->places[p->partition].offset = MAX(r->places[p->partition].offset, p->committed);
+    vec_deinit(&progress.parts);
+    return status;
+}
+
+static bool letter_take(void *arg, const struct shown *record)
+{
+    struct redrive *r = arg;
+    struct letter l = {.partition = record->partition, .offset = record->offset};
+    if (!letter_source_read(record->headers, &l.source) || !slice_equal(l.source.group, r->group))
+        return true;
+    const uint8_t *name = map_find(&r->topics, l.source.topic);
+    if (name == NULL) {
+        name = arena_copy(&r->names, l.source.topic).data;
+        map_put(&r->topics, l.source.topic, (void *)(uintptr_t)name);
+    }
+    l.source.topic.data = name;
+    l.source.group = r->group;
+    int64_t key[] = {(int64_t)(uintptr_t)name, l.source.partition, l.source.offset};
+    l.repeated = map_put(&r->records, MAP_KEY(key), r) != NULL;
+    vec_push(&r->letters, l);
+    return (int64_t)r->records.count < r->count_max;
+}
+
+/* Letters that are written from now on are left for the next time. Else a record that fails again
+ * would be redriven for ever. */
+static int letters_read(struct redrive *r)
+{
+    struct reader reader;
+    reader_start(&reader, r->c, letter_take, r);
+    reader.stop_at_end = true;
+    FOR_EACH (p, r->places, r->places_count)
+        reader_add(&reader, r->topic, p->partition, p->offset);
+    int status = STATUS_DONE;
+    while (status == STATUS_DONE && !reader.stopped && !reader_is_done(&reader) &&
+           (status = interrupts_seen()) == 0)
+        status = reader_turn(&reader, WAIT_MS);
+    reader_stop(&reader);
+    return status;
+}
+
+/* --- Redriving --- */
+
+/* Returns an error code. It is a temporary one if the leader cannot be asked now. */
+static int16_t leader_ask(struct redrive *r, const struct letter_source *source,
+                          struct redrive_shares_request *in)
+{
+    struct metadata_response m;
+    struct redrive_shares_response out;
+    struct cluster_node *node = NULL;
+    if (!cluster_metadata_again(r->c, &source->topic, 1, &m) || m.topics_count != 1)
+        return ERR_NETWORK_EXCEPTION;
+    if (m.topics->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
+        m.topics->error_code == ERR_INVALID_TOPIC_EXCEPTION ||
+        (m.topics->error_code == ERR_NONE && source->partition >= m.topics->partitions_count))
+        return ERR_GROUP_ID_NOT_FOUND;
+    if (m.topics->error_code != ERR_NONE)
+        return m.topics->error_code;
+    FOR_EACH (p, m.topics->partitions, m.topics->partitions_count)
+        if (p->partition_index == source->partition)
+            node = cluster_node(r->c, p->leader_id);
+    if (node == NULL || !cluster_stream(r->c, node))
+        return ERR_LEADER_NOT_AVAILABLE;
+    in->topic_id = m.topics->topic_id;
+    if (channel_ask(node->stream, API_REDRIVE_SHARES, 0, in, &r->c->arena, &out, PATIENCE_MS) !=
+        0) {
+        cluster_stream_close(node);
+        return ERR_NETWORK_EXCEPTION;
+    }
+    r->reopened += out.error_code == ERR_NONE ? out.reopened : 0;
+    return out.error_code;
+}
+
+/* The offsets are sorted, and belong to the partition of `source`. */
+static int records_reopen(struct redrive *r, const struct letter_source *source, int64_t *offsets,
+                          int32_t count)
+{
+    struct redrive_shares_request in = {.group_id = r->group,
+                                        .partition = source->partition,
+                                        .offsets = offsets,
+                                        .offsets_count = count};
+    int64_t deadline_ms = clock_monotonic_ms() + PATIENCE_MS;
+    int16_t err;
+    do
+        err = leader_ask(r, source, &in);
+    while (interrupts_seen() == 0 && cluster_again(err, deadline_ms));
+    if (err == ERR_OFFSET_OUT_OF_RANGE && count > 1) {
+        int status = records_reopen(r, source, offsets, count / 2);
+        return status != STATUS_DONE
+                   ? status
+                   : records_reopen(r, source, offsets + count / 2, count - count / 2);
+    }
+    if (err == ERR_OFFSET_OUT_OF_RANGE || err == ERR_GROUP_ID_NOT_FOUND)
+        r->missing += count;
+    else if (err != ERR_NONE)
+        return say_refused(err,
+                           err == ERR_THROTTLING_QUOTA_EXCEEDED
+                               ? SLICE("too many records wait there. Let the group work first")
+                               : SLICE_NULL,
+                           "topic " SLICE_FMT ", partition %d", SLICE_ARG(source->topic),
+                           source->partition);
+    return STATUS_DONE;
+}
+
+static int partition_compare(const struct letter *a, const struct letter *b)
+{
+    int order = slice_compare(a->source.topic, b->source.topic);
+    return order != 0 ? order : a->source.partition - b->source.partition;
+}
+
+static int source_compare(const void *one, const void *other)
+{
+    const struct letter *a = one, *b = other;
+    int order = partition_compare(a, b);
+    return order != 0
+               ? order
+               : (a->source.offset > b->source.offset) - (a->source.offset < b->source.offset);
+}
+
+/* The commit comes last. So after a failure, the next redrive repeats at most this step. */
+static int step_run(struct redrive *r, struct letter *letters, size_t count)
+{
+    int64_t offsets[STEP_MAX];
+    int32_t taken = 0;
+    int status = STATUS_DONE;
+    FOR_EACH (l, letters, count)
+        r->places[l->partition].offset = l->offset + 1;
+    qsort(letters, count, sizeof(*letters), source_compare);
+    for (size_t i = 0; i < count && status == STATUS_DONE; i++) {
+        if (!letters[i].repeated)
+            offsets[taken++] = letters[i].source.offset;
+        if (taken > 0 && (i + 1 == count || partition_compare(&letters[i], &letters[i + 1]) != 0)) {
+            status = records_reopen(r, &letters[i].source, offsets, taken);
+            taken = 0;
+        }
+    }
+    return status != STATUS_DONE ? status
+                                 : group_commit_for(r->c, r->progress_group, r->places,
+                                                    r->places_count, REDRIVE_RETENTION_MS);
+}
+
+/* A step is a tenth of a second's letters. A pause is not made up for by a burst. */
+static int steps_run(struct redrive *r)
+{
+    size_t step = (size_t)MAX(MIN(r->rate / 10, STEP_MAX), 1);
+    int64_t due_ms = 0;
+    int status = STATUS_DONE;
+    for (size_t at = 0; at < r->letters.count && status == STATUS_DONE; at += step) {
+        int64_t now_ms = clock_monotonic_ms();
+        if (due_ms > now_ms)
+            pause_ms((int)(due_ms - now_ms));
+        due_ms = MAX(due_ms, now_ms) + (int64_t)step * 1000 / r->rate;
+        struct arena kept = cluster_scratch(r->c);
+        if ((status = interrupts_seen()) == 0)
+            status = step_run(r, r->letters.items + at, MIN(step, r->letters.count - at));
+        cluster_scratch_end(r->c, kept);
+    }
+    return status;
+}
+
+static void tell(const struct redrive *r, bool dry)
+{
+    int64_t records = dry ? (int64_t)r->records.count : r->reopened;
+    struct buffer b = {0};
+    if (!r->c->json) {
+        printf("%s %lld records\n", dry ? "would redrive" : "redrove", (long long)records);
+        return;
+    }
+    json_open(&b, '{');
+    json_key_text(&b, "group", r->group);
+    json_key_number(&b, "records", records);
+    json_key_number(&b, "missing", r->missing);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+static int redrive(struct redrive *r, const struct args *a)
+{
+    bool dry = arg(a, "dry-run") != NULL;
+    int status = arg_number(a, "rate", 1, INT32_MAX, &r->rate);
+    if (status == STATUS_DONE)
+        status = arg_number(a, "count", 1, INT64_MAX, &r->count_max);
+    if (status == STATUS_DONE && cluster_version(r->c->first, API_REDRIVE_SHARES, 0) < 0)
+        status = STATUS_REFUSED;
+    if (status == STATUS_DONE && slice_is_null(r->topic))
+        status = topic_find(r);
+    if (status == STATUS_DONE)
+        status = places_find(r, arg(a, "from"));
+    if (status == STATUS_DONE)
+        status = letters_read(r);
+    if (status != STATUS_DONE)
+        return status;
+    if (!dry && r->records.count > 0 && arg(a, "yes") == NULL &&
+        !say_confirmed("Deliver %zu records to %s again?", r->records.count, a->words.items[0]))
+        return say(STATUS_USAGE, "nothing was redriven. Without a terminal, add --yes");
+    interrupts_catch();
+    status = dry ? STATUS_DONE : steps_run(r);
+    tell(r, dry);
+    if (status == STATUS_DONE && r->missing > 0)
+        return say(STATUS_REFUSED,
+                   "%lld records were left out: they are deleted, or the group has no offsets for "
+                   "their topic. Their letters stay in " SLICE_FMT,
+                   (long long)r->missing, SLICE_ARG(r->topic));
+    return status;
+}
+
+int run_queue_redrive(struct cluster *c, const struct args *a)
+{
+    struct redrive r = {.c = c,
+                        .group = slice_from_text(a->words.items[0]),
+                        .progress_group =
+                            arena_printf(&c->arena, "%s" REDRIVE_SUFFIX, a->words.items[0]),
+                        .topic = slice_from_text(arg(a, "topic")),
+                        .rate = 1000,
+                        .count_max = INT64_MAX};
+    arena_init(&r.names, 0);
+    int status = redrive(&r, a);
+    vec_deinit(&r.letters);
+    map_deinit(&r.topics);
+    map_deinit(&r.records);
+    arena_deinit(&r.names);
+    return status;
+}

@@ -1,0 +1,14 @@
+# Makes finished records available again to one share group. The partition's leader answers.
+api 20077 RedriveShares
+versions 0
+flexible 0+
+
+request
+  group_id   string
+  topic_id   uuid
+  partition  int32
+  offsets    []int64  # at most 10,000
+
+response
+  error_code  int16
+  reopened    int32  # how many of the records were finished
