@@ -238,5 +238,6 @@ REQUESTS = {
     "checksum_replica": of_topic(lambda t: {"topic_id": t["topic_id"]}, exists=True),
     "query_metadata": case(query="SELECT 1"),
     "disconnect_user": case(user="x"),
-    "redrive_shares": of_topic(lambda t: {"group_id": MINE, "topic_id": t["topic_id"]}, exists=True),
+    "redrive_shares": of_topic(lambda t: {"group_id": MINE, "topic_id": t["topic_id"]},
+                               exists=True),
 }
