@@ -34,6 +34,7 @@
 #include "broker/service.h"
 #include "broker/shares/homes.h"
 #include "broker/shares/shares.h"
+#include "broker/tiering/tiering.h"
 #include "broker/verify/checksummer.h"
 #include "broker/verify/patrol.h"
 #include "broker/web_port.h"
@@ -67,6 +68,7 @@ static void on_published(void *arg, struct image *img)
     if (!atomic_load(&n->up))
         return; /* parts_are_up() repeats it */
     replica_throttle_published(n->replica_throttle, img);
+    tiering_published(n->tiering, img);
     wiring_published(n->wiring, img);
     link_status_changed(n->link); /* the image may have a registration or a fencing */
     groups_published(n->groups);
@@ -159,6 +161,7 @@ static void on_applied(void *arg, const struct image *img)
     const struct node *n = arg;
     server_resize(n->server, node_network_threads(&n->config, img));
     publisher_applied(n->publisher, img);
+    tiering_wake(n->tiering);
     mirrors_apply(n->mirrors, img);
     homes_applied(n->homes, img);
     shares_applied(n->shares, img);
@@ -226,7 +229,8 @@ static bool is_serving(struct node *n, int64_t *unfenced_ms)
     image_unref(img);
     img = wiring_image(n->wiring); /* Metadata answers from this one */
     if (serving && clock_monotonic_ms() - *unfenced_ms < FIRST_TOPICS_MS)
-        serving = !n->config.is_broker || !first_topics_awaited(&n->config, img);
+        serving = !n->config.is_broker ||
+                  (!first_topics_awaited(&n->config, img) && !tiering_is_awaited(n->tiering, img));
     image_unref(img);
     return serving;
 }
@@ -345,6 +349,10 @@ static int cluster_start(struct node *n)
                                   .applied = on_applied,
                                   .arg = n};
     int rc = wiring_start(&wiring, &n->wiring);
+    if (rc == 0)
+        rc = tiering_start(
+            &(struct tiering_parts){&n->config, &n->self, n->quorum, n->replicas, n->wiring},
+            &n->tiering);
     n->barrier = (struct barrier){
         .node_id = n->self.id, .quorum = n->quorum, .wiring = n->wiring, .peers = n->peers};
     return rc;
@@ -521,48 +529,11 @@ static void linger(const struct node *n)
         usleep(LINGER_MS * 1000);
 }
 
-void node_stop(struct node *n)
+/* All threads of the node have ended, but for those of the store and the replicas. */
+static void parts_free(struct node *n)
 {
-    LOG_INFO("stopping, handing leaderships over", "node_id=%d", n->self.id);
-    replicas_cancel_load(n->replicas);
-    pthread_join(n->loader, NULL);
-    shares_drain(n->shares); /* first: their homes take no updates during the handover */
-    /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
-     * enough to wait for it. */
-    if (has_successor(n))
-        handover_begin(&n->self, n->replicas,
-                       2 * config_number(&n->config, CONFIG_SESSION_TIMEOUT_MS));
-    /* This comes before the controller and other brokers learn that this node is shutting down. */
-    atomic_store(&n->self.resigned, true);
-    if (!atomic_load(&n->self.fenced) && link_controlled_shutdown(n->link, SHUTDOWN_TIMEOUT_MS))
-        linger(n);
-    atomic_store(&n->self.stopping, true);
-    server_stop(n->server);
-    web_port_stop(n->web_port);
-    events_stop(n->events); /* its readers use the groups */
-    peers_stop(n->facts->peers);
-    inspector_free(n->inspector);
-    patrol_stop(n->patrol);
-    checksummer_free(n->checksummer);
-    groups_stop(n->groups);
-    txns_stop(n->txns);
-    shares_stop(n->shares);
-    homes_stop(n->homes);
-    scans_stop(n->scans); /* groups and transactions use it */
-    peers_stop(n->peers);
-    controller_host_stop(n->controller);
-    link_stop(n->link);
-    wiring_stop(n->wiring);     /* it uses the quorum and the fetchers */
-    fetchers_stop(n->fetchers); /* they append to the replicas */
-    mirrors_stop(n->mirrors);
-    publisher_stop(n->publisher);
-    /* The last answers may still be on their way to the network threads, and may use the quorum and
-     * the replicas. A replica that closes also posts messages to these threads. So nothing is freed
-     * before all threads have ended. */
-    quorum_stop(n->quorum);
-    relay_stop(n->relay);
-    net_stop(&n->net);
     web_port_free(n->web_port);
+    tiering_free(n->tiering);
     replicas_close(n->replicas);
     net_free(&n->net);
     events_free(n->events);
@@ -591,5 +562,50 @@ void node_stop(struct node *n)
     mutex_deinit(&n->fetch_sessions_lock);
     self_deinit(&n->self);
     free(n->quorum_dir);
+}
+
+void node_stop(struct node *n)
+{
+    LOG_INFO("stopping, handing leaderships over", "node_id=%d", n->self.id);
+    replicas_cancel_load(n->replicas);
+    pthread_join(n->loader, NULL);
+    shares_drain(n->shares); /* first: their homes take no updates during the handover */
+    /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
+     * enough to wait for it. */
+    if (has_successor(n))
+        handover_begin(&n->self, n->replicas,
+                       2 * config_number(&n->config, CONFIG_SESSION_TIMEOUT_MS));
+    /* This comes before the controller and other brokers learn that this node is shutting down. */
+    atomic_store(&n->self.resigned, true);
+    if (!atomic_load(&n->self.fenced) && link_controlled_shutdown(n->link, SHUTDOWN_TIMEOUT_MS))
+        linger(n);
+    atomic_store(&n->self.stopping, true);
+    server_stop(n->server);
+    tiering_stop(n->tiering);
+    web_port_stop(n->web_port);
+    events_stop(n->events); /* its readers use the groups */
+    peers_stop(n->facts->peers);
+    inspector_free(n->inspector);
+    patrol_stop(n->patrol);
+    checksummer_free(n->checksummer);
+    groups_stop(n->groups);
+    txns_stop(n->txns);
+    shares_stop(n->shares);
+    homes_stop(n->homes);
+    scans_stop(n->scans); /* groups and transactions use it */
+    peers_stop(n->peers);
+    controller_host_stop(n->controller);
+    link_stop(n->link);
+    wiring_stop(n->wiring);     /* it uses the quorum and the fetchers */
+    fetchers_stop(n->fetchers); /* they append to the replicas */
+    mirrors_stop(n->mirrors);
+    publisher_stop(n->publisher);
+    /* The last answers may still be on their way to the network threads, and may use the quorum and
+     * the replicas. A replica that closes also posts messages to these threads. So nothing is freed
+     * before all threads have ended. */
+    quorum_stop(n->quorum);
+    relay_stop(n->relay);
+    net_stop(&n->net);
+    parts_free(n);
     LOG_INFO("stopped", "node_id=%d", n->self.id);
 }

@@ -76,6 +76,7 @@ static int port_start(struct node *n, const struct listener_address *address, st
                                   .telemetry = n->telemetry,
                                   .memory = n->memory,
                                   .peers = n->peers,
+                                  .tiering = n->tiering,
                                   .wiring = n->wiring,
                                   .patrol = n->patrol,
                                   .net = &n->net,

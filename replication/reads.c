@@ -2,7 +2,9 @@
 #include "replication/reads.h"
 
 #include "replication/log/log_doubt.h"
+#include "replication/partition/partition_tier.h"
 #include "replication/replicas_internal.h"
+#include "replication/tier/reader.h"
 
 static struct replica_view view_of(struct replica *r)
 {
@@ -17,7 +19,7 @@ static struct replica_view view_of(struct replica *r)
         .under_min_isr = partition_is_under_min_isr(p),
         .at_min_isr = partition_is_at_min_isr(p),
         .replicated = partition_is_replicated(p),
-        .log_start_offset = log_start_offset(log),
+        .log_start_offset = partition_start_offset(p),
         .local_start_offset = log_start_offset(log),
         .log_end_offset = log_end_offset(log),
         .high_watermark = partition_high_watermark(p),
@@ -65,9 +67,10 @@ static int32_t better_of(const struct partition *p, const struct replica_read *i
     return best != partition_leader(p) ? best : -1;
 }
 
-static enum error_code read_locked(struct partition *p, const struct replica_read *in,
-                                   struct partition_read *out, int32_t *better)
+static enum error_code read_locked(struct replica *r, const struct replica_read *in,
+                                   struct partition_read *out, int32_t *better) HOLDS(r->lock)
 {
+    struct partition *p = r->partition;
     enum error_code err = check_role(p, in->current_leader_epoch, in->any_role);
     if (err != ERR_NONE)
         return err;
@@ -77,6 +80,12 @@ static enum error_code read_locked(struct partition *p, const struct replica_rea
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;
     err = partition_read(p, in->offset, in->last_fetched_epoch, in->upto, bytes_max,
                          in->at_least_one, out);
+    if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE && in->upto != READ_TO_LOG_END) {
+        struct tier_wish wish = {in->offset,       in->upto,    bytes_max,
+                                 in->at_least_one, in->aborted, in->arg};
+        out->tier_loads = ENTRY(r)->tier_loads;
+        return tier_read(ENTRY(r)->owner->tier, p, &wish, out);
+    }
     if (err == ERR_NONE && in->aborted != NULL && out->log.range.size > 0)
         log_each_aborted(partition_log(p), in->offset, log_read_end_offset(&out->log), in->aborted,
                          in->arg);
@@ -88,7 +97,7 @@ enum error_code replica_read(struct replica *r, const struct replica_read *in,
 {
     *better = -1;
     mutex_lock(&r->lock);
-    enum error_code err = after_read(r, read_locked(r->partition, in, out, better));
+    enum error_code err = after_read(r, read_locked(r, in, out, better));
     mutex_unlock(&r->lock);
     return err;
 }
@@ -103,10 +112,12 @@ enum error_code replica_list_offset(struct replica *r, int32_t current_leader_ep
     bool by_time = timestamp >= 0 || timestamp == -3;
     if (err == ERR_NONE && by_time && log_is_doubted(partition_log(r->partition)))
         err = ERR_KAFKA_STORAGE_ERROR;
-    /* The special values below -4 are about tiered records. There are none. */
-    if (err == ERR_NONE && timestamp >= -4)
-        err = partition_list_offset(r->partition, timestamp, upto, &out->offset, &out->timestamp,
-                                    &out->leader_epoch);
+    if (err == ERR_NONE) {
+        struct tier_offset found;
+        err = tier_list_offset(ENTRY(r)->owner->tier, r->partition, timestamp, upto, &found);
+        *out = (struct replica_offset){found.offset, found.timestamp, found.leader_epoch,
+                                       found.pending, ENTRY(r)->tier_loads};
+    }
     err = after_read(r, err);
     mutex_unlock(&r->lock);
     return err;
@@ -117,7 +128,7 @@ int64_t replica_time_at(struct replica *r, int64_t offset)
     int64_t time = -1;
     mutex_lock(&r->lock);
     if (check_role(r->partition, -1, false) == ERR_NONE)
-        time = log_time_at(partition_log(r->partition), offset);
+        time = tier_time_at(ENTRY(r)->owner->tier, r->partition, offset);
     mutex_unlock(&r->lock);
     return time;
 }
@@ -128,7 +139,7 @@ enum error_code replica_epoch_end(struct replica *r, int32_t current_leader_epoc
     mutex_lock(&r->lock);
     enum error_code err = check_role(r->partition, current_leader_epoch, false);
     if (err == ERR_NONE)
-        err = partition_epoch_end(r->partition, asked, epoch, end_offset);
+        err = tier_end_of_epoch(r->partition, asked, epoch, end_offset);
     mutex_unlock(&r->lock);
     return err;
 }
@@ -165,7 +176,7 @@ bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_po
                    partition_fetch_position(p, &out->fetch_offset, &out->last_fetched_epoch,
                                             &out->leader_epoch);
     if (follows)
-        out->log_start_offset = log_stored_start_offset(partition_log(p));
+        out->log_start_offset = partition_stored_start_offset(p);
     mutex_unlock(&r->lock);
     return follows;
 }

@@ -11,6 +11,7 @@
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/partition_metadata.h"
+#include "replication/partition/partition_tier.h"
 #include "replication/replicas_internal.h"
 
 /* --- Missing logs --- */
@@ -71,7 +72,7 @@ static void report_open(const struct replica_entry *e, struct log_report *out)
     out->condition = e->write_caching                            ? LOG_UNSYNCED
                      : e->doubtful || e->damaged || log->doubted ? LOG_DOUBTFUL
                                                                  : LOG_WHOLE;
-    out->start_offset = log_start_offset(log);
+    out->start_offset = MIN(partition_start_offset(e->base.partition), log_end_offset(log));
     out->end_offset = log_end_offset(log);
     report_epochs(log, out);
 }

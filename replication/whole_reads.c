@@ -1,6 +1,7 @@
 /* See whole_reads.h. */
 #include "replication/whole_reads.h"
 
+#include "replication/tier_reads.h"
 #include "replication/upkeep/first_read.h"
 
 enum error_code replica_read_whole(struct replica *r, const struct replica_read *in,
@@ -10,7 +11,12 @@ enum error_code replica_read_whole(struct replica *r, const struct replica_read 
     const struct file_range *file = &got.log.range;
     int32_t better;
     buffer_clear(out);
-    enum error_code err = replica_read(r, in, &got, &better);
+    enum error_code err = replica_read_waiting(r, in, &got, &better);
+    if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE) { /* all that the store has is committed */
+        struct replica_read committed = *in;
+        committed.upto = READ_TO_HIGH_WATERMARK;
+        err = replica_read_waiting(r, &committed, &got, &better);
+    }
     if (err != ERR_NONE || file->size == 0)
         return err;
     if (got.log.unread && (err = first_read_check(r, &got.log)) != ERR_NONE)

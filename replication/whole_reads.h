@@ -1,4 +1,4 @@
-/* Reads batches into memory, for the broker's own use. It waits for the disk. */
+/* Reads batches into memory, for the broker's own use. It waits for the disk and the store. */
 #pragma once
 
 #include "replication/reads.h"

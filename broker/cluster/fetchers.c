@@ -66,7 +66,8 @@ struct truncation {
     struct peer *peer;
     struct fetcher_key key;
     struct replica *replica; /* with a reference */
-    struct fetched answer;   /* without records */
+    struct fetched answer;   /* without records, but with the producers' state of a tail */
+    struct buffer producers;
     enum error_code err;
 };
 
@@ -81,6 +82,7 @@ static void truncated(void *arg)
             fetcher_taken(p->fetcher, &t->key, FETCHED_FAILED, clock_monotonic_ms());
         poll_leader(p);
     }
+    buffer_deinit(&t->producers);
     free(t);
 }
 
@@ -101,7 +103,9 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
 {
     struct truncation *t = mem_alloc(sizeof(*t));
     *t = (struct truncation){.peer = p, .key = *key, .replica = replica, .answer = *answer};
-    t->answer.records = SLICE("");
+    if (answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        buffer_append_slice(&t->producers, answer->records);
+    t->answer.records = buffer_slice(&t->producers);
     replica_mark_truncating(replica, true);
     offload_run(p->fetchers->parts.net->offload, truncation_run, t);
     return FETCHED_FLUSHING;
@@ -124,8 +128,10 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
         .log_start_offset = r->log_start_offset,
         .diverging_epoch = r->diverging_epoch.epoch,
         .diverging_end_offset = r->diverging_epoch.end_offset,
+        .tail_offset = r->snapshot_id.end_offset,
     };
-    if (answer.error_code == ERR_OFFSET_OUT_OF_RANGE || answer.diverging_epoch >= 0)
+    if (answer.error_code == ERR_OFFSET_OUT_OF_RANGE || answer.diverging_epoch >= 0 ||
+        answer.error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
         return truncation_start(p, key, replica, &answer);
     replica_throttle_follower_got(p->fetchers->parts.throttle, key->topic_id, key->index,
                                   answer.records.size);

@@ -14,6 +14,7 @@
 #include "broker/config/topic_settings.h"
 #include "coord/image/best_log.h"
 #include "coord/image/image_diff.h"
+#include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
@@ -93,6 +94,10 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .replicas_count = MIN(p->replicas_count, REPLICAS_MAX),
                                     .isr_count = MIN(p->isr_count, REPLICAS_MAX),
                                     .eligible = ids_contain(p->elr, p->elr_count, self)};
+    const struct image_tier *head = p->tier;
+    if (head != NULL)
+        out->tier = (struct partition_tier){head->version,    head->life,       head->start_offset,
+                                            head->end_offset, head->last_epoch, head->index};
     out->sure = by_logs && partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)
         out->replicas[i] = p->replicas[i];

@@ -6,7 +6,9 @@
 #include <strings.h>
 
 #include "broker/config/node_settings.h"
+#include "coord/image/image_mirrors.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_name.h"
 #include "proto/frame.h"
@@ -122,6 +124,38 @@ static void log_settings(const struct config *c, const struct image *img,
     out->compact_enabled = contains(policy, "compact");
 }
 
+/* A mirrored topic may be cut below its high watermark, so it uploads nothing. */
+static bool uses_tier(const struct image *img, const struct image_topic *topic)
+{
+    if (topic == NULL || img == NULL || !image_topic_is_tiered(img, topic) ||
+        topic_name_is_internal(topic->name))
+        return false;
+    for (int32_t i = 0; topic_is_mirrored(topic) && i < topic->partitions_count; i++)
+        if (topic->partitions[i].tier != NULL && topic->partitions[i].tier->objects > 0)
+            return true;
+    return !topic_is_mirrored(topic);
+}
+
+static void tier_settings(const struct config *c, const struct image *img,
+                          const struct image_topic *topic, struct log_config *out)
+{
+    struct log_tier_config *tier = &out->tier;
+    int64_t local_ms = NUMBER("local.retention.ms", LOCAL_RETENTION_MS);
+    int64_t local_bytes = NUMBER("local.retention.bytes", LOCAL_RETENTION_BYTES);
+    int64_t lag_ms = NUMBER("remote.copy.lag.ms", TIER_LAG_MS);
+    int64_t lag_bytes = NUMBER("remote.copy.lag.bytes", TIER_LAG_BYTES);
+    tier->enabled = true;
+    tier->copy_disabled =
+        topic_config_is_true(image_topic_config(topic, SLICE("remote.log.copy.disable"))) ||
+        topic_is_mirrored(topic);
+    tier->local_ms = local_ms == -2 ? out->retention_ms : local_ms;
+    tier->local_bytes = local_bytes == -2 ? out->retention_bytes : local_bytes;
+    tier->lag_ms = lag_ms == -1 ? tier->local_ms : lag_ms;
+    tier->lag_bytes = lag_bytes == -1 ? tier->local_bytes : lag_bytes;
+    /* A broker's default may ask for it. Tombstones would go, and their keys stay in the store. */
+    out->compact_enabled = false;
+}
+
 static void rules_settings(const struct config *c, const struct image *img,
                            const struct image_topic *topic, struct validate_rules *out)
 {
@@ -164,6 +198,8 @@ void topic_partition_config(const struct config *c, const struct image *img,
         .replica_lag_time_max_ms = config_number(c, CONFIG_REPLICA_LAG_MS),
     };
     log_settings(c, img, topic, &out->log);
+    if (uses_tier(img, topic))
+        tier_settings(c, img, topic, &out->log);
     rules_settings(c, img, topic, &out->rules);
     if (topic_holds_queues(topic))
         queues_settings(out);

@@ -10,6 +10,7 @@
 #include "broker/inspect/selection.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
+#include "replication/tier_reads.h"
 #include "replication/upkeep/first_read.h"
 
 #define ROUND_MS          250
@@ -66,7 +67,7 @@ static enum error_code lower_to(const struct search *s, struct replica *r, int64
                                 int64_t *offset)
 {
     struct replica_offset found;
-    enum error_code err = replica_list_offset(r, -1, timestamp, s->upto, &found);
+    enum error_code err = replica_list_offset_waiting(r, timestamp, s->upto, &found);
     if (err == ERR_NONE && found.offset >= 0)
         *offset = MIN(*offset, found.offset);
     return err;
@@ -132,7 +133,7 @@ static enum error_code piece_read(struct search *s, const struct source *src, in
     int32_t better;
     vec_clear(&s->aborted);
     vec_clear(&s->batches);
-    enum error_code err = replica_read(src->replica, &want, &got, &better);
+    enum error_code err = replica_read_waiting(src->replica, &want, &got, &better);
     const struct file_range *file = &got.log.range;
     if (err != ERR_NONE || file->size == 0)
         return err;

@@ -22,6 +22,7 @@ struct groups;
 struct patrol;
 struct peers;
 struct telemetry;
+struct tiering;
 struct wiring;
 struct scans;
 struct net;
@@ -39,6 +40,7 @@ struct metrics_parts {
     struct budget *memory;
     struct peers *peers; /* connections to other brokers */
     struct wiring *wiring;
+    struct tiering *tiering; /* NULL: there is no store */
     const struct patrol *patrol;
     const struct net *net; /* the threads that serve clients */
     struct scans *scans;   /* reads the metadata's tables */

@@ -112,6 +112,7 @@ static void surveyed(void *arg)
         metrics_node_print(&s->all->from, &s->e);
         metrics_requests_print(s->all->from.counters, &s->e);
         metrics_quorum_print(&s->all->from, &s->e);
+        metrics_tier_print(&s->all->from, &s->e);
         metrics_process_print(&s->e);
         metrics_memory_print(s->all->from.memory, &s->e);
     }

@@ -9,6 +9,7 @@
 #include "broker/config/config_groups.h"
 #include "broker/config/cordons.h"
 #include "broker/config/node_settings.h"
+#include "broker/config/topic_tier.h"
 #include "broker/requests/catch_up.h"
 #include "broker/requests/config_own.h"
 #include "broker/requests/named.h"
@@ -329,6 +330,8 @@ static enum error_code try_now(struct request *req, const struct config_change *
         err = metadata_check_alter_configs(req->image, &all, reason);
     else
         err = metadata_check_alter_resource(req->image, &one, reason);
+    if (err == ERR_NONE && is_wide(c))
+        err = topic_tier_check_alter(req->parts->config, req->image, &all, reason);
     return err == ERR_INVALID_CONFIG && c->type == CONFIG_RESOURCE_BROKER ? ERR_INVALID_REQUEST
                                                                           : err;
 }

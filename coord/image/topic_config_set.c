@@ -1,21 +1,19 @@
-/* Settings of one topic that do not go together, or do not exist here. */
+/* Settings of one topic that do not go together. */
 #include "coord/image/topic_config_set.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "coord/image/image_internal.h"
 #include "proto/base/vec.h"
 
-#define REMOTE_STORAGE "remote.storage.enable"
-#define LAG_MIN        "min.compaction.lag.ms"
-#define LAG_MAX        "max.compaction.lag.ms"
+#define LAG_MIN "min.compaction.lag.ms"
+#define LAG_MAX "max.compaction.lag.ms"
 
 bool topic_config_in_set(struct slice name)
 {
-    return slice_equals_text(name, REMOTE_STORAGE) || slice_equals_text(name, LAG_MIN) ||
-           slice_equals_text(name, LAG_MAX);
+    return slice_equals_text(name, LAG_MIN) || slice_equals_text(name, LAG_MAX);
 }
 
 static void text_of(const struct image_config *configs, int count, const char *name, char text[32])
@@ -29,17 +27,27 @@ static void text_of(const struct image_config *configs, int count, const char *n
 enum error_code topic_config_check_set(const struct image_config *configs, int count,
                                        char reason[200])
 {
-    char remote[32], least[32], most[32];
-    text_of(configs, count, REMOTE_STORAGE, remote);
+    char least[32], most[32];
     text_of(configs, count, LAG_MIN, least);
     text_of(configs, count, LAG_MAX, most);
-    if (strcasecmp(remote, "true") == 0) {
-        snprintf(reason, 200, "There is no tiered storage: " REMOTE_STORAGE " has to be false");
-        return ERR_INVALID_CONFIG;
-    }
     if (least[0] != '\0' && most[0] != '\0' && strtoll(least, NULL, 10) > strtoll(most, NULL, 10)) {
         snprintf(reason, 200, LAG_MIN " (%s) is larger than " LAG_MAX " (%s)", least, most);
         return ERR_INVALID_CONFIG;
     }
     return ERR_NONE;
+}
+
+struct image_config *topic_config_set_new(const struct image_config *configs, int *count)
+{
+    struct image_config *sorted = NULL;
+    int given = *count;
+    *count = 0;
+    FOR_EACH (config, configs, given)
+        configs_put(&sorted, count, config->name, config->value);
+    return sorted;
+}
+
+void topic_config_set_free(struct image_config *configs, int count)
+{
+    configs_free(configs, count);
 }

@@ -1,4 +1,4 @@
-/* Checks of settings of one topic that do not go together, or do not exist here. */
+/* Checks of settings of one topic that do not go together. */
 #pragma once
 
 #include "coord/image/image.h"
@@ -12,3 +12,8 @@ bool topic_config_in_set(struct slice name);
  * sentence in `reason`. The submitter of a change checks this, not the nodes that apply it. */
 enum error_code topic_config_check_set(const struct image_config *configs, int count,
                                        char reason[200]) MUST_CHECK;
+
+/* Returns a copy of settings as a topic has them: sorted, and each name once. *count is updated. */
+struct image_config *topic_config_set_new(const struct image_config *configs, int *count);
+/* Also for those of metadata_altered_configs(). */
+void topic_config_set_free(struct image_config *configs, int count);

@@ -170,6 +170,10 @@ int log_each_header(struct log *log, int64_t from,
 /* Reads a whole batch into `bytes`, which is cleared first, and checks its checksum. 0, -EBADMSG,
  * or another -errno. */
 int log_load_batch(struct log *log, const struct log_found *found, struct buffer *bytes) MUST_CHECK;
+/* Finds the batch's first record with offset >= from and at least this timestamp. Returns 1, 0 or
+ * -errno. */
+int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t timestamp,
+                      int64_t from, int64_t *offset, int64_t *record_time) MUST_CHECK;
 /* Creates LOG_GAPS_FILE, which the next flush makes durable. 0 or -errno. */
 int log_note_gaps(struct log *log) MUST_CHECK;
 /* The same for LOG_MIXED_EPOCHS_FILE, if the log needs it. Call it before the epochs are

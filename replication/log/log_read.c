@@ -135,6 +135,8 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
 
 int64_t log_read_end_offset(const struct log_read *read)
 {
+    if (read->tiered_end > 0)
+        return read->tiered_end;
     struct segment *seg = read->range.owner;
     struct batch_header next;
     int64_t end = read->range.position + read->range.size, position = end;
@@ -200,10 +202,8 @@ static int load_batch(struct log *log, struct segment *seg, int64_t position,
     return err;
 }
 
-/* Finds the batch's first record with offset >= from and at least this timestamp. Returns 1, 0 or
- * -errno. */
-static int find_in_batch(struct slice batch, const struct batch_header *h, int64_t timestamp,
-                         int64_t from, int64_t *offset, int64_t *record_time)
+int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t timestamp,
+                      int64_t from, int64_t *offset, int64_t *record_time)
 {
     struct buffer inflated = {0};
     struct slice body;
@@ -267,8 +267,8 @@ static int search_batch(struct log *log, struct segment *seg, const struct segme
     search->leader_epoch = h->leader_epoch;
     int err = load_batch(log, seg, at->position, h, &batch);
     return err != 0 ? err
-                    : find_in_batch(batch, h, search->timestamp, search->from, &search->offset,
-                                    &search->record_time);
+                    : log_find_in_batch(batch, h, search->timestamp, search->from, &search->offset,
+                                        &search->record_time);
 }
 
 static int search_segment(struct log *log, struct segment *seg, struct time_search *search)
@@ -349,7 +349,7 @@ int64_t log_max_timestamp(struct log *log, int64_t *offset)
     int64_t position, record_time;
     int found = segment_find(best, best->max_timestamp_offset, &position, &h);
     if (found > 0 && load_batch(log, best, position, &h, &batch) == 0)
-        if (find_in_batch(batch, &h, best->max_timestamp, 0, offset, &record_time) <= 0)
+        if (log_find_in_batch(batch, &h, best->max_timestamp, 0, offset, &record_time) <= 0)
             *offset = best->max_timestamp_offset;
     return best->max_timestamp;
 }

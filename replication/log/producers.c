@@ -265,14 +265,13 @@ static void entry_encode(uint8_t *at, const struct producer *p, int index)
     wire_store(at + 38, (uint64_t)(newest ? p->txn_first_offset : -1), 8);
 }
 
-int producers_store(struct producers *ps, const struct fs *fs, const char *path)
+void producers_encode(struct producers *ps, struct buffer *out)
 {
-    struct buffer bytes = {0};
     size_t count = 0;
     MAP_FOR_EACH (entry, &ps->by_id)
         count += (size_t)entries_count(entry->value);
     size_t size = SNAPSHOT_HEADER_SIZE + count * SNAPSHOT_ENTRY_SIZE;
-    uint8_t *at = buffer_reserve(&bytes, size);
+    uint8_t *at = buffer_reserve(out, size);
     wire_store(at, SNAPSHOT_VERSION, 2);
     wire_store(at + SNAPSHOT_CRC_END, count, 4);
     uint8_t *entry_at = at + SNAPSHOT_HEADER_SIZE;
@@ -282,13 +281,19 @@ int producers_store(struct producers *ps, const struct fs *fs, const char *path)
     }
     ps->snapshot_crc = crc32c(0, at + SNAPSHOT_CRC_END, size - SNAPSHOT_CRC_END);
     wire_store(at + 2, ps->snapshot_crc, 4);
+    out->size += size;
+}
 
+int producers_store(struct producers *ps, const struct fs *fs, const char *path)
+{
+    struct buffer bytes = {0};
+    producers_encode(ps, &bytes);
     struct fs_file file;
     int err = fs->open(fs->arg, path, FS_CREATE, &file);
     if (err == 0) {
         err = fs->truncate(fs->arg, file, 0);
         if (err == 0)
-            err = fs_write_at(fs, file, at, size, 0);
+            err = fs_write_at(fs, file, bytes.data, bytes.size, 0);
         fs->close(fs->arg, file);
     }
     buffer_deinit(&bytes);

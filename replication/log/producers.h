@@ -80,6 +80,8 @@ int64_t producer_last_offset(const struct producer *p);
  * and is corrected, producers that were just used are not forgotten. */
 void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_ms);
 
+/* Appends a snapshot. */
+void producers_encode(struct producers *ps, struct buffer *out);
 /* Writes a snapshot file without a sync. A torn file is not loaded. */
 int producers_store(struct producers *ps, const struct fs *fs, const char *path) MUST_CHECK;
 /* Replaces the state by that of a snapshot. -EBADMSG if the file is torn or no snapshot. */

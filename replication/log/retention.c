@@ -17,18 +17,28 @@ int log_delete_first(struct log *log, int64_t now_ms)
     return 0;
 }
 
+struct limits {
+    int64_t ms, bytes; /* -1: none */
+};
+
+/* How much of the log stays on this disk. */
+static struct limits limits_of(const struct log_config *config)
+{
+    if (config->tier.enabled)
+        return (struct limits){config->tier.local_ms, config->tier.local_bytes};
+    return config->delete_enabled ? (struct limits){config->retention_ms, config->retention_bytes}
+                                  : (struct limits){-1, -1};
+}
+
 static const char *reason_to_go(const struct log *log, const struct segment *seg, int64_t now_ms,
                                 int64_t size_bytes, bool by_age)
 {
-    const struct log_config *config = &log->config;
+    struct limits limits = limits_of(&log->config);
     if (seg->end_offset <= log->start_offset)
         return "start";
-    if (!config->delete_enabled)
-        return NULL;
-    if (by_age && config->retention_ms >= 0 &&
-        now_ms - segment_newest_ms(seg) > config->retention_ms)
+    if (by_age && limits.ms >= 0 && now_ms - segment_newest_ms(seg) > limits.ms)
         return "time";
-    if (config->retention_bytes >= 0 && size_bytes - seg->size >= config->retention_bytes)
+    if (limits.bytes >= 0 && size_bytes - seg->size >= limits.bytes)
         return "size";
     return NULL;
 }
@@ -43,8 +53,8 @@ static void roll_if_old(struct log *log, int64_t now_ms)
     int64_t since = active->created_ms;
     if (active->first_timestamp >= 0 && active->first_timestamp < since)
         since = active->first_timestamp;
-    bool expired = log->config.delete_enabled && log->config.retention_ms >= 0 &&
-                   now_ms - segment_newest_ms(active) > log->config.retention_ms;
+    int64_t limit_ms = limits_of(&log->config).ms;
+    bool expired = limit_ms >= 0 && now_ms - segment_newest_ms(active) > limit_ms;
     int64_t age_ms = log_segment_age_max_ms(log);
     if (log->config.compact_enabled) /* the active segment is never compacted */
         age_ms = MIN(age_ms, log->config.max_compaction_lag_ms);

@@ -13,6 +13,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/partition/partition_tier.h"
 
 #include <stdio.h>
 
@@ -264,7 +265,7 @@ static bool is_in_sync(const struct partition *p, const struct follower *f)
     if (f->end_offset < 0 || f->end_offset < p->high_watermark)
         return false;
     /* It must not show deleted records if it becomes the next leader. */
-    if (f->log_start_offset < log_start_offset(p->log))
+    if (f->log_start_offset < partition_start_offset(p))
         return false;
     if (isr_must_start_over(p, f))
         return false;

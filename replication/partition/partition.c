@@ -10,6 +10,7 @@
 #include "replication/log/log_doubt.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
+#include "replication/partition/partition_tier.h"
 
 #include <stdlib.h>
 
@@ -40,6 +41,7 @@ void partition_free(struct partition *p)
     if (p->log != NULL)
         log_close(p->log);
     free(p->topic);
+    free((void *)p->tier.index.data);
     free(p);
 }
 
@@ -110,6 +112,9 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
 {
     CHECK(state->replicas_count <= REPLICAS_MAX && state->isr_count <= REPLICAS_MAX);
     p->clock_ms = MAX(p->clock_ms, now_ms);
+    enum error_code err = tier_apply(p, state, fx);
+    if (err != ERR_NONE)
+        return err;
     bool newer = is_newer(p, state);
     if (!newer && state->partition_epoch != p->state.partition_epoch)
         return ERR_NONE;
@@ -122,8 +127,8 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
 
     struct partition_state before = p->state;
     p->state = *state;
+    p->state.tier = (struct partition_tier){0};
     enum partition_role role = state->leader == p->node_id ? PARTITION_LEADER : PARTITION_FOLLOWER;
-    enum error_code err = ERR_NONE;
     if (state->leader_epoch > before.leader_epoch || p->mirror.unready) {
         p->role = role;
         fx->role_changed = true;
@@ -168,7 +173,7 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
                                  struct partition_append_result *out, struct partition_effects *fx)
 {
     *out = (struct partition_append_result){
-        .base_offset = -1, .log_append_time_ms = -1, .log_start_offset = log_start_offset(p->log)};
+        .base_offset = -1, .log_append_time_ms = -1, .log_start_offset = partition_start_offset(p)};
     enum error_code err = check_append(p, header, acks);
     if (err != ERR_NONE)
         return err;
@@ -234,7 +239,8 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
     int64_t epoch_end = -1;
     if (epoch >= 0)
         log_epoch_end(p->log, epoch, &our_epoch, &epoch_end);
-    return offset < log_start_offset(p->log) || offset > log_end_offset(p->log) ||
+    return offset < MAX(log_start_offset(p->log), p->tier.start_offset) ||
+           offset > log_end_offset(p->log) ||
            (epoch >= 0 && epoch_end < 0 && offset > log_start_offset(p->log));
 }
 
@@ -281,6 +287,8 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
     int64_t our_end_offset;
     bool differs =
         diverges(p, fetch->last_fetched_epoch, fetch->fetch_offset, &our_epoch, &our_end_offset);
+    if (!differs && tier_sends_to_tail(p, fetch))
+        return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     bool outside = !differs && is_out_of_range(p, fetch->last_fetched_epoch, fetch->fetch_offset);
     if (may_truncate(p, f, fetch->fetch_offset, differs || outside, now_ms))
         return outside ? ERR_OFFSET_OUT_OF_RANGE : ERR_NONE;
@@ -378,7 +386,7 @@ enum error_code partition_read(struct partition *p, int64_t offset, int32_t last
     *out = (struct partition_read){.high_watermark = p->high_watermark,
                                    .last_stable_offset =
                                        log_last_stable_offset(p->log, p->high_watermark),
-                                   .log_start_offset = log_start_offset(p->log),
+                                   .log_start_offset = partition_start_offset(p),
                                    .diverging_epoch = -1,
                                    .diverging_end_offset = -1};
     if (diverges(p, last_fetched_epoch, offset, &out->diverging_epoch,
@@ -389,6 +397,8 @@ enum error_code partition_read(struct partition *p, int64_t offset, int32_t last
     out->diverging_epoch = -1;
     out->diverging_end_offset = -1;
 
+    if (offset >= out->log_start_offset && offset < log_start_offset(p->log))
+        return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     /* The consumer was sent to this follower, or still takes it for the leader, but the follower
      * does not have this offset yet. After ERR_OFFSET_OUT_OF_RANGE, the consumer would reset its
      * position and read records twice or not at all. */
@@ -476,13 +486,17 @@ enum error_code partition_epoch_end(struct partition *p, int32_t asked, int32_t 
 
 enum error_code partition_delete_records(struct partition *p, int64_t offset, int64_t *log_start)
 {
-    *log_start = log_start_offset(p->log);
+    *log_start = partition_start_offset(p);
     if (p->role != PARTITION_LEADER)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (offset == -1)
         offset = p->high_watermark;
     if (offset < 0 || offset > p->high_watermark)
         return ERR_OFFSET_OUT_OF_RANGE;
+    if (partition_is_tiered(p)) {
+        *log_start = MAX(*log_start, offset);
+        return ERR_NONE;
+    }
     enum error_code err = ERR_NONE;
     if (offset > *log_start)
         err = log_raise_start(p->log, offset);
@@ -493,7 +507,7 @@ enum error_code partition_delete_records(struct partition *p, int64_t offset, in
 int64_t partition_low_watermark(const struct partition *p)
 {
     int64_t low =
-        MUTANT(MUTANT_START_UNSYNCED) ? log_start_offset(p->log) : log_stored_start_offset(p->log);
+        MUTANT(MUTANT_START_UNSYNCED) ? log_start_offset(p->log) : partition_stored_start_offset(p);
     bool all = partition_is_under_min_isr(p); /* a replica outside the ISR may be elected */
     for (int i = 0; i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
@@ -537,7 +551,7 @@ struct partition_marks partition_marks(const struct partition *p)
 {
     return (struct partition_marks){.leader_epoch = p->state.leader_epoch,
                                     .partition_epoch = p->state.partition_epoch,
-                                    .log_start_offset = log_start_offset(p->log),
+                                    .log_start_offset = partition_start_offset(p),
                                     .high_watermark = p->high_watermark,
                                     .log_end_offset = log_end_offset(p->log)};
 }
@@ -592,22 +606,22 @@ static enum error_code truncate_to(struct partition *p, int64_t offset, int64_t 
         return err;
     fx->cut = true;
     fx->cut_to = offset;
-    err = offset > log_first_base_offset(p->log) ? log_truncate(p->log, offset, now_ms)
-                                                 : log_truncate_fully(p->log, offset);
+    /* A tiered log keeps the producers' state of the records before it. */
+    bool keeps = offset > log_first_base_offset(p->log) || partition_tier_has_records(p);
+    err = keeps ? log_truncate(p->log, offset, now_ms) : log_truncate_fully(p->log, offset);
     p->high_watermark = MIN(p->high_watermark, log_end_offset(p->log));
     return err;
 }
 
-/* Begins with an empty log at `offset`, because the leader's log has nothing in common with this
- * one. The epochs are removed as well. Otherwise the next fetch would name one of them, and be
- * refused again. */
-static enum error_code start_over(struct partition *p, int64_t offset, const char *reason,
-                                  struct partition_effects *fx)
+/* The epochs are removed as well. Otherwise the next fetch would name one of them, and be refused
+ * again. */
+static enum error_code begin_at(struct partition *p, int64_t offset, int64_t lost_from,
+                                const char *reason, struct partition_effects *fx)
 {
     LOG_WARN("starting over", "topic=%s partition=%d start=%lld end=%lld at=%lld reason=%s",
              p->topic, p->index, (long long)log_start_offset(p->log),
              (long long)log_end_offset(p->log), (long long)offset, reason);
-    enum error_code err = keep_committed(p, offset, reason);
+    enum error_code err = keep_committed(p, lost_from, reason);
     if (err != ERR_NONE)
         return err;
     fx->cut = true;
@@ -616,6 +630,21 @@ static enum error_code start_over(struct partition *p, int64_t offset, const cha
     if (err == ERR_NONE)
         p->high_watermark = offset;
     return err;
+}
+
+enum error_code partition_begin_anew(struct partition *p, int64_t offset, const char *reason,
+                                     struct partition_effects *fx)
+{
+    return begin_at(p, offset, offset, reason, fx);
+}
+
+enum error_code partition_start_over(struct partition *p, int64_t offset, const char *reason,
+                                     struct partition_effects *fx)
+{
+    if (!partition_tier_has_records(p))
+        return begin_at(p, offset, offset, reason, fx);
+    return begin_at(p, MIN(offset, p->tier.start_offset), MAX(offset, p->tier.end_offset), reason,
+                    fx);
 }
 
 /* The answer says that the leader's `diverging_epoch` ends at `diverging_end_offset`, before this
@@ -636,7 +665,7 @@ static enum error_code truncate_diverging(struct partition *p, const struct fetc
     /* Compaction may have removed records below this offset because of newer ones, which are
      * truncated now. This happens only after an unclean election. */
     if (offset < MAX(log_start_offset(p->log), log_cleaned_offset(p->log)))
-        return start_over(p, log_start_offset(p->log), "diverging_epoch", fx);
+        return partition_start_over(p, log_start_offset(p->log), "diverging_epoch", fx);
     return truncate_to(p, MIN(offset, log_end_offset(p->log)), now_ms, "diverging_epoch", fx);
 }
 
@@ -655,7 +684,7 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
      * same, because the leader knows none of its epochs. */
     if (answer->log_start_offset > end || answer->high_watermark >= end ||
         answer->high_watermark < log_start_offset(p->log))
-        return start_over(p, answer->log_start_offset, "out_of_range", fx);
+        return partition_start_over(p, answer->log_start_offset, "out_of_range", fx);
     return truncate_to(p, answer->high_watermark, now_ms, "out_of_range", fx);
 }
 
@@ -678,7 +707,7 @@ static enum error_code append_fetched(struct partition *p, struct slice records,
     /* The leader's log start is within a batch, and this log is empty. It begins with the whole
      * batch. */
     if (header.base_offset < end)
-        err = start_over(p, header.base_offset, "starts_within_a_batch", fx);
+        err = partition_begin_anew(p, header.base_offset, "starts_within_a_batch", fx);
     if (err == ERR_NONE && p->node_id >= 0) /* a copy in another log folder has no leader */
         err = log_refuse_gap(p->log, &records, now_ms);
     if (err == ERR_NONE)
@@ -707,6 +736,8 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
         return ERR_NONE;
     if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE)
         return recover_out_of_range(p, answer, now_ms, fx);
+    if (answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        return tier_follow_tail(p, answer, now_ms, fx);
     if (answer->error_code != ERR_NONE)
         return answer->error_code;
     if (answer->diverging_epoch >= 0) {

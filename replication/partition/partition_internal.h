@@ -82,6 +82,26 @@ struct partition {
 
 bool node_in(const int32_t *nodes, int count, int32_t node_id);
 
+/* Begins with an empty log at `offset`. Committed records that go are set aside. */
+enum error_code partition_begin_anew(struct partition *p, int64_t offset, const char *reason,
+                                     struct partition_effects *fx) MUST_CHECK;
+/* The same for a follower whose log has nothing in common with the leader's. A tiered one begins
+ * below the head's end, so that the leader sends it to the tail, with the producers' state. */
+enum error_code partition_start_over(struct partition *p, int64_t offset, const char *reason,
+                                     struct partition_effects *fx) MUST_CHECK;
+
+/* --- partition_tier.c --- */
+
+/* Takes a newer head, and makes the log fit it. It comes before the role. */
+enum error_code tier_apply(struct partition *p, const struct partition_state *state,
+                           struct partition_effects *fx) MUST_CHECK;
+/* Retention deletes no segment that reaches beyond this offset. */
+int64_t tier_deletable_end(const struct partition *p);
+/* Whether a follower shall copy only what the store lacks. */
+bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *fetch);
+enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,
+                                 struct partition_effects *fx) MUST_CHECK;
+
 /* --- partition_retention.c --- */
 
 void follower_note_start(struct follower *f, int64_t log_start_offset);

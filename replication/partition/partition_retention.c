@@ -4,6 +4,7 @@
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/partition/partition_tier.h"
 
 /* A follower may be this far ahead of the leader in its retention by age. */
 #define EARLY_MS_MAX (5 * 60 * 1000)
@@ -11,8 +12,9 @@
 int partition_apply_retention(struct partition *p, struct age age)
 {
     struct log_expiry what = {.producers = age.expires,
-                              .records = age.expires && p->role == PARTITION_LEADER};
-    return log_retain(p->log, age.ms, partition_upkeep_end(p), what);
+                              .records = age.expires &&
+                                         (p->role == PARTITION_LEADER || partition_is_tiered(p))};
+    return log_retain(p->log, age.ms, MIN(partition_upkeep_end(p), tier_deletable_end(p)), what);
 }
 
 /* Whether this log has a record below `offset` that retention must keep. */
@@ -62,10 +64,11 @@ void follower_note_start(struct follower *f, int64_t log_start_offset)
 
 bool follower_start_is_unchecked(const struct partition *p, const struct follower *f)
 {
-    return f->log_start_offset > MAX(f->checked_start, log_start_offset(p->log));
+    return !partition_is_tiered(p) && /* its start is the metadata's */
+           f->log_start_offset > MAX(f->checked_start, log_start_offset(p->log));
 }
 
 bool follower_lacks_start(const struct partition *p, const struct follower *f)
 {
-    return f->deleted_early && f->log_start_offset > log_start_offset(p->log);
+    return f->deleted_early && f->log_start_offset > partition_start_offset(p);
 }

@@ -205,6 +205,10 @@ static bool ask(struct replica_entry *e, struct move *move, struct piece *out) H
     move->behind = log_bytes_between(p->log, log_end_offset(copy), log_end_offset(p->log));
     out->err = partition_read(p, log_end_offset(copy), log_latest_epoch(copy, NULL),
                               READ_TO_LOG_END, PIECE_BYTES, true, &out->read);
+    /* The copy is one of this disk's records only, and knows nothing of the store. */
+    out->read.log_start_offset = log_start_offset(p->log);
+    if (out->err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        out->err = ERR_OFFSET_OUT_OF_RANGE;
     return true;
 }
 

@@ -4,6 +4,7 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
+#include "broker/tiering/tiering.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/topic_name.h"
 
@@ -41,6 +42,8 @@ static enum error_code delete_below(struct request *req, const struct image_topi
     if (err == ERR_NONE) {
         int64_t wanted = in->offset == -1 ? log_start : in->offset;
         o->low_watermark = log_start;
+        tiering_raise_start(req->node->quorum, r, wanted,
+                            config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS));
         request_await_low_watermark(req, r, wanted, &o->error_code);
     }
     replica_unref(r);

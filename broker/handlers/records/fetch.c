@@ -14,11 +14,13 @@
  *
  * A round does not wait for a disk (replication/cold_reads.h). A consumer's request runs again when
  * the missing pages are loaded. A follower's request goes on without those partitions, because
- * producers wait for its other ones.
+ * producers wait for its other ones. A round does not wait for the store either: the request is
+ * parked until a load from there ends.
  */
 #include <stdlib.h>
 
 #include "broker/cluster/replica_throttle.h"
+#include "broker/config/node_settings.h"
 #include "broker/handlers/records/fetch_sessions.h"
 #include "broker/handlers/records/leader_hint.h"
 #include "broker/handlers/records/read_replica.h"
@@ -31,6 +33,7 @@
 #include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 #include "replication/cold_reads.h"
+#include "replication/tier_reads.h"
 #include "replication/upkeep/first_read.h"
 
 #define BY_ID_VERSION         13
@@ -47,7 +50,8 @@ struct fetch_state {
     struct fetch_partition_result *found; /* the results for plan.wants, in the same order */
     struct replica **sources; /* in the same order: the replicas that were read; only in a round */
     bool *put_off;            /* in the same order: there may be records, but not in this round */
-    int capacity;             /* of these three */
+    int64_t *tier_loads;      /* in the same order: not -1 while the records come from the store */
+    int capacity;             /* of these four */
     int loads;                /* how often the request has waited for the disk */
     struct cold_reads *cold;  /* what it waits for now */
     int64_t deadline_ms;
@@ -66,6 +70,7 @@ struct fetch_round {
     int32_t bytes_left;
     struct cold_reads *cold; /* NULL: there is nothing to load */
     int cold_count;          /* partitions that were put off for the disk */
+    bool awaits_store;
     /* A partition has news that must not wait: an error, a diverging epoch, a better replica, or a
      * new watermark for a follower that consumers read from. */
     bool failed;
@@ -149,6 +154,7 @@ static void read_fill(struct request *req, const struct partition_read *read,
     *file = read->log.range;
     o->records.file = file;
     int64_t aborted = MAX(o->aborted_transactions_count, 0) * ABORTED_SIZE;
+    round->failed = round->failed || read->log.tiered_end > 0; /* waiting would add nothing */
     round->bytes += file->size;
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
@@ -201,7 +207,8 @@ static void failure_count(const struct replica *r, enum error_code err)
     if (err != ERR_NONE && err != ERR_UNKNOWN_TOPIC_OR_PARTITION && err != ERR_UNKNOWN_TOPIC_ID &&
         err != ERR_NOT_LEADER_OR_FOLLOWER && err != ERR_UNKNOWN_LEADER_EPOCH &&
         err != ERR_FENCED_LEADER_EPOCH && err != ERR_REPLICA_NOT_AVAILABLE &&
-        err != ERR_KAFKA_STORAGE_ERROR && err != ERR_OFFSET_OUT_OF_RANGE)
+        err != ERR_KAFKA_STORAGE_ERROR && err != ERR_OFFSET_OUT_OF_RANGE &&
+        err != ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
         traffic_add(r->traffic, TRAFFIC_FETCHES_FAILED, 1);
 }
 
@@ -230,6 +237,20 @@ static enum error_code read_cached(const struct fetch_state *st, int i, struct r
     return err;
 }
 
+/* Tells a follower where the store ends. It gets the producers' state there in place of records. */
+static void tail_fill(struct request *req, struct replica *r, struct fetch_partition_result *o,
+                      struct fetch_round *round)
+{
+    struct buffer producers = {0};
+    if (round->bytes_left == 0 && round->bytes > 0)
+        return; /* it asks again */
+    o->snapshot_id.end_offset = replica_tail(r, &producers);
+    o->records.bytes = arena_copy(&req->arena, buffer_slice(&producers));
+    round->bytes += (int64_t)producers.size;
+    round->bytes_left -= (int32_t)MIN((size_t)round->bytes_left, producers.size);
+    buffer_deinit(&producers);
+}
+
 static enum error_code read_one(struct request *req, const struct fetch_state *st,
                                 const struct image_topic *topic, int i, struct fetch_round *round)
 {
@@ -253,9 +274,13 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
         want.bytes_max = -1;
         err = replica_read(r, &want, &read, &o->preferred_read_replica);
         err = err == ERR_NONE ? ERR_OFFSET_OUT_OF_RANGE : err;
+    } else if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        tail_fill(req, r, o, round);
     } else if (err == ERR_NONE) {
         err = read_cached(st, i, r, &want, &read, round);
     }
+    st->tier_loads[i] = read.tier_pending ? read.tier_loads : -1;
+    round->awaits_store = round->awaits_store || read.tier_pending;
     if (st->put_off[i])
         aborted.items.count = 0;
     round->failed = round->failed || o->preferred_read_replica >= 0;
@@ -519,7 +544,10 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
         /* A consumer has seen everything below this watermark, and it was too little. A follower
          * has everything below its position. */
         int64_t seen = kind == WAIT_COMMITTED_DATA ? st->found[i].high_watermark : w->fetch_offset;
-        request_await_data(req, r, kind, seen);
+        if (st->tier_loads[i] >= 0)
+            request_await_data(req, r, WAIT_TIER_LOAD, st->tier_loads[i]);
+        else
+            request_await_data(req, r, kind, seen);
         if (watermarks)
             request_await_data(req, r, WAIT_COMMITTED_DATA, st->found[i].high_watermark);
     }
@@ -555,6 +583,7 @@ static void plan_extend(struct request *req, struct fetch_state *st, struct fetc
     st->found = arena_need(&req->arena, sizeof(*st->found) * (size_t)st->capacity);
     st->sources = arena_need(&req->arena, sizeof(struct replica *) * (size_t)st->capacity);
     st->put_off = arena_need(&req->arena, sizeof(bool) * (size_t)st->capacity);
+    st->tier_loads = arena_need(&req->arena, sizeof(int64_t) * (size_t)st->capacity);
 }
 
 static void loaded(struct request *req, void *arg)
@@ -615,6 +644,12 @@ static void round_run(struct request *req)
         return;
     }
     int64_t wait_ms = st->deadline_ms - clock_monotonic_ms();
+    if (round.awaits_store && round.bytes == 0) {
+        int64_t least_ms =
+            node_setting_number(&req->node->config, req->image, CONFIG_TIER_FETCH_WAIT_MS);
+        wait_ms += MAX(least_ms - MAX(in->max_wait_ms, 0), (int64_t)0);
+        enough = MAX(enough, 1);
+    }
     if (round.failed || round.bytes >= enough || wait_ms <= 0 || st->interrupted ||
         request_room(req) != ERR_NONE) {
         if (is_held(req, st, round.bytes))

@@ -1,8 +1,12 @@
 /* ListOffsets: the first offset, the last one, or the offset for a timestamp. */
+#include "broker/config/node_settings.h"
 #include "broker/requests/access.h"
 #include "broker/requests/named.h"
 #include "broker/requests/request.h"
+#include "proto/base/clock.h"
 #include "replication/reads.h"
+
+#define STORE_AGAIN_MS 250 /* a load from the store that has failed is only begun again by a look */
 
 /* Returns true if this version of the request has the special timestamp. Otherwise the partition
  * gets an error. */
@@ -22,11 +26,22 @@ static bool timestamp_known(int64_t timestamp, int16_t version)
     }
 }
 
+/* How much longer the request may wait for the store. */
+static int64_t store_wait_ms(const struct request *req)
+{
+    const struct list_offsets_request *in = req->in;
+    int64_t most_ms = in->timeout_ms > 0 ? in->timeout_ms
+                                         : node_setting_number(req->parts->config, req->image,
+                                                               CONFIG_TIER_LIST_WAIT_MS);
+    return most_ms - (clock_monotonic_us() - req->start_us) / 1000;
+}
+
 static enum error_code look_up(struct request *req, const struct list_offsets_request *in,
                                const struct image_topic *topic,
                                const struct list_offsets_partition *p,
                                struct list_offsets_partition_result *o)
 {
+    thread_assert(&NET);
     if (!timestamp_known(p->timestamp, req->header.api_version))
         return ERR_UNSUPPORTED_VERSION;
     struct replica *r;
@@ -38,6 +53,11 @@ static enum error_code look_up(struct request *req, const struct list_offsets_re
                                                                : READ_TO_HIGH_WATERMARK;
     struct replica_offset found;
     err = replica_list_offset(r, p->current_leader_epoch, p->timestamp, upto, &found);
+    if (err == ERR_NONE && found.tier_pending) {
+        err = ERR_REQUEST_TIMED_OUT; /* unless it is looked up again in time */
+        if (store_wait_ms(req) > 0)
+            request_await_data(req, r, WAIT_TIER_LOAD, found.tier_loads);
+    }
     replica_unref(r);
     o->offset = found.offset;
     o->timestamp = found.timestamp;
@@ -93,6 +113,45 @@ static struct asked_topic *note_all(struct request *req, const struct list_offse
     return all;
 }
 
+static void result_end(const struct request *req, enum error_code err,
+                       struct list_offsets_partition_result *p)
+{
+    p->error_code = (int16_t)as_known(err, req->header.api_version);
+    if (p->error_code != ERR_NONE)
+        p->offset = p->timestamp = p->leader_epoch = -1;
+}
+
+static void look_again(struct request *req);
+
+static void finish(struct request *req, bool pending)
+{
+    thread_assert(&NET);
+    if (pending && (req->parked > 0 || store_wait_ms(req) > 0))
+        request_when_any(req, MIN(store_wait_ms(req), (int64_t)STORE_AGAIN_MS), look_again);
+    else
+        request_reply(req);
+}
+
+/* Repeats the look-ups that wait for the store. */
+static void look_again(struct request *req)
+{
+    const struct list_offsets_request *in = req->in;
+    const struct list_offsets_response *out = req->out;
+    bool pending = false;
+    for (int i = 0; i < in->topics_count; i++) {
+        const struct list_offsets_topic *t = &in->topics[i];
+        for (int k = 0; k < t->partitions_count; k++) {
+            struct list_offsets_partition_result *p = &out->topics[i].partitions[k];
+            if (p->error_code != ERR_REQUEST_TIMED_OUT)
+                continue;
+            const struct image_topic *topic = image_find_topic(req->image, t->name);
+            result_end(req, look_up(req, in, topic, &t->partitions[k], p), p);
+            pending = pending || p->error_code == ERR_REQUEST_TIMED_OUT;
+        }
+    }
+    finish(req, pending);
+}
+
 HANDLER(list_offsets)
 {
     thread_assert(&NET);
@@ -101,6 +160,7 @@ HANDLER(list_offsets)
         return;
     }
     struct map named = {0};
+    bool pending = false;
     const struct asked_topic *asked = note_all(req, in, &named);
     out->topics = list_offsets_topic_result_array(&req->arena, in->topics_count);
     out->topics_count = in->topics_count;
@@ -121,11 +181,10 @@ HANDLER(list_offsets)
                 err = named_twice(&named, MAP_KEY(key))
                           ? ERR_INVALID_REQUEST
                           : look_up(req, in, topic, &t->partitions[k], p);
-            p->error_code = (int16_t)as_known(err, req->header.api_version);
-            if (p->error_code != ERR_NONE)
-                p->offset = p->timestamp = p->leader_epoch = -1;
+            result_end(req, err, p);
+            pending = pending || err == ERR_REQUEST_TIMED_OUT;
         }
     }
     map_deinit(&named);
-    request_reply(req);
+    finish(req, pending);
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/config/topic_settings.h"
+#include "broker/config/topic_tier.h"
 #include "broker/node.h"
 #include "broker/offsets_topic/topic.h"
 #include "broker/requests/access.h"
@@ -133,6 +134,8 @@ static bool settle_early(struct request *req, const struct map *named, const str
     }
     char reason[200] = "";
     o->error_code = (int16_t)metadata_check_create_topic(req->image, c, reason);
+    if (o->error_code == ERR_NONE)
+        o->error_code = (int16_t)topic_tier_check_create(req->parts->config, req->image, c, reason);
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)request_count_partitions(req, STRICT_VERSION,
                                                           MAX(c->partitions, c->assignments_count));

@@ -1,0 +1,139 @@
+/* Makes sure that this broker uses the cluster's store, and deletes the objects of deleted
+ * topics. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "broker/net/offload.h"
+#include "broker/tiering/tiering_internal.h"
+#include "coord/image/image_diff.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "replication/tier/marks.h"
+
+#define AGAIN_MS_MIN 1000 /* an upload may arrive after its topic's objects were deleted */
+
+struct chore {
+    struct tiering *t;
+    struct image *img; /* with a reference */
+    struct tier_options options;
+    struct tier_outcome outcome;
+    bool verifies;
+    int found;
+};
+
+static int propose_store(struct chore *c)
+{
+    struct slice id = slice_from_text(c->t->own_id);
+    struct command_config_op op = {SLICE(TIER_STORES), CONFIG_APPEND, id};
+    struct buffer command = {0};
+    int err = tier_mark_store(&c->t->hands, &c->options, id, &c->outcome);
+    if (err != 0)
+        return err;
+    command_encode_alter_resource(
+        &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
+    (void)!tiering_submit(c->t, &command);
+    return -ESTALE; /* the next image tells whose id counts */
+}
+
+static int verify(struct chore *c)
+{
+    struct slice id = image_tier_store(c->img);
+    bool writes = !image_tier_is_read_only(c->img);
+    if (slice_is_null(id))
+        return writes ? propose_store(c) : -ESTALE;
+    int err = tier_check_store(&c->t->hands, &c->options, id, &c->outcome);
+    return err == 0 && writes ? tier_mark_generation(&c->t->hands, &c->options, &c->outcome) : err;
+}
+
+struct sought {
+    struct uuid topic_id;
+    bool deleted;
+};
+
+static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
+{
+    struct sought *s = arg;
+    s->deleted = s->deleted || (partition < 0 && uuid_equal(topic_id, s->topic_id));
+}
+
+/* A topic that is merely unknown may be newer than the image, or than a restored backup. */
+static bool is_deleted(void *arg, struct uuid topic_id)
+{
+    const struct chore *c = arg;
+    struct sought s = {topic_id, false};
+    return image_find_topic_by_id(c->img, topic_id) == NULL &&
+           quorum_each_removal(c->t->parts.quorum, -1, removal_found, &s) == 0 && s.deleted;
+}
+
+static int sweep_topics(struct chore *c)
+{
+    struct tier_topics topics = {is_deleted, c, 0};
+    int err = tier_sweep_topics(&c->t->hands, &c->options, &topics, &c->outcome);
+    c->found = topics.found;
+    return err;
+}
+
+static void chore_run(void *arg)
+{
+    struct chore *c = arg;
+    struct tiering *t = c->t;
+    int err = c->outcome.err = c->verifies ? verify(c) : sweep_topics(c);
+    c->outcome.store_failed = c->outcome.store_failed || (c->verifies && err != 0);
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&t->lock);
+    if (tiering_note(t, &c->outcome))
+        LOG_WARN("could not delete the objects of deleted topics", "reason=\"%s\"",
+                 c->outcome.reason);
+    bool soon = c->verifies || t->topics_again || (c->found > 0 && err == 0);
+    if (!c->outcome.store_failed)
+        t->topics_ms = now_ms + (soon ? MAX(c->options.delete_delay_ms, (int64_t)AGAIN_MS_MIN)
+                                      : c->options.sweep_ms);
+    t->topics_again = t->topics_again && c->outcome.store_failed;
+    t->verified = t->verified || err == 0;
+    if (err == -ESTALE)
+        t->retry_ms = now_ms + AGAIN_MS_MIN;
+    t->house_busy = false;
+    mutex_unlock(&t->lock);
+    tiering_wake(t);
+    image_unref(c->img);
+    free(c);
+}
+
+static bool lost_tiered_topic(const struct image *before, const struct image *img)
+{
+    struct image_diff diff = image_diff_begin(before, img, false);
+    while (before != img && image_diff_next(&diff))
+        if (diff.after == NULL &&
+            (diff.before->partitions[0].tier != NULL || image_topic_is_tiered(before, diff.before)))
+            return true;
+    return false;
+}
+
+void house_keep(struct tiering *t, const struct image *before, const struct image *img)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    bool lost = lost_tiered_topic(before, img);
+    bool named = !slice_is_null(image_tier_store(img));
+    bool in_charge = img->slots[0].node_id == t->parts.self->id && !image_tier_is_read_only(img);
+    mutex_lock(&t->lock);
+    if (lost) {
+        t->topics_ms =
+            MIN(t->topics_ms, now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS));
+        t->topics_again = true;
+    }
+    bool verifies = !t->verified;
+    bool may = now_ms >= t->retry_ms || (named && t->failures == 0);
+    bool begins = !t->house_busy && may && (verifies || (in_charge && now_ms >= t->topics_ms));
+    t->house_busy = t->house_busy || begins;
+    mutex_unlock(&t->lock);
+    if (!begins)
+        return;
+    struct chore *c = mem_zalloc(sizeof(*c));
+    *c = (struct chore){.t = t,
+                        .img = image_ref((struct image *)img),
+                        .options = tiering_options(t, img),
+                        .verifies = verifies};
+    offload_run(t->workers, chore_run, c);
+}

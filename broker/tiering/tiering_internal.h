@@ -1,0 +1,50 @@
+/* What the files of this folder share. */
+#pragma once
+
+#include "broker/store/store_open.h"
+#include "broker/tiering/tiering.h"
+#include "proto/base/map.h"
+#include "replication/tier/reader.h"
+
+struct tiering {
+    /* constant */
+    struct tiering_parts parts;
+    struct store_host host;
+    struct tier_reader reader; /* its prefix is set once, before a replica has a role */
+    struct tier_hands hands;
+    struct offload *workers;
+    pthread_t thread;
+    struct rest rest;
+    char own_id[UUID_TEXT_SIZE]; /* which this broker proposes for the store */
+    atomic_bool stopping, woken;
+
+    struct mutex lock;
+    /* guarded by lock */
+    bool has_prefix;
+    struct map slots; /* of tiered partitions (schedule.c); only `thread` changes the table */
+    int store_jobs;   /* running jobs that need the store */
+    int failures;     /* of the store, in a row */
+    int64_t retry_ms, failing_since_ms, told_ms;
+    char reason[STORE_REASON_SIZE];
+    int64_t paid_us; /* uploads have used their rate up to this time */
+    int64_t bytes_per_second;
+    struct tiering_calls calls[STORE_OPS];
+    /* house.c, guarded by lock */
+    bool house_busy;
+    bool verified;     /* the store is the cluster's, and knows this generation */
+    int64_t topics_ms; /* when the objects of deleted topics are looked for */
+    bool topics_again; /* a topic was deleted after that was set */
+};
+
+/* tiering.c */
+struct tier_options tiering_options(struct tiering *t, const struct image *img);
+enum error_code tiering_submit(struct tiering *t, struct buffer *command) MUST_CHECK;
+/* Notes how a job ended that needed the store. Returns true if its failure is to be logged. */
+bool tiering_note(struct tiering *t, const struct tier_outcome *outcome) HOLDS(t->lock);
+
+/* schedule.c. Both run on `thread`. */
+void schedule_jobs(struct tiering *t, const struct image *img);
+void schedule_deinit(struct tiering *t);
+
+/* house.c: what is not about one partition. `before` is the image of the last call, or NULL. */
+void house_keep(struct tiering *t, const struct image *before, const struct image *img);

@@ -1,0 +1,12 @@
+/* A log that begins in the middle of its partition, and still knows the producers. */
+#pragma once
+
+#include "replication/log/log.h"
+
+/* Appends a snapshot of the producers, without their batches from `offset` on. That is all that a
+ * log needs which begins at `offset` and copies the rest. No transaction is open in it, so `offset`
+ * must not be above the last stable offset. */
+void log_tail_producers(const struct log *log, int64_t offset, struct buffer *out);
+/* Like log_truncate_fully(), with that snapshot. `offset` is above the log's end. */
+enum error_code log_tail_begin(struct log *log, int64_t offset, struct slice producers,
+                               int64_t now_ms) MUST_CHECK;

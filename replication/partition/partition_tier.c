@@ -1,0 +1,122 @@
+/* Keeps a replica's log in step with the head of its records in the store. */
+#include "replication/partition/partition_tier.h"
+
+#include "proto/base/logging.h"
+#include "proto/base/mutant.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/log_tail.h"
+#include "replication/partition/partition_internal.h"
+
+bool partition_tier_has_records(const struct partition *p)
+{
+    return p->tier.start_offset < p->tier.end_offset;
+}
+
+bool partition_is_tiered(const struct partition *p)
+{
+    return p->config.log.tier.enabled;
+}
+
+static int64_t start_with(const struct partition *p, int64_t local_start)
+{
+    return partition_tier_has_records(p) ? p->tier.start_offset
+                                         : MAX(p->tier.start_offset, local_start);
+}
+
+int64_t partition_start_offset(const struct partition *p)
+{
+    return start_with(p, log_start_offset(p->log));
+}
+
+int64_t partition_stored_start_offset(const struct partition *p)
+{
+    return start_with(p, log_stored_start_offset(p->log));
+}
+
+/* Whether the log has other records than the store where that ends. */
+static bool contradicts(const struct partition *p)
+{
+    int64_t end = p->tier.end_offset;
+    if (p->tier.last_epoch < 0 || p->log->epochs_unsure || end <= log_start_offset(p->log) ||
+        end > log_end_offset(p->log))
+        return false;
+    int32_t own = log_epoch_at(p->log, end - 1);
+    return own >= 0 && own != p->tier.last_epoch;
+}
+
+enum error_code tier_apply(struct partition *p, const struct partition_state *state,
+                           struct partition_effects *fx)
+{
+    const struct partition_tier *head = &state->tier;
+    if (head->version > p->tier.version) {
+        free((void *)p->tier.index.data);
+        p->tier = *head;
+        struct buffer index = {0};
+        buffer_append_slice(&index, head->index);
+        p->tier.index = slice_of(index.data, index.size);
+    }
+    if (p->tier.version == 0)
+        return ERR_NONE;
+    /* What the store has was committed. After an unclean election, the leader goes on there. */
+    bool leads = state->leader == p->node_id;
+    bool lacks = contradicts(p) || (leads && log_end_offset(p->log) < p->tier.end_offset);
+    enum error_code err = ERR_NONE;
+    if (lacks && !MUTANT(MUTANT_TIER_HISTORY_IGNORED))
+        err = leads ? partition_begin_anew(p, p->tier.end_offset, "store_has_more", fx)
+                    : partition_start_over(p, p->tier.end_offset, "store_has_other_records", fx);
+    if (err != ERR_NONE)
+        return err;
+    int64_t committed = MIN(p->tier.end_offset, log_end_offset(p->log));
+    if (leads && p->high_watermark < committed) {
+        p->high_watermark = committed;
+        fx->watermark_advanced = true;
+    }
+    /* The start counts without the log's help. So a full disk must not keep the role from it. */
+    (void)!log_raise_start(p->log, MIN(p->tier.start_offset, p->high_watermark));
+    return log_is_failed(p->log) ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
+}
+
+int64_t tier_deletable_end(const struct partition *p)
+{
+    if (!partition_is_tiered(p) || MUTANT(MUTANT_TIER_LOCAL_GOES_FIRST))
+        return p->high_watermark;
+    return MIN(p->high_watermark, MAX(p->tier.end_offset, log_start_offset(p->log)));
+}
+
+/* --- A replica that copies only the tail --- */
+
+bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *fetch)
+{
+    int32_t epoch;
+    int64_t end_offset;
+    if (!partition_tier_has_records(p) || fetch->fetch_offset >= p->tier.end_offset)
+        return false;
+    log_epoch_end(p->log, fetch->last_fetched_epoch, &epoch, &end_offset);
+    return fetch->fetch_offset < log_start_offset(p->log) || epoch < 0; /* also an empty log */
+}
+
+int64_t partition_tail(const struct partition *p, struct buffer *producers)
+{
+    if (!partition_tier_has_records(p) || p->log->doubted)
+        return -1;
+    log_tail_producers(p->log, MUTANT(MUTANT_TIER_PRODUCERS_LOST) ? 0 : p->tier.end_offset,
+                       producers);
+    return p->tier.end_offset;
+}
+
+enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,
+                                 struct partition_effects *fx)
+{
+    /* Until its own head has come that far, its consumers would miss the records below. */
+    int64_t offset = answer->tail_offset;
+    if (offset <= log_end_offset(p->log) || offset > p->tier.end_offset)
+        return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    LOG_INFO("copying only the tail, the store has the rest",
+             "topic=%s partition=%d end=%lld at=%lld", p->topic, p->index,
+             (long long)log_end_offset(p->log), (long long)offset);
+    fx->cut = true;
+    fx->cut_to = 0;
+    enum error_code err = log_tail_begin(p->log, offset, answer->records, now_ms);
+    p->high_watermark = err == ERR_NONE ? offset : MIN(p->high_watermark, log_end_offset(p->log));
+    return err;
+}

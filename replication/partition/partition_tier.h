@@ -1,0 +1,27 @@
+/*
+ * A partition whose older records are in an object store has two starts.
+ *
+ *   start               local start          the head's end      log end
+ *     |---- only in the store ----|---- in both ----|-- only here --|
+ *
+ * The head (struct partition_tier) is the same on all replicas, and only the metadata changes it.
+ * The local start is each replica's own. Without records in the store, both starts are one.
+ *
+ * Pure, like partition.h, and under the same lock.
+ */
+#pragma once
+
+#include "replication/partition/partition.h"
+
+bool partition_tier_has_records(const struct partition *p);
+/* The log start that clients and other replicas are told. */
+int64_t partition_start_offset(const struct partition *p);
+/* The same after a crash. */
+int64_t partition_stored_start_offset(const struct partition *p);
+/* Whether the metadata has the start. partition_delete_records() then only checks the offset, and
+ * its caller has to commit it. */
+bool partition_is_tiered(const struct partition *p);
+
+/* For a follower that got ERR_OFFSET_MOVED_TO_TIERED_STORAGE. Returns where it begins, and appends
+ * the producers' state there. So a new replica does not need the store. */
+int64_t partition_tail(const struct partition *p, struct buffer *producers);

@@ -1,0 +1,20 @@
+/* Finds batches and records in a chunk that the cache has. Both return 0 or -errno. */
+#pragma once
+
+#include "replication/log/log.h"
+#include "replication/tier/cache.h"
+
+/* Like log_read(). The range has a file of its own. */
+int chunk_read(const struct tier_piece *piece, int64_t offset, const struct log_read_limits *limits,
+               struct log_read *out) MUST_CHECK;
+
+struct chunk_search {
+    int64_t timestamp;
+    int64_t from, end_offset;
+    int64_t offset; /* stays -1 while nothing is found */
+    int64_t record_time;
+    int32_t leader_epoch;
+};
+
+/* Looks for the first record in [from, end_offset) with at least this timestamp. */
+int chunk_find_time(const struct tier_piece *piece, struct chunk_search *search) MUST_CHECK;

@@ -1,0 +1,158 @@
+/* Applies retention.ms and retention.bytes to a tiered partition: raises its start. Each byte
+ * counts once, whether it is in the store, on the disk or in both. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "proto/base/logging.h"
+#include "proto/base/mutant.h"
+#include "replication/tier/job_internal.h"
+
+struct walk {
+    struct job *job;
+    struct log_config config;
+    int64_t start_offset;
+    int64_t total_bytes; /* of what was not passed yet */
+    int64_t dropped_bytes, dropped_objects;
+    bool stopped;
+};
+
+static bool is_past(const struct walk *w, int64_t newest_ms, int64_t bytes)
+{
+    const struct log_config *c = &w->config;
+    struct age age = w->job->options->age;
+    return c->delete_enabled &&
+           ((age.expires && c->retention_ms >= 0 && age.ms - newest_ms > c->retention_ms) ||
+            (c->retention_bytes >= 0 && w->total_bytes - bytes >= c->retention_bytes));
+}
+
+static int pass_entries(struct walk *w, struct slice entries);
+
+/* Goes past what is deleted or due. A page that is due as a whole is not read. */
+static int pass_entry(struct walk *w, const struct tier_entry *e)
+{
+    if (e->end_offset <= w->start_offset || is_past(w, e->newest_ms, e->bytes)) {
+        w->start_offset = MAX(w->start_offset, e->end_offset);
+        w->total_bytes -= e->bytes;
+        w->dropped_bytes += e->bytes;
+        w->dropped_objects += e->objects;
+        return 0;
+    }
+    if (e->level == 0) {
+        w->job->work->oldest = *e;
+        w->stopped = true;
+        return 0;
+    }
+    struct slice entries;
+    int err = job_page(w->job, e, &entries);
+    return err != 0 ? err : pass_entries(w, entries);
+}
+
+static int pass_entries(struct walk *w, struct slice entries)
+{
+    int err = 0;
+    for (int i = 0; err == 0 && !w->stopped && i < tier_entries_count(entries); i++) {
+        struct tier_entry e = tier_entry_at(entries, i);
+        err = pass_entry(w, &e);
+    }
+    return err;
+}
+
+/* The bytes that are only on the disk. */
+static int64_t bytes_from(struct log *log, int64_t offset)
+{
+    struct batch_header h;
+    int64_t bytes = 0, position;
+    size_t first = log_segment_floor(log, offset);
+    for (size_t i = first + 1; i < log->segments.count; i++)
+        bytes += log->segments.items[i]->size;
+    struct segment *seg = log->segments.items[first];
+    bool found = offset < seg->end_offset && segment_find(seg, offset, &position, &h) > 0;
+    return found ? bytes + seg->size - position : bytes;
+}
+
+/* Records that are past retention go also if they were never uploaded. */
+static void pass_segments(struct walk *w)
+{
+    mutex_lock(&w->job->r->lock);
+    const struct partition *p = job_partition(w->job);
+    w->start_offset = MAX(w->start_offset, w->job->head.end_offset);
+    size_t first = p != NULL ? log_segment_floor(p->log, w->start_offset) : 0;
+    w->total_bytes = 0;
+    for (size_t i = first; p != NULL && i < p->log->segments.count; i++)
+        w->total_bytes += p->log->segments.items[i]->size;
+    for (size_t i = first; p != NULL && i + 1 < p->log->segments.count; i++) {
+        const struct segment *seg = p->log->segments.items[i];
+        if (seg->end_offset > p->high_watermark || !is_past(w, segment_newest_ms(seg), seg->size))
+            break;
+        w->start_offset = MAX(w->start_offset, seg->end_offset);
+        w->total_bytes -= seg->size;
+    }
+    mutex_unlock(&w->job->r->lock);
+}
+
+/* Returns false if nothing can be due, so that no page has to be read. */
+static bool walk_begin(struct job *job, struct walk *w)
+{
+    int64_t bytes, objects;
+    *w = (struct walk){.job = job, .start_offset = job->head.start_offset};
+    tier_index_size(&job->index, &bytes, &objects);
+    mutex_lock(&job->r->lock);
+    struct partition *p = job_partition(job);
+    if (p != NULL) {
+        w->config = p->config.log;
+        w->total_bytes = bytes;
+        if (w->config.retention_bytes >= 0)
+            w->total_bytes += bytes_from(p->log, MAX(job->head.end_offset, job->start_offset));
+    }
+    mutex_unlock(&job->r->lock);
+    const struct tier_entry *oldest = &job->work->oldest;
+    bool known = job->work->oldest_at == job->head.start_offset && objects > 0 &&
+                 oldest->version >= job->head.life;
+    if (p == NULL || (known && !is_past(w, oldest->newest_ms, oldest->bytes)))
+        return false;
+    w->total_bytes += job->index.dropped_bytes;
+    return true;
+}
+
+static int commit(struct job *job, const struct walk *w, const struct tier_index *index)
+{
+    struct partition_tier next = job->head;
+    next.start_offset = w->start_offset;
+    if (MUTANT(MUTANT_TIER_START_RAISED_LATE) &&
+        sweep_run(job, (struct tier_floor){next.start_offset, 0}, false) != 0)
+        return -EIO;
+    int err = job_commit(job, index, &next);
+    if (err == 0 && w->start_offset > job->start_offset)
+        LOG_INFO("deleted tiered records", "topic=" SLICE_FMT " partition=%d start=%" PRId64,
+                 SLICE_ARG(job->r->topic), job->r->index, w->start_offset);
+    return err;
+}
+
+int expire_run(struct job *job)
+{
+    struct walk w;
+    struct tier_index index = job->index;
+    int err = 0, first = 0, count = tier_entries_count(index.entries);
+    if (!walk_begin(job, &w))
+        return 0;
+    while (first < count) {
+        struct tier_entry e = tier_entry_at(index.entries, first);
+        w.dropped_bytes = w.dropped_objects = 0;
+        err = pass_entry(&w, &e);
+        if (err != 0 || w.stopped)
+            break;
+        first++;
+    }
+    if (first == count) {
+        w.dropped_bytes = w.dropped_objects = 0;
+        pass_segments(&w);
+    }
+    index.entries = tier_entries_part(index.entries, first, count - first);
+    index.dropped_bytes = w.dropped_bytes;
+    index.dropped_objects = w.dropped_objects;
+    bool changed = w.start_offset > job->start_offset ||
+                   (w.stopped && w.dropped_objects != job->index.dropped_objects);
+    int committed = changed ? commit(job, &w, &index) : 0;
+    job->work->oldest_at = w.stopped && committed == 0 ? w.start_offset : -1;
+    return err != 0 ? err : committed;
+}

@@ -1,0 +1,89 @@
+/*
+ * What the leader of a tiered partition does in the store: upload, write pages, apply retention,
+ * delete garbage. A job is plain code that waits for the store and for its commit. It holds the
+ * replica's lock only for moments. A partition has one job at a time.
+ *
+ * A job may be cut short anywhere, and its leader may have been replaced long ago. README.md says
+ * why that does no harm.
+ */
+#pragma once
+
+#include "replication/replicas.h"
+#include "replication/tier/index.h"
+
+enum store_op { STORE_PUT, STORE_GET, STORE_LIST, STORE_DELETE, STORE_OPS };
+
+/* The next head. It counts only in this leader epoch, and on this version. */
+struct tier_change {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+    int64_t version;
+    int64_t start_offset, end_offset;
+    int32_t last_epoch;
+    int64_t bytes, objects;
+    struct slice index;
+};
+
+struct tier_hands {
+    void *arg;
+    /* Runs these calls side by side, and returns when all have ended. */
+    void (*call)(void *arg, enum store_op op, struct store_call *calls, int count);
+    /* Waits for the outcome. After an error the change may still take effect. */
+    enum error_code (*commit)(void *arg, const struct tier_change *change);
+    /* Checks a range of the log, and reports damage, as first_read_check() does. May be NULL. */
+    enum error_code (*check)(struct replica *r, struct log_read *read);
+    int64_t (*now_ms)(void *arg); /* monotonic */
+};
+
+struct tier_options {
+    char prefix[TIER_PREFIX_SIZE];
+    int64_t generation;
+    struct age age;
+    int64_t object_bytes, chunk_bytes;
+    int64_t upload_ms, retention_check_ms, delete_delay_ms, sweep_ms;
+    int fanout;      /* TIER_FANOUT, except in tests */
+    int uploads_max; /* objects of one job, up to TIER_UPLOADS_MAX */
+};
+
+#define TIER_UPLOADS_MAX 4
+
+/* What is deleted once it has been unreachable for delete_delay_ms. */
+struct tier_floor {
+    int64_t start_offset, life;
+};
+
+/* What a replica remembers between jobs. It is all zero at first, and losing it does no harm. */
+struct tier_work {
+    bool begun;
+    int32_t leader_epoch;
+    int failures;
+    int64_t retry_ms;
+    int64_t awaited_version, awaited_until_ms; /* a commit is on its way to the partition */
+    /* What waits for its upload: these offsets, these bytes, since then. */
+    int64_t waiting_from, waiting_end, waiting_bytes, waiting_since_ms;
+    bool upload_due;
+    int64_t retention_ms;
+    struct tier_entry oldest; /* the first object, as long as the start is oldest_at */
+    int64_t oldest_at;
+    struct tier_floor noted, ripe, swept;
+    int64_t noted_ms;
+    bool has_swept;    /* since the last upload */
+    int64_t search_ms; /* when orphans are looked for next */
+};
+
+enum tier_task { TIER_NOTHING, TIER_RETENTION, TIER_PAGE, TIER_UPLOAD, TIER_SWEEP };
+
+/* Call it periodically for each replica of a topic that is or was tiered, under its lock, unless it
+ * has a job. Without `store_works`, only retention is chosen. */
+enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
+                              const struct tier_options *options, int64_t now_ms, bool store_works);
+
+struct tier_outcome {
+    int err;           /* 0, -ESTALE if the partition has changed meanwhile, or another -errno */
+    bool store_failed; /* the error is the store's */
+    char reason[STORE_REASON_SIZE];
+};
+
+struct tier_outcome tier_run(enum tier_task task, struct tier_work *work, struct replica *r,
+                             const struct tier_options *options, const struct tier_hands *hands);

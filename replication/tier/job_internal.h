@@ -1,0 +1,53 @@
+/* What the jobs share. Their functions return 0 or -errno. */
+#pragma once
+
+#include "replication/log/log_internal.h"
+#include "replication/partition/partition_internal.h"
+#include "replication/tier/job.h"
+
+struct job {
+    struct replica *r;
+    struct tier_work *work;
+    const struct tier_options *options;
+    const struct tier_hands *hands;
+    struct tier_outcome *outcome;
+    struct tier_place place;
+    int32_t leader_epoch;
+    /* As job_look() has found them. */
+    struct partition_tier head; /* its index is in `bytes` */
+    struct tier_index index;
+    struct buffer bytes;
+    int64_t start_offset; /* partition_start_offset() */
+    /* The page of each level that was read last. */
+    struct tier_entry page_entries[TIER_LEVELS];
+    struct buffer pages[TIER_LEVELS];
+};
+
+/* job.c */
+/* The partition while it is led here in the job's epoch; else NULL. The replica's lock is held. */
+struct partition *job_partition(const struct job *job);
+int job_look(struct job *job) MUST_CHECK;
+/* Runs one call. An error is noted in the outcome. */
+int job_call(const struct tier_hands *hands, enum store_op op, struct store_call *call,
+             struct tier_outcome *outcome) MUST_CHECK;
+int job_store_error(const struct store_call *call, struct tier_outcome *outcome);
+/* *entries is valid until another page of the same level is read. */
+int job_page(struct job *job, const struct tier_entry *page, struct slice *entries) MUST_CHECK;
+/* Marks an entry as written by this job. */
+void job_sign(const struct job *job, struct tier_entry *entry);
+int job_commit(struct job *job, const struct tier_index *index,
+               const struct partition_tier *next) MUST_CHECK;
+/* Commits more objects, on the head as it is now. `end_offset` may lie after a hole. */
+int job_append(struct job *job, struct slice entries, int64_t end_offset) MUST_CHECK;
+
+/* upload.c */
+bool upload_is_due(struct tier_work *work, struct partition *p, const struct tier_options *options,
+                   int64_t now_ms);
+int upload_run(struct job *job) MUST_CHECK;
+
+/* adopt.c: the head ends below the local start. */
+int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark) MUST_CHECK;
+/* expire.c */
+int expire_run(struct job *job) MUST_CHECK;
+/* sweep.c */
+int sweep_run(struct job *job, struct tier_floor floor, bool orphans_too) MUST_CHECK;

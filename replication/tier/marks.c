@@ -1,0 +1,125 @@
+/* The marks of a cluster in its store, and the objects of deleted topics. */
+#include "replication/tier/marks.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "replication/tier/job_internal.h"
+
+static const uint8_t MARK[] = "Millrace needs this file. Do not delete it.\n";
+
+static int mark_put(const struct tier_hands *hands, struct store_call *call,
+                    struct tier_outcome *outcome)
+{
+    struct store_part part = {.bytes = MARK, .size = sizeof(MARK) - 1};
+    call->parts = &part;
+    call->parts_count = 1;
+    int err = job_call(hands, STORE_PUT, call, outcome);
+    call->parts = NULL;
+    store_call_deinit(call);
+    return err;
+}
+
+static void store_key(const struct tier_options *options, struct slice id, char key[STORE_KEY_SIZE])
+{
+    snprintf(key, STORE_KEY_SIZE, "%sstores/" SLICE_FMT, options->prefix, SLICE_ARG(id));
+}
+
+int tier_mark_store(const struct tier_hands *hands, const struct tier_options *options,
+                    struct slice id, struct tier_outcome *outcome)
+{
+    struct store_call call = {0};
+    store_key(options, id, call.key);
+    return mark_put(hands, &call, outcome);
+}
+
+int tier_check_store(const struct tier_hands *hands, const struct tier_options *options,
+                     struct slice id, struct tier_outcome *outcome)
+{
+    struct store_call call = {.size = -1};
+    store_key(options, id, call.key);
+    int err = job_call(hands, STORE_GET, &call, outcome);
+    if (err == -ENOENT)
+        snprintf(outcome->reason, sizeof(outcome->reason),
+                 "remote.storage.url does not name the cluster's store: %.150s is missing there",
+                 call.key);
+    store_call_deinit(&call);
+    return err;
+}
+
+int tier_mark_generation(const struct tier_hands *hands, const struct tier_options *options,
+                         struct tier_outcome *outcome)
+{
+    struct store_call call = {0};
+    snprintf(call.key, sizeof(call.key), "%sgenerations/%" PRId64, options->prefix,
+             options->generation);
+    return options->generation > 0 ? mark_put(hands, &call, outcome) : 0;
+}
+
+int tier_delete(const struct tier_hands *hands, const struct tier_options *options,
+                struct store_call *call, struct tier_outcome *outcome)
+{
+    struct store_call list = {0};
+    int64_t newest = 0;
+    int err;
+    snprintf(list.key, sizeof(list.key), "%sgenerations/", options->prefix);
+    do {
+        vec_clear(&list.keys);
+        err = job_call(hands, STORE_LIST, &list, outcome);
+        FOR_EACH (key, list.keys.items, list.keys.count)
+            newest = MAX(newest, (int64_t)strtoll(key->text + strlen(list.key), NULL, 10));
+    } while (err == 0 && list.more.size > 0);
+    store_call_deinit(&list);
+    if (err != 0 || newest <= options->generation)
+        return err != 0 ? err : job_call(hands, STORE_DELETE, call, outcome);
+    snprintf(outcome->reason, sizeof(outcome->reason),
+             "this cluster was restored elsewhere (generation %" PRId64 "), so it deletes nothing",
+             newest);
+    return -EPERM;
+}
+
+static int sweep_topic(const struct tier_hands *hands, const struct tier_options *options,
+                       const char *folder, struct tier_outcome *outcome)
+{
+    struct store_call list = {0};
+    int err;
+    snprintf(list.key, sizeof(list.key), "%s", folder);
+    do {
+        vec_clear(&list.keys);
+        err = job_call(hands, STORE_LIST, &list, outcome);
+        struct store_call garbage = {0};
+        FOR_EACH (key, list.keys.items, err == 0 ? list.keys.count : 0)
+            vec_push(&garbage.keys, *key);
+        if (garbage.keys.count > 0)
+            err = tier_delete(hands, options, &garbage, outcome);
+        store_call_deinit(&garbage);
+    } while (err == 0 && list.more.size > 0);
+    store_call_deinit(&list);
+    return err;
+}
+
+int tier_sweep_topics(const struct tier_hands *hands, const struct tier_options *options,
+                      struct tier_topics *topics, struct tier_outcome *outcome)
+{
+    struct store_call list = {.folders = true};
+    size_t at = strlen(options->prefix);
+    int err;
+    snprintf(list.key, sizeof(list.key), "%s", options->prefix);
+    do {
+        vec_clear(&list.keys);
+        err = job_call(hands, STORE_LIST, &list, outcome);
+        for (size_t i = 0; err == 0 && i < list.keys.count; i++) {
+            const char *folder = list.keys.items[i].text;
+            struct uuid id;
+            if (strlen(folder) != at + UUID_TEXT_SIZE || folder[at + UUID_TEXT_SIZE - 1] != '/' ||
+                uuid_from_text(slice_of(folder + at, UUID_TEXT_SIZE - 1), &id) != 0 ||
+                !topics->is_deleted(topics->arg, id))
+                continue;
+            topics->found++;
+            err = sweep_topic(hands, options, folder, outcome);
+        }
+    } while (err == 0 && list.more.size > 0);
+    store_call_deinit(&list);
+    return err;
+}

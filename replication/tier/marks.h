@@ -1,0 +1,33 @@
+/*
+ * What a cluster has in the store beside its partitions, and what it does there as a whole.
+ *
+ *   CLUSTER/stores/ID      tells a broker that its settings name the store that the others use
+ *   CLUSTER/generations/N  the cluster was restored; earlier generations must delete nothing
+ *
+ * These calls wait for the store. They return 0, or -errno with the reason in the outcome.
+ */
+#pragma once
+
+#include "replication/tier/job.h"
+
+int tier_mark_store(const struct tier_hands *hands, const struct tier_options *options,
+                    struct slice id, struct tier_outcome *outcome) MUST_CHECK;
+/* -ENOENT: it is another store. */
+int tier_check_store(const struct tier_hands *hands, const struct tier_options *options,
+                     struct slice id, struct tier_outcome *outcome) MUST_CHECK;
+/* Call it before this generation deletes anything. */
+int tier_mark_generation(const struct tier_hands *hands, const struct tier_options *options,
+                         struct tier_outcome *outcome) MUST_CHECK;
+
+/* Deletes the call's keys. -EPERM: there is a later generation, which may need them. */
+int tier_delete(const struct tier_hands *hands, const struct tier_options *options,
+                struct store_call *call, struct tier_outcome *outcome) MUST_CHECK;
+
+/* Deletes the objects of the topics for which is_deleted() says so. *found is their number. */
+struct tier_topics {
+    bool (*is_deleted)(void *arg, struct uuid topic_id);
+    void *arg;
+    int found;
+};
+int tier_sweep_topics(const struct tier_hands *hands, const struct tier_options *options,
+                      struct tier_topics *topics, struct tier_outcome *outcome) MUST_CHECK;
