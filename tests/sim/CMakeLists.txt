@@ -75,6 +75,11 @@ target_compile_definitions(sim_homes PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_homes PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_homes generated)
 
+add_executable(sim_tier cli.c journal.c disk.c tier/run.c tier/node.c tier/store.c tier/check.c)
+target_compile_definitions(sim_tier PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_tier PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_tier generated)
+
 # A fixed set of seeds, so that the result depends only on the commit. Sanitizer builds run fewer
 # seeds in the same time. tests/sim/run tries new seeds.
 if(ASAN OR TSAN)

@@ -1,0 +1,243 @@
+/* A store in memory. Its calls are late, fail, or fail and take effect all the same. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "tests/sim/tier/world.h"
+
+#define LIST_KEYS 7
+#define COMMIT    STORE_OPS
+
+struct event {
+    struct node *node;
+    int op; /* an enum store_op, or COMMIT */
+    int64_t effect_ms, answer_ms;
+    bool has_effect, fails;
+    struct store_call *call; /* this or the next; both NULL: it was answered */
+    enum error_code *result;
+    /* What the effect needs, which may come after the answer. */
+    struct stored object;
+    struct store_call garbage;
+    struct tier_commit commit;
+    enum error_code code;
+};
+
+static size_t position_of(const struct world *w, const char *key)
+{
+    size_t low = 0, high = w->objects.count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (strcmp(w->objects.items[middle].key, key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+const struct stored *store_find(const struct world *w, const char *key)
+{
+    size_t i = position_of(w, key);
+    return i < w->objects.count && strcmp(w->objects.items[i].key, key) == 0 ? &w->objects.items[i]
+                                                                             : NULL;
+}
+
+/* --- Beginning --- */
+
+static struct event *event_add(struct node *node, int op)
+{
+    struct world *w = node->w;
+    struct event *e = mem_zalloc(sizeof(*e));
+    bool faulty = !w->healing, down = faulty && op != COMMIT && w->now_ms < w->outage_until_ms;
+    e->node = node;
+    e->op = op;
+    e->effect_ms = w->now_ms + draw(w, faulty && draw(w, 30) == 0 ? 3000 : w->store_ms);
+    e->answer_ms = e->effect_ms + draw(w, w->store_ms);
+    e->fails = down || (faulty && draw(w, 25) == 0);
+    e->has_effect = !e->fails || draw(w, 2) == 0;
+    if (e->fails)
+        e->effect_ms += draw(w, 3000);
+    vec_push(&w->events, e);
+    return e;
+}
+
+static void put(void *arg, struct store_call *call)
+{
+    struct node *node = arg;
+    struct event *e = event_add(node, STORE_PUT);
+    e->call = call;
+    memcpy(e->object.key, call->key, sizeof(call->key));
+    FOR_EACH (part, call->parts, call->parts_count) {
+        size_t size = (size_t)part->size;
+        uint8_t *to = buffer_reserve(&e->object.bytes, size);
+        if (part->bytes != NULL)
+            memcpy(to, part->bytes, size);
+        else if (node->fs.read(node->fs.arg, (struct fs_file){part->fd}, to, size,
+                               part->position) != part->size)
+            e->has_effect = !(e->fails = true);
+        e->object.bytes.size += size;
+    }
+}
+
+static void get(void *arg, struct store_call *call)
+{
+    event_add(arg, STORE_GET)->call = call;
+}
+
+static void list(void *arg, struct store_call *call)
+{
+    event_add(arg, STORE_LIST)->call = call;
+}
+
+static void delete_keys(void *arg, struct store_call *call)
+{
+    struct event *e = event_add(arg, STORE_DELETE);
+    e->call = call;
+    FOR_EACH (key, call->keys.items, call->keys.count)
+        vec_push(&e->garbage.keys, *key);
+}
+
+struct store store_of(struct node *node)
+{
+    return (struct store){node, put, get, list, delete_keys};
+}
+
+void store_commit(struct node *node, const struct tier_change *c, enum error_code *result)
+{
+    struct event *e = event_add(node, COMMIT);
+    e->result = result;
+    buffer_append_slice(&e->object.bytes, c->index);
+    e->commit = (struct tier_commit){
+        c->topic_id,   c->partition,  c->leader_epoch, c->version, c->start_offset,
+        c->end_offset, c->last_epoch, c->bytes,        c->objects, buffer_slice(&e->object.bytes)};
+}
+
+/* --- Effects --- */
+
+static void take_effect(struct world *w, struct event *e)
+{
+    e->has_effect = false;
+    if (e->op == COMMIT)
+        e->code = metadata_commit(w, &e->commit);
+    if (e->op == STORE_PUT) {
+        const struct stored *there = store_find(w, e->object.key);
+        w->counters[LATE_PUTS] += e->call == NULL;
+        w->counters[PAGES] += strstr(e->object.key, ".page") != NULL;
+        trace(w, "node %d has put %s", e->node->id, strrchr(e->object.key, '/'));
+        if (there != NULL &&
+            !slice_equal(buffer_slice(&there->bytes), buffer_slice(&e->object.bytes)))
+            fail(w, "the key %s is used for other bytes", e->object.key);
+        if (there == NULL) {
+            vec_insert(&w->objects, position_of(w, e->object.key), e->object);
+            e->object.bytes = (struct buffer){0};
+        }
+    }
+    FOR_EACH (key, e->garbage.keys.items, e->garbage.keys.count) {
+        size_t i = position_of(w, key->text);
+        if (store_find(w, key->text) == NULL)
+            continue;
+        trace(w, "node %d has deleted %s", e->node->id, strrchr(key->text, '/'));
+        buffer_deinit(&w->objects.items[i].bytes);
+        vec_remove(&w->objects, i);
+        w->counters[DELETED]++;
+    }
+    if (e->op == STORE_DELETE)
+        check_named(w);
+}
+
+static int answer_get(struct world *w, struct node *node, struct store_call *call)
+{
+    const struct stored *object = store_find(w, call->key);
+    const struct fs *fs = &node->cache_fs;
+    struct fs_file file;
+    if (object == NULL)
+        return -ENOENT;
+    buffer_append(&call->bytes, object->bytes.data + call->position, (size_t)call->size);
+    if (!w->healing && draw(w, 20) == 0)
+        call->bytes.data[draw(w, (int)call->size)] ^= (uint8_t)(1 << draw(w, 8));
+    if (call->path == NULL)
+        return 0;
+    CHECK(fs->open(fs->arg, call->path, FS_CREATE, &file) == 0);
+    CHECK(fs_write_at(fs, file, call->bytes.data, call->bytes.size, 0) == 0);
+    fs->close(fs->arg, file);
+    return 0;
+}
+
+static void answer_list(const struct world *w, struct store_call *call)
+{
+    for (size_t i = position_of(w, call->key); i < w->objects.count; i++) {
+        const struct stored *object = &w->objects.items[i];
+        struct store_key key = {.size = (int64_t)object->bytes.size};
+        if (strncmp(object->key, call->key, strlen(call->key)) != 0 ||
+            slice_compare(slice_from_text(object->key), buffer_slice(&call->more)) <= 0)
+            continue;
+        memcpy(key.text, object->key, sizeof(key.text));
+        vec_push(&call->keys, key);
+        if (call->keys.count == LIST_KEYS)
+            break;
+    }
+    buffer_clear(&call->more);
+    if (call->keys.count == LIST_KEYS)
+        buffer_append_slice(&call->more, slice_from_text(call->keys.items[LIST_KEYS - 1].text));
+}
+
+static void answer(struct world *w, struct event *e, int err)
+{
+    struct store_call *call = e->call;
+    e->call = NULL;
+    if (e->result != NULL) {
+        *e->result = err != 0 ? ERR_REQUEST_TIMED_OUT : e->code;
+        e->node->job.awaited--;
+        e->result = NULL;
+    }
+    if (call == NULL)
+        return;
+    if (err == 0 && e->op == STORE_GET)
+        err = answer_get(w, e->node, call);
+    if (err == 0 && e->op == STORE_LIST)
+        answer_list(w, call);
+    call->err = err;
+    snprintf(call->reason, sizeof(call->reason), "%s", strerror(-err));
+    call->done(call);
+}
+
+static void event_free(struct event *e)
+{
+    buffer_deinit(&e->object.bytes);
+    store_call_deinit(&e->garbage);
+    free(e);
+}
+
+void store_step(struct world *w)
+{
+    for (size_t i = 0; i < w->events.count;) {
+        struct event *e = w->events.items[i];
+        if (e->has_effect && w->now_ms >= e->effect_ms)
+            take_effect(w, e);
+        if (w->now_ms >= e->answer_ms)
+            answer(w, e, e->fails ? -ETIMEDOUT : 0);
+        if (e->has_effect || e->call != NULL || e->result != NULL) {
+            i++;
+            continue;
+        }
+        vec_remove(&w->events, i);
+        event_free(e);
+    }
+}
+
+void store_cancel(struct node *node)
+{
+    struct world *w = node->w;
+    for (size_t i = 0; i < w->events.count; i++)
+        if (w->events.items[i]->node == node)
+            answer(w, w->events.items[i], -ECANCELED);
+}
+
+void store_deinit(struct world *w)
+{
+    FOR_EACH (e, w->events.items, w->events.count)
+        event_free(*e);
+    FOR_EACH (object, w->objects.items, w->objects.count)
+        buffer_deinit(&object->bytes);
+    vec_deinit(&w->events);
+    vec_deinit(&w->objects);
+}
