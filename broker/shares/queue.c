@@ -59,6 +59,11 @@ void queue_unref(struct queue *q)
     free(q);
 }
 
+int32_t queue_lock_ms(const struct queue *q)
+{
+    return atomic_load(&q->lock_ms);
+}
+
 struct share_time queue_time(const struct queue *q)
 {
     return (struct share_time){clock_monotonic_ms(), self_wall_ms(q->shares->parts.self)};
@@ -444,6 +449,7 @@ void queue_configure(struct queue *q, const struct queue_settings *settings)
     }
     if (settings->read_committed != q->settings.read_committed)
         on_data(&q->data, ERR_NONE); /* another part of the log is readable */
+    atomic_store(&q->lock_ms, settings->rules.lock_ms);
     q->settings = *settings;
     q->settings.delay_header = header;
     if (q->started)

@@ -18,6 +18,9 @@ struct sessions;
 struct queue *shares_find(struct shares *s, const struct image_share *row);
 void queue_unref(struct queue *q); /* NULL is fine */
 
+/* share.record.lock.duration.ms, without a look-up. */
+int32_t queue_lock_ms(const struct queue *q);
+
 struct sessions *shares_sessions(struct shares *s);
 
 /* --- Acknowledging --- */

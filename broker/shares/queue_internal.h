@@ -62,6 +62,7 @@ struct queue {
     _Atomic bool posted;             /* `message` is on its way to shares.thread */
     _Atomic bool data_came;          /* `data` was woken */
     _Atomic bool start_stored;
+    _Atomic int32_t lock_ms;
     struct inbox_message message;
     struct event *timer; /* shares.thread only */
 

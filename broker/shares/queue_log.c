@@ -110,6 +110,7 @@ struct taking {
     struct replica *replica;
     const struct queue_ask *ask;
     struct queue_got *got;
+    int32_t records_max;
     int64_t bytes;     /* to read; a guess of what the records need */
     int32_t size_read; /* by the read before, which had too few records */
     bool last;         /* no further read follows */
@@ -130,7 +131,7 @@ static enum error_code read_cached(struct queue *q, struct taking *t, const stru
     int64_t now_ms = clock_monotonic_ms();
     /* Asking the page cache costs as much as all the rest of a small fetch. */
     bool warm = in->offset >= q->warm_from && now_ms - q->warm_ms < WARM_MS &&
-                in->offset + t->ask->wish.records_max <= q->warm_end;
+                t->records_max <= q->warm_end - in->offset;
     struct cold_terms terms = {.is_new = warm};
     enum error_code err = t->ask->cold == NULL ? replica_read(t->replica, in, read, &better)
                                                : cold_reads_try(t->ask->cold, t->replica, in, terms,
@@ -200,7 +201,7 @@ static enum error_code take_from(struct queue *q, struct taking *t, int64_t offs
             more > 0 && in.bytes_max < t->ask->bytes_max && range->size > t->size_read;
         *again = more >= 0 && (take->records == 0 || (guessed_low && !t->last));
         t->size_read = take->records > 0 ? range->size : 0;
-        t->bytes *= guessed_low ? 8 : 1;
+        t->bytes *= guessed_low && take->records > 0 ? 8 : 1;
         if (take->records > 0 && !*again)
             deliver(q, t, range);
         else if (more < 0)
@@ -234,7 +235,8 @@ static enum error_code take_locked(struct queue *q, struct taking *t) HOLDS(q->l
         return ERR_NONE;
     share_tick(&q->sp, queue_time(q));
     traffic_add(t->replica->traffic, TRAFFIC_FETCHES, 1);
-    t->bytes = MAX(READ_BYTES_MIN, 2 * q->record_bytes * t->ask->wish.records_max);
+    t->records_max = MIN(t->ask->wish.records_max, q->settings.rules.locks_max);
+    t->bytes = MAX(READ_BYTES_MIN, 2 * q->record_bytes * t->records_max);
     for (int i = 0; again && err == ERR_NONE && share_next(&q->sp, &offset) && i < READS_MAX; i++) {
         again = false;
         t->last = i == READS_MAX - 1;

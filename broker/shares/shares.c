@@ -7,6 +7,7 @@
 #include "broker/shares/queue_internal.h"
 #include "broker/shares/sessions.h"
 #include "broker/shares/succession.h"
+#include "coord/image/image_mirrors.h"
 #include "proto/base/clock.h"
 
 #define SYNC_MS       100 /* a queue that was fenced is loaded again after this time */
@@ -91,7 +92,15 @@ static bool has_row(const struct image *img, const struct image_share *row)
 }
 
 /* A leader that also leads the very next epoch keeps its locks: nobody can have led in between.
- * `img` is NULL at the stop. */
+ * Only a mirror may cut its log then. */
+static bool goes_on(const struct queue *q, const struct image *img, int32_t leader_epoch)
+    HOLDS(q->lock)
+{
+    bool may_cut = topic_mirror_state(image_find_topic_by_id(img, q->row.topic_id)) != MIRROR_NONE;
+    return q->phase != QUEUE_LEAVING && leader_epoch <= q->leader_epoch + !may_cut;
+}
+
+/* `img` is NULL at the stop. */
 static void queue_follow(struct shares *s, struct queue *q, const struct image *img)
     HOLDS(s->sync_lock)
 {
@@ -102,7 +111,7 @@ static void queue_follow(struct shares *s, struct queue *q, const struct image *
         queue_end(q);
     else if (p->leader != s->parts.self->id)
         queue_give_way(q);
-    else if (q->phase == QUEUE_LEAVING || p->leader_epoch > q->leader_epoch + 1)
+    else if (!goes_on(q, img, p->leader_epoch))
         queue_end(q);
     else
         q->leader_epoch = p->leader_epoch;

@@ -433,7 +433,8 @@ int32_t share_reopen(struct share_partition *sp, const int64_t *offsets, int32_t
 void share_init(struct share_partition *sp, const struct share_update *stored, bool is_new,
                 const struct share_rules *rules, struct share_time time)
 {
-    int64_t start = stored->start_offset;
+    /* A group may be reset to any offset. The last one leaves no room for a span. */
+    int64_t start = MIN(stored->start_offset, INT64_MAX - 1);
     *sp = (struct share_partition){.ranges_max = SHARE_RANGES_MAX,
                                    .start_offset = start,
                                    .handed_end = start,
@@ -441,8 +442,6 @@ void share_init(struct share_partition *sp, const struct share_update *stored, b
                                    .sent = !is_new,
                                    .stored = !is_new};
     rng_init(&sp->rng, (uint64_t)time.wall_ms ^ (uint64_t)start);
-    /* A group may be reset to any offset. The last one leaves no room for a span. */
-    sp->start_offset = MIN(start, INT64_MAX - 1);
     ranges_put(&sp->ranges, &(struct span){.range = {.first_offset = sp->start_offset,
                                                      .end_offset = INT64_MAX}});
     FOR_EACH (r, stored->ranges, stored->ranges_count) {

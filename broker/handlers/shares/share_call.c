@@ -113,6 +113,7 @@ static enum error_code acknowledge(struct share_call *c, struct share_named *n) 
     struct queue *q = place.row != NULL ? shares_find(c->req->node->shares, place.row) : NULL;
     if (q == NULL)
         return place.leads ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_NOT_LEADER_OR_FOLLOWER;
+    c->lock_ms = queue_lock_ms(q);
     n->wait.done = one_stored;
     atomic_fetch_add(&c->open, 1);
     err = queue_acknowledge(q, &acks, &n->wait, &n->reason);
@@ -153,6 +154,8 @@ struct current_leader share_call_hint(struct share_call *c, struct session_parti
 
 int32_t share_call_lock_ms(const struct share_call *c)
 {
+    if (c->lock_ms != 0)
+        return c->lock_ms;
     return (int32_t)config_group_number(c->req->parts->config, c->req->image, c->session.group,
                                         "share.record.lock.duration.ms");
 }

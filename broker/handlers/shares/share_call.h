@@ -30,6 +30,7 @@ struct share_call {
     struct share_named *named; /* sorted by share_call_begin() */
     int32_t named_count;
     bool has_acks;
+    int32_t lock_ms; /* of a queue that the request has used; 0: there was none */
     void (*stored)(struct request *req);
     _Atomic int open; /* waits for the homes */
     struct leader_hints hints;

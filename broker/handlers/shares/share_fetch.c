@@ -22,6 +22,8 @@
 #define LOOK_MS           10   /* between rounds, if nothing will wake the request */
 #define START_LOOK_MS     100  /* the same while a queue's start is stored */
 #define COMING_MS         1000 /* the longest wait beyond its time for a queue that is not there */
+#define NO_ROOM_MS        500  /* until a client without memory may ask again */
+#define PART_BYTES        384  /* about what a partition of the session takes in a request */
 #define LOADS_MAX         16   /* then pages leave as they come, and the round waits for them */
 
 /* A partition of the session. */
@@ -152,6 +154,8 @@ static void part_find(struct fetch_state *st, int32_t i, struct fetch_round *rou
         part_leave(p);
     queue_unref(p->queue);
     p->queue = q;
+    if (q != NULL)
+        st->call.lock_ms = queue_lock_ms(q);
     p->starting = q != NULL && queue_is_starting(q, &p->seat);
     round->starting = round->starting || p->starting;
     if (err == ERR_NONE && q == NULL && !place.leads)
@@ -346,13 +350,24 @@ static void round_run(struct request *req)
 
 /* --- The beginning --- */
 
+/* A small request may have a session with many partitions. */
+static bool has_room(struct request *req, const struct fetch_state *st) ON(NET)
+{
+    size_t bytes = req->arena.used_bytes + (size_t)st->call.view.count * PART_BYTES;
+    if (bytes <= MAX(req->charge.amount, UNCHARGED_BYTES) ||
+        charge_set(&req->charge, conn_payer(req->conn), bytes))
+        return true;
+    request_throttle(req, NO_ROOM_MS);
+    return false;
+}
+
 static void acknowledged(struct request *req)
 {
     thread_assert(&NET);
     const struct share_fetch_request *in = req->in;
     struct fetch_state *st = req->state;
     if (in->share_session_epoch == SESSION_EPOCH_CLOSE || in->max_records <= 0 ||
-        in->max_bytes <= 0 || st->call.view.count == 0) {
+        in->max_bytes <= 0 || st->call.view.count == 0 || !has_room(req, st)) {
         answer(req, st);
         return;
     }
