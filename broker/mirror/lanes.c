@@ -66,6 +66,7 @@ static void partition_take(struct lane *l, struct copy *c, const struct fetch_pa
 {
     struct taking t = {.at = c->at,
                        .answer = {.error_code = (enum error_code)r->error_code,
+                                  .leader_epoch = c->source_epoch,
                                   .records = r->records.bytes,
                                   .high_watermark = r->high_watermark,
                                   .log_start_offset = r->log_start_offset,

@@ -379,6 +379,7 @@ static void note_take(struct apply *a, const struct mirror_note *n)
         bool joins = m->lost_end_offset > 0 && n->offset <= m->lost_end_offset;
         m->lost_offset = joins ? MIN(n->offset, m->lost_offset) : n->offset;
         m->lost_end_offset = n->end_offset;
+        epoch_raise(p, p->leader_epoch + 1); /* replicas that have more remove it */
     } else if (n->kind == MIRROR_NOTE_END) {
         m->end_offset = n->offset;
         m->end_epoch = n->epoch;

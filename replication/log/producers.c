@@ -124,8 +124,11 @@ enum log_producer_check producers_check(const struct producers *ps,
 static void add_batch(struct producer *p, struct producer_batch batch)
 {
     const struct producer_batch *last = last_batch(p);
-    if (last == NULL || sequences_behind(batch.first_sequence, last->last_sequence) != 1)
+    bool follows = last != NULL && sequences_behind(batch.first_sequence, last->last_sequence) == 1;
+    if (!follows)
         p->sequences_known = 0;
+    if (!follows && batch.first_sequence == 0) /* another cluster's producer had this id before */
+        p->batches_count = 0;
     p->sequences_known =
         MIN(p->sequences_known + sequences_behind(batch.last_sequence, batch.first_sequence) + 1,
             SEQUENCES / 2);

@@ -88,7 +88,8 @@ static enum error_code become_leader(struct partition *p, int64_t now_ms,
     return err;
 }
 
-static enum error_code become_follower(struct partition *p, int64_t now_ms)
+static enum error_code become_follower(struct partition *p, int64_t now_ms,
+                                       struct partition_effects *fx)
 {
     p->proposed = false;
     p->mirror = (struct partition_mirror){0};
@@ -97,7 +98,7 @@ static enum error_code become_follower(struct partition *p, int64_t now_ms)
              (long long)log_end_offset(p->log));
     if (MUTANT(MUTANT_TRUNCATE_TO_WATERMARK) && p->state.leader >= 0)
         return log_truncate(p->log, p->high_watermark, now_ms);
-    return ERR_NONE;
+    return mirror_cut(p, fx);
 }
 
 static bool is_newer(const struct partition *p, const struct partition_state *state)
@@ -132,7 +133,8 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     if (state->leader_epoch > before.leader_epoch || p->mirror.unready) {
         p->role = role;
         fx->role_changed = true;
-        err = role == PARTITION_LEADER ? become_leader(p, now_ms, fx) : become_follower(p, now_ms);
+        err = role == PARTITION_LEADER ? become_leader(p, now_ms, fx)
+                                       : become_follower(p, now_ms, fx);
     } else if (role == PARTITION_LEADER) {
         isr_update(p, &before);
     }
@@ -757,6 +759,7 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
     int64_t start = MIN(answer->log_start_offset, p->high_watermark);
     if (start > log_start_offset(p->log))
         err = log_raise_start(p->log, start);
+    mirror_forget_deleted(p);
     return err;
 }
 

@@ -39,17 +39,31 @@ static struct mirror_position position(const struct partition *p)
     return (struct mirror_position){end, is_empty(p) ? -1 : log_latest_epoch(p->log, NULL)};
 }
 
+/* Followers see that the log was emptied only as long as it is empty. Those outside the ISR learn
+ * it from the purges (partition_purges.h). */
+static bool awaits_followers(const struct partition *p)
+{
+    for (int i = 0; p->mirror.purged_offset > 0 && i < p->state.replicas_count; i++) {
+        const struct follower *f = &p->followers[i];
+        if (f->node_id != p->node_id && f->end_offset < 0 &&
+            node_in(p->state.isr, p->state.isr_count, f->node_id))
+            return true;
+    }
+    return false;
+}
+
 static bool is_at(const struct partition *p, struct mirror_position at)
 {
     struct mirror_position now = position(p);
-    return copies(p) && now.offset == at.offset && now.last_epoch == at.last_epoch;
+    return copies(p) && !awaits_followers(p) && now.offset == at.offset &&
+           now.last_epoch == at.last_epoch;
 }
 
 bool partition_mirror_position(struct partition *p, struct mirror_position *out)
 {
     int64_t end = log_end_offset(p->log);
     *out = position(p);
-    return copies(p) &&
+    return copies(p) && !awaits_followers(p) &&
            (p->high_watermark >= end ||
             log_bytes_between(p->log, p->high_watermark, end) < MIRROR_UNCOMMITTED_BYTES_MAX);
 }
@@ -133,11 +147,13 @@ static struct sound sound_of(const struct partition *p, int64_t offset,
     return s;
 }
 
-/* Whether the source may have purged a tombstone or a marker that this log has not got. */
-static bool is_stale(const struct partition *p, int64_t wall_ms)
+/* Whether the source may have purged a tombstone or a marker that this log has not got. A new copy
+ * is right as long as it has one leader there, because that purges old values first. */
+static bool is_stale(const struct partition *p, int32_t source_epoch, int64_t wall_ms)
 {
+    bool fresh = p->mirror.fresh && p->mirror.fresh_epoch == source_epoch;
     const struct log_config *config = &p->config.log;
-    return config->compact_enabled && !p->mirror.fresh && !is_empty(p) &&
+    return config->compact_enabled && !fresh && !is_empty(p) &&
            wall_ms - p->mirror.current_ms > config->delete_retention_ms &&
            !MUTANT(MUTANT_MIRROR_KEEPS_STALE);
 }
@@ -163,12 +179,14 @@ static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset,
 }
 
 /* The markers come last. So a follower that had got further than this leader ends within an empty
- * batch, and sees that. */
+ * batch, and sees that. They have no time, which tells them from the source's. */
 static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wall_ms)
 {
     struct buffer batches = {0};
     int64_t offset = log_end_offset(p->log);
     int32_t epoch = log_latest_epoch(p->log, NULL);
+    if (p->state.mirror.cuts && end_offset > p->state.mirror.end_offset) /* or it is cut again */
+        epoch = MAX(epoch, p->state.mirror.own_epoch);
     const struct producers *ps = &p->log->producers;
     int64_t markers = 0;
     FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
@@ -187,7 +205,7 @@ static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wal
         if (txn->last_offset >= 0 || offset == end_offset)
             continue;
         struct control_record abort = {CONTROL_ABORT, MAX(of->coordinator_epoch, 0)};
-        batch_build_control(&batches, of->id, of->epoch, &abort, time_ms);
+        batch_build_control(&batches, of->id, of->epoch, &abort, BATCH_NO_TIMESTAMP);
         batch_set_offset_and_epoch(batches.data + at, offset++, epoch);
     }
     enum error_code err = log_append_as_follower(p->log, buffer_slice(&batches), wall_ms);
@@ -221,14 +239,18 @@ static enum error_code append(struct partition *p, int64_t asked, const struct f
     struct mirror_need then = {0};
     struct sound s = sound_of(p, asked, answer, &then);
     enum error_code err = ERR_NONE;
-    if (s.thinned && is_stale(p, wall_ms))
-        need_cut(p, NEED_ANEW, log_end_offset(p->log), answer->log_start_offset, need);
+    if (s.thinned && is_stale(p, answer->leader_epoch, wall_ms))
+        need_cut(p, NEED_ANEW, answer->high_watermark, answer->log_start_offset, need);
     else if (s.records.size > 0 || answer->high_watermark == asked)
         err = approach(p, asked, s.records.size > 0 ? s.base_offset : asked, wall_ms, need);
     if (err != ERR_NONE || need->kind != NEED_NOTHING)
         return err;
     p->mirror.cut.kind = NEED_NOTHING;
-    p->mirror.fresh = p->mirror.fresh || is_empty(p);
+    if (is_empty(p)) {
+        p->mirror.fresh = true;
+        p->mirror.fresh_epoch = answer->leader_epoch;
+        p->mirror.current_ms = 0;
+    }
     if (s.records.size > 0)
         err = log_append_as_follower(p->log, s.records, wall_ms);
     if (err != ERR_NONE)
@@ -297,18 +319,40 @@ enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
     return err;
 }
 
+void mirror_forget_deleted(struct partition *p)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    struct producers *ps = &p->log->producers;
+    int64_t start = log_start_offset(p->log), below = start;
+    if (!partition_is_mirrored(p))
+        below = m->own_epoch > 0 ? MIN(start, m->end_offset) : -1;
+    for (size_t i = 0; i < ps->txns.count && ps->txns.items[i].first_offset < below;) {
+        struct producer *of = map_find(&ps->by_id, MAP_KEY(ps->txns.items[i].producer_id));
+        if (ps->txns.items[i].last_offset >= 0 ||
+            log_producer_last_offset(p->log, of->id) >= start) {
+            i++;
+            continue;
+        }
+        of->txn_first_offset = -1;
+        vec_remove(&ps->txns, i);
+    }
+}
+
 enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
 {
     const struct partition_mirroring *m = &p->state.mirror;
     int64_t start = log_start_offset(p->log);
     *behind = false;
+    mirror_forget_deleted(p);
     /* Records before a lost range are the last copy. Only retention here deletes them. */
     if (!copies(p) || m->keeps_longer || start < m->lost_offset ||
         p->mirror.source_start_offset <= start)
         return ERR_NONE;
     int64_t to = MIN(p->mirror.source_start_offset, p->high_watermark);
     *behind = to < p->mirror.source_start_offset;
-    return log_raise_start(p->log, to);
+    enum error_code err = log_raise_start(p->log, to);
+    mirror_forget_deleted(p);
+    return err;
 }
 
 int64_t partition_upkeep_end(const struct partition *p)

@@ -50,7 +50,7 @@ struct mirror_need {
 };
 
 /* One partition of the source's answer to a consumer's Fetch from `at`. An answer for another
- * position than the present one is ignored. answer->leader_epoch is not used.
+ * position than the present one is ignored. answer->leader_epoch is the source's.
  *   ERR_CORRUPT_MESSAGE  a batch is not valid; those before it were appended
  *   the source's error, and those of the log */
 enum error_code partition_mirrored(struct partition *p, struct mirror_position at,
@@ -78,16 +78,20 @@ int64_t partition_upkeep_end(const struct partition *p);
 /* --- For partition.c --- */
 
 struct partition_mirror {
-    bool unready;       /* this leader has not cut its log, or not ended the transactions, yet */
-    bool fresh;         /* it began with an empty log, and has not caught up since */
-    int64_t current_ms; /* the source wrote what this log lacks after this time */
+    bool unready;        /* this leader has not cut its log, or not ended the transactions, yet */
+    bool fresh;          /* it began with an empty log, and has not caught up since */
+    int32_t fresh_epoch; /* of the source, then */
+    int64_t current_ms;  /* the source wrote what this log lacks after this time */
     int64_t source_start_offset; /* as last heard */
     int64_t own_offset;          /* the first one after the source's records; -1: it has none */
-    int64_t purged_offset;  /* followers below it have records from before the log was emptied */
+    /* Not 0: it has emptied its log, and a follower below this may have stale records. */
+    int64_t purged_offset;
     struct mirror_need cut; /* what the next leader epoch does */
 };
 
 bool partition_is_mirrored(const struct partition *p);
+/* Makes the cuts that the metadata orders. Every replica does, when a leader epoch begins. */
+enum error_code mirror_cut(struct partition *p, struct partition_effects *fx) MUST_CHECK;
 /* Call them before and after a leader has begun its epoch. They may be repeated after an error. */
 enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx) MUST_CHECK;
 enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx) MUST_CHECK;
@@ -96,5 +100,8 @@ enum error_code mirror_check_append(const struct partition *p,
 /* Rule 5: whether a batch is appended although log_check_producer() has returned `check`. */
 bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
                               enum log_producer_check check, int64_t duplicate_offset);
+/* Forgets open transactions whose records are all deleted. A source that never had them does not
+ * end them. */
+void mirror_forget_deleted(struct partition *p);
 /* Whether it is a batch of rule 3. */
 bool mirror_is_filler(const struct batch_header *h);

@@ -13,43 +13,47 @@
 
 /* --- Cuts --- */
 
-struct cut {
-    int64_t offset;
-    /* Not -1: all records go, and the log begins here. */
-    int64_t anew_offset;
-    const char *event;
-};
-
-static enum error_code cut_do(struct partition *p, struct cut cut, struct partition_effects *fx)
+/* Removes the records from `offset` on. With anew_offset not -1 all go, and the log begins
+ * there. */
+static enum error_code cut_off(struct partition *p, int64_t offset, int64_t anew_offset,
+                               const char *event, struct partition_effects *fx)
 {
     char aside[FS_PATH_MAX];
-    int64_t end = log_end_offset(p->log);
-    bool all = cut.anew_offset >= 0 || cut.offset <= log_first_base_offset(p->log);
-    enum error_code err =
-        log_set_aside(p->log, all ? log_first_base_offset(p->log) : cut.offset, aside);
+    int64_t first = log_first_base_offset(p->log);
+    bool all = anew_offset >= 0 || offset <= first;
+    enum error_code err = log_set_aside(p->log, all ? first : offset, aside);
     if (err != ERR_NONE)
         return err;
-    if (cut.offset < end || cut.anew_offset >= 0)
-        LOG_WARN(cut.event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic,
-                 p->index, (long long)cut.offset, (long long)end, aside);
+    LOG_WARN(event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic, p->index,
+             (long long)(anew_offset >= 0 ? anew_offset : offset),
+             (long long)log_end_offset(p->log), aside);
     fx->cut = true;
-    fx->cut_to = all ? 0 : cut.offset;
-    err = all ? log_truncate_fully(p->log, cut.anew_offset >= 0 ? cut.anew_offset : cut.offset)
-              : log_truncate(p->log, cut.offset, p->state.mirror.wall_ms);
+    fx->cut_to = all ? 0 : offset;
+    err = all ? log_truncate_fully(p->log, anew_offset >= 0 ? anew_offset : offset)
+              : log_truncate(p->log, offset, p->state.mirror.wall_ms);
     p->high_watermark =
         MAX(MIN(p->high_watermark, log_end_offset(p->log)), log_start_offset(p->log));
     p->mirror.source_start_offset = 0;
-    /* A follower that returns later may find nothing that differs. This makes it begin anew. */
-    p->mirror.purged_offset = cut.anew_offset >= 0 ? end + 1 : p->mirror.purged_offset;
     return err;
 }
 
-/* Compaction may have removed older values in favor of records that are cut. A log that follows can
- * get them again. */
-static int64_t anew_offset(const struct partition *p, int64_t offset, int64_t start_offset)
+static enum error_code anew(struct partition *p, int64_t start_offset, struct partition_effects *fx)
 {
-    bool whole = offset >= MAX(log_cleaned_offset(p->log), log_start_offset(p->log));
-    return whole || !partition_is_mirrored(p) ? -1 : MIN(start_offset, offset);
+    return cut_off(p, start_offset, start_offset, "a mirror copies a log anew", fx);
+}
+
+/* Compaction may have removed older values in favor of records that are cut, or whose commit is
+ * cut. A log that follows gets them again, from start_offset on. */
+static enum error_code cut_at(struct partition *p, int64_t offset, int64_t start_offset,
+                              const char *event, struct partition_effects *fx)
+{
+    int64_t cleaned = log_cleaned_offset(p->log), start = log_start_offset(p->log);
+    enum error_code err = cut_off(p, offset, -1, event, fx);
+    bool whole =
+        offset >= MAX(cleaned, start) && producers_first_open(&p->log->producers) >= cleaned;
+    if (err != ERR_NONE || whole || !partition_is_mirrored(p) || log_size_bytes(p->log) == 0)
+        return err;
+    return anew(p, MIN(start_offset, offset), fx);
 }
 
 static enum error_code cut_at_mirror_end(struct partition *p, struct partition_effects *fx)
@@ -65,22 +69,45 @@ static enum error_code cut_at_mirror_end(struct partition *p, struct partition_e
     }
     if (offset == log_end_offset(p->log)) /* only epochs without records go */
         return log_truncate(p->log, offset, m->wall_ms);
-    return cut_do(p,
-                  (struct cut){offset, anew_offset(p, offset, log_start_offset(p->log)),
-                               "records after the mirror end are set aside"},
+    return cut_at(p, offset, log_start_offset(p->log), "records after the mirror end are set aside",
                   fx);
+}
+
+/* A replica may have copied more than the leader that found the records lost. They were never
+ * committed, and the others have empty batches there. */
+static enum error_code cut_at_loss(struct partition *p, struct partition_effects *fx)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    struct log *log = p->log;
+    struct batch_header h;
+    int64_t position;
+    if (m->lost_end_offset == 0 || m->lost_offset < log_start_offset(log) ||
+        m->lost_offset >= log_end_offset(log))
+        return ERR_NONE;
+    struct segment *seg = log->segments.items[log_segment_floor(log, m->lost_offset)];
+    if (segment_find(seg, m->lost_offset, &position, &h) <= 0 || h.records_count == 0 ||
+        (batch_is_control(&h) && h.max_timestamp == BATCH_NO_TIMESTAMP) ||
+        batch_last_offset(&h) >= m->lost_end_offset)
+        return ERR_NONE;
+    return cut_off(p, m->lost_offset, -1, "records in a lost range are set aside", fx);
+}
+
+enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
+{
+    enum error_code err = cut_at_mirror_end(p, fx);
+    return err == ERR_NONE ? cut_at_loss(p, fx) : err;
 }
 
 static enum error_code cut_as_needed(struct partition *p, struct partition_effects *fx)
 {
     const struct mirror_need *n = &p->mirror.cut;
-    if (n->kind == NEED_ANEW)
-        return cut_do(p, (struct cut){n->offset, n->end_offset, "a mirror copies a log anew"}, fx);
+    if (n->kind == NEED_ANEW) {
+        p->mirror.purged_offset = n->offset;
+        return anew(p, n->end_offset, fx);
+    }
     if (n->kind != NEED_CUT || MUTANT(MUTANT_MIRROR_NEVER_CUTS))
         return ERR_NONE;
-    return cut_do(p,
-                  (struct cut){n->offset, anew_offset(p, n->offset, n->end_offset),
-                               "the source lost records, the mirror cuts them too"},
+    return cut_at(p, n->offset, n->end_offset, "the source lost records, the mirror cuts them too",
                   fx);
 }
 
@@ -89,8 +116,8 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
 static int64_t newest_ms(const struct log *log)
 {
     for (size_t i = log->segments.count; i > 0; i--)
-        if (log->segments.items[i - 1]->size > 0)
-            return segment_newest_ms(log->segments.items[i - 1]);
+        if (log->segments.items[i - 1]->max_timestamp >= 0)
+            return log->segments.items[i - 1]->max_timestamp;
     return 0;
 }
 
@@ -110,7 +137,7 @@ enum error_code mirror_before_leading(struct partition *p, struct partition_effe
 {
     bool mirrored = partition_is_mirrored(p), promoted = !mirrored && p->state.mirror.own_epoch > 0;
     p->mirror.unready = mirrored || promoted;
-    enum error_code err = p->mirror.unready ? cut_at_mirror_end(p, fx) : ERR_NONE;
+    enum error_code err = mirror_cut(p, fx);
     if (err == ERR_NONE && mirrored)
         err = cut_as_needed(p, fx);
     if (err != ERR_NONE)
@@ -157,7 +184,7 @@ enum error_code mirror_after_leading(struct partition *p, struct partition_effec
     enum error_code err = ERR_NONE;
     if (!p->mirror.unready)
         return ERR_NONE;
-    if (p->mirror.purged_offset > log_purges(p->log).end_offset) {
+    if (partition_is_mirrored(p) && p->mirror.purged_offset > log_purges(p->log).end_offset) {
         int rc = log_purges_store(p->log, p->mirror.purged_offset);
         if (rc != 0)
             return log_disk_error(p->log, "note purged records", rc);
@@ -177,7 +204,8 @@ enum error_code mirror_after_leading(struct partition *p, struct partition_effec
 bool partition_mirror_end(const struct partition *p, struct mirror_position *out)
 {
     int64_t end;
-    out->offset = p->mirror.own_offset;
+    /* Without older epochs, the log was empty when it was promoted. */
+    out->offset = p->mirror.own_offset >= 0 ? p->mirror.own_offset : log_first_epoch_start(p->log);
     log_epoch_end(p->log, p->state.mirror.own_epoch - 1, &out->last_epoch, &end);
     return p->role == PARTITION_LEADER && !p->mirror.unready && p->state.mirror.own_epoch > 0 &&
            out->offset >= 0 && p->high_watermark >= out->offset;
@@ -211,13 +239,11 @@ bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
                               enum log_producer_check check, int64_t duplicate_offset)
 {
     int64_t own = p->state.mirror.own_epoch > 0 ? p->mirror.own_offset : -1;
-    if (own <= 0 || check == PRODUCER_OK || batch_is_control(h) ||
+    if (own <= 0 || check == PRODUCER_OK || h->base_sequence != 0 ||
         MUTANT(MUTANT_MIRROR_TRUSTS_STATE))
         return false;
-    bool wrote_here = log_producer_last_offset(p->log, h->producer_id) >= own ||
-                      log_txn_marker(p->log, h->producer_id) >= own;
-    if (check == PRODUCER_REFUSED)
-        return !wrote_here && h->base_sequence == 0;
-    return duplicate_offset < own && (wrote_here || h->base_sequence == 0) &&
-           !is_in_log(p->log, h, duplicate_offset);
+    if (check == PRODUCER_DUPLICATE)
+        return duplicate_offset < own && !is_in_log(p->log, h, duplicate_offset);
+    return log_producer_last_offset(p->log, h->producer_id) < own &&
+           log_txn_marker(p->log, h->producer_id) < own;
 }

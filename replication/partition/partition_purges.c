@@ -32,6 +32,8 @@ static enum error_code store(struct partition *p, int64_t end_offset)
 
 enum error_code purges_lead(struct partition *p)
 {
+    if (partition_is_mirrored(p)) /* the source has purged what this log has not copied yet */
+        return ERR_NONE;
     return store(p, MIN(log_purges(p->log).end_offset, log_end_offset(p->log)));
 }
 
@@ -55,7 +57,10 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
         return ERR_NONE;
     enum error_code err = ERR_NONE;
     p->copy.begun = false;
-    if (log_start_offset(p->log) < end || end > answer->log_start_offset) {
+    /* A mirror counts records as purged before it has them. Members of the ISR began anew then. */
+    bool current = (partition_is_mirrored(p) || p->state.mirror.own_epoch > 0) &&
+                   node_in(p->state.isr, p->state.isr_count, p->node_id);
+    if (!current && (log_start_offset(p->log) < end || end > answer->log_start_offset)) {
         LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
                  "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic, p->index,
                  p->state.leader, (long long)end, (long long)purged);

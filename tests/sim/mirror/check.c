@@ -1,0 +1,264 @@
+/* The clients, and the comparison of logs. */
+#include <stdio.h>
+
+#include "replication/log/log_internal.h"
+#include "replication/log/log_txn.h"
+#include "tests/sim/mirror/world.h"
+
+#define ORPHAN 'x' /* the value of a record that was written after the other cluster failed over */
+
+struct batches {
+    struct log *log;
+    VEC(struct log_found) list;
+};
+
+static int batch_note(void *arg, const struct log_found *found)
+{
+    struct batches *b = arg;
+    if (batch_last_offset(&found->header) >= log_start_offset(b->log))
+        vec_push(&b->list, *found);
+    return 0;
+}
+
+static struct batches batches_of(struct partition *p)
+{
+    struct batches b = {.log = partition_log(p)};
+    if (log_each_header(b.log, 0, batch_note, &b) != 0) /* its disk has stopped */
+        vec_clear(&b.list);
+    return b;
+}
+
+/* --- Writes --- */
+
+static enum error_code append(struct cluster *c, int n, struct buffer *batch,
+                              struct partition_append_result *out)
+{
+    struct partition_effects fx = {0};
+    struct batch_header h;
+    CHECK(batch_header_decode(buffer_slice(batch), &h) == 0);
+    enum error_code err = partition_append(c->nodes[n].partition, batch->data, batch->size, &h, -1,
+                                           c->w->now_ms, out, &fx);
+    buffer_deinit(batch);
+    return err;
+}
+
+struct producer_search {
+    int64_t id; /* -1: any with an open transaction */
+    struct log_producer found;
+};
+
+static void producer_see(void *arg, const struct log_producer *p)
+{
+    struct producer_search *s = arg;
+    if (s->id >= 0 ? p->id == s->id : p->txn_first_offset >= 0)
+        s->found = *p;
+}
+
+static struct log_producer producer_find(struct partition *p, int64_t id)
+{
+    struct producer_search s = {id, {.id = id, .last_sequence = -1, .txn_first_offset = -1}};
+    log_each_producer(partition_log(p), producer_see, &s);
+    return s.found;
+}
+
+static enum error_code marker_write(struct cluster *c, int n, const struct log_producer *p)
+{
+    struct control_record marker = {.type = draw(c->w, 2) == 0 ? CONTROL_COMMIT : CONTROL_ABORT};
+    struct partition_append_result result;
+    struct buffer batch = {0};
+    batch_build_control(&batch, p->id, p->epoch, &marker, c->w->now_ms);
+    return append(c, n, &batch, &result);
+}
+
+void transactions_end(struct cluster *c, int n)
+{
+    struct log_producer open = producer_find(c->nodes[n].partition, -1);
+    if (open.id >= 0)
+        (void)marker_write(c, n, &open);
+}
+
+static void records_write(struct cluster *c, int n, const struct log_producer *p,
+                          bool transactional)
+{
+    struct world *w = c->w;
+    struct batch_builder b;
+    struct buffer batch = {0};
+    struct partition_append_result result;
+    uint8_t value = c->orphaned ? ORPHAN : 'v';
+    batch_builder_init(&b);
+    b.header.attributes |= transactional ? BATCH_TRANSACTIONAL : 0;
+    b.header.producer_id = p->id;
+    b.header.producer_epoch = p->epoch;
+    b.header.base_sequence = p->last_sequence + 1;
+    for (int count = w->compacts ? 1 : 1 + draw(w, 3); count > 0; count--) {
+        uint8_t key = (uint8_t)draw(w, draw(w, 4) == 0 ? KEYS : 3); /* some keys are rare */
+        batch_builder_append(&b, w->now_ms, slice_of(&key, 1),
+                             draw(w, 3) == 0 ? SLICE_NULL : slice_of(&value, 1), SLICE(""), 0);
+    }
+    CHECK(batch_builder_finish(&b, CODEC_NONE, 0, &batch) == 0);
+    batch_builder_deinit(&b);
+    enum error_code err = append(c, n, &batch, &result);
+    const struct image_topic *topic = image_find_topic_by_id(c->nodes[n].img, TOPIC_ID);
+    if (topic_is_mirrored(topic) && err == ERR_NONE)
+        fail(w, "%c%d has taken a client's batch into a mirror", c->name, n);
+    if (result.duplicate)
+        fail(w, "%c%d has taken a new batch for a duplicate", c->name, n);
+    if (err == ERR_POLICY_VIOLATION || err == ERR_NOT_ENOUGH_REPLICAS)
+        COUNT(w, refusals);
+    else if (err != ERR_NOT_LEADER_OR_FOLLOWER)
+        node_expect(c, n, err, "appends a client's batch");
+    w->counters[COUNTER_writes] += err == ERR_NONE;
+}
+
+/* A producer has moved here, and sends its last batch again. */
+static void retry(struct cluster *c, int n, int64_t own_offset)
+{
+    struct partition *p = c->nodes[n].partition;
+    struct batches all = batches_of(p);
+    struct log_found *last = NULL;
+    struct partition_append_result result;
+    struct buffer batch = {0};
+    FOR_EACH (b, all.list.items, all.list.count)
+        if (batch_has_producer(&b->header) && !batch_is_transactional(&b->header) &&
+            b->header.base_offset < own_offset && b->header.records_count > 0 &&
+            log_producer_last_offset(all.log, b->header.producer_id) ==
+                batch_last_offset(&b->header))
+            last = b;
+    if (last != NULL && log_load_batch(all.log, last, &batch) == 0 &&
+        append(c, n, &batch, &result) == ERR_NONE) {
+        if ((!result.duplicate || result.base_offset != last->header.base_offset) &&
+            !disk_stopped(c->nodes[n].disk))
+            fail(c->w, "%c%d has written a repeated batch twice", c->name, n);
+        COUNT(c->w, retries);
+    }
+    buffer_deinit(&batch);
+    vec_deinit(&all.list);
+}
+
+void write_one(struct cluster *c, int n)
+{
+    struct partition *p = c->nodes[n].partition;
+    struct mirror_position end;
+    int number = draw(c->w, PRODUCERS);
+    bool promoted = partition_mirror_end(p, &end) && !partition_is_mirrored(p);
+    if (promoted && draw(c->w, 20) == 0)
+        retry(c, n, end.offset);
+    /* A producer from before this cluster had a mirror. The other cluster has its id, too. */
+    int64_t last = log_producer_last_offset(partition_log(p), c->old_id);
+    if (promoted && last >= 0 && last < end.offset && draw(c->w, 20) == 0) {
+        records_write(c, n, &(struct log_producer){.id = c->old_id, .last_sequence = -1}, false);
+        COUNT(c->w, same_ids);
+        return;
+    }
+    struct log_producer producer = producer_find(p, c->first_id + number);
+    if (producer.txn_first_offset >= 0 && draw(c->w, 3) == 0)
+        (void)marker_write(c, n, &producer);
+    else
+        records_write(c, n, &producer, number > 0);
+}
+
+/* --- Checks --- */
+
+void check_node(struct cluster *c, int n)
+{
+    struct partition *p = c->nodes[n].partition;
+    struct log *log = partition_log(p);
+    struct mirror_partition m =
+        topic_mirror_partition(image_find_topic_by_id(c->nodes[n].img, TOPIC_ID), 0);
+    int32_t latest = log_epoch_at(log, log_end_offset(log) - 1);
+    if (partition_role(p) != PARTITION_LEADER || disk_stopped(c->nodes[n].disk))
+        return;
+    if (partition_is_mirrored(p) && latest >= partition_leader_epoch(p))
+        fail(c->w, "%c%d leads in epoch %d, and has records of epoch %d", c->name, n,
+             partition_leader_epoch(p), latest);
+    int64_t open = producers_first_open(&log->producers);
+    if (!partition_is_mirrored(p) && open >= log_start_offset(log) && open < INT64_MAX &&
+        log_epoch_at(log, open) < m.own_epoch)
+        fail(c->w, "%c%d is promoted, and the source's transaction at %lld is open", c->name, n,
+             (long long)open);
+}
+
+/* What a consumer with read_committed has in the end: the offset of each key's value, or -1. */
+struct view {
+    int64_t offsets[KEYS];
+    bool orphans;
+};
+
+static struct view view_of(const struct batches *all)
+{
+    struct view view = {0};
+    struct map committed = {0}; /* producers whose next marker is a commit */
+    struct buffer batch = {0};
+    bool seen[KEYS] = {false};
+    memset(view.offsets, -1, sizeof(view.offsets));
+    for (size_t i = all->list.count; i > 0; i--) {
+        const struct batch_header *h = &all->list.items[i - 1].header;
+        struct control_record marker;
+        struct record r;
+        if (h->records_count == 0 || log_load_batch(all->log, &all->list.items[i - 1], &batch) != 0)
+            continue;
+        struct record_iter it =
+            record_iter(slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE));
+        if (batch_is_control(h)) {
+            map_remove(&committed, MAP_KEY(h->producer_id));
+            if (batch_control_decode(buffer_slice(&batch), &marker) == 0 &&
+                marker.type == CONTROL_COMMIT)
+                map_put(&committed, MAP_KEY(h->producer_id), &view);
+            continue;
+        }
+        CHECK(record_next(&it, &r) > 0);
+        view.orphans = view.orphans || (r.value.size > 0 && r.value.data[0] == ORPHAN);
+        if (seen[r.key.data[0]] ||
+            (batch_is_transactional(h) && map_find(&committed, MAP_KEY(h->producer_id)) == NULL))
+            continue;
+        seen[r.key.data[0]] = true;
+        view.offsets[r.key.data[0]] = slice_is_null(r.value) ? -1 : h->base_offset;
+    }
+    map_deinit(&committed);
+    buffer_deinit(&batch);
+    return view;
+}
+
+static bool has_batches(const struct batches *copy, const struct batches *source, int64_t from)
+{
+    size_t at = 0;
+    FOR_EACH (b, source->list.items, source->list.count) {
+        if (b->header.base_offset < from)
+            continue;
+        while (at < copy->list.count &&
+               copy->list.items[at].header.base_offset < b->header.base_offset)
+            at++;
+        const struct batch_header *h = at < copy->list.count ? &copy->list.items[at].header : NULL;
+        if (h == NULL || h->base_offset != b->header.base_offset || h->crc != b->header.crc ||
+            h->leader_epoch != b->header.leader_epoch)
+            return false;
+    }
+    return true;
+}
+
+const char *difference(struct world *w, struct cluster *c, int n)
+{
+    struct partition *leader = w->active->nodes[leader_of(w->active)].partition;
+    struct partition *p = c->nodes[n].partition;
+    int64_t end = log_end_offset(partition_log(leader));
+    if (log_end_offset(partition_log(p)) != end || partition_high_watermark(p) != end)
+        return "it ends elsewhere";
+    if (log_last_stable_offset(partition_log(p), end) != end)
+        return "it has an open transaction";
+    struct batches source = batches_of(leader), copy = batches_of(p);
+    struct view wanted = view_of(&source), view = view_of(&copy);
+    int64_t start = log_start_offset(source.log);
+    const char *what = NULL;
+    if (view.orphans)
+        what = "it has records that were written after a failover";
+    else if (w->compacts && memcmp(view.offsets, wanted.offsets, sizeof(view.offsets)) != 0)
+        what = "a key has another value";
+    else if (!w->compacts && !has_batches(&copy, &source, MAX(start, w->deleted_offset)))
+        what = "it lacks a batch, or has another one";
+    else if (!w->keeps_longer && topic_mirror_partition(topic_of(c), 0).lost_end_offset == 0 &&
+             log_start_offset(copy.log) < start)
+        what = "it has deleted records";
+    vec_deinit(&source.list);
+    vec_deinit(&copy.list);
+    return what;
+}
