@@ -85,6 +85,12 @@ target_compile_definitions(sim_tier PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_tier PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_tier generated)
 
+add_executable(sim_mirror cli.c journal.c disk.c mirror/run.c mirror/cluster.c mirror/fetch.c
+               mirror/check.c ${CMAKE_SOURCE_DIR}/broker/cluster/mirroring.c)
+target_compile_definitions(sim_mirror PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_mirror PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_mirror generated)
+
 # A fixed set of seeds, so that the result depends only on the commit. Sanitizer builds run fewer
 # seeds in the same time. tests/sim/run tries new seeds.
 if(ASAN OR TSAN)
@@ -92,7 +98,7 @@ if(ASAN OR TSAN)
 else()
   set(SIM_SEEDS 300)
 endif()
-foreach(program sim sim_txn sim_quorum sim_groups sim_compaction sim_shares sim_homes)
+foreach(program sim sim_txn sim_quorum sim_groups sim_compaction sim_mirror sim_shares sim_homes)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 300)
 endforeach()
@@ -156,6 +162,7 @@ finds_mutants(sim 1-4 2-11 3-48 4-68 5-44 6-73 7-1 8-43 10-1 11-1 13-1 15-7 16-1
 finds_mutants(sim_files 41-53 43-53 50-11 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
+finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-129)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)
 finds_mutants(sim_shares 120-1 121-1 122-88 123-2 124-1 125-1 126-1 127-3 128-1 129-1)
