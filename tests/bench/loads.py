@@ -113,9 +113,12 @@ def wide_command(system: Brokers, topic: str, **options: object) -> list[str]:
 
 def wide_run(system: Brokers, load: Wide, seconds: int, setting: str = "",
              restarts: bool = False) -> Figures:
-    """With `restarts`, a node is killed under the load, and its next start is timed."""
+    """With `restarts`, a node is killed under the load, and its next start is timed. At full speed
+    the times are three times as long: the producers' buffers take seconds to fill, and the page
+    cache and the journal would hide the disk."""
+    times = 1 if load.rate else 3
     command = wide_command(system, f"wide{time.monotonic_ns()}", **load._asdict(), setting=setting,
-                           duration=f"{seconds}s")
+                           duration=f"{times * seconds}s", **{"warm-up": f"{times}s"})
     pids = system.pids()
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as p:
         assert p.stdout
