@@ -5,6 +5,20 @@
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/mending.h"
 
+bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct log_purges purges)
+{
+    struct batch_header first;
+    if (answer->records.size == 0)
+        return false;
+    bool known = batch_header_decode(answer->records, &first) == 0;
+    mutex_lock(&r->lock);
+    const struct log *log = replica_log(r);
+    bool may = log != NULL && ((known && first.base_offset < log_end_offset(log)) ||
+                               purges_begin_copy(r->partition, answer, purges));
+    mutex_unlock(&r->lock);
+    return may;
+}
+
 enum error_code replica_follow_purges(struct replica *r, const struct fetched *answer,
                                       struct log_purges purges, bool *emptied)
 {

@@ -1,8 +1,11 @@
-/* purges_follow() of partition_purges.h for a replica. It takes the replica's lock. */
+/* purges_follow() of partition_purges.h for a replica. These take the replica's lock. */
 #pragma once
 
 #include "replication/replicas.h"
 
+/* Whether the records of this answer may cut the log, or begin a new copy of it. Only such an
+ * answer needs replica_follow_purges(). */
+bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct log_purges purges);
 /* Call it before replica_fetched(). Drop the answer after an error, or if *emptied is set. */
 enum error_code replica_follow_purges(struct replica *r, const struct fetched *answer,
                                       struct log_purges purges, bool *emptied) MUST_CHECK;

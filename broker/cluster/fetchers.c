@@ -66,8 +66,10 @@ struct truncation {
     struct peer *peer;
     struct fetcher_key key;
     struct replica *replica; /* with a reference */
-    struct fetched answer;   /* without records, but with the producers' state of a tail */
-    struct buffer producers;
+    struct fetched answer;
+    struct buffer records; /* of the answer */
+    struct log_purges purges;
+    bool flush_pending;
     enum error_code err;
 };
 
@@ -77,21 +79,24 @@ static void truncated(void *arg)
     struct truncation *t = arg;
     struct peer *p = t->peer;
     if (!p->stopped) {
-        fetcher_flushed(p->fetcher, &t->key);
+        if (!t->flush_pending)
+            fetcher_flushed(p->fetcher, &t->key);
         if (t->err != ERR_NONE)
             fetcher_taken(p->fetcher, &t->key, FETCHED_FAILED, clock_monotonic_ms());
         poll_leader(p);
     }
-    buffer_deinit(&t->producers);
+    buffer_deinit(&t->records);
     free(t);
 }
 
 static void truncation_run(void *arg)
 {
     struct truncation *t = arg;
-    bool flush_pending; /* the replica has no position until that flush ends */
-    t->err =
-        replica_fetched(t->peer->fetchers->parts.replicas, t->replica, &t->answer, &flush_pending);
+    bool emptied;
+    t->err = replica_follow_purges(t->replica, &t->answer, t->purges, &emptied);
+    if (t->err == ERR_NONE && !emptied)
+        t->err = replica_fetched(t->peer->fetchers->parts.replicas, t->replica, &t->answer,
+                                 &t->flush_pending);
     replica_mark_truncating(t->replica, false);
     replica_unref(t->replica);
     net_call(t->peer->thread, truncated, t);
@@ -99,13 +104,19 @@ static void truncation_run(void *arg)
 
 /* Takes over the reference. Meanwhile the fetcher leaves the partition out, as during a flush. */
 static enum fetcher_outcome truncation_start(struct peer *p, const struct fetcher_key *key,
-                                             struct replica *replica, const struct fetched *answer)
+                                             struct replica *replica, const struct fetched *answer,
+                                             struct log_purges purges)
 {
     struct truncation *t = mem_alloc(sizeof(*t));
-    *t = (struct truncation){.peer = p, .key = *key, .replica = replica, .answer = *answer};
-    if (answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
-        buffer_append_slice(&t->producers, answer->records);
-    t->answer.records = buffer_slice(&t->producers);
+    *t = (struct truncation){
+        .peer = p, .key = *key, .replica = replica, .answer = *answer, .purges = purges};
+    /* Many partitions may wait here, so each keeps only one batch. */
+    struct slice rest = answer->records, kept;
+    struct batch_header h;
+    if (answer->error_code != ERR_NONE || batch_next(&rest, &kept, &h) <= 0)
+        kept = answer->records;
+    buffer_append_slice(&t->records, kept);
+    t->answer.records = buffer_slice(&t->records);
     replica_mark_truncating(replica, true);
     offload_run(p->fetchers->parts.net->offload, truncation_run, t);
     return FETCHED_FLUSHING;
@@ -130,16 +141,16 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
         .diverging_end_offset = r->diverging_epoch.end_offset,
         .tail_offset = r->snapshot_id.end_offset,
     };
-    if (answer.error_code == ERR_OFFSET_OUT_OF_RANGE || answer.diverging_epoch >= 0 ||
-        answer.error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
-        return truncation_start(p, key, replica, &answer);
     replica_throttle_follower_got(p->fetchers->parts.throttle, key->topic_id, key->index,
                                   answer.records.size);
     struct log_purges purges = {MAX(r->snapshot_id.end_offset, (int64_t)0), r->snapshot_id.epoch};
-    bool flush_pending = false, emptied;
-    enum error_code err = replica_follow_purges(replica, &answer, purges, &emptied);
-    if (err == ERR_NONE && !emptied)
-        err = replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
+    if (answer.error_code == ERR_OFFSET_OUT_OF_RANGE || answer.diverging_epoch >= 0 ||
+        answer.error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE ||
+        replica_may_be_cut(replica, &answer, purges))
+        return truncation_start(p, key, replica, &answer, purges);
+    bool flush_pending;
+    enum error_code err =
+        replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
     replica_unref(replica);
     if (err != ERR_NONE) {
         LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",

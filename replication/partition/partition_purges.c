@@ -45,15 +45,25 @@ static bool is_same_copy(const struct partition *p, const struct fetched *answer
     return p->copy.begun && p->copy.purges == purges.count;
 }
 
+static int64_t purged_below(const struct partition *p, struct log_purges purges)
+{
+    return MAX(purges.end_offset, log_purges(p->log).end_offset);
+}
+
+bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
+                       struct log_purges purges)
+{
+    bool counts = p->role == PARTITION_FOLLOWER && answer->leader_epoch == p->state.leader_epoch &&
+                  answer->error_code == ERR_NONE && answer->records.size > 0;
+    return counts && log_end_offset(p->log) < purged_below(p, purges) &&
+           !is_same_copy(p, answer, purges) && !MUTANT(MUTANT_PURGES_IGNORED);
+}
+
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,
                               struct log_purges purges, struct partition_effects *fx)
 {
-    int64_t end = log_end_offset(p->log);
-    int64_t purged = MAX(purges.end_offset, log_purges(p->log).end_offset);
-    bool counts = p->role == PARTITION_FOLLOWER && answer->leader_epoch == p->state.leader_epoch &&
-                  answer->error_code == ERR_NONE && answer->records.size > 0;
-    if (!counts || end >= purged || is_same_copy(p, answer, purges) ||
-        MUTANT(MUTANT_PURGES_IGNORED))
+    int64_t end = log_end_offset(p->log), purged = purged_below(p, purges);
+    if (!purges_begin_copy(p, answer, purges))
         return ERR_NONE;
     enum error_code err = ERR_NONE;
     p->copy.begun = false;

@@ -21,6 +21,9 @@
 /* Rule 2. Call it regularly. wait_ms is log.cleaner.replica.wait.ms. */
 bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms);
 
+/* Whether purges_follow() has something to do. It then waits for the disk. */
+bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
+                       struct log_purges purges);
 /* Rule 1. Call it before partition_fetched(), with the leader's purges when it read the records. If
  * fx->cut is set afterwards, drop the answer. */
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,

@@ -1,4 +1,5 @@
 #include "replicas_fixture.h"
+#include "replication/purges.h"
 #include "replication/strays.h"
 #include "tests/unit/await.h"
 
@@ -170,6 +171,35 @@ static void follow_batch(struct replicas *rs, struct replica *r, int64_t offset)
     assert_int_equal(end_of(r), offset + 1);
     assert_int_equal(watermark_of(r), offset + 1);
     buffer_deinit(&bytes);
+}
+
+/* The fetcher takes such answers off its network thread. */
+static void an_answer_tells_beforehand_that_it_may_cut_the_log(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 2);
+    struct buffer next = {0}, across = {0};
+    struct log_purges none = {0}, ahead = {.end_offset = 5, .count = 1};
+    bool emptied;
+    assert_int_equal(apply(rs, led_by(2, 2, 2, 2)), ERR_NONE);
+    follow_batch(rs, r, 0);
+    build_batch(&next, (struct batch_spec){.base_offset = 1, .records = 1, .epoch = 2});
+    build_batch(&across, (struct batch_spec){.records = 3, .epoch = 2});
+    struct fetched answer = {.leader_epoch = 2, .diverging_epoch = -1};
+    assert_false(replica_may_be_cut(r, &answer, ahead));
+    answer.records = buffer_slice(&across);
+    assert_true(replica_may_be_cut(r, &answer, none));
+    answer.records = buffer_slice(&next);
+    assert_false(replica_may_be_cut(r, &answer, none));
+    assert_true(replica_may_be_cut(r, &answer, ahead));
+    assert_int_equal(replica_follow_purges(r, &answer, ahead, &emptied), ERR_NONE);
+    assert_true(emptied);
+    assert_false(replica_may_be_cut(r, &answer, ahead)); /* the copy goes on */
+    buffer_deinit(&next);
+    buffer_deinit(&across);
+    replica_unref(r);
+    replicas_close(rs);
 }
 
 /* A thread may stall for a long time between its append and parking its request. */
@@ -653,6 +683,7 @@ int main(void)
         REPLICAS_TEST(a_removed_waiter_is_not_woken),
         REPLICAS_TEST(a_change_of_leader_refuses_those_who_wait_for_data),
         REPLICAS_TEST(a_batch_that_the_next_leader_lacks_is_told_to_come_again),
+        REPLICAS_TEST(an_answer_tells_beforehand_that_it_may_cut_the_log),
         REPLICAS_TEST(anothers_batch_at_the_same_offset_acknowledges_nothing),
         REPLICAS_TEST(a_log_that_starts_over_behind_a_batch_does_not_acknowledge_it),
         REPLICAS_TEST(a_batch_waits_on_under_the_same_leaders_next_epoch),
