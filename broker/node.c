@@ -483,7 +483,7 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
-    n->inspector = inspector_new(n->quorum, n->replicas);
+    n->inspector = inspector_new(n->quorum, n->replicas, n->shares);
     n->checksummer = checksummer_new(&n->config, n->replicas);
     n->patrol = patrol_start(&(struct patrol_parts){&n->config, n->self.id, n->quorum, n->peers,
                                                     net_data_thread(&n->net, 0)});

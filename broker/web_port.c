@@ -73,6 +73,7 @@ static int port_start(struct node *n, const struct listener_address *address, st
                                   .quorum = n->quorum,
                                   .replicas = n->replicas,
                                   .groups = n->groups,
+                                  .shares = n->shares,
                                   .telemetry = n->telemetry,
                                   .memory = n->memory,
                                   .peers = n->peers,

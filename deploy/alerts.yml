@@ -68,6 +68,24 @@ groups:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind."
           description: So old is the first record that the group has not committed.
 
+      - alert: MillraceQueueBehind
+        expr: >
+          max by (job, group) (millrace_queue_oldest_age_seconds) > 300
+          unless max by (job, group) (millrace_queue_paused) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.group }} has a record that is {{ $value | humanizeDuration }} old."
+          description: It is available or held. millrace why group says what it waits for.
+
+      - alert: MillraceDeadLettersWait
+        expr: sum by (job, group) (min_over_time(millrace_queue_archiving[5m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The dead letters of {{ $labels.group }} cannot be written."
+          description: The records are kept until retention ends. millrace why group says why.
+
       - alert: MillraceGroupStuck
         expr: >
           sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum) > 0

@@ -23,6 +23,7 @@ const SECTIONS = [
   { title: "Map", pages: ["map", "partition"] },
   { title: "Topics", pages: ["topics", "topic"] },
   { title: "Groups", pages: ["groups", "group"] },
+  { title: "Queues", pages: ["queues", "queue"] },
   { title: "Events", pages: ["events"] },
   { title: "Charts", pages: ["charts"] },
   { title: "Clients", pages: ["clients"] },

@@ -71,7 +71,7 @@ interface Cluster {
   brokers: Broker[];
 }
 
-type SeriesName = keyof Traffic | "lag";
+type SeriesName = keyof Traffic | "lag" | "available" | "held" | "delayed";
 type LastHour = { step_seconds: number; times: string[] } & Record<SeriesName, Measure[]>;
 
 interface Partition {
@@ -161,6 +161,34 @@ interface GroupDetails extends Group {
   member_list: Member[];
   offsets: GroupOffset[];
 }
+
+interface Depth {
+  available: Measure;
+  held: Measure;
+  delayed: Measure;
+  archiving: Measure;
+  oldest_seconds: Measure;
+}
+
+interface Queue extends Depth {
+  name: string;
+  state: "Stable" | "Empty" | "Paused";
+  members: number;
+  dead_letters: string | null;
+  topics: string[];
+}
+
+interface QueuePartition extends Depth {
+  topic: string;
+  partition: number;
+  start: Offset | null;
+  end: Offset | null;
+  waits_for: string | null;
+}
+
+type QueueMember = Pick<Member, "id" | "client_id" | "host" | "partitions">;
+type QueueDetails = Queue & { member_list: QueueMember[]; partitions: QueuePartition[] };
+type Redriven = Record<"letters" | "redriven" | "gone", number>;
 
 interface OffsetChange {
   topic: string;

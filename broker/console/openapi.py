@@ -246,6 +246,31 @@ route("POST groups/{group}/offsets", "reset", "Reset offsets, or show what that 
       body=form("to", to=said(TEXT, f"shift:N, {WHERE}."), topic=TEXT, partition=INT,
                 dry_run={**BOOL, "default": True}))
 
+# ---- queues
+
+DEPTH = {"lag": said(COUNT, "The sum of the next four."), "available": COUNT, "held": COUNT,
+         "delayed": COUNT, "archiving": said(COUNT, "Records that wait for their dead letters."),
+         "oldest_seconds": said(maybe(REAL), "The age of the oldest available or held record.")}
+QUEUE = {"name": TEXT, "state": word("Stable Empty Paused"), "members": INT,
+         "dead_letters": said(maybe(TEXT), "Their topic."), "topics": many(TEXT), **DEPTH}
+route("GET queues", "queues", "List share groups", page(named("Queue", thing(**QUEUE))),
+      query={**PAGING, "sort": sort("name available")})
+route("GET queues/{group}", "queue", "One share group with its members and partitions", thing(
+    **QUEUE, member_list=many(thing(id=TEXT, client_id=TEXT, host=TEXT, partitions=INT)),
+    partitions=many(thing(topic=TEXT, partition=INT, start=maybe(OFFSET), end=maybe(OFFSET),
+                          waits_for=maybe(TEXT), **DEPTH))))
+route("GET queues/{group}/history", "queue_history", "The last hour of a share group",
+      thing(step_seconds=INT, times=many(TIME), available=SERIES, held=SERIES, delayed=SERIES,
+            archiving=SERIES))
+route("PUT queues/{group}/pause", "queue_pause", "Stop deliveries")
+route("DELETE queues/{group}/pause", "queue_pause", "Start deliveries again")
+route("POST topics/{topic}/redrive", "redrive",
+      "Make the records of these dead letters available to their share group again",
+      thing(letters=INT, redriven=INT, gone=said(INT, "Their records were deleted."), next=NEXT,
+            until=said(TIME, "Send it with `after`, so that newer letters are left out.")),
+      query={"group": said(TEXT, "Required."), "from": said(TEXT, "oldest, offset:N or time:T."),
+             "until": WHEN, "partition": INT, "limit": LIMIT, "after": TEXT, **DRY})
+
 # ---- events and reasons
 
 EVENT = named("Event", thing(time=TIME, node=INT, kind=TEXT, count=INT, text=TEXT, **dict.fromkeys(

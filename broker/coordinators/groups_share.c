@@ -10,6 +10,7 @@
 #define SUBMIT_MS         10000
 #define SHARES_AT_ONCE    100000 /* in one command; later heartbeats ask for the rest */
 #define USUAL_NAMES_BYTES 1024
+#define ID_BYTES_MAX      255 /* each share-partition and each of its updates repeats the id */
 
 _Static_assert(SHARE_BLOB_VERSION == BLOB_SHARE, "the coordinator finds the kind by this byte");
 
@@ -103,6 +104,18 @@ const struct group_kind SHARE_KIND = {.type = "share",
                                       .tick = share_tick,
                                       .revive = share_revive};
 
+static void request_run(struct groups *gs, struct request *req, const struct kind_request *r)
+    ON(NET)
+{
+    struct group_reply refusal = {.err = ERR_INVALID_GROUP_ID,
+                                  .beat.message =
+                                      SLICE("A share group's id has at most 255 bytes.")};
+    if (r->id.size > ID_BYTES_MAX)
+        r->done(req, &refusal);
+    else
+        groups_kind_request(gs, req, r);
+}
+
 /* --- Heartbeats --- */
 
 static void put_encode(const struct kind_event *e, struct put_shares *c, struct buffer *command)
@@ -155,14 +168,14 @@ void groups_share_heartbeat(struct groups *gs, struct request *req, struct slice
                             struct group_share_heartbeat *in, group_replied *done)
 {
     bool brings = in->topics_count > 0 || in->rack.size + in->client_id.size > USUAL_NAMES_BYTES;
-    groups_kind_request(gs, req,
-                        &(struct kind_request){.kind = &SHARE_KIND,
-                                               .id = id,
-                                               .make = in->epoch == 0,
-                                               .grows = in->epoch >= 0 && brings,
-                                               .run = heartbeat_run,
-                                               .arg = in,
-                                               .done = done});
+    request_run(gs, req,
+                &(struct kind_request){.kind = &SHARE_KIND,
+                                       .id = id,
+                                       .make = in->epoch == 0,
+                                       .grows = in->epoch >= 0 && brings,
+                                       .run = heartbeat_run,
+                                       .arg = in,
+                                       .done = done});
 }
 
 /* --- Reading --- */
@@ -270,12 +283,12 @@ void groups_share_change(struct groups *gs, struct request *req, const struct sh
 {
     struct changing *ch = req->state = arena_need(&req->arena, sizeof(*ch));
     *ch = (struct changing){*c, req, submissions_new(req, SUBMIT_MS, c->ready)};
-    groups_kind_request(gs, req,
-                        &(struct kind_request){.kind = &SHARE_KIND,
-                                               .id = c->group,
-                                               .make = c->reset != NULL,
-                                               .grows = c->reset != NULL,
-                                               .run = change_run,
-                                               .arg = ch,
-                                               .done = change_replied});
+    request_run(gs, req,
+                &(struct kind_request){.kind = &SHARE_KIND,
+                                       .id = c->group,
+                                       .make = c->reset != NULL,
+                                       .grows = c->reset != NULL,
+                                       .run = change_run,
+                                       .arg = ch,
+                                       .done = change_replied});
 }

@@ -100,7 +100,7 @@ void figures_fill(struct request *req, struct history *history)
     times_fill(req);
     if (in->clients)
         figures_fill_clients(req);
-    if (in->history_of >= HISTORY_BROKER && in->history_of <= HISTORY_GROUP) {
+    if (in->history_of >= HISTORY_BROKER && in->history_of <= HISTORY_QUEUE) {
         out->history_count = MEASURES * SERIES_STEPS;
         out->history = arena_need(&req->arena, sizeof(double) * MEASURES * SERIES_STEPS);
         history_read(history, (enum history_subject)in->history_of, in->history_name, out->history);

@@ -1,6 +1,8 @@
 /* Measures at each step, and keeps the series. */
 #include "broker/inspect/history.h"
 
+#include "broker/shares/shares.h"
+#include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
 
@@ -20,11 +22,12 @@ struct subject {
 struct history {
     struct quorum *quorum;
     struct replicas *replicas;
+    struct shares *shares;
     int64_t began_ms;
     pthread_t thread;
     struct rest rest;
     struct mutex lock;
-    struct map subjects[HISTORY_GROUP + 1]; /* guarded by lock; name -> struct subject */
+    struct map subjects[HISTORY_QUEUE + 1]; /* guarded by lock; name -> struct subject */
     /* for its thread only */
     int rings_left;
     int broker_rings_left; /* the broker always gets its rings */
@@ -42,6 +45,16 @@ struct measured {
     int64_t size, lag;
 };
 
+/* Call it under the lock. */
+static struct subject *subject_see(struct history *h, enum history_subject of, struct slice name)
+{
+    struct subject *s = map_find(&h->subjects[of], name);
+    if (s == NULL)
+        map_put(&h->subjects[of], name, s = mem_zalloc(sizeof(*s)));
+    s->seen = h->step;
+    return s;
+}
+
 static void note(struct history *h, enum history_subject of, struct slice name,
                  const struct measured *m)
 {
@@ -49,10 +62,7 @@ static void note(struct history *h, enum history_subject of, struct slice name,
                                                    TRAFFIC_RECORDS_IN};
     int *rings = of == HISTORY_BROKER ? &h->broker_rings_left : &h->rings_left;
     mutex_lock(&h->lock);
-    struct subject *s = map_find(&h->subjects[of], name);
-    if (s == NULL)
-        map_put(&h->subjects[of], name, s = mem_zalloc(sizeof(*s)));
-    s->seen = h->step;
+    struct subject *s = subject_see(h, of, name);
     for (int i = 0; of != HISTORY_GROUP && i < RATES; i++) {
         uint64_t count = m->traffic[KINDS[i]];
         /* A topic that was created again counts from 0. */
@@ -129,6 +139,29 @@ static int64_t group_measure(struct history *h, const struct image *img, struct 
     return m.lag;
 }
 
+static void queue_measure(struct history *h, struct slice group)
+{
+    int64_t sums[QUEUE_MEASURES] = {0};
+    struct arena arena;
+    int32_t count;
+    arena_init(&arena, 0);
+    const struct queue_figures *figures = shares_figures(h->shares, group, &arena, &count);
+    FOR_EACH (f, figures, count) {
+        if (!f->loaded)
+            continue;
+        sums[QUEUE_AVAILABLE] += MAX(f->records.available, 0);
+        sums[QUEUE_HELD] += f->records.held;
+        sums[QUEUE_DELAYED] += f->records.delayed;
+        sums[QUEUE_ARCHIVING] += f->records.archiving;
+    }
+    arena_deinit(&arena);
+    mutex_lock(&h->lock);
+    struct subject *s = subject_see(h, HISTORY_QUEUE, group);
+    for (int i = 0; i < QUEUE_MEASURES; i++)
+        series_set(&s->of[i], h->step, (float)sums[i], &h->rings_left);
+    mutex_unlock(&h->lock);
+}
+
 static void measure(struct history *h, const struct image *img)
 {
     struct measured all = {0};
@@ -145,6 +178,11 @@ static void measure(struct history *h, const struct image *img)
             all.lag += group_measure(h, img, *group);
         forget(h, HISTORY_GROUP);
     }
+    const struct image_share *shares = image_shares(img, &count);
+    FOR_EACH (share, shares, count)
+        if (share == shares || !slice_equal(share[-1].group, share->group))
+            queue_measure(h, share->group);
+    forget(h, HISTORY_QUEUE);
     note(h, HISTORY_BROKER, SLICE(""), &all);
     arena_deinit(&arena);
 }
@@ -169,11 +207,13 @@ static void history_loop(void *arg)
     }
 }
 
-struct history *history_start(struct quorum *quorum, struct replicas *replicas)
+struct history *history_start(struct quorum *quorum, struct replicas *replicas,
+                              struct shares *shares)
 {
     struct history *h = mem_zalloc(sizeof(*h));
     *h = (struct history){.quorum = quorum,
                           .replicas = replicas,
+                          .shares = shares,
                           .began_ms = clock_monotonic_ms(),
                           .rings_left = RINGS_MAX,
                           .broker_rings_left = MEASURES};
@@ -190,7 +230,7 @@ void history_stop(struct history *h)
     rest_end(&h->rest);
     pthread_join(h->thread, NULL);
     h->step = 0;
-    for (enum history_subject of = HISTORY_BROKER; of <= HISTORY_GROUP; of++) {
+    for (enum history_subject of = HISTORY_BROKER; of <= HISTORY_QUEUE; of++) {
         forget(h, of);
         map_deinit(&h->subjects[of]);
     }

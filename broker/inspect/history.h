@@ -11,7 +11,7 @@
 #include "proto/messages.h"
 #include "replication/replicas.h"
 
-enum history_subject { HISTORY_BROKER = 1, HISTORY_TOPIC, HISTORY_GROUP };
+enum history_subject { HISTORY_BROKER = 1, HISTORY_TOPIC, HISTORY_GROUP, HISTORY_QUEUE };
 enum measure {
     MEASURE_BYTES_IN,
     MEASURE_BYTES_OUT,
@@ -21,10 +21,15 @@ enum measure {
     MEASURES
 };
 
+/* A share group has these instead. */
+enum queue_measure { QUEUE_AVAILABLE, QUEUE_HELD, QUEUE_DELAYED, QUEUE_ARCHIVING, QUEUE_MEASURES };
+
 struct history;
+struct shares;
 
 /* Starts the thread that measures. The other functions may run on any thread. */
-struct history *history_start(struct quorum *quorum, struct replicas *replicas);
+struct history *history_start(struct quorum *quorum, struct replicas *replicas,
+                              struct shares *shares);
 void history_stop(struct history *h); /* frees it; NULL is allowed */
 
 /* The broker's name is empty. */

@@ -16,6 +16,7 @@ struct searcher {
 struct inspector {
     struct quorum *quorum;
     struct replicas *replicas;
+    struct shares *shares;
     struct mutex lock;
     /* set once, under the lock */
     struct history *history;
@@ -29,11 +30,13 @@ struct round {
     struct quota_limit quota;
 };
 
-struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas)
+struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
+                                struct shares *shares)
 {
     struct inspector *in = mem_zalloc(sizeof(*in));
     in->quorum = quorum;
     in->replicas = replicas;
+    in->shares = shares;
     mutex_init(&in->lock);
     return in;
 }
@@ -42,7 +45,7 @@ void inspector_start(struct inspector *in)
 {
     mutex_lock(&in->lock);
     if (in->history == NULL) {
-        in->history = history_start(in->quorum, in->replicas);
+        in->history = history_start(in->quorum, in->replicas, in->shares);
         in->figures = scans_start();
         FOR_EACH (s, in->searchers, SEARCHERS)
             s->thread = scans_start();

@@ -36,6 +36,7 @@ struct metrics_parts {
     struct quorum *quorum;
     struct replicas *replicas;
     struct groups *groups;
+    struct shares *shares;
     struct telemetry *telemetry;
     struct budget *memory;
     struct peers *peers; /* connections to other brokers */

@@ -8,6 +8,7 @@
 #include "broker/metrics/metrics_cluster.h"
 #include "broker/metrics/metrics_groups.h"
 #include "broker/metrics/metrics_internal.h"
+#include "broker/metrics/metrics_queues.h"
 #include "broker/metrics/metrics_topics.h"
 #include "broker/metrics/telemetry.h"
 #include "proto/base/clock.h"
@@ -16,7 +17,7 @@
 #define PIECE_BYTES 65536
 #define TEXT_0_0_4  "text/plain; version=0.0.4; charset=utf-8"
 #define OPENMETRICS "application/openmetrics-text"
-#define TABLES_MAX  (METRICS_GROUPS_TABLES + METRICS_CLUSTER_TABLES + METRICS_TOPICS_TABLES)
+#define TABLES_MAX  (METRICS_GROUPS_TABLES + METRICS_CLUSTER_TABLES + METRICS_TOPICS_TABLES + 1)
 
 struct scrapes {
     struct metrics_parts from;
@@ -29,12 +30,13 @@ struct scrapes {
 struct scrape {
     struct list link;
     struct scrapes *all;
-    bool cluster, gzip;
+    bool cluster, led, gzip;
     int64_t began_us;
     char *collect;
     struct survey *survey;
     struct metrics_topics *topics;
     struct metrics_groups *groups;
+    struct metrics_queues *queues;
     struct telemetry_page *clients; /* for /clients, which has no survey and no tables */
     struct answer *answer;
     struct exposition e;
@@ -49,6 +51,7 @@ static void scrape_free(struct scrape *s)
     list_remove(&s->link);
     s->all->count--;
     metrics_groups_free(s->groups);
+    metrics_queues_free(s->queues);
     metrics_topics_free(s->topics);
     survey_free(s->survey);
     buffer_deinit(&s->e.text);
@@ -101,6 +104,8 @@ static void tables_choose(struct scrape *s)
     s->groups = metrics_groups_read(s->survey);
     metrics_groups_tables(s->groups, s->tables + s->tables_count);
     s->tables_count += METRICS_GROUPS_TABLES;
+    s->queues = metrics_queues_read(&s->all->from, s->survey, s->led);
+    s->tables[s->tables_count++] = metrics_queues_table(s->queues);
 }
 
 static void surveyed(void *arg)
@@ -113,6 +118,7 @@ static void surveyed(void *arg)
         metrics_requests_print(s->all->from.counters, &s->e);
         metrics_quorum_print(&s->all->from, &s->e);
         metrics_tier_print(&s->all->from, &s->e);
+        metrics_queues_print(&s->all->from, &s->e);
         metrics_process_print(&s->e);
         metrics_memory_print(s->all->from.memory, &s->e);
     }
@@ -160,11 +166,13 @@ static void scrape_start(struct scrapes *all, struct answer *a, bool cluster) ON
     char *groups = query_value(req, "groups");
     struct survey_options options = {
         .groups = exposition_wants(&s->e, "kafka_consumergroup_"),
+        .queues = exposition_wants(&s->e, "millrace_queue_"),
         .led = !cluster && groups != NULL && strcmp(groups, "led") == 0,
         .partitions =
             cluster && from->partitions && exposition_wants(&s->e, "kafka_topic_partition_"),
     };
     free(groups);
+    s->led = options.led;
     s->survey = survey_start(from, all->thread, &options, surveyed, s);
 }
 

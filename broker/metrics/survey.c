@@ -7,6 +7,7 @@
 #include "broker/coordinators/groups.h"
 #include "broker/requests/scans.h"
 #include "broker/self.h"
+#include "broker/shares/census.h"
 #include "proto/messages.h"
 #include "replication/reads.h"
 
@@ -46,6 +47,7 @@ struct survey {
     VEC(struct survey_partition *) partitions;
     VEC(struct leader *) leaders;
     VEC(struct question *) questions;
+    struct census *census;
     int open;                /* questions without an answer */
     void (*next)(void *arg); /* what follows the last answer */
     bool busy;               /* the scans thread has it, or `next` is about to run */
@@ -114,6 +116,12 @@ static void tables_read(void *arg)
     if (s->options.groups && quorum_list_groups(s->from.quorum, &s->arena, &ids, &count) == 0)
         FOR_EACH (id, ids, count)
             group_read(s, *id);
+    if (s->options.queues) {
+        census_want(s->census, SLICE_NULL);
+        struct queue_figures_response own =
+            census_own(s->from.shares, census_question(s->census), &s->arena);
+        census_take(s->census, &own);
+    }
     net_call(s->thread, leaders_ask, s);
 }
 
@@ -246,6 +254,33 @@ static void leader_ask(struct survey *s, struct leader *l)
     }
 }
 
+static void queues_answered(void *arg, int err, const void *response)
+{
+    struct survey *s = arg;
+    if (err == 0)
+        census_take(s->census, response);
+    answer_came(s);
+}
+
+static void queues_ask(struct survey *s)
+{
+    thread_assert(&NET);
+    size_t count;
+    const struct queue_row *rows = survey_queues(s, &count);
+    FOR_EACH (row, rows, s->options.led ? 0 : count) {
+        struct leader *l = row->leader >= 0 && row->leader != s->from.self->id
+                               ? leader_find(s, row->leader)
+                               : NULL;
+        if (l == NULL || l->as_node != NULL ||
+            !peers_connect_as_node(s->from.peers, s->thread, image_find_broker(s->img, l->id),
+                                   "millrace-metrics", &l->as_node))
+            continue;
+        s->open++;
+        client_send(l->as_node, API_QUEUE_FIGURES, 0, census_question(s->census), ANSWER_MS_MAX,
+                    queues_answered, s);
+    }
+}
+
 static void times_begin(void *arg);
 static void end(void *arg);
 
@@ -263,6 +298,7 @@ static void leaders_ask(void *arg)
     }
     FOR_EACH (l, s->leaders.items, s->leaders.count)
         leader_ask(s, *l);
+    queues_ask(s);
     s->next = s->from.partitions ? times_begin : end; /* only partitions have ages */
     answer_came(s);
 }
@@ -400,6 +436,7 @@ struct survey *survey_start(const struct metrics_parts *from, struct net_thread 
                          .busy = true};
     arena_init(&s->arena, 0);
     s->img = quorum_image(from->quorum);
+    s->census = census_new(&s->arena, s->img);
     if (s->img != NULL)
         scans_run(from->scans, tables_read, s);
     else
@@ -437,4 +474,12 @@ struct survey_partition *const *survey_partitions(const struct survey *s, size_t
 {
     *count = s->partitions.count;
     return s->partitions.items;
+}
+
+const struct queue_row *survey_queues(const struct survey *s, size_t *count)
+{
+    int rows_count;
+    const struct queue_row *rows = census_of(s->census, SLICE_NULL, &rows_count);
+    *count = (size_t)rows_count;
+    return rows;
 }

@@ -40,10 +40,12 @@ struct survey_group {
 
 struct survey_options {
     bool groups;     /* read the groups */
+    bool queues;     /* read the share-partitions */
     bool led;        /* only partitions that this broker leads */
     bool partitions; /* all partitions, and not only those for which a group has an offset */
 };
 
+struct queue_row;
 struct survey;
 
 typedef void survey_done(void *arg);
@@ -61,3 +63,5 @@ const struct survey_group *survey_groups(const struct survey *s, size_t *count);
 const struct survey_offset *survey_offsets(const struct survey *s, size_t *count);
 /* Returns the partitions, in the image's order if all are surveyed. */
 struct survey_partition *const *survey_partitions(const struct survey *s, size_t *count);
+/* The share-partitions, by group and topic. */
+const struct queue_row *survey_queues(const struct survey *s, size_t *count);

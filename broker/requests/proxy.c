@@ -49,6 +49,7 @@ bool proxy_serves(int16_t api_key)
         API_EXPLAIN,
         API_INSPECT_BROKER,
         API_SEARCH_RECORDS,
+        API_DESCRIBE_QUEUES,
     };
     FOR_EACH (key, KEYS, ARRAY_COUNT(KEYS))
         if (*key == api_key)

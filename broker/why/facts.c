@@ -80,10 +80,7 @@ static void group_read(struct reading *reading, const struct facts_question *q, 
     int count;
     if (view.err == ERR_NONE) {
         out->group_state = slice_from_text(view.state);
-        out->group_members =
-            view.is_consumer
-                ? groups_describe_consumer(parts->groups, q->in->subject, arena).members_count
-                : view.members_count;
+        out->group_members = view.size;
     }
     if (quorum_read_offsets(parts->quorum, q->in->subject, arena, &offsets, &count) < 0)
         return;

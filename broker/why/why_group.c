@@ -153,6 +153,8 @@ enum error_code why_group(struct why *w, struct slice name, const struct committ
         why_more(w, " It waits until its leader sends the assignment.");
     else if (slice_equals_text(w->group_state, "Reconciling"))
         why_more(w, " It waits until its members have given up or taken partitions.");
+    if (w->queue != NULL)
+        why_queue(w);
     lag_tell(w, offsets, count);
     unread_tell(w, offsets, count);
     rebalances_tell(w);

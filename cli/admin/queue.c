@@ -6,7 +6,6 @@
 #include "proto/text/events_row.h"
 #include "proto/text/queue_sums.h"
 
-#define LEVEL_QUEUES   4
 #define RESOURCE_GROUP 32
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
@@ -15,7 +14,7 @@ enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 static int queues_read(struct cluster *c, struct slice name, struct describe_queues_response *out)
 {
     struct describe_queues_request in = {.group = name};
-    if (channel_level(c->first) < LEVEL_QUEUES)
+    if (channel_version(c->first, API_DESCRIBE_QUEUES, 0) < 0)
         return say(STATUS_REFUSED,
                    "the broker at %s:%d is not Millrace, or an older version. For Apache Kafka, "
                    "use kafka-share-groups",

@@ -11,11 +11,15 @@ struct rows {
 
 static void note(struct apply *a, const struct rows *rows)
 {
-    FOR_EACH (row, rows->list.items, rows->list.count)
+    struct slice group = SLICE_NULL;
+    FOR_EACH (row, rows->list.items, rows->list.count) {
+        if (slice_is_null(group) || !slice_equal(group, row->group))
+            group = arena_copy(a->arena, row->group);
         apply_changed(a, (struct change){.kind = CHANGE_SHARE,
-                                         .key = arena_copy(a->arena, row->group),
+                                         .key = group,
                                          .topic_id = row->topic_id,
                                          .partition = row->partition});
+    }
 }
 
 /* Takes the list, whose names point into the image. */

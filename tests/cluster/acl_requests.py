@@ -225,6 +225,20 @@ REQUESTS = {
     "describe_topic_partitions": of_topic(lambda t: {"topics": [{"name": t["name"]}]}),
     "add_raft_voter": case(cluster_id=None),
     "remove_raft_voter": case(cluster_id=None),
+    "share_group_heartbeat": of_topic(lambda t: {
+        "group_id": MINE, "member_id": "m", "member_epoch": -1,
+        "subscribed_topic_names": [t["name"]]}),
+    "share_group_describe": case(group_ids=[MINE]),
+    "share_fetch": of_topic(lambda t: {
+        "group_id": MINE, "member_id": "m", "max_records": 1,
+        "topics": [{"topic_id": t["topic_id"], "partitions": [{}]}]}),
+    "describe_share_group_offsets": of_topic(lambda t: {"groups": [
+        {"group_id": MINE, "topics": [{"topic_name": t["name"], "partitions": [0]}]}]}),
+    "alter_share_group_offsets": of_topic(lambda t: {"group_id": MINE, "topics": [
+        {"topic_name": t["name"], "partitions": [{"partition_index": 0}]}]}),
+    "delete_share_group_offsets": of_topic(lambda t: {"group_id": MINE, "topics": [
+        {"topic_name": t["name"]}]}),
+    "describe_queues": case(group=MINE),
     "initialize_share_group_state": share_state(),
     "read_share_group_state": share_state(),
     "write_share_group_state": share_state(),

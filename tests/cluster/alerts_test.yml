@@ -5,6 +5,30 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: millrace_queue_oldest_age_seconds{job="millrace",group="slow"}
+        values: 400+60x20
+      - series: millrace_queue_oldest_age_seconds{job="millrace",group="paused"}
+        values: 400+60x20
+      - series: millrace_queue_paused{job="millrace",group="paused"}
+        values: 1x20
+      - series: millrace_queue_archiving{job="millrace",group="stuck"}
+        values: 3x20
+      - series: millrace_queue_archiving{job="millrace",group="busy"}
+        values: 0 1 0 2 2 0 1 1 0 4 0 1 1 0 2 1 0 1 1 0
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceQueueBehind", alertstate="firing", group="slow",
+              job="millrace", severity="warning"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="MillraceDeadLettersWait", alertstate="firing", group="stuck",
+              job="millrace", severity="warning"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: millrace_partitions_with_unequal_replicas{job="millrace",instance="a"}
         values: 0 1x20
     promql_expr_test:

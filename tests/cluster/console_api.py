@@ -144,12 +144,14 @@ BODIES = {
     "POST groups/{group}/offsets": {"to": "oldest", "topic": "example", "dry_run": False},
     "POST acls": ACL, "POST sql": {"query": "SELECT 1"},
     "POST session": {"user": "example", "password": "p"}}
-QUERIES = {"DELETE topics/{topic}/messages": {"before": "end"}, "DELETE acls": ACL,
+QUERIES = {"POST topics/{topic}/redrive": {"group": "example-queue"},
+           "DELETE topics/{topic}/messages": {"before": "end"}, "DELETE acls": ACL,
            "GET acls/check": {**ACL, "operation": None}}
 
 
 def example(method: str, pattern: str) -> tuple[str, dict | None, dict]:
     """Path, body and query of a valid call of a route."""
-    path = pattern.format(topic="example", group="example", user="example", subject="example",
+    group = "example-queue" if pattern.startswith("queues") else "example"
+    path = pattern.format(topic="example", group=group, user="example", subject="example",
                           resource="topic", broker=3, partition=0)
     return path, BODIES.get(f"{method} {pattern}"), QUERIES.get(f"{method} {pattern}", {})

@@ -13,7 +13,7 @@ def blocks(page: str, heading: str) -> list[list[str]]:
     text = (ROOT / "docs" / page).read_text()
     section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", text, re.M | re.S)
     assert section, f"{page} has no heading {heading!r}"
-    return [re.split(r"(?<!\|)\n", block.strip("\n"))
+    return [re.split(r"(?<![|\\])\n", block.strip("\n"))
             for block in re.findall(r"\n\n((?:    .*\n)+)", "\n" + section[1])]
 
 

@@ -23,6 +23,15 @@ const KINDS = {
   records: { title: "Records written", format: count, lines: [["records_in", "per second"]] },
   disk: { title: "Disk", format: bytes, lines: [["size_bytes", "in logs"]] },
   lag: { title: "Lag", format: count, lines: [["lag", "records"]] },
+  queue: {
+    title: "Records",
+    format: count,
+    lines: [
+      ["available", "available"],
+      ["held", "held"],
+      ["delayed", "delayed"],
+    ],
+  },
 };
 
 /**
@@ -88,12 +97,12 @@ function Chart({ title, format, lines, hour }) {
 }
 
 /**
- * `of` names a topic, a group or a broker, or nothing for the cluster.
- * @param {{of: Params, kinds: string[]}} props
+ * `of` names a topic, a group or a broker, or nothing for the cluster. A queue has its own `path`.
+ * @param {{of?: Params, kinds: string[], path?: string}} props
  */
-export function Charts({ of, kinds }) {
+export function Charts({ of = {}, kinds, path = withParams("history", of) }) {
   /** @type {Answer<LastHour>} */
-  const answer = useApi(withParams("history", of));
+  const answer = useApi(path);
   return loaded(answer, (hour) =>
     hour.times.length < 2
       ? nothing(`No chart yet. The nodes take a sample every ${hour.step_seconds} s.`)

@@ -107,6 +107,7 @@ const STATES = new Map([
   ["moving", ["busy", "Moving"]],
   ["offline", ["bad", "Offline"]],
   ["Stable", ["good", "Stable"]],
+  ["Paused", ["warning", "Paused"]],
   ["PreparingRebalance", ["busy", "Rebalancing"]],
   ["CompletingRebalance", ["busy", "Rebalancing"]],
   ["Assigning", ["busy", "Assigning"]],

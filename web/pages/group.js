@@ -167,7 +167,8 @@ export default function GroupPage({ query }) {
   const { name = "" } = query;
   /** @type {Answer<GroupDetails>} */
   const answer = useApi(pathOf("groups", name), 3000);
-  const { data } = answer;
+  const { data, error } = answer;
+  if (error?.cause === "INCONSISTENT_GROUP_PROTOCOL") location.replace(href("queue", { name }));
   return html`
     <${Heading} title=${groupTitle(name)} beside=${data && badge(data.state)}>
       ${data && [reset(data), remove(data)]}

@@ -11,8 +11,8 @@ const TOPICS_NAMED = 3;
  */
 export const groupTitle = (name) => (name.trim() ? name : `"${name}"`);
 
-/** @param {Group} group */
-function topicLinks({ topics }) {
+/** @param {{topics: string[]}} group */
+export function topicLinks({ topics }) {
   const others = topics.length - TOPICS_NAMED;
   return [
     topics.slice(0, TOPICS_NAMED).map((name, i) => [i > 0 && ", ", link("topic", { name }, name)]),

@@ -1,6 +1,7 @@
 /* Consumer groups and their lag. */
 #include "broker/console/routes/group_facts.h"
 #include "broker/console/routes/routes.h"
+#include "coord/image/image_shares.h"
 
 static void facts_all(struct call *c, struct group_facts *groups, size_t count,
                       bool every_partition)
@@ -30,6 +31,12 @@ static void group_open(struct buffer *b, const struct group_facts *g)
     put_count(b, "lag", g->lag);
     put_real(b, "lag_seconds", (double)g->lag_ms / 1000);
     put_count(b, "records_without_commit", g->unread);
+}
+
+static bool is_queue(const struct call *c, struct slice name)
+{
+    int count;
+    return image_shares_of(c->img, name, &count) != NULL;
 }
 
 /* --- The list --- */
@@ -74,7 +81,8 @@ void route_groups(struct call *c)
     if (quorum_list_groups(c->parts->quorum, &c->arena, &names, &count) < 0)
         call_check(c, ERR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
     FOR_EACH (name, names, count)
-        if (page_wants(&page, *name) && call_may(c, ACL_GROUP, *name, ACL_DESCRIBE))
+        if (page_wants(&page, *name) && !is_queue(c, *name) &&
+            call_may(c, ACL_GROUP, *name, ACL_DESCRIBE))
             page_add(&page, *name, 0, NULL);
     if (topic != NULL)
         rows_keep_readers(c, &page, topic);
@@ -150,6 +158,10 @@ void route_group(struct call *c)
     struct buffer *b = &c->out;
     if (!call_needs(c, ACL_GROUP, g.name, ACL_DESCRIBE))
         return;
+    if (is_queue(c, g.name)) {
+        call_fail(c, ERR_INCONSISTENT_GROUP_PROTOCOL, "This is a share group. See the queues.");
+        return;
+    }
     facts_all(c, &g, 1, true);
     /* Without its coordinator a group still has offsets to show. */
     if (g.err == ERR_GROUP_ID_NOT_FOUND || g.offsets.count == 0)

@@ -17,6 +17,7 @@ route_run route_topic_create, route_topic_change, route_topic_delete;
 route_run route_partitions, route_elect, route_move;
 route_run route_messages, route_tail, route_download, route_send, route_messages_delete;
 route_run route_groups, route_group, route_group_delete, route_reset;
+route_run route_queues, route_queue, route_queue_pause, route_queue_history, route_redrive;
 route_run route_users, route_user_set, route_user_delete;
 route_run route_acls, route_acl_create, route_acl_delete, route_acl_check;
 route_run route_events, route_why, route_sql;

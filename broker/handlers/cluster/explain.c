@@ -1,8 +1,10 @@
 /* Explain: why a topic, a group, a broker or a drain is as it is. The rules are in broker/why. */
 #include <ctype.h>
 
+#include "broker/config/share_settings.h"
 #include "broker/config/topic_settings.h"
 #include "broker/node.h"
+#include "broker/shares/census.h"
 #include "broker/why/gather.h"
 #include "broker/why/why.h"
 #include "proto/base/clock.h"
@@ -19,6 +21,26 @@ static int32_t id_of(struct slice text)
     return (int32_t)id;
 }
 
+/* NULL: the group has no share-partitions. */
+static const struct why_queue *queue_of(struct gathering *g, struct slice name)
+{
+    struct request *req = g->req;
+    int count;
+    const struct queue_row *rows = census_of(req->state, name, &count);
+    if (count == 0)
+        return NULL;
+    struct queue_row *shown = describe_queues_queue_row_array(&req->arena, count);
+    struct share_settings *settings = arena_need(&req->arena, sizeof(*settings));
+    struct why_queue *q = arena_need(&req->arena, sizeof(*q));
+    *settings = share_settings_of(&req->node->config, req->image, name);
+    *q = (struct why_queue){shown, 0, settings,
+                            sight_allows(g->sight, ACL_GROUP, name, ACL_DESCRIBE_CONFIGS)};
+    FOR_EACH (row, rows, count)
+        if (sight_allows(g->sight, ACL_TOPIC, row->topic, ACL_DESCRIBE))
+            shown[q->count++] = *row;
+    return q;
+}
+
 static enum error_code group_explain(struct gathering *g, struct why *w, struct slice name)
 {
     struct committed_offset *offsets;
@@ -28,6 +50,7 @@ static enum error_code group_explain(struct gathering *g, struct why *w, struct 
     FOR_EACH (o, offsets, count)
         if (sight_allows(g->sight, ACL_TOPIC, o->topic, ACL_DESCRIBE))
             offsets[shown++] = *o;
+    w->queue = queue_of(g, name);
     return why_group(w, name, offsets, shown);
 }
 
@@ -75,9 +98,11 @@ static void fill(struct gathering *g)
     why_deinit(&w);
 }
 
-HANDLER(explain)
+static void begin(struct request *req)
 {
     thread_assert(&NET);
+    const struct explain_request *in = req->in;
+    struct explain_response *out = req->out;
     bool by_id =
         slice_equals_text(in->resource, "broker") || slice_equals_text(in->resource, "drain");
     bool by_name =
@@ -100,4 +125,14 @@ HANDLER(explain)
     if (!valid)
         out->error_message = SLICE("Name a topic or a group, or give the id of a broker.");
     request_reply(req);
+}
+
+HANDLER(explain)
+{
+    thread_assert(&NET);
+    struct census *census = census_new(&req->arena, req->image);
+    if (slice_equals_text(in->resource, "group") &&
+        access_shows(req, ACL_GROUP, in->subject, ACL_DESCRIBE))
+        census_want(census, in->subject);
+    census_gather(census, req, req->node->shares, req->node->facts->peers, begin);
 }

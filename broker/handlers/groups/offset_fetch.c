@@ -2,12 +2,19 @@
  * OffsetFetch: the committed offsets of groups. Up to version 7 a request has one group, later
  * many. From version 10 on topics are named by id. A partition without a commit has offset -1 and
  * no error.
+ *
+ * A share group with share.offset.fetch.enable has the end minus its lag as offsets. So tools that
+ * know only consumer groups find its lag.
  */
 #include <stdlib.h>
 
+#include "broker/config/config_groups.h"
 #include "broker/coordinators/groups.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
+#include "broker/shares/census.h"
+#include "broker/why/facts.h"
+#include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
 
 #define HOLD_MS_MAX         3000 /* a broker that hangs is fenced before this time is over */
@@ -125,16 +132,11 @@ static bool topic_named(const struct request *req, struct offset_fetch_group_top
     return topic != NULL;
 }
 
-/* The database returns the offsets sorted by topic. Topics that the client may not describe are
- * left out. */
-static enum error_code fetch_all(struct request *req, struct slice group,
-                                 struct offset_fetch_group_result *o)
+/* The offsets of a topic stand together. Topics that the client may not describe are left out. */
+static void all_fill(struct request *req, const struct committed_offset *rows, int count,
+                     struct offset_fetch_group_result *o)
 {
     thread_assert(&NET);
-    struct committed_offset *rows;
-    int count;
-    if (quorum_read_offsets(req->node->quorum, group, &req->arena, &rows, &count) < 0)
-        return ERR_COORDINATOR_NOT_AVAILABLE;
     o->topics = offset_fetch_group_topic_result_array(&req->arena, count);
     struct offset_fetch_group_partition *all =
         offset_fetch_group_partition_array(&req->arena, count);
@@ -148,6 +150,16 @@ static enum error_code fetch_all(struct request *req, struct slice group,
         o->topics_count +=
             topic_named(req, topic) && access_shows(req, ACL_TOPIC, topic->name, ACL_DESCRIBE);
     }
+}
+
+static enum error_code fetch_all(struct request *req, struct slice group,
+                                 struct offset_fetch_group_result *o)
+{
+    struct committed_offset *rows;
+    int count;
+    if (quorum_read_offsets(req->node->quorum, group, &req->arena, &rows, &count) < 0)
+        return ERR_COORDINATOR_NOT_AVAILABLE;
+    all_fill(req, rows, count, o);
     return ERR_NONE;
 }
 
@@ -165,6 +177,17 @@ static void hide_unstable(struct offset_fetch_group_result *o, const struct rows
         }
 }
 
+static enum error_code named_fill(struct request *req, const struct offset_fetch_group *in,
+                                  const struct rows *all, struct offset_fetch_group_result *o)
+{
+    enum error_code err = ERR_NONE;
+    o->topics = offset_fetch_group_topic_result_array(&req->arena, in->topics_count);
+    for (int i = 0; i < in->topics_count && err == ERR_NONE; i++)
+        err = fetch_topic(req, in->group_id, all, &in->topics[i], &o->topics[i]);
+    o->topics_count = err == ERR_NONE ? in->topics_count : 0;
+    return err;
+}
+
 static enum error_code fetch_named(struct request *req, const struct offset_fetch_group *in,
                                    struct offset_fetch_group_result *o)
 {
@@ -178,16 +201,42 @@ static enum error_code fetch_named(struct request *req, const struct offset_fetc
                                        &all.count) < 0)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     rows_sort(&all);
-    enum error_code err = ERR_NONE;
-    o->topics = offset_fetch_group_topic_result_array(&req->arena, in->topics_count);
-    for (int i = 0; i < in->topics_count && err == ERR_NONE; i++)
-        err = fetch_topic(req, in->group_id, at_once ? &all : NULL, &in->topics[i], &o->topics[i]);
-    o->topics_count = err == ERR_NONE ? in->topics_count : 0;
-    return err;
+    return named_fill(req, in, at_once ? &all : NULL, o);
 }
 
+static bool shows_lag(const struct request *req, struct slice group)
+{
+    int count;
+    return req->image != NULL && image_shares_of(req->image, group, &count) != NULL &&
+           config_group_number(&req->node->config, req->image, group, "share.offset.fetch.enable");
+}
+
+/* A lag that is too low would make a scaler stop workers. So all leaders have to answer. */
+static enum error_code fetch_queue(struct request *req, const struct offset_fetch_group *in,
+                                   const struct queue_row *queue, int count,
+                                   struct offset_fetch_group_result *o)
+{
+    struct rows all = {arena_need(&req->arena, sizeof(*all.items) * (size_t)count), 0};
+    FOR_EACH (row, queue, count) {
+        if (!row->loaded)
+            return ERR_COORDINATOR_LOAD_IN_PROGRESS;
+        if (row->lag >= 0)
+            all.items[all.count++] = (struct committed_offset){.topic = row->topic,
+                                                               .partition = row->partition,
+                                                               .offset = row->end_offset - row->lag,
+                                                               .leader_epoch = -1};
+    }
+    if (in->topics_count < 0) {
+        all_fill(req, all.items, all.count, o);
+        return ERR_NONE;
+    }
+    rows_sort(&all);
+    return named_fill(req, in, &all, o);
+}
+
+/* `census` may be NULL. */
 static void fetch_group(struct request *req, const struct offset_fetch_group *in, bool stable,
-                        struct offset_fetch_group_result *o)
+                        const struct census *census, struct offset_fetch_group_result *o)
 {
     thread_assert(&NET);
     o->group_id = in->group_id;
@@ -196,6 +245,13 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)groups_check_fetch(req->node->groups, in->group_id, in->member_id,
                                                     in->member_epoch);
+    int count = 0;
+    const struct queue_row *queue = census ? census_of(census, in->group_id, &count) : NULL;
+    if (count > 0 && shows_lag(req, in->group_id)) {
+        if (o->error_code == ERR_NONE)
+            o->error_code = (int16_t)fetch_queue(req, in, queue, count, o);
+        return;
+    }
     /* Pending offsets are read first. Otherwise a transaction that ends between the two reads would
      * be in neither, and the client would begin where the transaction had begun. */
     struct rows pending = {0};
@@ -275,15 +331,55 @@ static bool may_speak_soon(const struct request *req, const struct offset_fetch_
     return !slice_is_null(group) && groups_may_speak_soon(req->node->groups, group);
 }
 
-static void one_group(struct request *req, int32_t i)
+static void group_fill(struct request *req, int32_t i, const struct census *census)
 {
-    thread_assert(&NET);
     const struct offset_fetch_request *in = req->in;
     struct offset_fetch_response *out = req->out;
     out->groups[i].group_id = in->groups[i].group_id;
     out->groups[i].error_code = (int16_t)room(req);
     if (out->groups[i].error_code == ERR_NONE)
-        fetch_group(req, &in->groups[i], in->require_stable, &out->groups[i]);
+        fetch_group(req, &in->groups[i], in->require_stable, census, &out->groups[i]);
+}
+
+static void one_group(struct request *req, int32_t i)
+{
+    const struct offset_fetch_request *in = req->in;
+    if (!shows_lag(req, in->groups[i].group_id))
+        group_fill(req, i, NULL);
+}
+
+/* req->state is the census, or NULL. */
+static void fill(struct request *req)
+{
+    thread_assert(&NET);
+    const struct offset_fetch_request *in = req->in;
+    struct offset_fetch_response *out = req->out;
+    if (req->header.api_version < VERSION_GROUPS) {
+        struct offset_fetch_group group;
+        struct offset_fetch_group_result found = {0};
+        ask_one(req, in, &group);
+        fetch_group(req, &group, in->require_stable, req->state, &found);
+        if (found.error_code != ERR_NONE && req->header.api_version < VERSION_GROUP_ERROR)
+            fail_partitions(req, &group, &found);
+        answer_one(req, &found, out);
+        request_reply(req);
+        return;
+    }
+    out->groups = offset_fetch_group_result_array(&req->arena, in->groups_count);
+    out->groups_count = in->groups_count;
+    for (int32_t i = 0; i < in->groups_count; i++)
+        if (shows_lag(req, in->groups[i].group_id))
+            group_fill(req, i, req->state);
+    request_reply_each(req, in->groups_count, one_group);
+}
+
+static void census_add(struct request *req, struct slice group) ON(NET)
+{
+    if (!shows_lag(req, group) || !access_shows(req, ACL_GROUP, group, ACL_DESCRIBE))
+        return;
+    if (req->state == NULL)
+        req->state = census_new(&req->arena, req->image);
+    census_want(req->state, group);
 }
 
 /*
@@ -295,25 +391,18 @@ static void answer(struct request *req)
 {
     thread_assert(&NET);
     const struct offset_fetch_request *in = req->in;
-    struct offset_fetch_response *out = req->out;
     if (may_speak_soon(req, in) && clock_monotonic_us() - req->start_us < HOLD_MS_MAX * 1000) {
         request_when_any(req, HOLD_LOOK_MS, answer);
         return;
     }
-    if (req->header.api_version < VERSION_GROUPS) {
-        struct offset_fetch_group group;
-        struct offset_fetch_group_result found = {0};
-        ask_one(req, in, &group);
-        fetch_group(req, &group, in->require_stable, &found);
-        if (found.error_code != ERR_NONE && req->header.api_version < VERSION_GROUP_ERROR)
-            fail_partitions(req, &group, &found);
-        answer_one(req, &found, out);
-        request_reply(req);
-        return;
-    }
-    out->groups = offset_fetch_group_result_array(&req->arena, in->groups_count);
-    out->groups_count = in->groups_count;
-    request_reply_each(req, in->groups_count, one_group);
+    if (req->header.api_version < VERSION_GROUPS)
+        census_add(req, in->group_id);
+    FOR_EACH (group, in->groups, in->groups_count)
+        census_add(req, group->group_id);
+    if (req->state != NULL)
+        census_gather(req->state, req, req->node->shares, req->node->facts->peers, fill);
+    else
+        fill(req);
 }
 
 HANDLER(offset_fetch)

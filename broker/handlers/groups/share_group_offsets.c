@@ -1,4 +1,5 @@
-/* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932), for groups without members. */
+/* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932), for groups without members. An
+ * error of the whole group comes without topics, as in Kafka, unless an ACL has refused one. */
 #include "broker/config/share_settings.h"
 #include "broker/coordinators/groups_share.h"
 #include "broker/node.h"
@@ -38,7 +39,13 @@ static void altered(struct request *req)
 {
     thread_assert(&NET);
     struct alter_share_group_offsets_response *out = req->out;
-    if (out->error_code != ERR_NONE)
+    bool denied = false;
+    FOR_EACH (t, out->responses, out->responses_count)
+        FOR_EACH (p, t->partitions, t->partitions_count) {
+            denied = denied || p->error_code == ERR_TOPIC_AUTHORIZATION_FAILED;
+            p->error_code = p->error_code != ERR_NONE ? p->error_code : out->error_code;
+        }
+    if (out->error_code != ERR_NONE && !denied)
         out->responses_count = 0;
     request_reply(req);
 }
@@ -103,7 +110,12 @@ static void deleted(struct request *req)
 {
     thread_assert(&NET);
     struct delete_share_group_offsets_response *out = req->out;
-    if (out->error_code != ERR_NONE)
+    bool denied = false;
+    FOR_EACH (t, out->responses, out->responses_count) {
+        denied = denied || t->error_code == ERR_TOPIC_AUTHORIZATION_FAILED;
+        t->error_code = t->error_code != ERR_NONE ? t->error_code : out->error_code;
+    }
+    if (out->error_code != ERR_NONE && !denied)
         out->responses_count = 0;
     request_reply(req);
 }

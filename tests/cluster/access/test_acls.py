@@ -32,6 +32,10 @@ ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_it
              ("expire_delegation_token", "to end another user's token"):
                  "test_who_may_alter_the_cluster_ends_any_token_but_extends_none",
              ("describe_transactions", "to see it"): "test_hidden_topics_of_a_transaction",
+             ("share_group_describe", "of its members"): "test_hidden_topics_of_a_queue",
+             ("share_acknowledge", ""): "test_acknowledgements_need_the_group_and_the_topic",
+             ("describe_queues", "to see it"): "test_hidden_topics_of_a_queue",
+             ("describe_queues", "to see settings"): "test_hidden_topics_of_a_queue",
              ("consumer_group_describe", "of its members"): "test_hidden_topics_of_a_group"}
 # (user, listener, mechanism). The ACLs are for these clients, and never for the other user.
 CLIENTS = [("alice", "SASL_PLAINTEXT", "SCRAM-SHA-256"), ("alice", "SASL_SSL", "OAUTHBEARER"),
@@ -311,6 +315,44 @@ def test_hidden_topics_of_a_group(world):
         assert (found["error_code"], len(found["members"])) == (err, members)
         assert all(m["subscribed_topic_names"] == [TOPIC] for m in found["members"])
     world.ask_as_admin("ConsumerGroupHeartbeat", group_id=group, member_epoch=-1, **member)
+
+
+def test_hidden_topics_of_a_queue(world):
+    group = "queue"
+    member = {"group_id": group, "member_id": "m", "subscribed_topic_names": [MISSING, TOPIC]}
+    world.ask_as_admin("IncrementalAlterConfigs", resources=[
+        {"resource_type": 32, "resource_name": group,
+         "configs": [{"name": "errors.deadletterqueue.topic.name", "value": "dlq.secret"}]}])
+    until(lambda: world.ask_as_admin("ShareGroupHeartbeat", **member)["assignment"][
+        "topic_partitions"])
+    for sees in False, True:
+        more = [("DESCRIBE", "TOPIC", TOPIC), ("DESCRIBE_CONFIGS", "GROUP", group)]
+        world.allow(("DESCRIBE", "GROUP", group), *(more if sees else []))
+        found = world.ask("ShareGroupDescribe", 1, group_ids=[group])["groups"][0]
+        assert found["error_code"] == (0 if sees else 29)
+        assert [m["subscribed_topic_names"] for m in found["members"]] == [[TOPIC]] * sees
+        found = world.ask("DescribeQueues", 0)
+        assert (bool(found["rows"]), "dlq.secret" in str(found)) == (sees, sees)
+        found = world.ask("DescribeShareGroupOffsets", 1,
+                          groups=[{"group_id": group, "topics": None}])
+        assert bool(found["groups"][0]["topics"]) == sees
+    world.allow()
+    assert world.ask("DescribeQueues", 0)["queues"] == []
+    world.ask_as_admin("ShareGroupHeartbeat", **member, member_epoch=-1)
+    world.ask_as_admin("DeleteGroups", groups_names=[group])
+
+
+def test_acknowledgements_need_the_group_and_the_topic(world):
+    session = {"group_id": MINE, "member_id": "acknowledger"}
+    group, topic = ("READ", "GROUP", MINE), ("READ", "TOPIC", TOPIC)
+    topics = [{"topic_id": world.ids[TOPIC], "partitions": [
+        {"acknowledgement_batches": [{"acknowledge_types": [1]}]}]}]
+    for granted, refused in ([group], {29}), ([topic], {30}), ([group, topic], set()):
+        world.allow(group)
+        assert world.ask("ShareFetch", 2, **session)["error_code"] == 0
+        world.allow(*granted)
+        answer = world.ask("ShareAcknowledge", 2, **session, share_session_epoch=1, topics=topics)
+        assert codes(answer) & {29, 30} == refused
 
 
 def test_what_nodes_send_is_for_nodes(world):

@@ -20,7 +20,8 @@ TOPIC, GROUP, SECRET = "orders", "billing", "a-secret-value"
 NOT_ADMINISTRATIVE = re.compile(
     r"(describe|list|sasl)_.*|.*(_describe|heartbeat|fetch|telemetry.*|_txn|share_group_state.*)|"
     r"produce|find_coordinator|(join|sync)_group|api_versions|init_producer_id|explain|"
-    r"offset_for_leader_epoch|txn_offset_commit|checksum_replica|cluster_status|query_metadata")
+    r"offset_for_leader_epoch|txn_offset_commit|checksum_replica|cluster_status|query_metadata|"
+    r"share_acknowledge")
 
 
 def new_topic(name):
@@ -59,6 +60,12 @@ CHANGES = {
         {"name": TOPIC, "partition_indexes": [0]}]}]}, "topic orders", "=5 0=abort", "NONE"),
     "offset_commit": (commit("reset"), "group reset", "orders-0=7", "NONE"),
     "offset_delete": ({"group_id": GROUP, "topics": partition()}, "group billing", "-0=", "NONE"),
+    "alter_share_group_offsets": ({"group_id": "queue", "topics": [
+        {"topic_name": TOPIC, "partitions": [{"start_offset": 7}]}]}, "group queue", "0=7", "NONE"),
+    "delete_share_group_offsets": ({"group_id": "old-queue", "topics": [{"topic_name": TOPIC}]},
+                                   "group old-queue", "orders=[deleted]", "NONE"),
+    "redrive_shares": ({"group_id": GROUP, "offsets": [4]}, "group billing", "0=4..4",
+                       "GROUP_ID_NOT_FOUND"),
     "delete_groups": ({"groups_names": ["old"]}, "group old", "", "NONE"),
     "leave_group": ({"group_id": "static", "members": [{"group_instance_id": "one"}]},
                     "group static", "instance=one", "NONE"),
@@ -112,6 +119,8 @@ def node(request):
             call(admin, "CreateTopics", topics=[new_topic(TOPIC), new_topic("old")]),
             call(admin, "OffsetCommit", **commit(GROUP)),
             call(admin, "OffsetCommit", **commit("old")),
+            call(admin, "AlterShareGroupOffsets", group_id="old-queue",
+                 topics=[{"topic_name": TOPIC, "partitions": [{}]}]),
             call(admin, "JoinGroup", group_id="static", group_instance_id="one", protocol_type="x",
                  session_timeout_ms=300000, protocols=[{"name": "x"}]),
             call(admin, "CreateAcls", creations=[acl("old", "WRITE", "TOPIC", TOPIC)])]) == {0}
@@ -131,6 +140,9 @@ def test_a_change_and_its_refusal_are_one_line_each(node, api):
     name = needs_table.name_of(api)
     if api in ("renew_delegation_token", "expire_delegation_token"):
         values = {**values, "hmac": call(node.admin, "CreateDelegationToken")["hmac"]}
+    if api == "redrive_shares":
+        topic, = ask(node.admin, "Metadata", 12, topics=[{"name": TOPIC}])["topics"]
+        values = {**values, "topic_id": topic["topic_id"]}
     with node.as_user("bob") as bob:
         refused, = logged(node, bob, name, **values)
     made, = logged(node, node.admin, name, **values)

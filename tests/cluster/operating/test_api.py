@@ -16,6 +16,7 @@ from confluent_kafka import Consumer, Producer
 from console_api import Api, example, quote
 from metrics import scrape
 from millrace_cluster import until
+from queue_member import Queue
 from raw import api as kafka
 from raw import groups, records
 
@@ -106,6 +107,7 @@ def test_every_reading_route_answers_as_described(shared, api):
     shared.create_topic("example", 3)
     api.do("POST", "topics/example/messages", {"value": "v"})
     api.do("POST", "groups/example/offsets", {"to": "oldest", "topic": "example", "dry_run": False})
+    Queue(shared, "example-queue", topic="example")
     for method, pattern, _ in api.routes():
         path, body, query = example(method, pattern)
         assert api.refusal(method, path, body, dryrun="true", **query) == INVALID

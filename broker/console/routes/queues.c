@@ -1,0 +1,115 @@
+/* Share groups and their records. */
+#include "broker/config/share_settings.h"
+#include "broker/console/routes/routes.h"
+#include "coord/image/image_resources.h"
+#include "proto/base/clock.h"
+#include "proto/text/queue_sums.h"
+
+/* A null name asks for all. Returns NULL after failing the call. */
+static const struct describe_queues_response *queues_ask(struct call *c, struct slice name)
+{
+    const struct describe_queues_response *out =
+        ask_here(c, API_DESCRIBE_QUEUES, &(struct describe_queues_request){.group = name});
+    return out != NULL && call_check(c, out->error_code, out->error_message) ? out : NULL;
+}
+
+static void figures_put(struct buffer *b, const struct queue_row *rows, int32_t count)
+{
+    struct queue_row sum = queue_sums(rows, count);
+    put_count(b, "lag", sum.lag);
+    put_count(b, "available", sum.available);
+    put_count(b, "held", sum.held);
+    put_count(b, "delayed", sum.delayed);
+    put_count(b, "archiving", sum.archiving);
+    put_real(b, "oldest_seconds", (double)queue_age_ms(&sum, clock_wall_ms()) / 1000);
+}
+
+/* The caller closes the object. */
+static void queue_open(struct buffer *b, const struct describe_queues_queue *q,
+                       const struct queue_row *rows)
+{
+    json_open(b, '{');
+    json_key_text(b, "name", q->group);
+    put_word(b, "state", q->paused ? "Paused" : q->size > 0 ? "Stable" : "Empty");
+    json_key_number(b, "members", q->size);
+    json_key_text(b, "dead_letters", q->letters_topic.size > 0 ? q->letters_topic : SLICE_NULL);
+    put_open(b, "topics", '[');
+    FOR_EACH (row, rows, q->rows_count)
+        if (row == rows || !uuid_equal(row[-1].topic_id, row->topic_id))
+            json_text(b, row->topic);
+    json_close(b, ']');
+    figures_put(b, rows, q->rows_count);
+}
+
+void route_queues(struct call *c)
+{
+    struct page page = page_start(c, "name, -name, available, -available");
+    const struct describe_queues_response *out =
+        shares_enabled(c->img) ? queues_ask(c, SLICE_NULL) : NULL;
+    for (int32_t i = 0; out != NULL && i < out->queues_count; i++) {
+        const struct describe_queues_queue *q = &out->queues[i];
+        if (!page_wants(&page, q->group))
+            continue;
+        page_add(&page, q->group, 0, q);
+        if (page.sort != 0)
+            page.all.items[page.all.count - 1].order =
+                queue_sums(out->rows + q->first_row, q->rows_count).available;
+    }
+    page_open(&page);
+    FOR_EACH (row, page.rows, page.count) {
+        const struct describe_queues_queue *q = row->item;
+        queue_open(&c->out, q, out->rows + q->first_row);
+        json_close(&c->out, '}');
+    }
+    page_close(&page);
+}
+
+void route_queue(struct call *c)
+{
+    const struct describe_queues_response *out = queues_ask(c, argument_text(c, "group"));
+    struct buffer *b = &c->out;
+    if (out == NULL || !ask_has(c, out->queues_count, 1))
+        return;
+    queue_open(b, out->queues, out->rows);
+    put_open(b, "member_list", '[');
+    FOR_EACH (m, out->queues->members, out->queues->members_count) {
+        json_open(b, '{');
+        json_key_text(b, "id", m->id);
+        json_key_text(b, "client_id", m->client_id);
+        json_key_text(b, "host", m->host);
+        json_key_number(b, "partitions", m->partitions);
+        json_close(b, '}');
+    }
+    json_close(b, ']');
+    put_open(b, "partitions", '[');
+    FOR_EACH (row, out->rows, out->rows_count) {
+        json_open(b, '{');
+        json_key_text(b, "topic", row->topic);
+        json_key_number(b, "partition", row->partition);
+        put_offset(b, "start", row->start_offset);
+        put_offset(b, "end", row->end_offset);
+        figures_put(b, row, 1);
+        json_key_text(b, "waits_for", row->why.size > 0 ? row->why : SLICE_NULL);
+        json_close(b, '}');
+    }
+    json_close(b, ']');
+    json_close(b, '}');
+}
+
+void route_queue_pause(struct call *c)
+{
+    bool pause = strcmp(c->route->method, "PUT") == 0;
+    struct incremental_alter_configs_config config = {SLICE("share.paused"),
+                                                      pause ? CONFIG_SET : CONFIG_DELETE,
+                                                      pause ? SLICE("true") : SLICE_NULL};
+    struct incremental_alter_configs_resource group = {RESOURCE_GROUP, argument_text(c, "group"),
+                                                       &config, 1};
+    struct incremental_alter_configs_request in = {.resources = &group, .resources_count = 1};
+    if (!call_needs(c, ACL_GROUP, group.resource_name, ACL_ALTER_CONFIGS) ||
+        queues_ask(c, group.resource_name) == NULL)
+        return;
+    const struct incremental_alter_configs_response *out =
+        ask_here(c, API_INCREMENTAL_ALTER_CONFIGS, &in);
+    if (out != NULL && ask_has(c, out->responses_count, 1))
+        call_check(c, out->responses->error_code, out->responses->error_message);
+}

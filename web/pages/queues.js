@@ -1,0 +1,33 @@
+// All share groups, with the records that they have not finished.
+import { Filter, PagedTable } from "../lib/list.js";
+import { badge, count, duration, Heading, html, link } from "../lib/view.js";
+import { groupTitle, topicLinks } from "./groups.js";
+
+/** @type {Column<Depth>[]} */
+export const DEPTH_COLUMNS = [
+  { title: "Available", kind: "number", sort: "-available", cell: (row) => count(row.available) },
+  { title: "Held", kind: "number", cell: (row) => count(row.held) },
+  { title: "Delayed", kind: "number", cell: (row) => count(row.delayed) },
+  { title: "Oldest", kind: "number", cell: (row) => duration(row.oldest_seconds) },
+];
+
+/** @type {Column<Queue>[]} */
+const COLUMNS = [
+  {
+    title: "Name",
+    kind: "long",
+    sort: "name",
+    cell: ({ name }) => link("queue", { name }, groupTitle(name)),
+  },
+  { title: "State", cell: (q) => badge(q.state) },
+  ...DEPTH_COLUMNS,
+  { title: "Members", kind: "number", cell: (q) => count(q.members) },
+  { title: "Topics", kind: "long", cell: topicLinks },
+];
+
+export default function Queues() {
+  return html`
+    <${Heading} title="Queues"><${Filter} label="Filter queues" /><//>
+    <${PagedTable} path="queues" noun="queue" columns=${COLUMNS} order="name"
+      empty="No queues yet. A queue appears when a share consumer joins its group." />`;
+}
