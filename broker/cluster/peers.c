@@ -85,18 +85,25 @@ bool peers_connect(const struct peers *p, struct net_thread *thread, const struc
     return true;
 }
 
-bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
-                           const struct image_broker *b, const char *client_id,
-                           struct client **client)
+bool peers_connect_controller(const struct peers *p, struct net_thread *thread,
+                              const struct image_broker *b, const char *client_id,
+                              struct client **client)
 {
     char host[QUORUM_ADDRESS_SIZE];
     int32_t port;
-    if (!p->parts.authorized && p->parts.controller_tls == NULL)
-        return peers_connect(p, thread, b, client_id, client);
     if (b == NULL || !p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
         return false;
     connect_to(thread, host, port, p->parts.controller_tls, client_id, client);
     return true;
+}
+
+bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
+                           const struct image_broker *b, const char *client_id,
+                           struct client **client)
+{
+    if (!p->parts.authorized && p->parts.controller_tls == NULL)
+        return peers_connect(p, thread, b, client_id, client);
+    return peers_connect_controller(p, thread, b, client_id, client);
 }
 
 /* --- Shared connections --- */
@@ -116,14 +123,9 @@ static bool peer_connect(const struct peers *p, struct net_thread *thread,
                          const struct image_broker *b, struct peer *peer)
 {
     thread_assert(&NET);
-    char host[QUORUM_ADDRESS_SIZE];
-    int32_t port;
     if (!peer->by_controller)
         return peers_connect(p, thread, b, "millrace-barrier", &peer->client);
-    if (!p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
-        return false;
-    connect_to(thread, host, port, p->parts.controller_tls, "millrace-barrier", &peer->client);
-    return true;
+    return peers_connect_controller(p, thread, b, "millrace-barrier", &peer->client);
 }
 
 struct client *peers_client(struct peers *p, struct net_thread *thread,

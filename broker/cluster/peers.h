@@ -43,6 +43,10 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
  * -ECANCELED. Returns false if `b` is NULL or has no address. *client then stays as it is. */
 bool peers_connect(const struct peers *p, struct net_thread *thread, const struct image_broker *b,
                    const char *client_id, struct client **client) ON(NET);
+/* Does the same with the broker's CONTROLLER listener. */
+bool peers_connect_controller(const struct peers *p, struct net_thread *thread,
+                              const struct image_broker *b, const char *client_id,
+                              struct client **client) ON(NET);
 /* Does the same for requests that only nodes may send. */
 bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
                            const struct image_broker *b, const char *client_id,

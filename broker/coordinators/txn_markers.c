@@ -368,13 +368,30 @@ static void request_fill(const struct call *call, const struct image *img, struc
     }
 }
 
+/* Returns true if this node may be refused on its own inter-broker listener, where it has no
+ * certificate and no password. The settings of a node that is alone need not provide for that. */
+static bool is_stranger_at_home(const struct config *c)
+{
+    int protocol = config_inter_broker(c)->security_protocol;
+    return protocol == SECURITY_SASL_PLAINTEXT ||
+           (c->controller.security_protocol != SECURITY_SSL &&
+            (protocol == SECURITY_SASL_SSL || config_text(c, CONFIG_AUTHORIZER) != NULL));
+}
+
+static bool leader_connect(struct leader *l, const struct image_broker *b)
+{
+    thread_assert(&NET);
+    const struct coordinator_parts *parts = &l->ms->parts;
+    const char *client_id = "millrace-transactions";
+    if (l->node_id == parts->self->id && is_stranger_at_home(parts->config))
+        return peers_connect_controller(parts->peers, parts->thread, b, client_id, &l->client);
+    return peers_connect(parts->peers, parts->thread, b, client_id, &l->client);
+}
+
 static void send_queue(struct leader *l, const struct image *img)
 {
     thread_assert(&NET);
-    const struct image_broker *b = image_find_broker(img, l->node_id);
-    if (!peers_connect(l->ms->parts.peers, l->ms->parts.thread, b, "millrace-transactions",
-                       &l->client) ||
-        l->queue.count == 0)
+    if (!leader_connect(l, image_find_broker(img, l->node_id)) || l->queue.count == 0)
         return;
     struct call *call = mem_zalloc(sizeof(*call));
     call->leader = l;
