@@ -21,13 +21,13 @@ static struct tls *all; /* guarded by all_lock */
 
 /* --- Would it work? --- */
 
-/* Checks a context's own certificate by its own truststore. */
-static int own_verify(SSL_CTX *context, bool at_any_time)
+/* Checks a context's own certificate by the truststore of `judge`. */
+static int own_verify(SSL_CTX *context, SSL_CTX *judge, bool at_any_time)
 {
     STACK_OF(X509) *chain = NULL;
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     SSL_CTX_get0_chain_certs(context, &chain);
-    CHECK(check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context),
+    CHECK(check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(judge),
                                                SSL_CTX_get0_certificate(context), chain) == 1);
     if (at_any_time)
         X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
@@ -37,10 +37,41 @@ static int own_verify(SSL_CTX *context, bool at_any_time)
     return result;
 }
 
+static bool knows_authority(SSL_CTX *judge, SSL_CTX *context)
+{
+    int result = own_verify(context, judge, true);
+    return result == X509_V_OK || result == X509_V_ERR_CERT_REVOKED;
+}
+
 static bool knows_own_authority(SSL_CTX *context)
 {
-    int result = own_verify(context, true);
-    return result == X509_V_OK || result == X509_V_ERR_CERT_REVOKED;
+    return knows_authority(context, context);
+}
+
+/* Returns true if the context's chain has the intermediate authority that signed `certificate`. */
+static bool shows_issuer(SSL_CTX *context, X509 *certificate)
+{
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        X509 *one = sk_X509_value(chain, i);
+        if (X509_check_issued(one, certificate) == X509_V_OK &&
+            (X509_get_extension_flags(one) & EXFLAG_SS) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Clients have truststores of their own, so the first check needs none. */
+static const char *chain_flaw(SSL_CTX *former, SSL_CTX *next, bool same)
+{
+    X509 *own = SSL_CTX_get0_certificate(next);
+    if (shows_issuer(former, own) && !shows_issuer(next, own))
+        return "the chain lacks the authority that signed the certificate";
+    if (same && knows_own_authority(former) && !knows_authority(former, next) &&
+        !knows_own_authority(next))
+        return "the chain no longer leads to a trusted authority";
+    return NULL;
 }
 
 static bool is_for_host(X509 *certificate, const char *host)
@@ -88,7 +119,7 @@ static const char *certificate_flaw(const struct tls *t, SSL_CTX *former, SSL_CT
         return "the certificate does not name this node";
     if (loses_host(t, was, own))
         return "the certificate is not for the host that clients connect to";
-    int result = knows_own_authority(former) ? own_verify(next, false) : X509_V_OK;
+    int result = knows_own_authority(former) ? own_verify(next, next, false) : X509_V_OK;
     return result == X509_V_OK ? NULL : X509_verify_cert_error_string(result);
 }
 
@@ -109,6 +140,8 @@ static SSL_CTX *next_make(struct tls *t, SSL_CTX *former, bool keeps)
         return next;
     bool same = X509_cmp(was, SSL_CTX_get0_certificate(next)) == 0;
     const char *flaw = same ? NULL : certificate_flaw(t, former, next);
+    if (flaw == NULL)
+        flaw = chain_flaw(former, next, same);
     if (flaw != NULL)
         tls_refuse(t, CONFIG_SSL_KEYSTORE, flaw,
                    "a certificate that works wherever the one in use does; a restart takes any");

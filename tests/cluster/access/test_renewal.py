@@ -117,6 +117,27 @@ def test_a_renewal_that_would_not_work_is_refused_and_told(node):
     assert node.shown() != before and os.stat(node.own).st_mtime_ns == changed
 
 
+@pytest.mark.parametrize("trusted", ["root", "other"])
+def test_the_same_certificate_is_not_taken_without_its_chain(node, trusted):
+    """Only clients use the listener. Its truststore need not know the node's own authority."""
+    folder = node.root.folder
+    own, shown = node.below.sign("server"), folder / "shown.pem"
+    replace(shown, own, node.below.file)
+    Authority(folder, "other")
+    node.cluster.stop(1)
+    node.cluster.start(1, env={
+        **node.env, "KAFKA_LISTENER_NAME_SSL_SSL_KEYSTORE_LOCATION": str(shown),
+        "KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUTH": "none", "KAFKA_SSL_CRL_LOCATION": "",
+        "KAFKA_LISTENER_NAME_SSL_SSL_TRUSTSTORE_LOCATION":
+            str(node.root.file if trusted == "root" else folder / "other.pem")})
+    before = node.shown()
+    replace(shown, own)
+    until(lambda: "the chain lacks the authority" in node.cluster.log(1))
+    assert node.shown() == before
+    replace(shown, own, node.below.file, node.root.file)
+    until(lambda: node.refuses_renewal() == {0})
+
+
 def test_a_renewal_is_taken_once_its_file_can_be_read(node, tmp_path):
     bound = tmp_path / "bound"  # by the files' modes, even as root
     drop = "setpriv --bounding-set=-dac_override,-dac_read_search --inh-caps=-all"
