@@ -164,6 +164,13 @@ static void perform(const struct https *h, CURL *curl, struct buffer *body,
     bool plain = detail[0] == '\0' || (h->proxy != NULL && strstr(detail, h->proxy) != NULL);
     if (code == CURLE_WRITE_ERROR)
         snprintf(error, HTTPS_ERROR_MAX, "the answer has more than %d bytes", HTTPS_BYTES_MAX);
+    else if (code == CURLE_PEER_FAILED_VERIFICATION &&
+             (h->truststore != NULL || h->trusted != NULL))
+        snprintf(
+            error, HTTPS_ERROR_MAX,
+            "%.120s; only the truststore in OAUTHBEARER's JAAS line counts: add the provider's "
+            "CA to it, or remove ssl.truststore.* from that line to trust the system's CAs",
+            detail);
     else if (code != CURLE_OK)
         snprintf(error, HTTPS_ERROR_MAX, "%s",
                  plain ? h->library.curl_easy_strerror(code) : detail);

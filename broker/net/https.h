@@ -6,6 +6,7 @@
 #define HTTPS_BYTES_MAX (1 << 20)
 #define HTTPS_TIMEOUT_S 5
 #define HTTPS_ERROR_MAX 320
+#define HTTPS_INSTALL   "install libcurl: apt install libcurl4, or dnf install libcurl"
 
 struct https;
 

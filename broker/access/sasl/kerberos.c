@@ -131,7 +131,10 @@ struct kerberos *kerberos_new(const char *keytab, const char *principal,
     const char *error =
         k->replays < 0 ? strerror(errno) : library_load(LIBRARY, functions, ARRAY_COUNT(functions));
     if (error != NULL)
-        snprintf(reason, KERBEROS_REASON_MAX, "MIT's Kerberos library cannot be loaded: %s", error);
+        snprintf(reason, KERBEROS_REASON_MAX,
+                 "MIT's Kerberos library cannot be loaded: %.150s; apt install libgssapi-krb5-2, "
+                 "or dnf install krb5-libs",
+                 error);
     if (error != NULL || !keys_acquire(k, keytab, principal, reason)) {
         kerberos_free(k);
         return NULL;

@@ -247,7 +247,7 @@ def test_keys_need_a_trusted_server_and_never_leave_tls(make_cluster, provider, 
         unused.bind(("127.0.0.1", 0))
         cluster = make_cluster(0, **Issuer(tmp_path / "own").settings())
         names = {"UNTRUSTED": f"{provider.url}/keys", "MOVED": f"{provider.url}/moved",
-                 "OPEN": f"{plain.url}/moved"}
+                 "OPEN": f"{plain.url}/moved", "WRONG": f"{provider.url}/keys"}
         ports = {"PLAINTEXT": 0, **{name: 1 + n for n, name in enumerate(names)},
                  "CONTROLLER": 1000}
         cluster.settings |= {
@@ -255,6 +255,8 @@ def test_keys_need_a_trusted_server_and_never_leave_tls(make_cluster, provider, 
             "listener.security.protocol.map": ",".join(f"{n}:SASL_PLAINTEXT" for n in names),
             "sasl.enabled.mechanisms": "OAUTHBEARER",
             "listener.name.moved.oauthbearer.sasl.jaas.config": provider.jaas,
+            "listener.name.wrong.oauthbearer.sasl.jaas.config":
+                f'{MODULE} ssl.truststore.location="{Authority(tmp_path / "wrong").file}";',
             **{f"listener.name.{name.lower()}.{KEYS}": url for name, url in names.items()}}
         provider.moved_to = f"{plain.url}/keys"
         try:
@@ -262,7 +264,7 @@ def test_keys_need_a_trusted_server_and_never_leave_tls(make_cluster, provider, 
             cluster.run("up", 1, env={"http_proxy": variable, "https_proxy": variable})
             for said in (f"{names['UNTRUSTED']} error=\"SSL certificate problem",
                          f"{names['MOVED']} error=\"Protocol", f"in force from={names['OPEN']}",
-                         "come without TLS"):
+                         "come without TLS", "or remove ssl.truststore.* from that line"):
                 until(lambda text=said: text in cluster.log(1), what=said)
         finally:
             provider.moved_to = f"{provider.url}/keys"
@@ -276,10 +278,10 @@ def test_a_missing_libcurl_is_told_before_the_restart(provider, tmp_path):
         return subprocess.run([BINARY, "config", "--set", setting], env=os.environ | env, text=True,
                               capture_output=True, timeout=60 * SLOWER, check=True).stderr
     for key in KEYS, f"listener.name.plaintext.oauthbearer.{KEYS}":
-        assert "install libcurl" in check(f"{key}={provider.url}/keys", broken)
+        assert "apt install libcurl4" in check(f"{key}={provider.url}/keys", broken)
     assert "libcurl" not in check(f"{KEYS}={provider.url}/keys", {})
     assert "libcurl" not in check(f"{KEYS}=file:///keys.json", broken)
-    with Cluster(tmp_path / "node") as cluster, pytest.raises(ScriptFailed, match="libcurl"):
+    with Cluster(tmp_path / "node") as cluster, pytest.raises(ScriptFailed, match="libcurl4"):
         cluster.settings = {**provider.settings(), "sasl.enabled.mechanisms": "OAUTHBEARER",
                             "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT"}
         cluster.run("up", 1, env=broken)
