@@ -36,15 +36,14 @@ static enum error_code refuse(char reason[200], enum error_code code, const char
     return code;
 }
 
-/* Scripts set it, as they can in Kafka. So it is stored, but only the file's value counts. */
-static bool is_only_stored(struct slice name)
+bool config_is_only_stored(struct slice name)
 {
     return slice_equals_text(name, config_name(CONFIG_KERBEROS_RULES));
 }
 
 bool config_is_dynamic(struct slice name)
 {
-    if (node_setting_is_dynamic(name) || is_only_stored(name))
+    if (node_setting_is_dynamic(name) || config_is_only_stored(name))
         return true;
     if (config_is_own(name))
         return slice_equal(name, VOTERS_COUNT);
@@ -166,7 +165,7 @@ static enum error_code check_foreign(const struct config_change *c, struct slice
         (begins_with(name, "sasl.kerberos.") || begins_with(name, "sasl.login.refresh.")))
         return refuse(reason, ERR_INVALID_REQUEST, "%.*s can only be set for a single broker",
                       (int)MIN(name.size, 100), (const char *)name.data);
-    if (is_only_stored(name))
+    if (config_is_only_stored(name))
         LOG_WARN("a stored setting has no effect",
                  "key=" SLICE_FMT " right=\"set it in the node's file, and restart the node\"",
                  SLICE_ARG(name));

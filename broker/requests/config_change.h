@@ -34,6 +34,8 @@ void config_changes_submit(struct request *req, const struct config_change *chan
 
 /* Returns true if a broker's setting may be changed while the broker runs. */
 bool config_is_dynamic(struct slice name);
+/* Scripts set it, as they can in Kafka. So it is stored, but only the file's value counts. */
+bool config_is_only_stored(struct slice name);
 
 /* Returns a setting's value without the blanks around it, which Apache Kafka ignores. */
 struct slice config_value_trim(struct slice value);

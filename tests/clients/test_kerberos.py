@@ -99,6 +99,10 @@ def test_scripts_may_store_rules_but_only_those_of_the_file_count(node, kdc):
                     "name": "sasl.kerberos.principal.to.local.rules", "value": "RULE:[1:admin]",
                     "config_operation": operation}]}])
             assert answer["responses"][0]["error_code"] == error
+            shown = ask(admin, "DescribeConfigs", 4, resources=[{
+                "resource_type": 4, "resource_name": "1", "configuration_keys": [
+                    "sasl.kerberos.principal.to.local.rules"]}])["results"][0]["configs"][0]
+            assert shown["value"] == node.cluster.settings[shown["name"]]
             assert "invalid credentials" in kcat_writes(node, kdc, "dave")
     until(lambda: "a stored setting has no effect" in node.cluster.log(1))
 

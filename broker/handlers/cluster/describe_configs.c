@@ -119,7 +119,7 @@ static int broker_layers(struct request *req, struct slice name, struct slice in
     char text[128];
     snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(name));
     int count = 0;
-    if (img != NULL) {
+    if (img != NULL && !config_is_only_stored(name)) {
         struct slice own = image_broker_config(img, req->node->self.id, name);
         layer_add(layers, &count, name, own, CONFIG_SOURCE_DYNAMIC_BROKER);
         for (int i = 0; i < img->broker_configs_count; i++)
