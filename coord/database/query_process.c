@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "coord/database/query.h"
+#include "proto/base/vec.h"
 
 #define PIECE_BYTES 65536
 
@@ -55,6 +56,17 @@ void query_serve(const char *path, bool (*is_secret)(struct slice name))
     _exit(!send_all(STDIN_FILENO, slice_of(&head, sizeof(head))) || !send_all(STDIN_FILENO, text));
 }
 
+/* The node's other variables may have passwords. These say how to load and run the program. */
+static bool is_passed_on(const char *variable)
+{
+    static const char *const PREFIXES[] = {"LD_",   "TZ=",   "TMPDIR=", "SQLITE_TMPDIR=", "QEMU_",
+                                           "ASAN_", "LSAN_", "TSAN_",   "UBSAN_"};
+    FOR_EACH (prefix, PREFIXES, ARRAY_COUNT(PREFIXES))
+        if (strncmp(variable, *prefix, strlen(*prefix)) == 0)
+            return true;
+    return false;
+}
+
 /* Returns 0 or an errno. /proc/self/exe is this program even after an upgrade has replaced its
  * file. */
 static int start(const char *path, int fd, pid_t *pid)
@@ -72,7 +84,13 @@ static int start(const char *path, int fd, pid_t *pid)
     posix_spawnattr_setsigmask(&how, &none);
     posix_spawnattr_setsigdefault(&how, &alarms);
     posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int rc = posix_spawn(pid, "/proc/self/exe", &files, &how, args, environ);
+    VEC(char *) variables = {0};
+    for (char **variable = environ; *variable != NULL; variable++)
+        if (is_passed_on(*variable))
+            vec_push(&variables, *variable);
+    vec_push(&variables, NULL);
+    int rc = posix_spawn(pid, "/proc/self/exe", &files, &how, args, variables.items);
+    vec_deinit(&variables);
     posix_spawnattr_destroy(&how);
     posix_spawn_file_actions_destroy(&files);
     return rc;

@@ -231,6 +231,23 @@ def test_one_row_of_sql_is_not_larger_than_an_answer_may_be(node):
     assert answer["cut"] and answer["rows"] == []
 
 
+def test_sql_does_not_get_the_variables_of_the_node(node):
+    def variables():
+        with contextlib.suppress(OSError):
+            for file in (node.proc / "task").glob("*/children"):
+                for child in (node.proc.parent / pid for pid in file.read_text().split()):
+                    if (child / "cmdline").read_bytes() not in (b"", own):
+                        return [(child / "environ").read_bytes()]
+        return None
+    own = (node.proc / "cmdline").read_bytes()
+    assert b"MALLOC_" in (node.proc / "environ").read_bytes()
+    with contextlib.closing((sql := console(node, "admin")).connect()) as connection:
+        connection.request("POST", "/api/v1/sql", json.dumps({"query": ONE_FUNCTION}),
+                           {"Content-Type": "application/json", **sql.headers})
+        assert b"MALLOC_" not in until(variables)[0]
+        connection.getresponse().read()
+
+
 def test_sql_does_not_hold_up_a_stop(make_cluster):
     cluster = make_cluster(1)
     with contextlib.closing(Api(cluster).connect()) as connection:
