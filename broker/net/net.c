@@ -59,9 +59,9 @@ static int64_t busy_us(int id)
 int64_t net_busy_us(const struct net *net, int *threads)
 {
     int64_t sum = 0;
-    *threads = atomic_load(&net->count) - 1;
+    *threads = net_data_count(net);
     for (int i = 1; i <= *threads; i++)
-        sum += busy_us(atomic_load(&net->threads[i].id));
+        sum += busy_us(atomic_load(&net->threads[net->sides + i].id));
     return sum;
 }
 
@@ -83,7 +83,7 @@ static void thread_close(struct net_thread *t)
     inbox_deinit(&t->inbox);
 }
 
-static int thread_open(struct net_thread *t, int index)
+static int thread_open(struct net_thread *t, int index, const char *name)
 {
     t->index = index;
     list_init(&t->conns);
@@ -105,8 +105,6 @@ static int thread_open(struct net_thread *t, int index)
     t->inbox_event =
         event_new(t->base, inbox_fd(&t->inbox), EV_READ | EV_PERSIST | EV_ET, inbox_readable, t);
     CHECK(t->inbox_event != NULL && event_add(t->inbox_event, NULL) == 0);
-    char name[32];
-    snprintf(name, sizeof(name), "net-%d", index);
     rc = thread_start(&t->thread, &NET, name, net_run, t);
     t->started = rc == 0;
     if (rc < 0)
@@ -118,7 +116,12 @@ int net_grow(struct net *net)
 {
     int index = atomic_load(&net->count);
     CHECK(index < NET_THREADS_MAX);
-    int rc = thread_open(&net->threads[index], index);
+    char name[32];
+    if (net_is_side(net, &net->threads[index]))
+        snprintf(name, sizeof(name), "side-%d", index);
+    else
+        snprintf(name, sizeof(name), "net-%d", MAX(index - net->sides, 0));
+    int rc = thread_open(&net->threads[index], index, name);
     if (rc < 0)
         LOG_ERROR("cannot start a network thread", "error=\"%s\"", strerror(-rc));
     else
@@ -129,17 +132,33 @@ int net_grow(struct net *net)
 int net_start(struct net *net, int count)
 {
     atomic_store(&net->data_threads, count - 1);
+    net->sides = MIN(count - 1, NET_SIDES_MAX);
     net->threads = mem_zalloc(NET_THREADS_MAX * sizeof(*net->threads));
     net->offload = offload_new();
     int rc = 0;
-    while (rc == 0 && net->count < count)
+    while (rc == 0 && net->count < count + net->sides)
         rc = net_grow(net);
     return rc;
 }
 
 struct net_thread *net_data_thread(const struct net *net, size_t turn)
 {
-    return &net->threads[1 + turn % (size_t)atomic_load(&net->data_threads)];
+    return &net->threads[1 + (size_t)net->sides + turn % (size_t)atomic_load(&net->data_threads)];
+}
+
+int net_data_count(const struct net *net)
+{
+    return atomic_load(&net->count) - 1 - net->sides;
+}
+
+struct net_thread *net_side_thread(const struct net *net, size_t turn)
+{
+    return &net->threads[1 + turn % (size_t)net->sides];
+}
+
+bool net_is_side(const struct net *net, const struct net_thread *thread)
+{
+    return thread > net->threads && thread <= net->threads + net->sides;
 }
 
 struct net_thread *net_control_thread(const struct net *net)

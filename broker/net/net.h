@@ -21,7 +21,9 @@ struct net_thread {
     int index;
 };
 
-#define NET_THREADS_MAX 257 /* the most that num.network.threads allows, and the control thread */
+#define NET_SIDES_MAX 4
+/* The control thread, the side threads, and the most that num.network.threads allows. */
+#define NET_THREADS_MAX (1 + NET_SIDES_MAX + 256)
 
 struct offload;
 
@@ -29,14 +31,15 @@ struct net {
     struct net_thread *threads; /* room for NET_THREADS_MAX: they must not move in memory */
     _Atomic int count;          /* running threads; it never shrinks */
     _Atomic int data_threads;   /* the threads that connections are spread over */
+    int sides;                  /* constant; the number of side threads */
     struct offload *offload;    /* constant; waits for disks in place of these threads */
 };
 
-/* Starts `count` threads, which run until net_stop(). The first is the control thread, the others
- * are the data threads. Returns 0 or -errno. */
+/* Starts the control thread, `count` - 1 data threads, and as many side threads, up to
+ * NET_SIDES_MAX. They run until net_stop(). Returns 0 or -errno. */
 int net_start(struct net *net, int count) MUST_CHECK;
-/* Starts one more thread. Returns 0, or -errno after logging it. Only one thread may call it at a
- * time, and not while net_stop() runs. */
+/* Starts one more data thread. Returns 0, or -errno after logging it. Only one thread may call it
+ * at a time, and not while net_stop() runs. */
 int net_grow(struct net *net) MUST_CHECK;
 /* Stops the threads. Their owners must have closed the connections before. From then on the caller
  * counts as the NET thread. Messages that are posted later are run by net_free(), so everything
@@ -50,6 +53,11 @@ void net_free(struct net *net);
  * Otherwise the busiest broker would be replaced, and the next one would become the busiest. */
 struct net_thread *net_data_thread(const struct net *net, size_t turn);
 struct net_thread *net_control_thread(const struct net *net);
+/* Side threads serve the connections that send large requests, so that no others wait for those. */
+struct net_thread *net_side_thread(const struct net *net, size_t turn);
+bool net_is_side(const struct net *net, const struct net_thread *thread);
+/* Returns how many data threads run. Some of them may be out of use. */
+int net_data_count(const struct net *net);
 
 /* Returns the time that the data threads have worked, or waited for a processor, since they began.
  * *threads is their number. Any thread. */

@@ -48,7 +48,7 @@ static ssize_t from_tls(struct read_ahead *a, void *out, size_t size)
     struct tls_socket *s = tls_conn_socket(a->tls);
     bool had_any = tls_pending(a->tls);
     if (s != NULL)
-        tls_socket_read_ahead(s);
+        tls_socket_read_ahead(s, a->small ? AHEAD_BYTES : TLS_AHEAD_BYTES);
     ssize_t n = tls_recv(a->tls, out, size);
     /* What was buffered may be from an earlier turn, and the socket may have more by now. */
     if (s != NULL && !had_any)

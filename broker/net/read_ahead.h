@@ -11,12 +11,15 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define TLS_AHEAD_BYTES (64u << 10)
+
 struct tls_conn;
 
 struct read_ahead {
     struct tls_conn *tls; /* NULL: the socket's bytes are plain */
     uint8_t *bytes; /* owned; NULL while there are none, so that an idle connection costs nothing */
     size_t at, end; /* the bytes in the buffer that were not taken yet */
+    bool small;     /* TLS reads as little ahead as a plain connection, not TLS_AHEAD_BYTES */
     bool drained;   /* the socket had no more data */
 };
 

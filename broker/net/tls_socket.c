@@ -11,16 +11,15 @@
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
 
-#define AHEAD_BYTES   (64 << 10)
 #define WRITE_BYTES   (96 << 10) /* of plain text, at a time */
 #define WRITE_PARTS   16
 #define RECORD_FRAMES 1024 /* the usual room for the headers and tags of one write */
 
 struct tls_socket {
     int fd;
-    bool reads_ahead, drained, ended;
+    bool drained, ended;
     uint8_t *ahead; /* owned; NULL: nothing was read ahead */
-    size_t ahead_at, ahead_end;
+    size_t ahead_at, ahead_end, ahead_max;
     bool collects;         /* tls_socket_encrypt() runs */
     struct buffer records; /* encrypted, and not all sent */
     size_t sent, plain;    /* bytes of `records`, and of the plain text in them */
@@ -36,7 +35,7 @@ static void ahead_free(struct tls_socket *s)
 
 static ssize_t from_socket(struct tls_socket *s, void *out, size_t size)
 {
-    size_t more = s->reads_ahead ? AHEAD_BYTES : 0;
+    size_t more = s->ahead_max;
     s->ahead = more > 0 ? mem_alloc(more) : NULL;
     struct iovec parts[] = {{out, size}, {s->ahead, more}};
     ssize_t n = recvmsg(s->fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, 0);
@@ -131,9 +130,9 @@ struct tls_socket *tls_socket_attach(SSL *ssl)
     return s;
 }
 
-void tls_socket_read_ahead(struct tls_socket *s)
+void tls_socket_read_ahead(struct tls_socket *s, size_t bytes)
 {
-    s->reads_ahead = true;
+    s->ahead_max = bytes;
 }
 
 bool tls_socket_has_more(const struct tls_socket *s)

@@ -19,9 +19,9 @@ struct tls_socket *tls_socket_attach(struct ssl_st *ssl);
 /* Returns the connection's, or NULL as above. It is attached at the first call. */
 struct tls_socket *tls_conn_socket(struct tls_conn *c);
 
-/* From now on more is read than OpenSSL asks for. The caller must then heed tls_socket_has_more(),
- * because the socket does not become readable for those bytes. */
-void tls_socket_read_ahead(struct tls_socket *s);
+/* From now on up to `bytes` more are read than OpenSSL asks for. The caller must then heed
+ * tls_socket_has_more(), because the socket does not become readable for those bytes. */
+void tls_socket_read_ahead(struct tls_socket *s, size_t bytes);
 bool tls_socket_has_more(const struct tls_socket *s);
 /* Returns true if the last read took all that the socket had. */
 bool tls_socket_was_drained(const struct tls_socket *s);

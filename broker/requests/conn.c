@@ -26,6 +26,7 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/map.h"
 #include "proto/base/wakeup.h"
 
 #define FRAME_FIRST_BYTES 65536u /* first allocation for a frame; it grows as bytes arrive */
@@ -35,10 +36,12 @@
 #define MEMORY_RETRY_MS   20
 #define MEMORY_LOOK_MS    1000 /* the interval while connections wait for request memory */
 #define SILENT_LOOKS_MAX  3
+#define SIDE_MS           5000       /* on a side thread, after the last large request */
 #define BROKER_BYTES_MAX  (64 << 20) /* brokers may always send this much */
 
 static void conn_read_turn(struct conn *c) ON(NET);
 static void conn_write(struct conn *c) ON(NET);
+static void move_when_quiet(struct conn *c);
 
 static void reading_set(struct conn *c, bool on)
 {
@@ -58,7 +61,7 @@ static bool over_bounds(const struct conn *c)
     thread_assert(&NET);
     int64_t most =
         login_is_over(c->login) ? config_number(c->all->parts.config, CONFIG_IN_FLIGHT_MAX) : 1;
-    return c->muted || c->scanning || c->in_flight >= most ||
+    return c->muted || c->scanning || c->put_off != NULL || c->in_flight >= most ||
            output_size(&c->output) > OUTPUT_BYTES_MAX;
 }
 
@@ -110,6 +113,8 @@ static void on_memory(evutil_socket_t fd, short what, void *arg)
         reading_set(c, true);
         conn_read_turn(c);
     }
+    if (!c->closed)
+        move_when_quiet(c);
     conn_unref(c);
 }
 
@@ -175,7 +180,9 @@ static void unsettle(struct conn *c)
     event_free(c->writable);
     if (c->unmute != NULL)
         event_free(c->unmute);
-    c->unmute = NULL;
+    if (c->gone != NULL)
+        event_free(c->gone);
+    c->unmute = c->gone = NULL;
     c->reading = false;
 }
 
@@ -192,9 +199,14 @@ static bool is_for_clients(const struct conn *c)
     return c->thread != net_control_thread(c->all->parts.net);
 }
 
+static bool is_of_client(const struct conn *c)
+{
+    return c->principal->node < 0 && !c->of_broker && is_for_clients(c);
+}
+
 struct payer conn_payer(const struct conn *c)
 {
-    if (c->principal->node >= 0 || c->of_broker || !is_for_clients(c))
+    if (!is_of_client(c))
         return (struct payer){0};
     return principal_payer(c->all->parts.memory, slice_from_text(c->principal->name),
                            conn_address(c));
@@ -238,7 +250,7 @@ void conn_open(struct conns *all, struct net_thread *thread, unsigned turn,
     c->opened_us = clock_monotonic_us();
     c->last_active_ms = clock_monotonic_ms();
     c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : tls;
-    c->ahead.tls = c->tls;
+    c->ahead = (struct read_ahead){.tls = c->tls, .small = true};
     output_init(&c->output, c->tls);
     settle(c);
     struct image *img = quorum_image(all->parts.quorum);
@@ -296,6 +308,7 @@ void conn_close(struct conn *c, const char *reason)
     unsettle(c);
     output_deinit(&c->output);
     charge_end(&c->charge);
+    charge_end(&c->ahead_charge);
     tls_conn_free(c->tls);
     c->tls = NULL;
     read_ahead_deinit(&c->ahead);
@@ -307,6 +320,7 @@ void conn_close(struct conn *c, const char *reason)
     listener_left(c->listener);
     if (c->counted)
         address_limits_leave(c->all->address_limits, conn_address(c));
+    c->put_off = NULL;
     struct list *link;
     while ((link = list_pop_front(&c->requests)) != NULL)
         request_abandon(CONTAINER_OF(link, struct request, link));
@@ -318,7 +332,27 @@ void conn_close(struct conn *c, const char *reason)
 
 static struct net_thread *thread_of(const struct conn *c)
 {
-    return listener_thread(c->listener, c->turn);
+    bool aside = c->put_off != NULL || (c->side_until_ms != 0 && is_of_client(c) &&
+                                        clock_monotonic_ms() < c->side_until_ms);
+    return aside ? net_side_thread(c->all->parts.net, c->turn)
+                 : listener_thread(c->listener, c->turn);
+}
+
+/* Another user with the same slot only has to connect again. */
+static _Atomic int64_t *barred_us_of(struct conns *all, struct slice user)
+{
+    return &all->barred_us[hash_bytes(user) % USER_SLOTS];
+}
+
+void conns_bar(struct conns *all, struct slice user)
+{
+    atomic_store(barred_us_of(all, user), clock_monotonic_us());
+}
+
+static bool is_barred(const struct conn *c)
+{
+    return c->principal->node < 0 &&
+           atomic_load(barred_us_of(c->all, slice_from_text(c->principal->name))) >= c->opened_us;
 }
 
 static void arrive(void *arg)
@@ -326,19 +360,40 @@ static void arrive(void *arg)
     thread_assert(&NET);
     struct conn *c = arg;
     settle(c);
-    if (atomic_load(&c->all->parts.self->stopping)) /* the connection would never be closed */
+    /* The pass that closes connections may be over on this thread. */
+    if (atomic_load(&c->all->parts.self->stopping) || is_barred(c)) {
         conn_close(c, NULL);
+        return;
+    }
+    if (output_size(&c->output) > 0)
+        event_add(c->writable, NULL);
+    if (c->muted) {
+        c->muted = false;
+        conn_mute(c, MAX(c->muted_until_ms - clock_monotonic_ms(), (int64_t)1));
+    }
+    struct request *req = c->put_off;
+    c->put_off = NULL;
+    if (req != NULL) {
+        request_take_up(req);
+        dispatch(req);
+    }
 }
 
-/* Moves the connection to its new thread, unless it is busy here. It is busy if it has a request
- * (also one that was answered but still waits for a callback), a timer, or bytes to send. */
+static bool has_begun_requests(const struct conn *c)
+{
+    return c->put_off != NULL ? c->requests.next != &c->put_off->link
+                              : !list_is_empty(&c->requests);
+}
+
+/* Moves the connection to its new thread, unless a request or a callback of this thread still
+ * uses it. */
 static void depart(void *arg)
 {
     thread_assert(&NET);
     struct conn *c = arg;
     struct net_thread *to = thread_of(c);
-    bool quiet = !c->closed && !c->closing && !c->muted && list_is_empty(&c->requests) &&
-                 c->refs == 2 && output_size(&c->output) == 0;
+    bool quiet =
+        !c->closed && !c->closing && !has_begun_requests(c) && c->refs == 2 + (c->put_off != NULL);
     conn_unref(c);
     if (!quiet || to == c->thread)
         return;
@@ -349,10 +404,41 @@ static void depart(void *arg)
 
 static void move_when_quiet(struct conn *c)
 {
-    if (!list_is_empty(&c->requests) || thread_of(c) == c->thread)
+    if (has_begun_requests(c) || thread_of(c) == c->thread)
         return;
     c->refs++;
     net_call(c->thread, depart, c); /* later, because the callers still use the connection */
+}
+
+bool conn_shares_thread(const struct conn *c)
+{
+    return !net_is_side(c->all->parts.net, c->thread) && is_of_client(c) && login_is_over(c->login);
+}
+
+static void on_gone(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    thread_assert(&NET);
+    conn_close(arg, NULL);
+}
+
+void conn_note_large(struct conn *c, struct request *req)
+{
+    if (is_of_client(c) && login_is_over(c->login))
+        c->side_until_ms = clock_monotonic_ms() + SIDE_MS;
+    if (!conn_shares_thread(c))
+        return;
+    c->put_off = req;
+    reading_set(c, false);
+    bool waits = has_begun_requests(c); /* maybe for long */
+    if (!request_put_off(req, waits)) {
+        conn_close(c, NO_MEMORY_REASON);
+    } else if (waits) {
+        c->gone = event_new(c->thread->base, c->fd, EV_CLOSED, on_gone, c);
+        CHECK(c->gone != NULL && event_add(c->gone, NULL) == 0);
+    } else {
+        move_when_quiet(c);
+    }
 }
 
 void conns_spread(struct net_thread *thread)
@@ -457,7 +543,7 @@ static int frame_start(struct conn *c)
     size_t before = atomic_fetch_add(&c->all->request_bytes, (size_t)size);
     if (before + (size_t)size >
             (size_t)config_number(c->all->parts.config, CONFIG_REQUEST_BYTES_MAX) &&
-        before > 0 && is_for_clients(c)) {
+        before > 0 && is_of_client(c)) {
         atomic_fetch_sub(&c->all->request_bytes, (size_t)size);
         reading_set(c, false);
         struct timeval retry = {.tv_usec = MEMORY_RETRY_MS * 1000};
@@ -465,6 +551,8 @@ static int frame_start(struct conn *c)
         event_base_once(c->thread->base, -1, EV_TIMEOUT, on_memory, c, &retry);
         return 0;
     }
+    if (c->tls != NULL && c->ahead.small && (size_t)size > UNCHARGED_BYTES)
+        c->ahead.small = !charge_set_optional(&c->ahead_charge, conn_payer(c), TLS_AHEAD_BYTES);
     c->frame_size = (size_t)size;
     c->frame_capacity = MIN(c->frame_size, FRAME_FIRST_BYTES);
     c->frame = mem_alloc(c->frame_capacity);
@@ -501,7 +589,7 @@ static bool frame_done(struct conn *c, int64_t *end_us)
 /* Reads requests until the turn is over. A turn is limited, so that a client with many or costly
  * requests does not delay the others on its thread. A request that has arrived completely is always
  * served. */
-static void conn_read_turn(struct conn *c)
+static void requests_read(struct conn *c) ON(NET)
 {
     read_ahead_begin(&c->ahead);
     int64_t end_us = 0;
@@ -526,6 +614,15 @@ static void conn_read_turn(struct conn *c)
     }
     if (!c->closed && c->reading && read_ahead_any(&c->ahead))
         event_active(c->readable, EV_READ, 0);
+}
+
+static void conn_read_turn(struct conn *c)
+{
+    requests_read(c);
+    if (c->closed || c->ahead.small || c->frame != NULL || read_ahead_any(&c->ahead))
+        return;
+    c->ahead.small = true;
+    charge_end(&c->ahead_charge);
 }
 
 /* --- Writing --- */
@@ -668,6 +765,8 @@ void conn_expire_idle(struct net_thread *thread, int64_t now_ms, int64_t idle_ms
                 "it did not finish its TLS handshake and login within connection.login.timeout.ms");
         } else if (idle_ms_max >= 0 && now_ms - c->last_active_ms > idle_ms_max) {
             conn_close(c, NULL);
+        } else {
+            move_when_quiet(c);
         }
     }
 }

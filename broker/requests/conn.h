@@ -5,6 +5,10 @@
  * A connection stops reading (backpressure) while too many of its requests are in flight, while the
  * node's request memory is used up, or while too many bytes of answers wait for a slow client. A
  * connection belongs to one NET thread, and all of this runs there.
+ *
+ * A large request (dispatch.c) is not served on a data thread, where other clients would wait for
+ * it. It is put off until the requests before it are answered. Then its connection moves to a side
+ * thread, and stays there while it sends such requests.
  */
 #pragma once
 
@@ -63,6 +67,8 @@ struct server_parts {
 #define UNCHARGED_BYTES  (16u << 10)
 #define NO_MEMORY_REASON "its user has used up the share of client.memory.max.bytes"
 
+#define USER_SLOTS 1024
+
 /* What the connections of this node share. */
 struct conns {
     struct server_parts parts;             /* constant */
@@ -73,6 +79,8 @@ struct conns {
     _Atomic int64_t memory_looked_ms;      /* last search for idle requests that hold memory */
     _Atomic int count;                     /* open connections */
     _Atomic uint64_t numbers;              /* the number of the newest connection */
+    /* By the hash of a user's name: when conns_bar() named it last. */
+    _Atomic int64_t barred_us[USER_SLOTS];
 };
 
 struct conn {
@@ -85,6 +93,7 @@ struct conn {
     struct event *readable;
     struct event *writable;
     struct event *unmute; /* NULL: the connection was never muted */
+    struct event *gone;   /* notices that the client leaves while a request is put off, or NULL */
     struct tls_conn *tls; /* NULL: a plain connection */
     struct proxy *proxy;  /* not NULL: there is no socket (proxy.h) */
     struct output output;
@@ -92,7 +101,8 @@ struct conn {
     _Atomic bool of_broker; /* its newest request is one that brokers send to each other */
 
     struct read_ahead ahead;
-    uint8_t head[4]; /* the length of the next frame */
+    struct charge ahead_charge; /* for the large buffer of TLS */
+    uint8_t head[4];            /* the length of the next frame */
     size_t head_size;
     uint8_t *frame; /* owned; the frame that is being read */
     size_t frame_size;
@@ -103,6 +113,8 @@ struct conn {
 
     struct list requests; /* in order of arrival */
     int in_flight;
+    struct request *put_off; /* the last request, if it waits for the move to a side thread */
+    int64_t side_until_ms;   /* it belongs on a side thread until then; 0: it never did */
     int roles_awaited; /* requests that wait for a role; later requests must wait behind them */
     struct sequence_gaps gaps;
     bool scanning; /* a scan for one of its requests is under way (scans.h) */
@@ -147,6 +159,13 @@ bool conn_is_node(const struct conn *c, int32_t node_id) ON(NET);
 /* The number of threads that serve connections has changed. Connections of this thread that now
  * belong to another thread move there, each between two requests. */
 void conns_spread(struct net_thread *thread) ON(NET);
+/* Returns true if the connection is on a data thread, and has to leave it for a large request. */
+bool conn_shares_thread(const struct conn *c) ON(NET);
+/* Notes a large request. On a data thread it is put off, and dispatched again after the move. */
+void conn_note_large(struct conn *c, struct request *req) ON(NET);
+/* Closes the user's connections that are between two threads, when they arrive. Call it before a
+ * pass over all threads, which would miss them. Any thread. */
+void conns_bar(struct conns *all, struct slice user);
 /* Closes the connection now and abandons its parked requests. `reason` goes into the log line. With
  * NULL nothing is logged, for example when the client left. */
 void conn_close(struct conn *c, const char *reason) ON(NET);

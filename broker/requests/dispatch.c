@@ -13,6 +13,12 @@
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20) /* enough for a million names */
 
+/* A request above one of these is large (conn.h). Records cost far less work than other bytes. */
+#define SMALL_ITEMS_MAX   2048
+#define SMALL_DECODED_MAX ((size_t)256 << 10)
+#define SMALL_FRAME_MAX   ((size_t)128 << 10)
+#define SMALL_PRODUCE_MAX ((size_t)8 << 20)
+
 #define NEEDS(name, ...) static const struct need NEEDS_OF_##name[] = {__VA_ARGS__};
 #define WHOLE(operation)                                                                           \
     {                                                                                              \
@@ -183,6 +189,35 @@ static void client_id_note(struct conn *c, struct slice id)
         memcpy(c->client_id + room - sizeof("..."), "...", sizeof("..."));
 }
 
+/* Returns false if the request was refused or put off. A data thread decodes only as much as a
+ * small request has. */
+static bool decode(struct request *req, struct wire_reader *reader)
+{
+    thread_assert(&NET);
+    int16_t version = req->header.api_version;
+    bool shares = conn_shares_thread(req->conn);
+    bool large = req->frame_size >
+                 (req->header.api_key == API_PRODUCE ? SMALL_PRODUCE_MAX : SMALL_FRAME_MAX);
+    if (shares)
+        req->arena.limit_bytes = MIN(req->arena.limit_bytes, SMALL_DECODED_MAX);
+    int rc = shares && large ? 0 : req->api->request.decode(reader, version, req->in);
+    if (large || rc == -ENOMEM || reader->items > SMALL_ITEMS_MAX ||
+        req->arena.used_bytes > SMALL_DECODED_MAX) {
+        conn_note_large(req->conn, req);
+        if (shares)
+            return false;
+    }
+    if (rc != 0) {
+        char reason[128];
+        snprintf(reason, sizeof(reason), "%s version %d %s", req->api->name, version,
+                 rc == -ENOMEM ? "needs too much memory" : "is malformed");
+        request_refuse(req, reason);
+        return false;
+    }
+    req->arena.limit_bytes = 0;
+    return true;
+}
+
 void dispatch(struct request *req)
 {
     struct wire_reader reader;
@@ -209,15 +244,8 @@ void dispatch(struct request *req)
             refuse_unknown(req);
         return;
     }
-    int rc = req->api->request.decode(&reader, version, req->in);
-    if (rc != 0) {
-        char reason[128];
-        snprintf(reason, sizeof(reason), "%s version %d %s", req->api->name, version,
-                 rc == -ENOMEM ? "needs too much memory" : "is malformed");
-        request_refuse(req, reason);
+    if (!decode(req, &reader))
         return;
-    }
-    req->arena.limit_bytes = 0;
     atomic_store_explicit(&req->conn->of_broker, is_of_broker(req), memory_order_relaxed);
     if (!request_charge(req, reader.items)) {
         request_refuse(req, NO_MEMORY_REASON);

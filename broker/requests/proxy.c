@@ -149,7 +149,7 @@ void proxy_start(struct server *s, const struct proxy_request *in, proxy_done *d
                        .principal = principal_new(in->user, -1),
                        .number = atomic_fetch_add(&all->numbers, 1) + 1,
                        .refs = 1};
-    c->thread = net_data_thread(all->parts.net, c->number);
+    c->thread = net_side_thread(all->parts.net, c->number); /* it cannot move there later */
     list_init(&c->requests);
     snprintf(c->peer, sizeof(c->peer), SLICE_FMT, SLICE_ARG(in->peer));
     access_set_groups(c, in->groups);

@@ -119,20 +119,46 @@ static void timer_stop(struct request *req)
 
 /* --- Memory --- */
 
+/* The frame is a part of the charge now, unless nobody pays. */
+static void frame_hand_over(struct request *req)
+{
+    if (req->frame_charged || req->charge.amount == 0)
+        return;
+    req->frame_charged = true;
+    atomic_fetch_sub(&req->conn->all->request_bytes, req->frame_size);
+}
+
 /* Producers are slowed down by queued.max.request.bytes. Other requests may wait for long with
  * their frames, so one client could take all of that memory. Their frames are charged instead. */
 bool request_charge(struct request *req, size_t items)
 {
-    size_t frame = req->header.api_key != API_PRODUCE ? req->frame_size : 0;
+    size_t frame = req->header.api_key != API_PRODUCE || req->frame_charged ? req->frame_size : 0;
     if (frame + req->arena.used_bytes <= UNCHARGED_BYTES)
         return true;
     if (!charge_set(&req->charge, conn_payer(req->conn),
                     2 * frame + req->arena.used_bytes + items * ITEM_BYTES))
         return false;
-    req->frame_charged = frame > 0 && req->charge.amount > 0;
-    if (req->frame_charged)
-        atomic_fetch_sub(&req->conn->all->request_bytes, frame);
+    if (frame > 0)
+        frame_hand_over(req);
     return true;
+}
+
+bool request_put_off(struct request *req, bool waits)
+{
+    req->in = req->out = NULL;
+    arena_deinit(&req->arena);
+    if (waits && !charge_set(&req->charge, conn_payer(req->conn), req->frame_size))
+        return false;
+    frame_hand_over(req);
+    return true;
+}
+
+void request_take_up(struct request *req)
+{
+    req->thread = req->conn->thread;
+    req->start_us = clock_monotonic_us();
+    image_unref(req->image);
+    req->image = quorum_image(req->parts->quorum);
 }
 
 static size_t memory_of(const struct request *req)

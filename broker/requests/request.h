@@ -213,6 +213,10 @@ struct request *request_new(struct conn *conn, uint8_t *frame, size_t size) ON(N
 /* Charges the decoded request, and the answer that its lists will need. `items` counts the items of
  * all lists. Returns false if the client's share of the memory is used up. */
 bool request_charge(struct request *req, size_t items) ON(NET) MUST_CHECK;
+/* Forgets what was decoded, because the request will be dispatched again on another thread. If it
+ * `waits` for other requests, its frame is charged. Returns false if that is refused. */
+bool request_put_off(struct request *req, bool waits) ON(NET) MUST_CHECK;
+void request_take_up(struct request *req) ON(NET); /* it has arrived there */
 void request_abandon(struct request *req) ON(NET); /* the connection was closed */
 void request_release(struct request *req) ON(NET); /* the connection took its answer */
 /* Returns true if what the request waits for first has happened, so that it goes on soon. */

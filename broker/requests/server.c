@@ -23,7 +23,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define ACCEPTING         1 /* the thread that accepts: the first for clients, it always exists */
 #define ACCEPTS_PER_TURN  64
 #define ACCEPT_PAUSE_MS   100 /* without descriptors; existing clients continue, new ones wait */
 #define IDLE_CHECK_MS_MIN 100
@@ -414,15 +413,21 @@ static void idle_timer_start(struct server *s, int index)
     s->idle_timers[index] = timer;
 }
 
+/* The first data thread accepts. It always exists. */
+static bool is_accepting(const struct thread_part *part)
+{
+    return part->index == net_data_thread(part->server->conns.parts.net, 0)->index;
+}
+
 static void part_start(void *arg)
 {
     thread_assert(&NET);
     struct thread_part *part = arg;
     struct server *s = part->server;
     idle_timer_start(s, part->index);
-    for (int i = 0; part->index == ACCEPTING && i < s->count; i++) {
+    for (int i = 0; is_accepting(part) && i < s->count; i++) {
         struct listener *l = &s->listeners[i];
-        l->acceptable = event_new(s->conns.parts.net->threads[ACCEPTING].base, l->fd,
+        l->acceptable = event_new(s->conns.parts.net->threads[part->index].base, l->fd,
                                   EV_READ | EV_PERSIST, on_acceptable, l);
         CHECK(l->acceptable != NULL && event_add(l->acceptable, NULL) == 0);
     }
@@ -434,7 +439,7 @@ static void part_stop(void *arg)
     struct thread_part *part = arg;
     struct server *s = part->server;
     struct net_thread *t = &s->conns.parts.net->threads[part->index];
-    for (int i = 0; part->index == ACCEPTING && i < s->count; i++) {
+    for (int i = 0; is_accepting(part) && i < s->count; i++) {
         if (s->listeners[i].acceptable != NULL)
             event_free(s->listeners[i].acceptable);
         s->listeners[i].acceptable = NULL;
@@ -465,11 +470,11 @@ void server_resize(struct server *s, int threads)
     mutex_lock(&s->lock);
     bool change = !s->stopped && threads != s->wanted;
     s->wanted = threads;
-    while (change && net->count <= threads && net_grow(net) == 0)
+    while (change && net_data_count(net) < threads && net_grow(net) == 0)
         if (s->accepting)
             on_thread(s, net->count - 1, part_start);
     if (change) {
-        int now = MIN(threads, net->count - 1);
+        int now = MIN(threads, net_data_count(net));
         LOG_INFO("other number of network threads", "before=%d now=%d",
                  atomic_exchange(&net->data_threads, now), now);
         for (int i = 0; i < net->count; i++)

@@ -19,6 +19,12 @@ class Cost:
     lasting: int = 0
 
 
+def read_or_nothing(file):
+    with contextlib.suppress(OSError):  # the thread may have ended
+        return file.read_text()
+    return ""
+
+
 class Watched:
     def __init__(self, node):
         self.node, self.cluster = node, node.cluster
@@ -35,6 +41,11 @@ class Watched:
     def cpu_s(self):
         user, system = (self.proc / "stat").read_text().rpartition(")")[2].split()[11:13]
         return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+    def thread_cpu_s(self, name):
+        task, = (task for task in (self.proc / "task").iterdir()
+                 if read_or_nothing(task / "comm") == f"{name}\n")
+        return int((task / "schedstat").read_text().split()[0]) / 1e9
 
     @contextlib.contextmanager
     def cost(self):

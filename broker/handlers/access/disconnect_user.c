@@ -76,6 +76,7 @@ static struct closing *close_here(struct request *req, struct slice user, int32_
     const struct net *net = req->parts->net;
     struct closing *all = arena_need(&req->arena, sizeof(*all));
     *all = (struct closing){.req = req, .user = user, .closed = closed, .done = done};
+    conns_bar(req->conn->all, user);
     web_port_disconnect(req->node->web_port, user);
     for (int i = 0; i < net->count; i++) {
         if (&net->threads[i] == net_control_thread(net))

@@ -40,10 +40,11 @@
 #define STORAGE_ERROR_VERSION 6 /* older clients do not look for another leader after it */
 #define NEW_LOGS_AWAITED      32
 #define ABORTED_SIZE          ((int64_t)16) /* size of an aborted transaction in the answer */
-#define COLD_READS_MAX        64 /* of a round; more would fill the disk's queue, and then wait */
-#define LOADS_USUAL           4  /* an index, the first batch, the last one, and the records */
-#define LOADS_MAX             16 /* then pages leave as they come, and the round waits for them */
-#define PUT_OFF_MS            5  /* until a follower's request looks again at what it has put off */
+#define COLD_READS_MAX        64  /* of a round; more would fill the disk's queue, and then wait */
+#define LOADS_USUAL           4   /* an index, the first batch, the last one, and the records */
+#define LOADS_MAX             16  /* then pages leave as they come, and the round waits for them */
+#define PAUSE_MS_MAX          500 /* for a consumer whose request has no memory to wait in */
+#define PUT_OFF_MS            5 /* until a follower's request looks again at what it has put off */
 
 struct fetch_state {
     struct fetch_plan plan;
@@ -650,8 +651,10 @@ static void round_run(struct request *req)
         wait_ms += MAX(least_ms - MAX(in->max_wait_ms, 0), (int64_t)0);
         enough = MAX(enough, 1);
     }
-    if (round.failed || round.bytes >= enough || wait_ms <= 0 || st->interrupted ||
-        request_room(req) != ERR_NONE) {
+    bool due = round.failed || round.bytes >= enough || wait_ms <= 0 || st->interrupted;
+    if (due || request_room(req) != ERR_NONE) {
+        if (!due) /* the next request waits instead, in the socket */
+            conn_mute(req->conn, MIN(wait_ms, (int64_t)PAUSE_MS_MAX));
         if (is_held(req, st, round.bytes))
             answer_empty(req, st);
         else

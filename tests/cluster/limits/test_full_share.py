@@ -1,6 +1,7 @@
 """What goes on while the anonymous clients at one address have used up their share."""
 import contextlib
 import select
+import time
 
 import pytest
 
@@ -74,6 +75,31 @@ def test_a_consumer_is_told_to_ask_for_its_offsets_again(make_cluster, held):
         assert error() == LOAD_IN_PROGRESS
         held.close()
         until(lambda: error() == 0)
+
+
+def test_a_consumer_that_cannot_wait_does_not_poll_without_a_pause(make_cluster, held):
+    cluster = make_cluster(1, client_memory_max_bytes=16 << 20)
+    fill_share(cluster, held)
+    body = encode("Fetch", 4, {"replica_id": -1, "max_wait_ms": 200, "min_bytes": 1,
+                               "max_bytes": 1 << 20,
+                               "topics": [{"topic": "quiet", "partitions": [{}] * 150}]})
+    with cluster.connect(1) as conn:
+        began = time.monotonic()
+        for _ in range(4):
+            conn.call(APIS["Fetch"].key, 4, body)
+        assert time.monotonic() - began > 0.3  # a slow machine only makes it longer
+
+
+def test_a_follower_does_not_wait_for_the_request_memory_of_clients(make_cluster):
+    cluster = make_cluster(1, queued_max_request_bytes=1 << 20, num_network_threads=1)
+    create(cluster, "quiet", 1, [1])
+    with cluster.connect(1) as follower, cluster.connect(1) as client:
+        api.fetch(follower, [("quiet", 0, 0)], replica=1)
+        api.api_versions(client)
+        client.send_bytes((2 << 20).to_bytes(4, "big"))
+        for _ in range(20):
+            api.fetch(follower, [("quiet", 0, 0)], replica=1)
+        assert not select.select([client.sock], [], [], 0)[0], "it was closed to make room"
 
 
 def test_calls_of_the_console_leave_room_for_others(make_cluster, held):

@@ -24,6 +24,7 @@ PEAK_TIMES, LASTING_TIMES = 256, 32  # docs/limits.md states these
 ANSWER_TIMES = 20
 SLACK = 4 << 20
 WAIT_S_MAX = 0.5  # for 256 KiB. Work that grows with the square of a list takes longer
+SHARED_S_MAX = 0.015  # of the thread that other clients use, which only reads the request
 USERS = ("alice", "admin")  # without any right, and with all
 REPEATS = 100
 
@@ -46,7 +47,9 @@ class Target:
             for key in ask(self.witness, "ApiVersions", 0)["api_keys"]}
 
     def topic_id(self):
-        """Creates the topic again, if a request has deleted it."""
+        """Creates the topic again, if a request has deleted it. The large Fetch keeps the witness
+        on the side thread."""
+        ask(self.witness, "Fetch", 12, replica_id=-1, forgotten_topics_data=[{"topic": LONG}] * 5)
         ask(self.witness, "CreateTopics", 7, timeout_ms=10000, topics=[
             {"name": MINE, "num_partitions": 1, "replication_factor": 1}])
         return ask(self.witness, "Metadata", 12, topics=[{"name": MINE}])["topics"][0]["topic_id"]
@@ -101,7 +104,12 @@ def test_a_request_with_a_long_list_costs_a_multiple_of_its_size(target):
         for user in USERS:
             body = case.body(target.topic_id())
             with target.watched.cost() as cost, target.connect(user) as conn:
+                before_s = target.watched.thread_cpu_s("net-1")
                 answer_size = target.call(conn, case.api, case.version, body)
+                shared_s = target.watched.thread_cpu_s("net-1") - before_s
+            print(f"shared {shared_s:.4f} {case} as {user}")
+            if shared_s > SHARED_S_MAX and not target.watched.sanitized:
+                target.faults.append(f"{case} as {user}: {shared_s:.3f} s of the shared thread")
             # Only an answer that describes what exists may be much larger than the request.
             describes = user == "admin" and case.shape == "same"
             target.judge(f"{case} as {user}", cost, len(body), answer_size * describes)
