@@ -96,12 +96,11 @@ static enum error_code diverged(struct partition *p, const struct fetched *answe
 
 /* --- Batches --- */
 
-static bool is_valid(const struct batch_header *h, struct slice batch, int64_t high_watermark)
+static bool is_valid(const struct batch_header *h, struct slice batch)
 {
     struct control_record marker;
-    if (h->base_offset < 0 || h->last_offset_delta < 0 || h->base_offset >= high_watermark ||
-        high_watermark - h->base_offset <= h->last_offset_delta)
-        return false; /* the checksum does not cover the offset */
+    if (h->base_offset < 0 || h->base_offset > INT64_MAX / 2 || h->last_offset_delta < 0)
+        return false;
     if (h->leader_epoch < -1 || batch_codec(h) > CODEC_ZSTD || h->records_count < 0 ||
         h->records_count - 1 > h->last_offset_delta)
         return false;
@@ -129,11 +128,16 @@ static struct sound sound_of(const struct partition *p, int64_t offset,
             break;
         }
         int found = batch_next(&rest, &batch, &h);
-        if (found < 0 || (found > 0 && (!is_valid(&h, batch, answer->high_watermark) ||
-                                        batch_last_offset(&h) < offset)))
+        if (found < 0 || (found > 0 && (!is_valid(&h, batch) || batch_last_offset(&h) < offset)))
             s.err = ERR_CORRUPT_MESSAGE;
         if (found <= 0 || s.err != ERR_NONE)
             break;
+        /* The checksum does not cover the offset, so a gap must end below the watermark. Kafka
+         * reads that before the records, so the next answer may have a higher one. */
+        if (h.base_offset > offset && h.base_offset >= answer->high_watermark) {
+            s.err = s.records.size == 0 ? ERR_CORRUPT_MESSAGE : ERR_NONE;
+            break;
+        }
         if (h.leader_epoch >= p->state.leader_epoch && !MUTANT(MUTANT_MIRROR_EPOCH_STAYS)) {
             *need = (struct mirror_need){.kind = NEED_EPOCH, .epoch = h.leader_epoch};
             break;
