@@ -99,8 +99,10 @@ function redrive({ name, dead_letters: topic }) {
     return redriveAll(topic, params, rate);
   };
   /** @param {Query} values */
-  const preview = async (values) =>
-    html`<p>${topic} has ${counted((await ask(values, true)).letters, "letter")} of this queue.</p>`;
+  async function preview(values) {
+    const { letters } = await ask(values, true);
+    return html`<p>${topic} has ${counted(letters, "letter")} of this queue.</p>`;
+  }
   /** @param {Query} values */
   async function run(values) {
     const { redriven, gone } = await ask(values, false);
@@ -169,7 +171,8 @@ function numbers({ dead_letters: letters, partitions, ...queue }) {
       "Dead letters": letters && link("topic", { name: letters }, letters),
       "Waiting for their letters": count(queue.archiving),
     }),
-    stuck && html`<p class="note warning">${stuck.topic}-${stuck.partition}: ${stuck.waits_for}</p>`,
+    stuck &&
+      html`<p class="note warning">${stuck.topic}-${stuck.partition}: ${stuck.waits_for}</p>`,
   ];
 }
 
