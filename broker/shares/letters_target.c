@@ -5,6 +5,7 @@
 
 #include "broker/config/share_settings.h"
 #include "broker/config/topic_settings.h"
+#include "coord/image/image_mirrors.h"
 #include "coord/metadata/metadata.h"
 
 #define PREFIX "errors.deadletterqueue.topic.name.prefix"
@@ -60,6 +61,8 @@ static void existing(const struct config *c, const struct image *img, const stru
     out->leader = image_find_broker(img, t->partitions[out->partition].leader);
     if (topic_config_number(img, t, ENABLE, NULL) == 0) {
         WAIT(out, "takes no dead letters. Set %s=true on it", ENABLE);
+    } else if (topic_is_mirrored(t)) {
+        WAIT(out, "is %s", "a mirror's copy, so it takes no letters until it is promoted");
     } else if (out->leader == NULL) {
         WAIT(out, "has no leader for its partition %d", out->partition);
     } else {
