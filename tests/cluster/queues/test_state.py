@@ -1,0 +1,181 @@
+"""The stored state of queues: its topic, and what it survives."""
+import select
+
+import pytest
+
+from backups import millrace, restore
+from commands import await_voters, command, elect_uncleanly, set_topic
+from millrace_cluster import until
+from queue_member import ACCEPT, RELEASE, Queue
+from raw import api
+from raw.records import batch
+
+HOMES = "__millrace_queues"
+INVALID_TOPIC, EARLIEST = 17, -2
+
+
+def work(queue):
+    """Leaves the offsets 2 (released once) and 5 to 7 (never delivered)."""
+    queue.produce(5)
+    with queue.member() as member:
+        assert member.take().offsets == [0, 1, 2, 3, 4]
+        assert member.ack((0, 1, ACCEPT), (2, 2, RELEASE), (3, 4, ACCEPT)) == 0
+    queue.produce(3)
+    return queue
+
+
+def check_work(queue):
+    """Takes and accepts what work() has left."""
+    with queue.member() as member:
+        got = member.take()
+        assert got.ranges == [(2, 2, 2), (5, 7, 1)]
+        member.answer(got)
+
+
+def move(queue, replicas):
+    answer = queue.call("AlterPartitionReassignments", 0, timeout_ms=10000, topics=[
+        {"name": queue.topic, "partitions": [{"partition_index": 0, "replicas": replicas}]}])
+    assert answer["responses"][0]["partitions"][0]["error_code"] == 0, answer
+    until(lambda: queue.cluster.partition(queue.topic).replicas == replicas, what="the move")
+
+
+def homes_of(cluster):
+    return cluster.seen_by(cluster.live()[0], HOMES)
+
+
+def test_topic_comes_with_the_first_queue_and_is_closed_to_clients(shared):
+    shared.create_topic("plain")
+    with shared.connect(1) as conn:
+        assert api.create_topics(conn, [api.topic_spec(HOMES, 1, 1)])[HOMES].error == INVALID_TOPIC
+    assert not homes_of(shared)
+    work(Queue(shared, "first"))
+    shared.await_isr(HOMES, 3)
+    assert sorted(p.replicas[0] for p in homes_of(shared).values()) == [1, 2, 3]
+    assert shared.metadata(1, [HOMES]).topics[0].internal
+    with shared.connect(shared.leader(HOMES)) as conn:
+        assert api.produce(conn, HOMES, batch([b"x"])).error == INVALID_TOPIC
+        assert api.delete_records(conn, HOMES, -1)[1] == INVALID_TOPIC
+        assert api.delete_topics(conn, [HOMES])[HOMES] == INVALID_TOPIC
+
+
+def test_partition_that_moves_away_from_its_home_keeps_its_state(shared):
+    queue = work(Queue(shared, "moved", replicas=1))
+    for node in ({1, 2, 3} - {queue.leader()}):
+        move(queue, [node])
+    check_work(queue)
+    queue.produce(1)
+    move(queue, [queue.leader() % 3 + 1])
+    with queue.member() as member:
+        assert member.take().ranges == [(8, 8, 1)]
+
+
+def test_state_survives_cuts_of_its_log_and_the_death_of_its_leader(shared):
+    """A busy queue fills the home of an idle one, which has written nothing since."""
+    idle = work(Queue(shared, "idle"))
+    leader = idle.leader()
+    home = next(n for n, p in homes_of(shared).items() if p.replicas[0] == leader)
+    set_topic(shared.bootstrap(), HOMES, "retention.ms", "1")  # it has no effect there
+    busy = Queue(shared, "b" * 30000, topic=idle.topic, start=8)
+    with busy.member() as member, shared.connect(shared.leader(HOMES, home)) as conn:
+        for _ in range(120):
+            idle.produce(1)
+            member.answer(member.take())
+        assert api.list_offsets(conn, HOMES, EARLIEST, partition=home).offset > 0
+    shared.kill(leader)
+    shared.await_leader(idle.topic, other_than=leader)
+    with idle.member() as member:
+        assert member.take().ranges == [(2, 2, 2), (5, 127, 1)]
+    idle.produce(1)
+    with busy.member() as member:
+        assert member.take().ranges == [(128, 128, 1)]
+    shared.start(leader)
+    shared.await_isr(HOMES, 3)
+
+
+def test_acknowledgement_waits_until_its_home_has_it(shared):
+    queue = work(Queue(shared, "patient", replicas=1))
+    set_topic(shared.bootstrap(), HOMES, "min.insync.replicas", "3")
+    other = queue.leader() % 3 + 1
+    with queue.member(timeout_s=60) as member:
+        member.take()
+        shared.kill(other)
+        answer = member.send("ShareAcknowledge", [(2, 2, ACCEPT), (5, 7, ACCEPT)])
+        until(lambda: "too few of its replicas are in sync" in shared.log(member.node))
+        assert not select.select([member.conn.sock], [], [], 0)[0]
+        set_topic(shared.address(member.node), HOMES, "min.insync.replicas", "2")
+        assert answer().error == 0
+    shared.start(other)
+    shared.await_isr(HOMES, 3)
+
+
+def test_records_that_replace_lost_ones_do_not_pass_for_finished(shared):
+    topic = shared.create_topic("unclean", 1, 2, min_insync_replicas="1")
+    queue = Queue(shared, "unclean", topic=topic)
+    leader, follower = shared.partition(queue.topic).replicas
+    work(queue)
+    shared.kill(follower)
+    shared.await_isr(queue.topic, 1)
+    queue.produce(4)
+    with queue.member() as member:
+        member.take()
+        assert member.ack((2, 2, ACCEPT), (5, 11, ACCEPT)) == 0
+    shared.kill(leader)
+    shared.start(follower)
+    until(lambda: elect_uncleanly(shared, queue.topic) is None)
+    queue.produce([b"new"] * 6)
+    with queue.member() as member:
+        assert member.take().offsets == [*range(8, 14)]
+        assert member.ack((8, 8, ACCEPT)) == 0
+    shared.start(leader)
+    shared.await_isr(queue.topic, 2)
+    shared.kill(queue.leader())  # what was forgotten must not come back with the next leader
+    with queue.member(shared.await_leader(queue.topic, other_than=member.node)) as member:
+        assert member.take().offsets == [*range(9, 14)]
+    shared.up_again()
+
+
+def test_new_group_of_the_same_name_begins_without_state(shared):
+    queue = work(Queue(shared, "reborn"))
+    answer = queue.call("DeleteGroups", 2, shared.coordinator("reborn"), groups_names=["reborn"])
+    assert answer["results"][0]["error_code"] == 0
+    with Queue(shared, "reborn", topic=queue.topic).member() as member:
+        assert member.take().ranges == [(0, 7, 1)]
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_state_survives_the_end_of_all_nodes(shared, end):
+    queue = work(Queue(shared, f"all-{end}"))
+    for node in shared.ids():
+        getattr(shared, end)(node)
+    shared.up_again()
+    shared.await_isr(queue.topic, 3)
+    check_work(queue)
+
+
+def test_restore_keeps_the_state(shared, tmp_path):
+    queue = work(Queue(shared, "saved"))
+    backups = {node: tmp_path / str(node) for node in shared.ids()}
+    for node, folder in backups.items():
+        millrace("backup", shared, node, folder)
+    restore(shared, backups)
+    shared.await_isr(queue.topic, 3)
+    check_work(queue)
+
+
+def test_state_gets_replicas_and_homes_as_one_node_becomes_three(make_cluster):
+    cluster = make_cluster(1)
+    queue = work(Queue(cluster, "small", replicas=1))
+    cluster.run("add")
+    cluster.run("add")
+    until(lambda: len(homes_of(cluster)[0].isr) == 3, what="three replicas of the home")
+    spread = Queue(cluster, "spread", partitions=3)
+    for partition in range(3):
+        spread.produce(1, partition)
+        with spread.member(spread.leader(partition), partitions=(partition,)) as member:
+            until(lambda: member.fetch(1, 500).part(partition).get("acquired_records"))
+    assert sorted(p.replicas[0] for p in homes_of(cluster).values()) == [1, 2, 3]
+    move(queue, [2, 3])
+    assert command(cluster, "voters", 3).returncode == 0
+    await_voters(cluster, {1, 2, 3})
+    cluster.kill(1)
+    check_work(queue)
