@@ -37,6 +37,8 @@ from raw.records import batches
 from same_metadata import assert_same_metadata
 from surroundings import NAMES, Surroundings
 from watch import LATEST, Ends, Tail
+from workers import SETTINGS as OF_QUEUES
+from workers import Workers
 from workloads import PARTITIONS, Newest, Short, Single, Written
 
 ROUND_S = 60
@@ -51,8 +53,9 @@ BUSY = {"log_roll_ms": 2000, "log_cleaner_backoff_ms": 100, "log_segment_delete_
         "group_consumer_min_session_timeout_ms": 6000,
         "group_consumer_session_timeout_ms": 6000,
         "group_consumer_min_heartbeat_interval_ms": 500,
-        "group_consumer_heartbeat_interval_ms": 500}
-CHANGING = ("newest", "short")  # each replica removes records of these topics on its own schedule
+        "group_consumer_heartbeat_interval_ms": 500, **OF_QUEUES}
+# Each replica removes records of these topics on its own schedule.
+CHANGING = ("newest", "short", "__millrace_queues")
 
 
 class Round:
@@ -70,6 +73,7 @@ class Round:
         self.group = Group(bootstrap, "all", "group", modern="modern" in names)
         self.copy = (JavaCopy if "java" in names else Copy)(
             bootstrap, "all", "copy", seed, modern="modern" in names)
+        self.workers = Workers(cluster, "all", PARTITIONS, seed)
         self.copied = Tail(bootstrap, "copy", PARTITIONS)
         self.ends = Ends(cluster, "all", PARTITIONS, self.load)
         self.churn = Churn(cluster, seed)
@@ -82,7 +86,7 @@ class Round:
 
     def run(self, seconds):
         loads = [w.load for w in self.written]
-        with self.group, self.copy:
+        with self.group, self.copy, self.workers:
             for thread in (*loads, *self.watchers, self.churn):
                 thread.start()
             for load in loads:
@@ -100,6 +104,7 @@ class Round:
                 load.finish()
             self.group.await_all(self.load)
             self._await_copies()
+            self.workers.await_all()
         for thread in self.watchers:
             thread.stopping.set()
             thread.join()
@@ -141,7 +146,7 @@ class Round:
         wrong = [*self.all.check(records), *self._check_group(records),
                  *self._check_copies(records, read_all(self.cluster.bootstrap(), "copy",
                                                        PARTITIONS)),
-                 *self._check_one()]
+                 *self._check_one(), *self.workers.check(records)]
         for written in self.others:
             wrong += written.check(written.read())
         for watcher in self.watchers:
@@ -182,6 +187,7 @@ class Round:
               f"transactions: {copy.committed} committed, {copy.aborted} aborted, {copy.fenced} "
               f"fenced, {len(copy.failures)} failed, {copy.stuck} stuck, "
               f"jumps back: {copy.jumps}; "
+              f"queue: {self.workers.summary()}; "
               f"churn: {dict(self.churn.done)}; "
               f"operators: {dict(self.operators.done) if self.operators else 'none'}; "
               f"{self.group.watch.answers} looks at commits, {self.ends.answers} at ends; "

@@ -173,3 +173,24 @@ def oldest_gone(acks, records, ends):
     return [*acknowledged_kept(kept, records),
             *(f"{partition} ends at {ends[partition]}, and {offset} was acknowledged"
               for partition, offset in last.items() if ends[partition] <= offset)]
+
+
+def finished_for_good(deliveries, finishes):
+    """A record whose accept or reject was answered with success is never acquired again. Two may
+    succeed: as in Kafka, a late one for a record below the start offset is no error."""
+    answered = {}
+    for f in finishes:
+        if f.answered_s is not None:
+            place = f.partition, f.offset
+            answered[place] = min(f.answered_s, answered.get(place, f.answered_s))
+    return [f"{d.partition}/{d.offset} was delivered after it was finished" for d in deliveries
+            if answered.get((d.partition, d.offset), d.asked_s) < d.asked_s]
+
+
+def none_dropped(records, finishes, letters):
+    """In an empty queue, each record was accepted or has a dead letter. An accept without an answer
+    may count."""
+    done = {(m.partition, m.offset) for m in letters}
+    done |= {(f.partition, f.offset) for f in finishes if not f.rejected}
+    return [f"{r.partition}/{r.offset} was neither accepted nor is it a dead letter"
+            for r in records if (r.partition, r.offset) not in done]

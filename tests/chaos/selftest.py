@@ -12,6 +12,8 @@ from collections import namedtuple  # noqa: E402
 
 Ack = namedtuple("Ack", "key number partition offset sent_s acked_s")
 Seen = namedtuple("Seen", "partition offset key number")
+Delivery = namedtuple("Delivery", "partition offset asked_s")
+Finish = namedtuple("Finish", "partition offset rejected answered_s")
 Topic = namedtuple("Topic", "name partitions id sent acks")
 RECORDS = [Seen(0, 0, "a", 0), Seen(0, 1, "b", 0), Seen(0, 2, "a", 1), Seen(1, 0, "c", 0)]
 ACKS = [Ack("a", 0, 0, 0, 1, 2), Ack("b", 0, 0, 1, 3, 4), Ack("a", 1, 0, 2, 3, 5)]
@@ -27,6 +29,18 @@ class Checker(unittest.TestCase):
         self.assertEqual(checker.producer_order(RECORDS), [])
         self.assertEqual(checker.real_time_order(ACKS), [])
         self.assertEqual(checker.lost_only_around_faults(ACKS, RECORDS, lambda s: False), (0, []))
+
+    def test_finished_record_comes_again(self):
+        accept, lost = Finish(0, 0, False, 5), Finish(0, 0, False, None)
+        self.assertFalse(checker.finished_for_good([Delivery(0, 0, 4)], [lost, accept]))
+        self.assertTrue(checker.finished_for_good([Delivery(0, 0, 6)], [accept]))
+
+    def test_record_of_a_queue_is_dropped(self):
+        one, reject = RECORDS[:1], Finish(0, 0, True, 5)
+        self.assertFalse(checker.none_dropped(one, [reject], one))
+        self.assertFalse(checker.none_dropped(one, [Finish(0, 0, False, None)], []))
+        self.assertTrue(checker.none_dropped(one, [], []))
+        self.assertTrue(checker.none_dropped(one, [reject], []))
 
     def test_two_values_at_an_offset(self):
         self.assertTrue(checker.one_value_per_offset(RECORDS, [Seen(0, 1, "x", 0)]))
