@@ -13,6 +13,7 @@ from console_api import Api
 from load import Load, check_history, read_all
 from messages import ask
 from millrace_cluster import SLOWER, ScriptFailed, until
+from queue_member import ACCEPT, Queue
 from raw import api, wire
 from raw.wire import Reader, Writer
 from releases import RELEASES, server
@@ -227,3 +228,19 @@ def check_raise(cluster, before):
     with pytest.raises(ScriptFailed, match="needs newer software"):
         cluster.start(3, env=before)
     cluster.start(3)
+    check_queue(cluster)
+
+
+def check_queue(cluster):
+    """The new level brings queues. The next upgrade, node by node, keeps their state."""
+    queue = Queue(cluster, "jobs")
+    queue.produce(4)
+    for node in cluster.ids():
+        with queue.member() as member:
+            assert member.take().offsets == [0, *range(node, 4)]
+            assert member.ack((node, node, ACCEPT)) == 0
+        cluster.stop(node)
+        cluster.start(node)
+        cluster.await_isr("__millrace_queues", 3)
+    with queue.member() as member:
+        assert member.take().offsets == [0]
