@@ -29,9 +29,9 @@ struct line {
     struct homes *homes;
     int32_t home;
     struct list ready;             /* guarded by the lock; claims that have something to ask */
-    char waits[CLAIM_REASON_SIZE]; /* guarded by the lock */
-
+    char waits[CLAIM_REASON_SIZE]; /* guarded by the lock, like the next one */
     bool busy;
+
     int64_t retry_ms; /* no call before this time */
     int64_t pause_ms, failed_ms;
     bool logged;
@@ -152,10 +152,14 @@ static bool topic_tend(struct homes *h, const struct image *img, int32_t wanted,
 
 /* --- One claim --- */
 
-static void claim_ready(struct claim *c) HOLDS(c->homes->lock)
+/* A line with a call under way goes on when that is answered. */
+static void claim_ready(struct homes *h, struct claim *c) HOLDS(h->lock)
 {
-    if (!c->ended && !c->asking && !list_is_linked(&c->ready_link) && home_claim_waits(&c->state))
-        list_push_back(&c->line->ready, &c->ready_link);
+    if (c->ended || c->asking || list_is_linked(&c->ready_link) || !home_claim_waits(&c->state))
+        return;
+    list_push_back(&c->line->ready, &c->ready_link);
+    if (!c->line->busy)
+        kick(h);
 }
 
 /* Returns false if it had ended before. */
@@ -351,15 +355,15 @@ static void line_answered(void *arg, const struct store_shares_response *out)
     mutex_lock(&h->lock);
     FOR_EACH (c, l->asked.items, l->asked.count) {
         (*c)->asking = false;
-        claim_ready(*c);
+        claim_ready(h, *c);
         if ((*c)->closed)
             claim_free(*c);
     }
+    l->busy = false;
     if (!list_is_empty(&l->ready))
         kick(h);
     mutex_unlock(&h->lock);
     arena_deinit(&l->arena);
-    l->busy = false;
 }
 
 static struct claim *line_next(struct line *l)
@@ -400,7 +404,9 @@ static void line_send(struct line *l, struct uuid topic_id, const struct image_b
                                           .partition = l->home,
                                           .changes = l->changes.items,
                                           .changes_count = (int32_t)l->changes.count};
+    mutex_lock(&h->lock);
     l->busy = l->asked.count > 0;
+    mutex_unlock(&h->lock);
     if (l->busy)
         home_routes_send(&h->routes, leader, &l->in, line_answered, l);
 }
@@ -535,12 +541,11 @@ struct claim *homes_claim(struct homes *h, const struct claim_terms *terms,
     CHECK(home_key_decode(buffer_slice(&c->key), &c->named) == 0 && terms->home >= 0);
     home_claim_init(&c->state, terms->state_epoch);
     c->letters = letters_new(h->office, &c->named, callbacks->archived, arg);
-    mutex_lock(&c->homes->lock);
-    c->line = line_get(c->homes, terms->home);
+    mutex_lock(&h->lock);
+    c->line = line_get(h, terms->home);
     list_push_back(&h->claims, &c->link);
-    claim_ready(c);
-    kick(c->homes);
-    mutex_unlock(&c->homes->lock);
+    claim_ready(h, c);
+    mutex_unlock(&h->lock);
     return c;
 }
 
@@ -549,9 +554,7 @@ void claim_update(struct claim *c, int64_t number, const struct share_update *up
     mutex_lock(&c->homes->lock);
     if (!c->ended) {
         home_claim_update(&c->state, number, update);
-        claim_ready(c);
-        if (!c->asking) /* else the answer kicks */
-            kick(c->homes);
+        claim_ready(c->homes, c);
     }
     mutex_unlock(&c->homes->lock);
 }
