@@ -9,6 +9,7 @@
 
 #include "broker/backup/places.h"
 #include "broker/backup/tally.h"
+#include "broker/store/store_open.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/text/progress.h"
@@ -195,6 +196,8 @@ int backup_run(const struct config *c, const char *dir, const char *earlier)
         err = finish(&b);
     if (err == 0)
         print_summary(&b);
+    if (err == 0 && store_is_wanted(c))
+        printf("Older records of tiered topics are only in the store, which a restore needs.\n");
     FOR_EACH (source, b.sources.items, b.sources.count)
         live_dir_free(*source);
     vec_deinit(&b.sources);

@@ -76,6 +76,7 @@ int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark)
     struct found found = {0};
     struct buffer entries = {0};
     int64_t end = job->head.end_offset;
+    bool begun = job->head.start_offset < end;
     /* A new leader's watermark may be too low yet for an object that reaches into its log. */
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
@@ -88,14 +89,16 @@ int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark)
         bool last = i + 1 == found.objects.count || e[1].base_offset != e->base_offset;
         if (e->base_offset < end || (!last && !is_followed(&found, i, local_start)))
             continue;
-        note_lost(job, end, e->base_offset);
+        if (begun || entries.size > 0)
+            note_lost(job, end, e->base_offset);
         tier_entry_append(&entries, e);
         end = e->end_offset;
         if (tier_entries_count(buffer_slice(&entries)) == job->options->fanout)
             break;
     }
     if (err == 0 && entries.size == 0) {
-        note_lost(job, end, local_start);
+        if (begun)
+            note_lost(job, end, local_start);
         end = local_start;
     }
     if (err == 0)

@@ -21,7 +21,7 @@
 #define TIER_LEVELS      16
 #define TIER_ENTRY_SIZE  69
 #define TIER_EPOCHS_MAX  64 /* older ones are forgotten */
-#define TIER_PREFIX_SIZE 72
+#define TIER_PREFIX_SIZE 66
 
 /* An object or a page. Its key has all these fields, but for a page's `objects` and `level`. */
 struct tier_entry {

@@ -57,9 +57,11 @@ static struct plan plan_of(const struct tier_work *work, struct partition *p,
     return plan;
 }
 
-static bool has_hole(const struct partition *p)
+/* Restored metadata may also be from before the first upload. */
+static bool has_hole(const struct partition *p, const struct tier_options *options)
 {
-    return partition_tier_has_records(p) && p->tier.end_offset < log_start_offset(p->log);
+    return (partition_tier_has_records(p) || options->generation > 0) &&
+           p->tier.end_offset < log_start_offset(p->log);
 }
 
 bool upload_is_due(struct tier_work *work, struct partition *p, const struct tier_options *options,
@@ -73,7 +75,8 @@ bool upload_is_due(struct tier_work *work, struct partition *p, const struct tie
     work->waiting_from = plan.from;
     work->waiting_end = plan.end;
     plan = plan_of(work, p, options, now_ms);
-    return plan.due_end > plan.from || work->waiting_bytes >= options->object_bytes || has_hole(p);
+    return plan.due_end > plan.from || work->waiting_bytes >= options->object_bytes ||
+           has_hole(p, options);
 }
 
 /* --- One object --- */
@@ -257,7 +260,8 @@ int upload_run(struct job *job)
     struct plan plan = {0};
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
-    bool same = p != NULL && p->tier.version == job->head.version, hole = same && has_hole(p);
+    bool same = p != NULL && p->tier.version == job->head.version,
+         hole = same && has_hole(p, job->options);
     int64_t high_watermark = same ? p->high_watermark : 0;
     if (same)
         plan = plan_of(job->work, p, job->options, job->hands->now_ms(job->hands->arg));

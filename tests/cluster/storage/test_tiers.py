@@ -8,6 +8,7 @@ import pytest
 
 import metrics
 from commands import set_topic, verify
+from console_api import Api
 from load import Load, check_history, read_all, read_messages
 from millrace_cluster import until
 from raw import admin, api, records
@@ -240,3 +241,19 @@ def test_brokers_die_and_lose_their_disks_under_load(tier):
                 return False
         return True
     until(store_is_exact, what="each offset once in the store")
+
+
+def test_followers_and_the_consoles_search_read_from_the_store(tier):
+    topic = tier.create_topic("searched")
+    first_ms = records.now_ms() - 100000
+    values = tier.fill(topic, 100, first_ms)
+    tier.await_only_in_store(topic, 100)
+    follower = tier.nodes.leader(topic) % 3 + 1
+    until(lambda: not list(tier.nodes.data(follower).glob(f"{topic}-0/{0:020}.log")))
+    with tier.nodes.connect(follower) as conn:
+        found = until(lambda: api.fetch(conn, [(topic, 0, 42)], 11).partitions[0].records)
+    assert records.batches(found)[0].values() == values[40:45]
+    console = Api(tier.nodes)
+    for order, wanted in (("oldest", range(100)), (None, range(99, -1, -1))):
+        hits = console.all(f"topics/{topic}/messages", limit=37, from_=order)
+        assert [int(hit["offset"]) for hit in hits] == list(wanted)

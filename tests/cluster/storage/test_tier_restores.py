@@ -1,0 +1,118 @@
+"""Tiered topics after disasters and mistakes: restores, unclean elections, a wrong store."""
+import shutil
+
+import pytest
+
+import backups
+from commands import command, elect_uncleanly
+from load import read_messages
+from millrace_cluster import ScriptFailed, until
+from raw import api
+from tiers import EARLIEST_LOCAL, Tier, tier_settings
+
+INVALID_CONFIG = 40
+
+
+@pytest.fixture
+def make_tier(make_cluster, tmp_path):
+    store = tmp_path / "store"
+
+    def make(count, **more):
+        return Tier(make_cluster(count, **{**tier_settings(store), **more}), store)
+    return make
+
+
+def values_read(tier, topic):
+    return [m.value() for m in read_messages(tier.nodes.bootstrap(), topic, 1)]
+
+
+def test_a_backup_and_the_store_have_all_and_the_former_cluster_destroys_nothing(make_tier,
+                                                                                 tmp_path):
+    old = make_tier(1)
+    topic = old.create_topic("kept", replicas=1)
+    values = old.fill(topic, 100)
+    old.await_only_in_store(topic, 100)
+    assert "only in the store" in backups.millrace("backup", old.nodes, 1, tmp_path / "backup")
+    old.fill(topic, 55)
+    old.await_only_in_store(topic, 155)
+
+    new = make_tier(1, remote_storage_url=f"file://{tmp_path / 'unused'}")
+    backups.lose_everything(new.nodes)
+    properties = new.nodes.dir / "node-1" / "server.properties"
+    lines = properties.read_text().replace("unused", "store").splitlines()
+    properties.write_text("".join(f"{line}\n" for line in lines if "cluster.id" not in line))
+    new.nodes.settings["remote.storage.url"] = f"file://{new.store}"
+    backups.millrace("restore", new.nodes, 1, tmp_path / "backup")
+    new.nodes.start(1)
+    values += new.fill(topic, 30)
+    new.await_only_in_store(topic, 130)
+
+    with old.nodes.connect(1) as conn:
+        assert api.delete_records(conn, topic, 155) == (155, 0)
+    until(lambda: "restored elsewhere" in old.nodes.log(1), what="its refusal to delete")
+    assert values_read(new, topic) == values
+
+
+@pytest.mark.parametrize("before", [0, 50])
+def test_metadata_from_an_earlier_time_finds_the_later_objects(make_tier, tmp_path, before):
+    tier = make_tier(1)
+    topic = tier.create_topic("found", replicas=1)
+    values = tier.fill(topic, before)
+    tier.await_only_in_store(topic, before)
+    assert command(tier.nodes, "snapshot", tmp_path / "metadata").returncode == 0
+    values += tier.fill(topic, 600)
+    tier.await_only_in_store(topic, before + 600)
+    tier.nodes.stop(1)
+    assert command(tier.nodes, "restore", tmp_path / "metadata").returncode == 0
+    tier.nodes.start(1)
+    until(lambda: tier.offset(topic, -5).offset == before + 599, what="all objects in the head")
+    assert values_read(tier, topic) == values
+
+
+def test_a_leader_that_lacks_what_the_store_has_goes_on_after_it(make_tier):
+    tier = make_tier(3)
+    nodes = tier.nodes
+    topic = tier.create_topic("unclean", replicas=2, min_insync_replicas="1")
+    leader, behind = nodes.partition(topic).replicas
+    values = tier.fill(topic, 20)
+    nodes.kill(behind)
+    values += tier.fill(topic, 80)
+    tier.await_only_in_store(topic, 100)
+    nodes.kill(leader)
+    nodes.start(behind)
+    until(lambda: nodes.seen_by(behind, topic)[0].leader == -1, what="no leader")
+    until(lambda: elect_uncleanly(nodes, topic) is None, what="an election")
+    nodes.await_leader(topic, node=behind)
+    values += tier.fill(topic, 10)
+    nodes.start(leader)
+    nodes.await_isr(topic, 2)
+    assert values_read(tier, topic) == values
+
+
+def test_a_broker_with_another_store_keeps_its_records_and_says_why(make_tier, tmp_path):
+    tier = make_tier(1)
+    topic = tier.create_topic("misled", replicas=1)
+    tier.nodes.stop(1)
+    moved = shutil.move(tier.store, tmp_path / "elsewhere")
+    (tier.store / "incoming").mkdir(parents=True)
+    tier.nodes.start(1)
+    values = tier.fill(topic, 50)
+    until(lambda: "does not name the cluster's store" in tier.nodes.log(1), what="the cause")
+    assert not tier.keys(topic) and tier.offset(topic, EARLIEST_LOCAL).offset == 0
+    shutil.copytree(moved, tier.store, dirs_exist_ok=True)
+    tier.await_only_in_store(topic, 50)
+    assert values_read(tier, topic) == values
+
+
+def test_a_store_that_cannot_work_refuses_the_start_or_the_setting(make_tier, tmp_path):
+    wrong = make_tier(0, remote_storage_url="file://relative").nodes
+    wrong.wanted_down.add(1)
+    with pytest.raises(ScriptFailed, match="remote.storage.url"):
+        wrong.up(1)
+    (tmp_path / "store").write_text("not a folder")
+    nodes = make_tier(1).nodes
+    spec = api.topic_spec("refused", configs={"remote.storage.enable": "true"})
+    with nodes.connect(1) as conn:
+        answer = api.create_topics(conn, [spec])["refused"]
+    assert answer.error == INVALID_CONFIG and "reached the store" in answer.message
+    assert "Not a directory" in nodes.log(1)

@@ -1,0 +1,134 @@
+/* Heads of tiered partitions: who may change them, and that the database gives them back. */
+#include <unistd.h>
+
+#include "../metadata/metadata_kit.h"
+#include "coord/database/database.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
+
+struct node {
+    char dir[64];
+    struct database *database;
+    struct kit k;
+};
+
+static const struct uuid TOPIC = {{9}};
+
+static enum error_code stored(struct node *n, enum error_code err)
+{
+    database_apply(n->database, n->k.index, &n->k.changes, kit_image(&n->k));
+    struct metadata *loaded = database_load(n->database);
+    assert_int_equal(metadata_digest(loaded), metadata_digest(n->k.m));
+    metadata_free(loaded);
+    return err;
+}
+
+#define RUN(n, name, ...) stored(n, KIT_RUN(&(n)->k, name, &(struct name){__VA_ARGS__}))
+
+static enum error_code commit(struct node *n, int32_t epoch, int64_t version, int64_t start,
+                              int64_t end)
+{
+    return RUN(n, tier_commit, TOPIC, 0, epoch, version, start, end, 0, 1000, 1, SLICE("index"));
+}
+
+static void enable(struct node *n, const char *value)
+{
+    struct command_config_op op = {TIER_ENABLE, CONFIG_SET, slice_from_text(value)};
+    assert_int_equal(RUN(n, alter_configs, SLICE("t"), false, &op, 1), ERR_NONE);
+}
+
+static const struct image_tier *head(struct node *n)
+{
+    return kit_partition(&n->k, "t", 0)->tier;
+}
+
+static int set_up(void **state)
+{
+    struct node *n = *state = calloc(1, sizeof(*n));
+    struct command_config_op op = {SLICE(TIER_STORES), CONFIG_APPEND, SLICE("id")};
+    char path[128];
+    strcpy(n->dir, "tiers-test-XXXXXX");
+    assert_non_null(mkdtemp(n->dir));
+    snprintf(path, sizeof(path), "%s/metadata.db", n->dir);
+    assert_int_equal(database_open(path, NULL, NULL, &n->database), 0);
+    kit_init(&n->k);
+    assert_int_equal(RUN(n, form_cluster, .cluster_id = SLICE("c"), .level = LEVEL_NOW), ERR_NONE);
+    assert_int_equal(stored(n, kit_register(&n->k, 1, 1, -1, NULL)), ERR_NONE);
+    assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
+    assert_int_equal(RUN(n, alter_resource, RESOURCE_TIER, TIER_RESOURCE, false, &op, 1), ERR_NONE);
+    assert_int_equal(RUN(n, create_topic, .name = SLICE("t"), .topic_id = TOPIC, .partitions = 1,
+                         .replication_factor = 1),
+                     ERR_NONE);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct node *n = *state;
+    char command[128];
+    database_close(n->database);
+    kit_deinit(&n->k);
+    snprintf(command, sizeof(command), "rm -r %s", n->dir);
+    free(n);
+    return system(command);
+}
+
+static void a_commit_needs_the_leaders_epoch_and_the_heads_version(void **state)
+{
+    struct node *n = *state;
+    assert_int_equal(commit(n, 0, 0, 0, 10), ERR_INVALID_CONFIG);
+    enable(n, "true");
+    assert_int_equal(commit(n, 0, 0, 0, 10), ERR_NONE);
+    assert_int_equal(commit(n, 0, 0, 0, 20), ERR_INVALID_UPDATE_VERSION);
+    assert_int_equal(commit(n, 0, 1, 0, 9), ERR_INVALID_REQUEST);
+    assert_int_equal(stored(n, KIT_FENCE(&n->k, 1)), ERR_NONE);
+    assert_int_equal(commit(n, 0, 1, 0, 20), ERR_FENCED_LEADER_EPOCH);
+    assert_int_equal(head(n)->end_offset, 10);
+    assert_int_equal(RUN(n, delete_topic, TOPIC), ERR_NONE);
+    assert_int_equal(commit(n, 1, 1, 0, 20), ERR_UNKNOWN_TOPIC_ID);
+}
+
+static void the_start_never_goes_back_also_when_the_tier_is_switched_off(void **state)
+{
+    struct node *n = *state;
+    enable(n, "true");
+    assert_int_equal(commit(n, 0, 0, 0, 10), ERR_NONE);
+    assert_int_equal(commit(n, 0, TIER_RAISE_START, 4, 0), ERR_NONE);
+    assert_int_equal(commit(n, 0, 2, 0, 20), ERR_NONE);
+    assert_int_equal(head(n)->start_offset, 4);
+    enable(n, "false");
+    assert_int_equal(head(n)->life, 4);
+    assert_int_equal(head(n)->start_offset, 4);
+    assert_int_equal(head(n)->end_offset, 4);
+    assert_int_equal(head(n)->index.size, 0);
+}
+
+static int64_t generation_after_restore(struct node *n)
+{
+    database_take_over(n->database, 1, false);
+    struct metadata *m = database_load(n->database);
+    struct image *img = metadata_image(m);
+    int64_t generation = image_tier_generation(img);
+    image_unref(img);
+    metadata_free(m);
+    return generation;
+}
+
+static void each_restore_begins_a_later_generation(void **state)
+{
+    int64_t first = generation_after_restore(*state);
+    assert_true(first > 0);
+    assert_true(generation_after_restore(*state) > first);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_commit_needs_the_leaders_epoch_and_the_heads_version,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            the_start_never_goes_back_also_when_the_tier_is_switched_off, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(each_restore_begins_a_later_generation, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
