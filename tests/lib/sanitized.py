@@ -22,7 +22,7 @@ FOLDERS = ("cluster", "txn", "power")
 # Log and replication tests have priority. Each takes half of the machine, or all of it.
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention",
-                  "cluster/replaced", "cluster/scrub", "power/power"),
+                  "cluster/replaced", "cluster/scrub", "cluster/tiers", "power/power"),
          "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention",
                   "power/full", "power/power")}
