@@ -27,6 +27,10 @@ struct batches {
 /* Call it before the read. With `committed`, it makes `in` collect the aborted transactions. */
 void batches_init(struct batches *b, struct replica_read *in, bool committed);
 void batches_deinit(struct batches *b);
+static inline bool batches_have_aborted(const struct batches *b)
+{
+    return b->aborted.count > 0;
+}
 /* `read` must stay valid. */
 void batches_begin(struct batches *b, const struct partition_read *read);
 /* Returns 1 and the next batch, 0 at the end, or -errno. */

@@ -242,6 +242,8 @@ static int64_t next_step_ms(const struct queue *q) HOLDS(q->lock)
     int64_t at_ms = q->started ? share_next_tick_ms(&q->sp, queue_time(q)) : INT64_MAX;
     if (q->retry_ms != 0)
         at_ms = MIN(at_ms, q->retry_ms);
+    if (q->kept.until_ms != 0)
+        at_ms = MIN(at_ms, q->kept.until_ms);
     if (q->phase == QUEUE_LEAVING)
         at_ms = MIN(at_ms, q->leave_ms);
     if (!list_is_empty(&q->waits))
@@ -294,6 +296,8 @@ static void log_follow(struct queue *q, int64_t now_ms) HOLDS(q->lock)
         q->retry_ms = q->hollow_end = 0;
         q->log_error = ERR_NONE;
     }
+    if (q->kept.until_ms <= now_ms)
+        kept_read_drop(&q->kept);
     if (!atomic_exchange(&q->data_came, false))
         return;
     waiter_remove(&q->data);
@@ -447,8 +451,10 @@ void queue_configure(struct queue *q, const struct queue_settings *settings)
         free((void *)header.data);
         header = slice_of(slice_to_text(settings->delay_header), settings->delay_header.size);
     }
-    if (settings->read_committed != q->settings.read_committed)
+    if (settings->read_committed != q->settings.read_committed) {
+        kept_read_drop(&q->kept);
         on_data(&q->data, ERR_NONE); /* another part of the log is readable */
+    }
     atomic_store(&q->lock_ms, settings->rules.lock_ms);
     q->settings = *settings;
     q->settings.delay_header = header;
@@ -476,6 +482,7 @@ void queue_end(struct queue *q)
     if (q->claim != NULL)
         claim_close(q->claim);
     q->claim = NULL;
+    kept_read_drop(&q->kept);
     waits_end(q, INT64_MAX, INT64_MAX, ERR_NOT_LEADER_OR_FOLLOWER);
     call_all(q);
     post(q);

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "broker/config/share_settings.h"
+#include "broker/shares/kept_read.h"
 #include "broker/shares/queue.h"
 #include "proto/base/budget.h"
 #include "replication/shares/share_look.h"
@@ -89,9 +90,9 @@ struct queue {
     /* guarded by lock: the log, as it was last seen */
     int64_t high_watermark;
     int64_t readable_end;
-    int64_t hollow_offset, hollow_end;    /* a read found no batch between these offsets */
-    int64_t record_bytes;                 /* the average of the last delivery */
-    int64_t warm_from, warm_end, warm_ms; /* these offsets were in the page cache at that time */
+    int64_t hollow_offset, hollow_end; /* a read found no batch between these offsets */
+    int64_t record_bytes;              /* the average of the last delivery */
+    struct kept_read kept;
     int64_t oldest_offset, oldest_ms;
     struct waiter data; /* for the high watermark */
     bool watching;      /* `data` was parked and not removed */

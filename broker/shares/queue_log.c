@@ -9,9 +9,9 @@
 
 #define START_WAIT_MS  3000
 #define READS_MAX      8 /* of one take; others get a turn then */
+#define READ_FETCHES   4 /* a read is large enough for about so many */
 #define READ_BYTES_MIN ((int64_t)128 << 10)
 #define TIER_LOOK_MS   10
-#define WARM_MS        1000
 
 struct replica *queue_replica(const struct queue *q)
 {
@@ -110,10 +110,10 @@ struct taking {
     struct replica *replica;
     const struct queue_ask *ask;
     struct queue_got *got;
-    int32_t records_max;
     int64_t bytes;     /* to read; a guess of what the records need */
     int32_t size_read; /* by the read before, which had too few records */
     bool last;         /* no further read follows */
+    bool kept;         /* this read is the rest of an earlier one */
     bool cold;
 };
 
@@ -124,29 +124,25 @@ static void range_release(struct file_range *range)
     range->size = 0;
 }
 
-static enum error_code read_cached(struct queue *q, struct taking *t, const struct replica_read *in,
+/* The log is asked also for a range that was kept, because the role or the start may have
+ * changed. */
+static enum error_code read_cached(struct queue *q, struct taking *t, struct replica_read in,
                                    struct partition_read *read) HOLDS(q->lock)
 {
+    struct file_range kept;
     int32_t better;
-    int64_t now_ms = clock_monotonic_ms();
-    /* Asking the page cache costs as much as all the rest of a small fetch. */
-    bool warm = in->offset >= q->warm_from && now_ms - q->warm_ms < WARM_MS &&
-                t->records_max <= q->warm_end - in->offset;
-    struct cold_terms terms = {.is_new = warm};
-    enum error_code err = t->ask->cold == NULL ? replica_read(t->replica, in, read, &better)
-                                               : cold_reads_try(t->ask->cold, t->replica, in, terms,
-                                                                read, &better, &t->cold);
-    if (err == ERR_NONE && read->log.unread)
+    t->kept = kept_read_find(&q->kept, in.offset, t->ask->bytes_max, &kept);
+    in.bytes_max = t->kept ? -1 : in.bytes_max;
+    enum error_code err = t->kept || t->ask->cold == NULL
+                              ? replica_read(t->replica, &in, read, &better)
+                              : cold_reads_try(t->ask->cold, t->replica, &in,
+                                               (struct cold_terms){0}, read, &better, &t->cold);
+    if (t->kept && err == ERR_NONE)
+        read->log.range = kept;
+    else if (t->kept)
+        range_release(&kept);
+    else if (err == ERR_NONE && read->log.unread)
         err = first_read_check(t->replica, &read->log);
-    if (err == ERR_NONE && !warm && read->log.range.size > 0) {
-        /* What comes after the log's end is written later, so it is in the cache, too. */
-        int64_t end = in->offset + read->log.range.size / MAX(q->record_bytes, (int64_t)1);
-        q->warm_from = in->offset;
-        q->warm_end = q->record_bytes == 0 ? in->offset : end;
-        if (q->warm_end >= read->high_watermark)
-            q->warm_end = INT64_MAX;
-        q->warm_ms = now_ms;
-    }
     return err;
 }
 
@@ -161,11 +157,22 @@ static int batches_show(struct queue *q, struct batches *b, struct share_take *t
     return found < 0 ? found : batch.end_offset < q->readable_end;
 }
 
-static void deliver(struct queue *q, struct taking *t, struct file_range *range) HOLDS(q->lock)
+/* The rest of the range is kept for the next fetch, unless it needs a list of what is aborted. */
+static void deliver(struct queue *q, struct taking *t, struct file_range *range, bool has_aborted)
+    HOLDS(q->lock)
 {
     struct share_take *take = &t->got->take;
-    share_take_end(&q->sp, take, queue_time(q));
-    q->record_bytes = take->bytes / take->offsets + 1;
+    struct share_time time = queue_time(q);
+    int32_t end = take->skipped_bytes + take->bytes;
+    share_take_end(&q->sp, take, time);
+    q->record_bytes = take->bytes / (take->last.end_offset - take->first.first_offset) + 1;
+    bool has_rest = end < range->size || take->acquired.items[take->acquired.count - 1].end_offset <
+                                             take->last.end_offset;
+    if (has_rest && !has_aborted)
+        kept_read_put(&q->kept, range, range->position + end - take->last.size, &take->last,
+                      time.now_ms);
+    else
+        kept_read_drop(&q->kept);
     t->got->range = *range;
     t->got->range.position += take->skipped_bytes;
     t->got->range.size = take->bytes;
@@ -184,13 +191,13 @@ static enum error_code take_from(struct queue *q, struct taking *t, int64_t offs
     in.bytes_max = (int32_t)MIN(t->bytes, (int64_t)t->ask->bytes_max);
     in.at_least_one = t->ask->at_least_one || in.bytes_max < t->ask->bytes_max;
     batches_init(&b, &in, q->settings.read_committed);
-    enum error_code err = read_cached(q, t, &in, &read);
+    enum error_code err = read_cached(q, t, in, &read);
     struct file_range *range = &read.log.range;
     if (!t->cold && (err == ERR_NONE || err == ERR_OFFSET_OUT_OF_RANGE)) {
         queue_saw_log(q, &read);
         *again = offset < read.log_start_offset;
         err = ERR_NONE;
-        if (range->size == 0 && in.at_least_one)
+        if (range->size == 0 && in.at_least_one && !t->kept)
             queue_saw_nothing(q, offset, &read);
     }
     if (range->size > 0 && (t->ask->at_least_one || range->size <= t->ask->bytes_max)) {
@@ -198,12 +205,15 @@ static enum error_code take_from(struct queue *q, struct taking *t, int64_t offs
         batches_begin(&b, &read);
         int more = batches_show(q, &b, take);
         bool guessed_low =
-            more > 0 && in.bytes_max < t->ask->bytes_max && range->size > t->size_read;
+            more > 0 &&
+            (t->kept || (in.bytes_max < t->ask->bytes_max && range->size > t->size_read));
         *again = more >= 0 && (take->records == 0 || (guessed_low && !t->last));
-        t->size_read = take->records > 0 ? range->size : 0;
-        t->bytes *= guessed_low && take->records > 0 ? 8 : 1;
+        t->size_read = take->records > 0 && !t->kept ? range->size : 0;
+        t->bytes *= guessed_low && t->size_read > 0 ? 8 : 1;
+        if (*again)
+            kept_read_drop(&q->kept);
         if (take->records > 0 && !*again)
-            deliver(q, t, range);
+            deliver(q, t, range, batches_have_aborted(&b));
         else if (more < 0)
             err = ERR_KAFKA_STORAGE_ERROR;
     }
@@ -235,8 +245,8 @@ static enum error_code take_locked(struct queue *q, struct taking *t) HOLDS(q->l
         return ERR_NONE;
     share_tick(&q->sp, queue_time(q));
     traffic_add(t->replica->traffic, TRAFFIC_FETCHES, 1);
-    t->records_max = MIN(t->ask->wish.records_max, q->settings.rules.locks_max);
-    t->bytes = MAX(READ_BYTES_MIN, 2 * q->record_bytes * t->records_max);
+    int32_t records = MIN(t->ask->wish.records_max, q->settings.rules.locks_max);
+    t->bytes = MAX(READ_BYTES_MIN, READ_FETCHES * q->record_bytes * records);
     for (int i = 0; again && err == ERR_NONE && share_next(&q->sp, &offset) && i < READS_MAX; i++) {
         again = false;
         t->last = i == READS_MAX - 1;

@@ -110,8 +110,8 @@ bool share_take_batch(struct share_partition *sp, struct share_take *t,
     } else if (t->records == records_before) {
         t->idle_bytes += batch->size;
     } else {
-        t->first_offset = records_before == 0 ? batch->first_offset : t->first_offset;
-        t->offsets = batch->end_offset - t->first_offset;
+        t->first = records_before == 0 ? *batch : t->first;
+        t->last = *batch;
         t->bytes += t->idle_bytes + batch->size;
         t->idle_bytes = 0;
     }

@@ -30,15 +30,14 @@ struct share_take {
     int32_t records;
     int32_t skipped_bytes; /* of the batches that were shown, before the first one with a record */
     int32_t bytes;         /* from there on */
-    int64_t offsets;       /* that those bytes have, chosen or not */
+    struct share_batch first, last; /* of those bytes */
 
     /* private */
     struct share_wish wish;
     int64_t offset; /* all below it is decided */
     int64_t horizon;
-    int64_t first_offset; /* of the first batch with a record */
-    int32_t idle_bytes;   /* after the last batch with a record */
-    bool suspects;        /* these records have failed so often that they go out alone */
+    int32_t idle_bytes; /* after the last batch with a record */
+    bool suspects;      /* these records have failed so often that they go out alone */
     bool full;
 };
 

@@ -112,7 +112,8 @@ static enum error_code acknowledge(struct share_call *c, struct share_named *n) 
         return err;
     struct queue *q = place.row != NULL ? shares_find(c->req->node->shares, place.row) : NULL;
     if (q == NULL)
-        return place.leads ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_NOT_LEADER_OR_FOLLOWER;
+        return place.leads && place.row == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                                                : ERR_NOT_LEADER_OR_FOLLOWER;
     c->lock_ms = queue_lock_ms(q);
     n->wait.done = one_stored;
     atomic_fetch_add(&c->open, 1);

@@ -310,6 +310,32 @@ def test_broker_finishes_markers_and_aborted_records(make, shared):
         until(lambda: m.fetch().ranges == [] and q.start_and_lag() == (4, 0))
 
 
+def test_small_fetches_get_each_committed_record_of_small_batches_once(make, shared):
+    q = make(share_isolation_level="read_committed")
+    producers = [Producer({"bootstrap.servers": shared.bootstrap(), "transactional.id": name,
+                           "batch.num.messages": 2}) for name in ("kept", "aborted")]
+    values = [b"%d" % i for i in range(150)]
+    for producer in producers:
+        producer.init_transactions(60)
+        producer.begin_transaction()
+    for at in range(0, 50, 10):
+        for producer, some in zip(producers, (values[at:at + 10], [b"aborted"] * 10)):
+            for value in some:
+                producer.produce(q.topic, value)
+            assert producer.flush(60) == 0
+    producers[0].commit_transaction(60)
+    producers[1].abort_transaction(60)
+    for at in range(50, 150, 5):
+        q.produce(values[at:at + 5])
+    delivered = []
+    with q.member() as m:
+        while len(delivered) < len(values):
+            got = m.take(3, exact=True)
+            assert len(got.records) == len(got.offsets) <= 3
+            delivered += [r[2] for r in got.records]
+    assert delivered == values
+
+
 def test_member_over_its_quota_acquires_nothing(make):
     q = make()
     for _ in range(3):

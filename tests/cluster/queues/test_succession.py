@@ -85,7 +85,7 @@ def test_frozen_leader_delivers_nothing_when_it_wakes(shared):
     with q.member() as old:
         old.take(1, exact=True)
         shared.pause(leader)
-        waiting = old.ask(acks=[(0, 0, RELEASE)])
+        waiting = old.ask(wait_ms=LONG_MS, acks=[(0, 0, RELEASE)])
         successor = shared.await_leader(q.topic, other_than=leader, node=leader % 3 + 1)
         with q.member(successor) as new:
             new.answer(new.take())
