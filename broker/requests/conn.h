@@ -67,6 +67,8 @@ struct server_parts {
 #define UNCHARGED_BYTES  (16u << 10)
 #define NO_MEMORY_REASON "its user has used up the share of client.memory.max.bytes"
 
+#define SMALL_PRODUCE_MAX ((size_t)8 << 20) /* above this it is large, also after decompression */
+
 #define USER_SLOTS 1024
 
 /* What the connections of this node share. */

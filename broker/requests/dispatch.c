@@ -17,7 +17,6 @@
 #define SMALL_ITEMS_MAX   2048
 #define SMALL_DECODED_MAX ((size_t)256 << 10)
 #define SMALL_FRAME_MAX   ((size_t)128 << 10)
-#define SMALL_PRODUCE_MAX ((size_t)8 << 20)
 
 #define NEEDS(name, ...) static const struct need NEEDS_OF_##name[] = {__VA_ARGS__};
 #define WHOLE(operation)                                                                           \

@@ -17,10 +17,20 @@
 #define ACKS_ALL       -1
 #define TIMEOUT_MS_MIN 1000 /* time for the disk: clients without a timeout send 0 */
 
+/* A batch and its rules. */
+struct checked {
+    const struct produce_partition *in;
+    struct validate_rules rules;
+    int64_t now_ms;
+    struct validated v;
+};
+
 /* Memory for batches that have to be decompressed and rebuilt. It is needed until the append. */
 struct produce_scratch {
     struct buffer inflated;
     struct buffer rebuilt;
+    VEC(struct checked) ahead; /* valid batches, in the order of the request */
+    size_t ahead_used;
 };
 
 /* Returns the client's error for a batch that was not appended (sequence_gaps.h). */
@@ -137,29 +147,39 @@ static void log_start_fill(struct replica *r, enum error_code err,
     out->log_start_offset = view.online ? view.log_start_offset : -1;
 }
 
+static enum error_code check(struct request *req, struct replica *r, size_t inflated_max,
+                             struct produce_scratch *scratch, struct checked *c)
+{
+    replica_rules(r, &c->rules);
+    c->rules.produce_version = req->header.api_version;
+    c->rules.decompressed_batch_bytes_max =
+        MIN(c->rules.decompressed_batch_bytes_max, inflated_max);
+    /* A time that the broker writes into records decides when they expire. */
+    c->now_ms = c->rules.log_append_time ? self_wall_ms(&req->node->self) : clock_wall_ms();
+    return validate_produce(c->in->records, &c->rules, c->now_ms, &req->arena, &scratch->inflated,
+                            &c->v);
+}
+
+/* `c` has been checked if it has a batch. */
 static enum error_code append(struct request *req, const struct image_topic *topic,
-                              const struct produce_partition *in, struct produce_scratch *scratch,
+                              struct checked *c, struct produce_scratch *scratch,
                               struct produce_partition_result *out)
 {
     struct replica *r;
-    enum error_code err = request_partition(req, topic, in->index, &r);
+    enum error_code err = request_partition(req, topic, c->in->index, &r);
     if (err != ERR_NONE)
         return refuse(req, err, false);
     traffic_add(r->traffic, TRAFFIC_PRODUCES, 1);
-    struct validate_rules rules;
-    struct validated v = {0};
     struct slice batch = SLICE_NULL;
-    replica_rules(r, &rules);
-    /* A time that the broker writes into records decides when they expire. */
-    int64_t now_ms = rules.log_append_time ? self_wall_ms(&req->node->self) : clock_wall_ms();
-    rules.produce_version = req->header.api_version;
-    err = validate_produce(in->records, &rules, now_ms, &req->arena, &scratch->inflated, &v);
+    if (c->v.batch.size == 0)
+        err = check(req, r, SIZE_MAX, scratch, c);
     if (err == ERR_NONE)
-        err = validated_finish(&v, &rules, now_ms, &scratch->inflated, &scratch->rebuilt, &batch);
+        err = validated_finish(&c->v, &c->rules, c->now_ms, &scratch->inflated, &scratch->rebuilt,
+                               &batch);
     if (err == ERR_NONE)
-        err = append_or_keep(req, r, batch, &v.header, out);
+        err = append_or_keep(req, r, batch, &c->v.header, out);
     else
-        errors_fill(req, &v, out);
+        errors_fill(req, &c->v, out);
     failure_count(r, err);
     log_start_fill(r, err, out);
     replica_unref(r);
@@ -242,15 +262,57 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
         struct produce_partition_result *p = &topic_out->partition_responses[k];
         p->index = topic_in->partition_data[k].index;
         p->base_offset = p->log_append_time_ms = p->log_start_offset = -1;
+        struct checked c = {.in = &topic_in->partition_data[k]};
+        if (scratch->ahead_used < scratch->ahead.count &&
+            scratch->ahead.items[scratch->ahead_used].in == c.in)
+            c = scratch->ahead.items[scratch->ahead_used++];
         enum error_code err = topic_err;
         if (err == ERR_NONE)
-            err = append(req, topic, &topic_in->partition_data[k], scratch, p);
+            err = append(req, topic, &c, scratch, p);
         if (err != ERR_NONE)
             p->error_code = (int16_t)err;
         if (err == ERR_POLICY_VIOLATION && topic_is_mirrored(topic))
             p->error_message = SLICE("This topic is a mirror's copy. Write to its source, or "
                                      "promote it: millrace mirror promote");
     }
+}
+
+/* Only decompression tells whether a request is large, and it cannot move once a batch is appended.
+ * So a data thread checks the compressed batches first. Returns false if the request has to move.
+ * An invalid batch moves, too, because its size is not known. */
+static bool check_ahead(struct request *req, struct produce_scratch *scratch)
+{
+    thread_assert(&NET);
+    const struct produce_request *in = req->in;
+    size_t left = SMALL_PRODUCE_MAX;
+    if (req->roles_awaited || req->image == NULL || req->link.next != &req->conn->requests)
+        return true; /* it has waited, and later requests may have begun */
+    FOR_EACH (t, in->topic_data, in->topic_data_count)
+        FOR_EACH (p, t->partition_data, t->partition_data_count) {
+            struct batch_header h;
+            struct replica *r;
+            if (batch_header_decode(p->records, &h) != 0 || batch_codec(&h) == CODEC_NONE)
+                continue;
+            const struct image_topic *topic = topic_of(req, t);
+            if (topic_check(req, t, topic) != ERR_NONE ||
+                request_partition(req, topic, p->index, &r) != ERR_NONE)
+                continue;
+            struct checked c = {.in = p};
+            enum error_code err = check(req, r, left, scratch, &c);
+            replica_unref(r);
+            if (err != ERR_NONE)
+                return false;
+            left -= scratch->inflated.size;
+            vec_push(&scratch->ahead, c);
+        }
+    return true;
+}
+
+static void scratch_deinit(struct produce_scratch *scratch)
+{
+    buffer_deinit(&scratch->inflated);
+    buffer_deinit(&scratch->rebuilt);
+    vec_deinit(&scratch->ahead);
 }
 
 static void refuse_all(const struct produce_request *in, struct request *req,
@@ -366,13 +428,17 @@ HANDLER(produce)
         return;
     }
     struct produce_scratch scratch = {0};
+    if (conn_shares_thread(req->conn) && !check_ahead(req, &scratch)) {
+        scratch_deinit(&scratch);
+        conn_note_large(req->conn, req);
+        return;
+    }
     struct txn_appends *kept =
         txn_appends_new(req->node->txn_batches, req, in->transactional_id, append_kept, await_all);
     req->state = kept;
     for (int i = 0; i < in->topic_data_count && req->image != NULL; i++)
         topic_produce(req, &in->topic_data[i], &scratch, &out->responses[i]);
-    buffer_deinit(&scratch.inflated);
-    buffer_deinit(&scratch.rebuilt);
+    scratch_deinit(&scratch);
     if (req->image == NULL)
         refuse_all(in, req, out, refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false));
     txn_appends_submit(kept);

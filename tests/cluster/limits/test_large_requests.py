@@ -51,6 +51,20 @@ def test_it_waits_for_the_requests_before_it_and_those_behind_it_follow(watched,
         assert answer.base_offset == first + 3
 
 
+@pytest.mark.parametrize("count, size", [(1, 100_000_000), (100, 1_000_000)])
+def test_compressed_records_count_by_their_size_after_decompression(watched, count, size):
+    small, packed = batch([b"x" * 1000], codec=1), batch([bytes(size)], codec=1)
+    with watched.node.as_user("alice") as conn:
+        first = api.produce(conn, "busy", small).base_offset
+        shared_s, all_s = watched.thread_cpu_s("net-1"), watched.cpu_s()
+        answer = ask(conn, "Produce", 7, acks=1, timeout_ms=30000, topic_data=[
+            {"name": "busy", "partition_data": [
+                {"index": 0, "records": each} for each in [small] + [packed] * count]}])
+        assert watched.thread_cpu_s("net-1") - shared_s < (watched.cpu_s() - all_s) / 2
+        offsets = [p["base_offset"] for p in answer["responses"][0]["partition_responses"]]
+        assert offsets == list(range(first + 1, first + count + 2))
+
+
 def test_it_ends_when_its_client_leaves(watched):
     with watched.node.as_user("alice") as conn:
         wait_for_records(conn, "quiet", 0)
