@@ -50,16 +50,13 @@ struct deletion {
 };
 
 /* Runs when the deletion has ended. If it failed, the group exists again and is read from the
- * database. */
-static void forget_gone(struct group_slot *slot, struct slice id, enum error_code err)
+ * database. Results of its earlier writes are ignored, because they name another life. */
+static void forget_gone(struct group_slot *slot, struct slice id)
 {
     mutex_lock(&slot->lock);
     struct hosted_group *g = map_find(&slot->groups, id);
-    if (g != NULL && g->gone) {
-        g->gone = err == ERR_NONE;
-        if (group_is_idle(g))
-            group_free(map_remove(&slot->groups, id));
-    }
+    if (g != NULL && g->gone)
+        group_free(map_remove(&slot->groups, id));
     mutex_unlock(&slot->lock);
 }
 
@@ -71,7 +68,7 @@ static void deleted(struct request *req, void *arg, enum error_code err, struct 
         d->err = err == ERR_NOT_COORDINATOR ? err : ERR_COORDINATOR_NOT_AVAILABLE;
     if (--d->open > 0)
         return;
-    forget_gone(d->slot, d->id, d->err);
+    forget_gone(d->slot, d->id);
     d->done(req, d->arg, d->err, SLICE_NULL);
 }
 

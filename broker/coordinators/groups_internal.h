@@ -24,7 +24,7 @@ struct hosted_group {
     int64_t due_ms;                  /* the next time something is due, or GROUP_NEVER */
     int64_t since_ms;                /* self_stamp_ms() when it was last written */
     uint64_t life; /* unique in the slot, even if an id is used again; see group_slot.lives */
-    bool gone;     /* deleted; kept only to number the writes that are still under way */
+    bool gone;     /* its deletion is being written */
     struct charge charge; /* the client that made the group grow last pays for all of it */
     size_t id_size;
     int32_t charged_members; /* when it was last measured; -1: it may have grown since */

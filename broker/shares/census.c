@@ -117,6 +117,13 @@ const struct queue_row *census_find(const struct census *c, struct slice group,
     return find(c, group, topic_id, partition);
 }
 
+struct queue_row census_without_settings(struct queue_row row)
+{
+    if (row.loaded && row.why.size > 0)
+        row.why = SLICE("To see the reason, you need DESCRIBE_CONFIGS on the group.");
+    return row;
+}
+
 /* --- Asking --- */
 
 const struct queue_figures_request *census_question(const struct census *c)

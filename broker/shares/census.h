@@ -33,3 +33,7 @@ const struct queue_row *census_of(const struct census *c, struct slice group, in
 /* NULL: there is no such share-partition. */
 const struct queue_row *census_find(const struct census *c, struct slice group,
                                     struct uuid topic_id, int32_t partition);
+
+/* A reason may name the topic for dead letters, which is a setting of the group. This returns the
+ * row for a client that may not see those. */
+struct queue_row census_without_settings(struct queue_row row);

@@ -17,6 +17,8 @@ static void depth_tell(struct why *w, const struct queue_row *sum)
             "It is a share group with %s to finish: %lld available, %lld held, %lld delayed.",
             why_counted(w, sum->lag, "record"), (long long)sum->available, (long long)sum->held,
             (long long)sum->delayed);
+    if (sum->archiving > 0)
+        why_more(w, " The rest waits for dead letters.");
     if (age_ms > 0)
         why_more(w, " The oldest one that is available or held is %s old.",
                  why_duration(w, age_ms));

@@ -130,6 +130,8 @@ static void member_remove(struct group_share *g, size_t at, struct group_effects
 {
     member_deinit(&g->members.items[at]);
     vec_remove(&g->members, at);
+    if (g->members.count == 0)
+        g->assign_after_ms = 0; /* the next member has nobody to wait for */
     epoch_begin(g, fx);
 }
 

@@ -37,7 +37,7 @@ static const struct why_queue *queue_of(struct gathering *g, struct slice name)
                             sight_allows(g->sight, ACL_GROUP, name, ACL_DESCRIBE_CONFIGS)};
     FOR_EACH (row, rows, count)
         if (sight_allows(g->sight, ACL_TOPIC, row->topic, ACL_DESCRIBE))
-            shown[q->count++] = *row;
+            shown[q->count++] = q->shows_settings ? *row : census_without_settings(*row);
     return q;
 }
 

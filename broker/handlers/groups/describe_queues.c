@@ -42,7 +42,8 @@ static void seen(void *arg, struct slice id, const struct group_share *g)
                                       .letters_topic = SLICE(""),
                                       .size = (int32_t)g->members.count,
                                       .first_row = out->rows_count};
-    if (access_view_shows(l->view, ACL_GROUP, id, ACL_DESCRIBE_CONFIGS))
+    bool open = access_view_shows(l->view, ACL_GROUP, id, ACL_DESCRIBE_CONFIGS);
+    if (open)
         q.letters_topic = settings.letters_topic;
     if (!slice_is_null(in->group))
         members_fill(&req->arena, g, &q);
@@ -50,7 +51,7 @@ static void seen(void *arg, struct slice id, const struct group_share *g)
     const struct queue_row *rows = census_of(l->census, id, &count);
     FOR_EACH (row, rows, count)
         if (access_view_shows(l->view, ACL_TOPIC, row->topic, ACL_DESCRIBE))
-            out->rows[out->rows_count++] = *row;
+            out->rows[out->rows_count++] = open ? *row : census_without_settings(*row);
     q.rows_count = out->rows_count - q.first_row;
     vec_push(&l->queues, q);
 }
