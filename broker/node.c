@@ -24,6 +24,7 @@
 #include "broker/metrics/metrics.h"
 #include "broker/metrics/telemetry.h"
 #include "broker/mirror/mirrors.h"
+#include "broker/moving/moving.h"
 #include "broker/net/relay.h"
 #include "broker/net/tls.h"
 #include "broker/node_data.h"
@@ -73,6 +74,7 @@ static void on_published(void *arg, struct image *img)
     link_status_changed(n->link); /* the image may have a registration or a fencing */
     groups_published(n->groups);
     txns_published(n->txns, img);
+    moving_published(n->moving, img);
     events_published(n->events, img, decided_by(n, img));
 }
 
@@ -483,6 +485,8 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
+    n->moving = moving_new(&(struct moving_parts){&n->config, &n->self, &n->net, n->quorum,
+                                                  n->peers, n->mirrors, .groups = n->groups});
     n->inspector = inspector_new(n->quorum, n->replicas, n->shares);
     n->checksummer = checksummer_new(&n->config, n->replicas);
     n->patrol = patrol_start(&(struct patrol_parts){&n->config, n->self.id, n->quorum, n->peers,
@@ -546,6 +550,7 @@ static void parts_free(struct node *n)
     publisher_free(n->publisher);
     mirrors_free(n->mirrors);
     scans_free(n->scans);
+    moving_free(n->moving);
     groups_free(n->groups);
     txns_free(n->txns);
     shares_free(n->shares);
@@ -583,6 +588,7 @@ void node_stop(struct node *n)
     server_stop(n->server);
     tiering_stop(n->tiering);
     web_port_stop(n->web_port);
+    moving_stop(n->moving);
     events_stop(n->events); /* its readers use the groups */
     peers_stop(n->facts->peers);
     inspector_free(n->inspector);

@@ -80,6 +80,7 @@ static int port_start(struct node *n, const struct listener_address *address, st
                                   .tiering = n->tiering,
                                   .wiring = n->wiring,
                                   .patrol = n->patrol,
+                                  .moving = n->moving,
                                   .net = &n->net,
                                   .scans = n->scans,
                                   .partitions =

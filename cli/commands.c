@@ -182,6 +182,45 @@ static const struct option DUMP[] = {{0, "from", "OFFSET", "start at this offset
                                      {0}};
 static const struct option WHY_TOPIC[] = {{'p', "partition", "NUMBER", "only this partition"}, {0}};
 
+/* `mirror set` skips the first. */
+static const struct option MIRROR_CREATE[] = {
+    {0, "cluster-id", "ID", "refuse a source that has another cluster id"},
+    {0, "source", "HOST:PORT,...", "brokers of the cluster that is copied"},
+    {0, "topics", "REGEX", "only topics whose whole name matches"},
+    {0, "groups", "REGEX", "only groups whose whole name matches"},
+    {0, "without", "WHAT,...", "do not follow groups, settings, acls or quotas"},
+    {'r', "replicas", "COUNT", "of new topics (default: as at the source)"},
+    {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
+    {0, "keep-longer", NULL, "keep records that the source deletes, by the retention here"},
+    {0}};
+static const struct option MIRROR_STATUS[] = {{'p', "partitions", NULL, "show each partition"},
+                                              {0}};
+static const struct option MIRROR_RESUME[] = {
+    {0, "from", "PARTITION:OFFSET,...", "skip the records of one topic up to these offsets"}, {0}};
+static const struct option MIRROR_VERIFY[] = {
+    {0, "source-config", "FILE", "properties for the source (default: this node's file)"},
+    {0, "after", "FILE", "go on where this output of verify --json has ended"},
+    {0}};
+static const struct option MIRROR_PROMOTE[] = {
+    {0, "timeout", "MS", "undo the promotion after this time (default: 30000)"},
+    {0, "fence", NULL, "make the source refuse records: max.message.bytes=0"},
+    {0, "keep-way-back", NULL, "stop retention and compaction at what the source lacks"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
+static const struct option MIRROR_USERS[] = {
+    {0, "from", "FOLDER", "a copy of Kafka's folder __cluster_metadata-0"},
+    {0, "replace", NULL, "also change the passwords of users that exist here"},
+    {0}};
+static const struct option MIRROR_BACK[] = {
+    {0, "source-config", "FILE", "properties for the source (default: this node's file)"},
+    {'f', "follow", NULL, "keep sending new records, until Ctrl-C"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
+static const struct option MIRROR_DELETE[] = {
+    {0, "force", NULL, "also if topics are not promoted; they then take no writes"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
+
 /* --- commands --- */
 
 static const char SERVER_HELP[] =
@@ -400,8 +439,42 @@ const struct cli_command COMMAND_TABLE[] = {
      CONNECTED},
     {"why", "broker", "BROKER", 1, 1, NULL, "Explains why it is down, or refuses clients.", run_why,
      CONNECTED},
+    {"why", "mirror", "MIRROR", 1, 1, NULL, "Explains why it lags, or what holds up the move.",
+     run_why_mirror, CONNECTED},
     {"why", "drain", "BROKER", 1, 1, NULL, "Explains why its drain has not finished.", run_why,
      CONNECTED},
+
+    HEADING("Move here from another cluster (see docs/moving.md):"),
+    {"mirror", "check", "[MIRROR]", 0, 1, MIRROR_CREATE,
+     "Says what a mirror would copy, and what is in the way.\n"
+     "Passwords and keys for the source are in MIRROR.properties in each node's mirror.config.dir.",
+     run_mirror_create, CONNECTED},
+    {"mirror", "create", "MIRROR", 1, 1, MIRROR_CREATE,
+     "Copies a cluster's topics and groups, with their offsets.\n"
+     "Example: millrace mirror create old --source kafka1:9092",
+     run_mirror_create, CONNECTED},
+    {"mirror", "status", "[MIRROR]", 0, 1, MIRROR_STATUS,
+     "Shows states and lag.\nThe status is 1 if there is a problem.", run_mirror_status, CONNECTED},
+    {"mirror", "set", "MIRROR", 1, 1, MIRROR_CREATE + 1,
+     "Changes a mirror. An empty value restores the default.", run_mirror_create, CONNECTED},
+    {"mirror", "pause", "MIRROR [TOPIC ...]", 1, MANY, NULL, "Stops copying for a while.",
+     run_mirror_change, CONNECTED},
+    {"mirror", "resume", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_RESUME,
+     "Copies paused and stopped topics again.", run_mirror_change, CONNECTED},
+    {"mirror", "users", "MIRROR", 1, 1, MIRROR_USERS,
+     "Copies the passwords of SCRAM users, or lists those without.", run_mirror_users, CONNECTED},
+    {"mirror", "verify", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_VERIFY,
+     "Reads both clusters, and checks that they are equal.", run_mirror_verify, CONNECTED},
+    {"mirror", "promote", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_PROMOTE,
+     "Ends the copy when it is whole, and takes writes here.\n"
+     "All of the topics are promoted, or none. Producers that come meanwhile wait.",
+     run_mirror_promote, CONNECTED},
+    {"mirror", "back", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_BACK,
+     "Gives the source what was written since the promotion.\n"
+     "Records keep their offsets. At the end, the offsets of groups are sent, too.",
+     run_mirror_back, CONNECTED},
+    {"mirror", "delete", "MIRROR", 1, 1, MIRROR_DELETE, "Deletes a mirror, and keeps its topics.",
+     run_mirror_change, CONNECTED},
 
     HEADING("Back up a node:"),
     {"backup", NULL, "FILE.properties FOLDER", 2, 2, BACKUP,

@@ -89,6 +89,15 @@ int run_user_disconnect(struct cluster *c, const struct args *a);
 /* events.c, why.c */
 int run_events(struct cluster *c, const struct args *a);
 int run_why(struct cluster *c, const struct args *a);
+/* mirror/ */
+int run_mirror_create(struct cluster *c, const struct args *a); /* also check and set */
+int run_mirror_change(struct cluster *c, const struct args *a); /* pause, resume and delete */
+int run_mirror_promote(struct cluster *c, const struct args *a);
+int run_mirror_status(struct cluster *c, const struct args *a);
+int run_mirror_verify(struct cluster *c, const struct args *a);
+int run_mirror_users(struct cluster *c, const struct args *a);
+int run_mirror_back(struct cluster *c, const struct args *a);
+int run_why_mirror(struct cluster *c, const struct args *a);
 /* doctor.c */
 int run_doctor(struct cluster *c, const struct args *a);
 /* complete.c */

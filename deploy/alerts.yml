@@ -158,6 +158,23 @@ groups:
           description: Delete groups, offsets and transactional ids that nobody needs. At the limit,
             new ones are refused, and new topics and partitions as well.
 
+      - alert: MillraceMirrorStuck
+        expr: >-
+          max by (job, mirror) (millrace_mirror_problems > 0 or millrace_mirror_lag_seconds > 300
+          or millrace_mirror_topics{state="stopped"} > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} cannot copy something, or is far behind."
+          description: millrace why mirror says what holds it up.
+
+      - alert: MillraceMirrorForgottenWriter
+        expr: max by (job, mirror) (millrace_mirror_forgotten_records) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A producer still writes to the source of mirror {{ $labels.mirror }}."
+          description: Its records do not arrive here. millrace mirror status names the topics.
+
       - alert: MillraceTargetDown
         expr: up{job=~"millrace.*"} == 0
         for: 5m

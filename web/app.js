@@ -24,6 +24,7 @@ const SECTIONS = [
   { title: "Topics", pages: ["topics", "topic"] },
   { title: "Groups", pages: ["groups", "group"] },
   { title: "Queues", pages: ["queues", "queue"] },
+  { title: "Mirrors", pages: ["mirrors"] },
   { title: "Events", pages: ["events"] },
   { title: "Charts", pages: ["charts"] },
   { title: "Clients", pages: ["clients"] },

@@ -225,3 +225,20 @@ type Acl = {
 };
 
 type SqlResult = { columns: string[]; rows: (Bytes | number)[][]; cut: boolean; ms: number };
+
+interface MirrorTopic {
+  topic: string;
+  state: string;
+  partitions: number;
+  lag: Measure;
+  lag_ms: Measure;
+}
+
+interface Mirror {
+  name: string;
+  source: string;
+  cluster_id: string;
+  offsets_age_ms: Measure;
+  findings: { problem: boolean; sentence: string }[];
+  topics: MirrorTopic[];
+}

@@ -271,6 +271,17 @@ route("POST topics/{topic}/redrive", "redrive",
       query={"group": said(TEXT, "Required."), "from": said(TEXT, "oldest, offset:N or time:T."),
              "until": WHEN, "partition": INT, "limit": LIMIT, "after": TEXT, **DRY})
 
+# ---- mirrors
+
+route("GET mirrors", "mirrors", "The mirrors of other clusters, and how far they are", thing(
+    items=many(named("Mirror", thing(
+        name=TEXT, source=TEXT, cluster_id=TEXT, paused=BOOL, offsets_age_ms=COUNT,
+        findings=many(thing(problem=BOOL, sentence=TEXT)),
+        topics=many(thing(
+            topic=TEXT, state=word("following paused stopped closing promoted sealed"),
+            reason=maybe(TEXT), partitions=INT, lag=COUNT, lag_ms=COUNT,
+            forgotten=said(INT, "Records that the source has taken since the promotion."))))))))
+
 # ---- events and reasons
 
 EVENT = named("Event", thing(time=TIME, node=INT, kind=TEXT, count=INT, text=TEXT, **dict.fromkeys(

@@ -290,4 +290,5 @@ void events_of_images(const struct image *before, const struct image *now, struc
         buffer_deinit(&b->list);
     }
     map_deinit(&d.bundles);
+    events_of_mirrors(before, now, arena, out);
 }

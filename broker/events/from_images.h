@@ -8,3 +8,6 @@
  * failover makes a few rows however many partitions there are. */
 void events_of_images(const struct image *before, const struct image *now, struct arena *arena,
                       struct events_rows *out);
+/* from_mirrors.c: the same for the topics of mirrors. */
+void events_of_mirrors(const struct image *before, const struct image *now, struct arena *arena,
+                       struct events_rows *out);

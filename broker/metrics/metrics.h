@@ -14,6 +14,7 @@ struct config;
 struct budget;
 struct handler;
 struct metrics;
+struct moving;
 struct self;
 struct quorum;
 struct replicas;
@@ -43,6 +44,7 @@ struct metrics_parts {
     struct wiring *wiring;
     struct tiering *tiering; /* NULL: there is no store */
     const struct patrol *patrol;
+    struct moving *moving;
     const struct net *net; /* the threads that serve clients */
     struct scans *scans;   /* reads the metadata's tables */
     bool partitions;       /* metrics.partitions: there are series for single partitions */

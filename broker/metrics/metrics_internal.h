@@ -32,3 +32,5 @@ void metrics_node_print(const struct metrics_parts *from, struct exposition *e);
 void metrics_quorum_print(const struct metrics_parts *from, struct exposition *e);
 /* metrics_tier.c */
 void metrics_tier_print(const struct metrics_parts *from, struct exposition *e);
+/* metrics_mirrors.c: nothing without a mirror */
+void metrics_mirrors_print(const struct metrics_parts *from, struct exposition *e);

@@ -119,6 +119,7 @@ static void surveyed(void *arg)
         metrics_quorum_print(&s->all->from, &s->e);
         metrics_tier_print(&s->all->from, &s->e);
         metrics_queues_print(&s->all->from, &s->e);
+        metrics_mirrors_print(&s->all->from, &s->e);
         metrics_process_print(&s->e);
         metrics_memory_print(s->all->from.memory, &s->e);
     }

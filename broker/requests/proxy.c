@@ -44,6 +44,7 @@ bool proxy_serves(int16_t api_key)
         API_ALTER_USER_SCRAM_CREDENTIALS,
         API_CONSUMER_GROUP_DESCRIBE,
         API_DISCONNECT_USER,
+        API_DESCRIBE_MIRRORS,
         API_DRAIN_BROKER,
         API_LIST_EVENTS,
         API_EXPLAIN,

@@ -135,7 +135,7 @@ static int batches_read(struct window *w, const char *path, const struct folder_
     return status;
 }
 
-static int segment_read(const char *path, const struct folder_visitor *v)
+int folder_read_file(const char *path, const struct folder_visitor *v)
 {
     struct window w = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
     struct stat found;
@@ -158,7 +158,7 @@ int folder_read(const struct folder *f, const struct folder_visitor *v)
     for (size_t i = 0; status == STATUS_DONE && i < f->segments.count; i++) {
         char path[PATH_MAX];
         snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", f->path, f->segments.items[i]);
-        status = segment_read(path, v);
+        status = folder_read_file(path, v);
     }
     return status;
 }

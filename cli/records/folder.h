@@ -21,4 +21,6 @@ struct folder_visitor {
 /* Call folder_close() afterwards, also after an error. */
 int folder_open(struct folder *f, const char *path);
 void folder_close(struct folder *f);
+/* Reads one file of batches. */
+int folder_read_file(const char *path, const struct folder_visitor *v);
 int folder_read(const struct folder *f, const struct folder_visitor *v);

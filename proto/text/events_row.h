@@ -5,7 +5,7 @@
 #include "proto/messages.h"
 
 #define EVENTS_KINDS                                                                               \
-    "acl,balance,broker,config,controller,denied,disk,drain,fenced,group,isr,leader,move,"         \
+    "acl,balance,broker,config,controller,denied,disk,drain,fenced,group,isr,leader,mirror,move,"  \
     "offsets,quota,skipped,throttled,token,topic,transaction,txn_timeout,user"
 
 /* The texts that are recorded: all but `text`. In the order of the table's columns. */

@@ -252,6 +252,8 @@ REQUESTS = {
     "checksum_replica": of_topic(lambda t: {"topic_id": t["topic_id"]}, exists=True),
     "query_metadata": case(query="SELECT 1"),
     "disconnect_user": case(user="x"),
+    "alter_mirror": case(action="pause", mirror="x"),
+    "describe_mirrors": case(),
     "redrive_shares": of_topic(lambda t: {"group_id": MINE, "topic_id": t["topic_id"]},
                                exists=True),
 }

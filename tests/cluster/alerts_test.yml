@@ -5,6 +5,24 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: millrace_mirror_lag_seconds{job="millrace",instance="a",mirror="old",topic="t"}
+        values: 0+60x20
+      - series: millrace_mirror_forgotten_records{job="millrace",instance="a",mirror="done"}
+        values: 0x16 2x4
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceMirrorStuck", alertstate="firing", job="millrace",
+              mirror="old", severity="warning"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="MillraceMirrorForgottenWriter", alertstate="firing", job="millrace",
+              mirror="done", severity="critical"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: millrace_queue_oldest_age_seconds{job="millrace",group="slow"}
         values: 400+60x20
       - series: millrace_queue_oldest_age_seconds{job="millrace",group="paused"}

@@ -24,6 +24,7 @@ PAGES = {
     "group?name=billing&tab=members": "confluent-kafka-python",
     "group?name=billing&tab=why": "member",
     "events?subject=orders": "created",
+    "mirrors": "There are no mirrors.",
     "charts": "Traffic",
     "clients": "confluent-kafka-python",
     "acls": "authorizer.class.name",

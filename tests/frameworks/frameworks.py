@@ -8,7 +8,7 @@ import sys
 from kafka_cluster import build_dir, class_path
 
 HERE = pathlib.Path(__file__).resolve().parent
-SOURCE = HERE / "java" / "WordCount.java"
+SOURCES = sorted((HERE / "java").glob("*.java"))
 SETTINGS = {"default_replication_factor": "3", "min_insync_replicas": "2",
             "group_initial_rebalance_delay_ms": "0"}
 FLAGS = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
@@ -30,9 +30,9 @@ def compiled(path):
     """The folder with the classes of java/."""
     out = build_dir() / "streams-classes"
     done = out / "done"
-    if not done.exists() or done.stat().st_mtime < SOURCE.stat().st_mtime:
+    if not done.exists() or done.stat().st_mtime < max(s.stat().st_mtime for s in SOURCES):
         shutil.rmtree(out, ignore_errors=True)
-        subprocess.run(["javac", "-d", str(out), "-cp", path, str(SOURCE)], check=True)
+        subprocess.run(["javac", "-d", str(out), "-cp", path, *SOURCES], check=True)
         done.touch()
     return out
 
@@ -40,12 +40,12 @@ def compiled(path):
 class Program:
     """A program that runs until it is stopped. Its output goes to a file."""
 
-    def __init__(self, folder, name, main, *args, classes="streams"):
+    def __init__(self, folder, name, main, *args, classes="streams", stdin=subprocess.DEVNULL):
         self.path = pathlib.Path(folder) / f"{name}.log"
         with open(self.path, "ab") as log:
             self.process = subprocess.Popen(
                 ["java", *FLAGS, "-cp", prepare(classes), main, *map(str, args)],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+                stdout=log, stderr=log, stdin=stdin)
 
     def __enter__(self):
         return self

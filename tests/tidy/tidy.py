@@ -58,7 +58,8 @@ ROOM_MAY_INCLUDE = {
 # files in broker/ itself know the whole node.
 BROKER_ROOMS = ("config", "net", "quotas", "access", "events", "store", "cluster", "tiering",
                 "mirror", "backup", "requests", "verify", "audit", "shares", "coordinators",
-                "offsets_topic", "why", "http", "metrics", "inspect", "console", "handlers")
+                "offsets_topic", "moving",
+                "why", "http", "metrics", "inspect", "console", "handlers")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
 GENERATED = {"proto/messages.h"}

@@ -11,6 +11,7 @@ const KINDS = [
   ["move,balance,drain", "Moves and drains"],
   ["topic,config", "Topics and settings"],
   ["group,offsets,txn_timeout", "Groups and transactions"],
+  ["mirror", "Mirrors"],
   ["acl,user,quota", "Users, ACLs and quotas"],
   ["denied,throttled", "Refused or throttled"],
 ];

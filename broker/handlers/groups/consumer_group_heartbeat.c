@@ -2,6 +2,7 @@
  * leaves. */
 #include "broker/config/features.h"
 #include "broker/coordinators/groups.h"
+#include "broker/moving/moving.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "coord/groups/assignor.h"
@@ -110,6 +111,9 @@ static enum error_code may_join(struct request *req,
     enum error_code err = access_check(req, ACL_GROUP, in->group_id, ACL_READ);
     for (int i = 0; err == ERR_NONE && i < in->subscribed_topic_names_count; i++)
         err = access_check(req, ACL_TOPIC, in->subscribed_topic_names[i], ACL_DESCRIBE);
+    if (err == ERR_NONE && in->member_epoch == 0 &&
+        moving_holds_group(req->node->moving, req->image, in->group_id))
+        return ERR_COORDINATOR_LOAD_IN_PROGRESS;
     return err;
 }
 

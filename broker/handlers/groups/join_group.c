@@ -1,5 +1,6 @@
 /* JoinGroup of the classic protocol. */
 #include "broker/coordinators/groups.h"
+#include "broker/moving/moving.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "proto/base/rng.h"
@@ -38,6 +39,8 @@ HANDLER(join_group)
     enum error_code err = access_check(req, ACL_GROUP, in->group_id, ACL_READ);
     if (err == ERR_NONE && in->protocols_count > PROTOCOLS_MAX)
         err = ERR_INVALID_REQUEST;
+    if (err == ERR_NONE && moving_holds_group(req->node->moving, req->image, in->group_id))
+        err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err != ERR_NONE) {
         joined(req,
                &(struct group_reply){

@@ -33,6 +33,11 @@ static enum error_code delete_below(struct request *req, const struct image_topi
     thread_assert(&NET);
     struct replica *r;
     enum error_code err = check_topic(req, topic);
+    /* Kafka Streams deletes what it has read. The way back to a mirror's source needs it. */
+    int64_t held =
+        err == ERR_NONE ? topic_mirror_partition(topic, in->partition_index).held_offset : -1;
+    if (held >= 0 && (in->offset == -1 || in->offset > held))
+        err = ERR_POLICY_VIOLATION;
     if (err == ERR_NONE)
         err = request_partition(req, topic, in->partition_index, &r);
     if (err != ERR_NONE)

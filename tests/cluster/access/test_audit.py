@@ -85,6 +85,8 @@ CHANGES = {
     "renew_delegation_token": ({"renew_period_ms": 900000}, "user admin", "token=", "NONE"),
     "expire_delegation_token": ({"expiry_time_period_ms": -1}, "user admin", "token=", "NONE"),
     "disconnect_user": ({"user": "x"}, "user x", "connections=0 tokens=", "NONE"),
+    "alter_mirror": ({"action": "pause", "mirror": "x"}, "mirror x", "action=pause",
+                     "RESOURCE_NOT_FOUND"),
     "update_features": ({"feature_updates": [{"feature": "group.version", "max_version_level": 1}]},
                         "cluster ", "group.version=1", "NONE"),
     "drain_broker": ({"broker_id": 9}, "broker 9", "drain=true", "BROKER_ID_NOT_REGISTERED"),

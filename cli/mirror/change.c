@@ -1,0 +1,177 @@
+/* The commands that check, create and change a mirror. The broker talks to the source. */
+#include "cli/commands.h"
+#include "cli/mirror/sides.h"
+#include "proto/base/clock.h"
+#include "proto/base/json.h"
+
+#define PROMOTE_MS 30000
+#define POLL_MS    25
+#define GRACE_MS   60000 /* a new controller begins the time limit anew */
+
+/* Options that are settings of the mirror. */
+static const char *const SETTINGS[][2] = {{"topics", "topics"},
+                                          {"groups", "groups"},
+                                          {"replicas", "replicas"},
+                                          {"without", "without"},
+                                          {"rate", "bytes.per.second"},
+                                          {"keep-longer", "keep.longer"},
+                                          {"cluster-id", "source.cluster.id"}};
+
+/* The first word is the mirror, the others are topics. */
+static struct alter_mirror_request request_of(struct cluster *c, const struct args *a)
+{
+    int topics = MAX((int)a->words.count - 1, 0);
+    return (struct alter_mirror_request){
+        .action = slice_from_text(a->command->verb),
+        .mirror = slice_from_text(a->words.count > 0 ? a->words.items[0] : "default"),
+        .topics = topics > 0 ? cluster_names(c, a->words.items + 1, topics) : NULL,
+        .topics_count = topics};
+}
+
+int run_mirror_create(struct cluster *c, const struct args *a)
+{
+    struct alter_mirror_request in = request_of(c, a);
+    struct alter_mirror_response out;
+    bool sets = slice_equals_text(in.action, "set");
+    in.source = slice_from_text(arg(a, "source"));
+    in.settings = alter_mirror_setting_array(&c->arena, (int32_t)ARRAY_COUNT(SETTINGS));
+    for (size_t i = 0; i < ARRAY_COUNT(SETTINGS); i++) {
+        const char *given = arg(a, SETTINGS[i][0]);
+        bool is_switch = strcmp(SETTINGS[i][0], "keep-longer") == 0;
+        if (given != NULL)
+            in.settings[in.settings_count++] = (struct alter_mirror_setting){
+                slice_from_text(SETTINGS[i][1]), slice_from_text(is_switch                ? "true"
+                                                                 : sets && *given == '\0' ? NULL
+                                                                                          : given)};
+    }
+    if (slice_is_null(in.source) && (!sets || in.settings_count == 0))
+        return say(STATUS_USAGE, sets ? "name what shall change. See millrace mirror set --help"
+                                      : "name the source's brokers: --source HOST:PORT,...");
+    int status = mirror_alter(c, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    status = findings_print(c, out.findings, out.findings_count);
+    if (!c->json && slice_equals_text(in.action, "create"))
+        printf("Mirror %s was created. millrace mirror status %s shows how far it is.\n",
+               a->words.items[0], a->words.items[0]);
+    else if (!c->json && !sets && status == STATUS_DONE)
+        puts("No problems found.");
+    return status;
+}
+
+/* Reads "PARTITION:OFFSET,...". The broker checks the numbers. */
+static int skips_read(struct cluster *c, struct slice rest, struct alter_mirror_request *in)
+{
+    in->settings = alter_mirror_setting_array(&c->arena, (int32_t)rest.size + 1);
+    for (struct slice entry, partition; slice_next(&rest, ',', &entry);) {
+        if (!slice_next(&entry, ':', &partition) || entry.size == 0)
+            return say(STATUS_USAGE, "write --from as PARTITION:OFFSET,...");
+        in->settings[in->settings_count++] = (struct alter_mirror_setting){partition, entry};
+    }
+    return STATUS_DONE;
+}
+
+int run_mirror_change(struct cluster *c, const struct args *a)
+{
+    struct alter_mirror_request in = request_of(c, a);
+    struct alter_mirror_response out;
+    int status = STATUS_DONE;
+    in.force = arg(a, "force") != NULL;
+    if (arg(a, "from") != NULL)
+        status = skips_read(c, slice_from_text(arg(a, "from")), &in);
+    if (slice_equals_text(in.action, "delete"))
+        status = confirm(a, "Delete mirror %s? Its topics stay.", a->words.items[0]);
+    if (status == STATUS_DONE)
+        status = mirror_alter(c, &in, &out);
+    return status == STATUS_DONE ? findings_print(c, out.findings, out.findings_count) : status;
+}
+
+/* --- promote --- */
+
+struct outcome {
+    int32_t promoted, partitions, closing, ended;
+    char reason[500];
+};
+
+/* Brokers may die meanwhile, so any broker is asked. One that is behind knows nothing yet. */
+static struct outcome outcome_look(struct cluster *c, struct slice name, int64_t attempt)
+{
+    struct describe_mirrors_request in = {.mirror = name, .states = true};
+    struct describe_mirrors_response out;
+    struct metadata_response m;
+    struct outcome o = {0};
+    struct arena kept = cluster_scratch(c);
+    if (cluster_metadata_again(c, NULL, 0, &m) &&
+        channel_ask(c->first, API_DESCRIBE_MIRRORS, 0, &in, &c->arena, &out, PROMOTE_MS) == 0 &&
+        out.mirrors_count == 1) {
+        FOR_EACH (t, out.mirrors->topics, out.mirrors->topics_count) {
+            if (t->attempt != attempt)
+                continue;
+            bool promoted = slice_equals_text(t->state, "promoted");
+            *(promoted                                 ? &o.promoted
+              : slice_equals_text(t->state, "closing") ? &o.closing
+                                                       : &o.ended) += 1;
+            o.partitions += promoted ? t->count : 0;
+            if (t->reason.size > 0)
+                snprintf(o.reason, sizeof(o.reason), SLICE_FMT, SLICE_ARG(t->reason));
+        }
+    }
+    cluster_scratch_end(c, kept);
+    return o;
+}
+
+static void promoted_print(const struct cluster *c, const struct outcome *o, int64_t took_ms)
+{
+    struct buffer b = {0};
+    if (!c->json) {
+        printf("Promoted in %.1f s. Topics: %d, with %d partitions.\n", (double)took_ms / 1000,
+               o->promoted, o->partitions);
+        return;
+    }
+    json_open(&b, '{');
+    json_key_number(&b, "topics", o->promoted);
+    json_key_number(&b, "partitions", o->partitions);
+    json_key_number(&b, "took_ms", took_ms);
+    json_close(&b, '}');
+    json_print(&b);
+    buffer_deinit(&b);
+}
+
+int run_mirror_promote(struct cluster *c, const struct args *a)
+{
+    struct alter_mirror_request in = request_of(c, a);
+    struct alter_mirror_response out;
+    struct metadata_response m;
+    struct outcome o = {0};
+    int64_t limit_ms = PROMOTE_MS;
+    int status = arg_number(a, "timeout", 1, 3600000, &limit_ms);
+    in.timeout_ms = (int32_t)limit_ms;
+    in.fence = arg(a, "fence") != NULL;
+    in.holds = arg(a, "keep-way-back") != NULL;
+    if (status == STATUS_DONE)
+        status = confirm(a, "Stop copying %s of mirror %s for good, and take writes here?",
+                         in.topics_count > 0 ? "these topics" : "all topics", a->words.items[0]);
+    int64_t began_ms = clock_monotonic_ms();
+    if (status == STATUS_DONE)
+        status = cluster_metadata(c, NULL, 0, &m); /* learns the other brokers */
+    if (status == STATUS_DONE)
+        status = mirror_alter(c, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    if (out.attempt == 0)
+        return say(STATUS_DONE, "nothing is left to promote");
+    while ((o.closing > 0 || o.promoted + o.ended == 0) &&
+           clock_monotonic_ms() < began_ms + 2 * limit_ms + GRACE_MS) {
+        pause_ms(POLL_MS);
+        o = outcome_look(c, in.mirror, out.attempt);
+    }
+    if (o.ended > 0)
+        return say(STATUS_REFUSED, "nothing was promoted, and the topics follow again. %s",
+                   o.reason);
+    if (o.promoted == 0)
+        return say(STATUS_UNREACHED,
+                   "the promotion has not ended yet. See millrace mirror status %s",
+                   a->words.items[0]);
+    promoted_print(c, &o, clock_monotonic_ms() - began_ms);
+    return STATUS_DONE;
+}

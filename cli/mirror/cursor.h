@@ -1,0 +1,26 @@
+/* Reads one partition, batch by batch, as the broker stores them. */
+#pragma once
+
+#include "cli/mirror/sides.h"
+#include "proto/base/map.h"
+#include "proto/records.h"
+
+struct cursor {
+    struct lead lead;
+    int64_t next, end; /* batches from `end` on are not read */
+    bool committed;    /* markers and aborted batches are left out */
+    /* the current batch */
+    bool has;
+    struct slice batch;
+    struct batch_header h;
+    /* private */
+    struct arena arena;
+    struct slice rest;
+    const struct fetch_aborted_transaction *aborted;
+    int32_t aborted_count;
+    struct map aborting; /* producer ids */
+};
+
+/* Goes to the next batch. `has` is false at the end. Returns an exit status. */
+int cursor_step(struct cursor *k) MUST_CHECK;
+void cursor_deinit(struct cursor *k);

@@ -1,0 +1,48 @@
+/* A mirror as its commands see it: what this cluster says of it, and a connection to its source. */
+#pragma once
+
+#include "cli/args.h"
+#include "cli/client/offsets.h"
+
+struct sides {
+    struct cluster *here, source;
+    struct describe_mirrors_mirror mirror;
+    struct describe_mirrors_topic **topics; /* those that the command names, or all */
+    size_t count;
+};
+
+/* These two refuse a broker that has no mirrors, and print the error of the answer. */
+int mirrors_describe(struct cluster *c, const struct describe_mirrors_request *in,
+                     struct describe_mirrors_response *out) MUST_CHECK;
+int mirror_alter(struct cluster *c, const struct alter_mirror_request *in,
+                 struct alter_mirror_response *out) MUST_CHECK;
+/* Returns STATUS_REFUSED if one of them is a problem. */
+int findings_print(const struct cluster *c, const struct mirror_finding *findings, int32_t count);
+
+/* The first word is the mirror, the others are topics. Call sides_close() also after an error. */
+int sides_open(struct sides *s, struct cluster *c, const struct args *a) MUST_CHECK;
+void sides_close(struct sides *s);
+
+/* The offsets of one partition on one side. */
+struct bounds {
+    int32_t leader;
+    int64_t start, stable, end;
+    bool moved; /* the end has moved while the others were read */
+};
+/* One for each partition of the topic, in the cluster's arena. *count is 0 without the topic. */
+int bounds_read(struct cluster *c, struct slice topic, struct bounds **out,
+                int32_t *count) MUST_CHECK;
+
+/* A partition, and where its leader was last. */
+struct lead {
+    struct cluster *cluster;
+    struct slice topic;
+    int32_t partition, leader;
+};
+/* Asks the leader once. The answer is in `arena`. Returns false if there is none. */
+bool lead_ask(struct lead *l, int16_t api_key, int16_t version_max, const void *in,
+              struct arena *arena, void *out) MUST_CHECK;
+/* Call it after an error. If it returns true, the leader was looked up again and the request may be
+ * repeated. Errors that do not pass, and the deadline (clock_monotonic_ms), return false. */
+bool lead_again(struct lead *l, int16_t error_code, int64_t deadline_ms);
+#define LEAD_PATIENCE_MS 60000

@@ -1,0 +1,297 @@
+"""`millrace mirror`, command by command. The source is one Millrace node, or with
+MILLRACE_SOURCE=kafka an Apache Kafka. Each test has a mirror of its own."""
+import json
+import signal
+import socket
+import subprocess
+
+import pytest
+from confluent_kafka import TopicCollection
+
+import metrics
+import moves
+from cluster_fixtures import clusters
+from console_api import Api
+from millrace_cluster import SLOWER, until
+from moves import BINARY, YEAR_MS
+from raw import groups
+
+LOADING = 14
+
+
+@pytest.fixture(scope="module")
+def here(request, tmp_path_factory):
+    made = clusters(tmp_path_factory.mktemp("moving"), lambda: request.session.testsfailed)
+    make = next(made)
+    kafka = moves.is_kafka_wanted()
+    source = (moves.start_kafka(tmp_path_factory.mktemp("kafka")) if kafka
+              else moves.start_millrace(make))
+    try:
+        yield moves.Target(make, tmp_path_factory.mktemp("logins"), source)
+    finally:
+        if kafka:
+            source.cluster.down(wipe=True)
+        next(made, None)
+
+
+@pytest.fixture
+def source(here):
+    yield here.source
+    for line in here.run("mirror", "status", "--json", status=None).splitlines():
+        here.mirror("delete", json.loads(line)["name"], "--force", "--yes")
+
+
+def transactional(side, name):
+    made = moves.Producer({"bootstrap.servers": side.bootstrap(), "transactional.id": name,
+                           "log_level": 0, "retry.backoff.ms": 20})
+    made.init_transactions(60)
+    return made
+
+
+def begin(producer, topic, *values):
+    producer.begin_transaction()
+    for value in values:
+        producer.produce(topic, value, partition=0)
+    assert producer.flush(30) == 0
+
+
+def background(here, *words):
+    return subprocess.Popen([BINARY, "mirror", *map(str, words), "-b", here.bootstrap()],
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def test_each_mistake_gets_one_message_and_changes_nothing(here, source):
+    source.create("wrong")
+    source.create("wrong-twice")
+    here.create("wrong-twice")
+    source.set_password("blind", "password-of-blind")
+    source.run("acl", "allow", "blind", "describe", "--topic", "wrong")
+    here.give_login("good")
+    here.give_login("password", password="another")
+    here.give_login("rights", "blind", "password-of-blind")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        nobody = f"127.0.0.1:{closed.getsockname()[1]}"
+        for name, words, cause in (
+                ("good", ["--source", nobody], nobody),
+                ("none", ["--source", here.cluster.address(1)], "this cluster itself"),
+                ("password", [], "login"),
+                ("good", ["--cluster-id", "elsewhere"], "elsewhere"),
+                ("rights", [], "topic wrong: the mirror's user needs READ"),
+                ("good", ["--topics", "wrong.*"], "wrong-twice exists here"),
+                ("good", ["--topics", "("], "expression for topics"),
+                ("good", ["--replicas", "4"], "replication factor of 4"),
+                ("good", ["--rate", "fast"], "a number above 0"),
+                ("../good", [], "name")):
+            said = here.mirror("create", name, "--topics", "wrong", *words, status=1)
+            assert cause in said and said.count("\n") == 1, said
+    assert "wrong-twice exists here" in here.mirror("check", "good", status=1)
+    assert "Topics: 1, with 1 partitions" in here.mirror("check", "good", "--topics", "wrong")
+    assert "There are no mirrors" in here.run("mirror", "status")
+    assert here.partitions("wrong") == 0 and here.acls("mirror") == []
+    assert moves.PASSWORD not in "".join(here.cluster.log(node) for node in here.cluster.ids())
+
+
+def test_topics_settings_acls_and_quotas_follow_the_source(here, source):
+    source.create("follow-a", 2, segment_ms=3600000, min_insync_replicas=1)
+    source.create("follow-gone")
+    source.send("follow-gone", ["last"])
+    for user, topic in ("carol", "stays"), ("carol", "goes"), ("carol", "revoked"):
+        source.allow(user, topic)
+    here.allow("carol", "own")
+    source.run("quota", "set", "producer_byte_rate=1000000", "--for-user", "carol")
+    here.begin("follow")
+
+    def topic_id(side):
+        found = side.admin.describe_topics(TopicCollection(["follow-a"]))["follow-a"].result(30)
+        return str(found.topic_id)
+    assert topic_id(here) == topic_id(source)
+    settings = here.settings("follow-a")
+    assert (settings["retention.ms"], settings["segment.ms"]) == (YEAR_MS, "3600000")
+    assert here.acls("carol") == ["goes", "own", "revoked", "stays"]
+    until(lambda: here.values("follow-gone") == ["last"])
+    here.run("acl", "remove", "carol", "--topic", "revoked", "--yes")
+    source.run("acl", "remove", "carol", "--topic", "goes", "--yes")
+    source.run("quota", "set", "consumer_byte_rate=2000000", "--for-user", "carol")
+    source.create("follow-b")
+    source.run("topic", "grow", "follow-a", 3)
+    source.set("follow-a", "retention.ms", "7200000")
+    source.run("topic", "delete", "follow-gone", "--yes")
+    until(lambda: here.states("follow") == {
+        "follow-a": "following", "follow-b": "following", "follow-gone": "stopped"})
+    until(lambda: here.partitions("follow-a") == 3)
+    until(lambda: here.settings("follow-a")["retention.ms"] == "7200000")
+    until(lambda: here.acls("carol") == ["own", "stays"])
+    until(lambda: "consumer_byte_rate" in here.run("quota", "list"))
+    assert here.values("follow-gone") == ["last"]
+    assert "follow-gone is stopped" in here.run("why", "mirror", "follow", status=1)
+    assert "follow-gone is stopped" in here.mirror("promote", "follow", "--yes", status=1)
+    assert "not promoted" in here.mirror("delete", "follow", "--yes", status=1)
+
+    source.run("quota", "unset", "producer_byte_rate", "--for-user", "carol")
+    here.mirror("verify", "follow", "follow-a")
+    assert "producer_byte_rate" not in here.run("quota", "list")
+    here.mirror("delete", "follow", "--yes", "--force")
+    here.run("topic", "delete", "follow-a", "follow-b", "follow-gone", "--yes")
+    source.send("follow-a", ["again"])
+    here.begin("follow")
+    until(lambda: here.values("follow-a") == ["again"])
+
+
+def test_offsets_stay_below_the_watermark_and_never_replace_those_committed_here(here, source):
+    source.create("offsets", 2)
+    source.send("offsets", range(5))
+    source.commit("offsets-g", "offsets", 3, metadata="text", leader_epoch=0)
+    source.commit("offsets-epoch", "offsets", 4, leader_epoch=500000)
+    source.commit("other", "offsets", 1)
+    here.begin("offsets")
+    until(lambda: here.committed("offsets-g", "offsets").offset == 3)
+    copied = here.committed("offsets-g", "offsets")
+    assert (copied.metadata, copied.leader_epoch) == ("text", 0)
+    until(lambda: here.committed("offsets-epoch", "offsets").offset == 4)
+    assert here.committed("offsets-epoch", "offsets").leader_epoch is None
+    assert here.committed("other", "offsets").offset < 0
+
+    here.commit("offsets-epoch", "offsets", 1)
+    source.commit("offsets-epoch", "offsets", 2)
+    here.mirror("pause", "offsets", "offsets")
+    source.send("offsets", range(5))
+    source.commit("offsets-g", "offsets", 9)
+    until(lambda: here.committed("offsets-g", "offsets").offset == 5)
+    assert "offset 5: the record is missing here" in here.mirror("verify", "offsets", status=1)
+    here.mirror("resume", "offsets")
+    until(lambda: here.committed("offsets-g", "offsets").offset == 9)
+    assert here.committed("offsets-epoch", "offsets").offset == 1
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_group_joins_here_only_after_it_has_left_the_source(here, source, protocol):
+    name = f"rolling-{protocol}"
+    source.create(name)
+    source.send(name, range(10))
+    here.begin(name)
+    old, new = (side.consumer(name, **{"group.protocol": protocol}) for side in (source, here))
+    old.subscribe([name])
+    assert int(until(lambda: old.poll(0.1), 60).value()) == 0
+    new.subscribe([name])
+    here.await_sentence(name, f"{name} waits to join here, because it has members")
+    assert new.poll(0) is None
+    until(lambda: int(old.poll(10).value()) == 6)
+    old.commit(asynchronous=False)
+    old.close()
+    assert int(until(lambda: new.poll(0.1), 60).value()) == 7
+    new.close()
+
+
+def test_a_source_that_does_not_answer_holds_up_only_its_own_groups(here, source):
+    source.create("silent")
+    source.send("silent", range(3))
+    source.commit("silent-old", "silent", 2)
+    here.begin("silent")
+    until(lambda: here.committed("silent-old", "silent").offset == 2)
+
+    def join(group):
+        with here.cluster.connect(here.cluster.coordinator(group)) as conn:
+            return groups.join_group(conn, group).error
+    source.cluster.stop(1)
+    try:
+        assert join("silent-old") == LOADING
+        until(lambda: join("silent-new") != LOADING)
+        here.await_sentence("silent", "silent-old waits to join here, because the source does not")
+        assert source.address in here.mirror("promote", "silent", "--yes", status=1)
+    finally:
+        source.cluster.start(1)
+    until(lambda: join("silent-old") != LOADING, 60)
+
+
+def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
+    source.create("undone-a")
+    source.create("undone-b")
+    here.begin("undone")
+    producer = transactional(source, "undone-id")
+    begin(producer, "undone-b", "open")
+    said = here.mirror("promote", "undone", "--yes", "--fence", "--timeout", 300, status=1)
+    assert "A transaction is open at the source: topic undone-b, partition 0" in said
+    assert set(here.states("undone").values()) == {"following"}
+    assert here.send("undone-a", ["early"]) == ["POLICY_VIOLATION"]
+
+    with background(here, "promote", "undone", "--yes", "--timeout", 60000 * SLOWER) as promoting:
+        until(lambda: set(here.states("undone").values()) == {"closing"})
+        controller = here.cluster.controller()
+        here.cluster.kill(controller)
+        producer.commit_transaction(30)
+        said = promoting.communicate()[0]
+    assert promoting.returncode == 0, said
+    here.cluster.start(controller)
+    assert set(here.states("undone").values()) == {"promoted"}
+
+    def described(side):
+        found = json.loads(side.run("transaction", "describe", "undone-id", "--json"))
+        return found["producer"], found["epoch"]
+    assert described(here) == described(source)
+    moved = transactional(here, "undone-id")
+    begin(moved, "undone-b", "here")
+    moved.commit_transaction(30)
+    until(lambda: here.values("undone-b") == ["open", "here"])
+    events = here.run("events", "--kind", "mirror")
+    assert "went back to following" in events and "undone-a and 1 more got promoted" in events
+
+
+def test_a_forgotten_writer_is_reported_and_a_fence_refuses_it(here, source):
+    source.create("late-open")
+    source.create("late-fenced", max_message_bytes=500000)
+    here.begin("late")
+    here.mirror("promote", "late", "late-open", "--yes")
+    here.mirror("promote", "late", "--yes", "--fence")
+    until(lambda: source.settings("late-fenced")["max.message.bytes"] == "0")
+    assert source.send("late-fenced", ["refused"]) == ["MSG_SIZE_TOO_LARGE"]
+    assert here.send("late-fenced", ["taken"]) == []
+    source.send("late-open", ["one", "two"])
+    here.await_sentence("late", "the source has taken 2 records of topic late-open")
+    found = metrics.scrape(here.cluster, here.cluster.controller())
+    assert metrics.value(found, "millrace_mirror_forgotten_records", mirror="late") == 2
+    assert metrics.value(found, "millrace_mirror_topics", mirror="late", state="promoted") == 2
+    mirror, = Api(here.cluster).get("mirrors")["items"]
+    assert [topic["forgotten"] for topic in mirror["topics"]] == [0, 2]
+    assert "a producer was forgotten" in here.run("why", "mirror", "late", status=1)
+    assert "offset 0: the source got this record after" in here.mirror("verify", "late", status=1)
+    assert "nothing was sent" in here.mirror("back", "late", "--yes", status=1)
+    assert source.values("late-fenced") == []
+    here.mirror("back", "late", "late-fenced", "--yes")
+    assert source.settings("late-fenced")["max.message.bytes"] == "500000"
+    assert source.values("late-fenced") == ["taken"]
+
+
+def test_the_way_back_keeps_offsets_also_after_a_kill_within_transactions(here, source, tmp_path):
+    source.create("back", 2)
+    source.create("back-keys", cleanup_policy="compact")
+    source.send("back", ["before"])
+    source.send("back-keys", ["old", "new"], key="k")
+    here.begin("back")
+    (tmp_path / "report").write_text(here.mirror("verify", "back", "--json"))
+    assert " 0 B were compared" in here.mirror("verify", "back", "--after", tmp_path / "report")
+    here.mirror("promote", "back", "--yes", "--keep-way-back")
+    one, two = transactional(here, "back-one"), transactional(here, "back-two")
+    begin(one, "back", "a", "b")
+    begin(two, "back", "aborted")
+    here.send("back", ["plain"], **{"compression.type": "zstd"})
+    here.send("back", range(100), 1, **{"batch.num.messages": 7, "enable.idempotence": True})
+    here.send("back-keys", ["newest"], key="k")
+    assert "POLICY_VIOLATION" in here.run("topic", "empty", "back", "--yes", status=1)
+    with background(here, "back", "back", "--yes", "--follow") as following:
+        until(lambda: source.run("consume", "back", "-p", 0, "-e", "-X",
+                                 "isolation.level=read_uncommitted").split()[-1] == "plain", 60)
+        following.send_signal(signal.SIGKILL)
+    one.produce("back", "c", partition=0)
+    one.flush(30)
+    two.abort_transaction(30)
+    one.commit_transaction(30)
+    here.commit("back-g", "back", 42, 1)
+    here.mirror("back", "back", "--yes")
+
+    def records(side):
+        return sorted(side.run("consume", "back", "back-keys", "-e", "-f", "%t %p %o %T %s\\n")
+                      .splitlines())
+    assert records(source) == records(here) and len(records(here)) == 108
+    assert source.committed("back-g", "back", 1).offset == 42
+    assert "3 of 3 partitions are equal" in here.mirror("verify", "back")
