@@ -13,6 +13,7 @@
 
 #define TAIL_BYTES    (2 << 20)
 #define PIECE_BYTES   (1 << 20) /* of one read */
+#define STATES_BYTES  (8 << 20) /* in one answer; further claims have to come again */
 #define LOAD_AGAIN_MS 1000
 
 /* A home that this node leads, in one leader epoch. */
@@ -253,13 +254,18 @@ static void changes_answer(struct served *s, const struct home *home,
                            const struct home_value *values, int64_t offset)
 {
     struct buffer state = {0};
+    size_t bytes = 0;
     for (int32_t i = 0; i < s->call.out->results_count; i++) {
         struct store_shares_result *result = &s->call.out->results[i];
         if (result->error_code != ERR_NONE)
             continue;
         buffer_clear(&state);
-        result->error_code =
-            (int16_t)home_answer(home, s->call.in->changes[i].key, &values[i], offset++, &state);
+        enum error_code err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
+        if (values[i].kind == HOME_UPDATE || bytes < STATES_BYTES)
+            err = home_answer(home, s->call.in->changes[i].key, &values[i], offset, &state);
+        offset++;
+        bytes += state.size;
+        result->error_code = (int16_t)err;
         result->state = arena_copy(s->call.arena, buffer_slice(&state));
     }
     buffer_deinit(&state);

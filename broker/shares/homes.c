@@ -18,7 +18,6 @@
 #include "replication/shares/home_claim.h"
 
 #define CALL_BYTES   (1 << 20) /* a call takes no further claim after this size */
-#define CALL_LOADS   32        /* each answer to a claim has a whole state */
 #define RETRY_MS     10        /* it doubles with each failure */
 #define RETRY_MS_MAX 250
 #define PATIENCE_MS  3000 /* a line that fails for longer is logged */
@@ -383,20 +382,20 @@ static void line_send(struct line *l, struct uuid topic_id, const struct image_b
     struct homes *h = l->homes;
     struct buffer scratch = {0};
     struct claim *c;
+    size_t bytes = 0;
     arena_init(&l->arena, 0);
     vec_clear(&l->asked);
     vec_clear(&l->changes);
-    for (int loads = 0;
-         l->arena.used_bytes < CALL_BYTES && loads < CALL_LOADS && (c = line_next(l)) != NULL;) {
+    while (bytes < CALL_BYTES && (c = line_next(l)) != NULL) {
         if (c->state.ticket < 0 && claim_is_outdated(c)) {
             claim_fence(c);
             c->asking = false; /* other threads look no further than `ended` */
             continue;
         }
-        loads += c->state.ticket < 0;
         vec_push(&l->asked, c);
         vec_push(&l->changes, ((struct store_shares_change){buffer_slice(&c->key),
                                                             claim_ask(c, &l->arena, &scratch)}));
+        bytes += c->key.size + scratch.size;
     }
     buffer_deinit(&scratch);
     l->in = (struct store_shares_request){.node_id = h->parts.self->id,

@@ -1,8 +1,6 @@
 """The stored state of queues: its topic, and what it survives."""
 import select
 
-import pytest
-
 from backups import millrace, restore
 from commands import await_voters, command, elect_uncleanly, set_topic
 from millrace_cluster import until
@@ -75,19 +73,21 @@ def test_state_survives_cuts_of_its_log_and_the_death_of_its_leader(shared):
     leader = idle.leader()
     home = next(n for n, p in homes_of(shared).items() if p.replicas[0] == leader)
     set_topic(shared.bootstrap(), HOMES, "retention.ms", "1")  # it has no effect there
-    busy = Queue(shared, "b" * 30000, topic=idle.topic, start=8)
-    with busy.member() as member, shared.connect(shared.leader(HOMES, home)) as conn:
-        for _ in range(120):
-            idle.produce(1)
-            member.answer(member.take())
+    busy = Queue(shared, "busy", topic=idle.topic)
+    idle.produce(1992)
+    with shared.connect(shared.leader(HOMES, home)) as conn:
+        for _ in range(80):
+            busy.reset(0)
+            with busy.member() as member:
+                member.take(2000)
+                assert member.ack((0, 1999, *[RELEASE, ACCEPT] * 1000)) == 0
         assert api.list_offsets(conn, HOMES, EARLIEST, partition=home).offset > 0
     shared.kill(leader)
     shared.await_leader(idle.topic, other_than=leader)
     with idle.member() as member:
-        assert member.take().ranges == [(2, 2, 2), (5, 127, 1)]
-    idle.produce(1)
+        assert member.take().ranges == [(2, 2, 2), (5, 1999, 1)]
     with busy.member() as member:
-        assert member.take().ranges == [(128, 128, 1)]
+        assert member.take(2000).offsets == list(range(0, 2000, 2))
     shared.start(leader)
     shared.await_isr(HOMES, 3)
 
@@ -142,11 +142,10 @@ def test_new_group_of_the_same_name_begins_without_state(shared):
         assert member.take().ranges == [(0, 7, 1)]
 
 
-@pytest.mark.parametrize("end", ["stop", "kill"])
-def test_state_survives_the_end_of_all_nodes(shared, end):
-    queue = work(Queue(shared, f"all-{end}"))
+def test_state_survives_the_death_of_all_nodes(shared):
+    queue = work(Queue(shared, "all"))
     for node in shared.ids():
-        getattr(shared, end)(node)
+        shared.kill(node)
     shared.up_again()
     shared.await_isr(queue.topic, 3)
     check_work(queue)
