@@ -3,9 +3,11 @@
  * had there, and cause a warning that says it. Misspelled words and numbers are not among them:
  * that version read them as something that nobody meant.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
+#include "broker/config/config_groups.h"
 #include "broker/config/config_internal.h"
 #include "proto/base/logging.h"
 
@@ -86,10 +88,31 @@ static const char *zero_retention(const struct config *c, const struct config_gi
                      : NULL;
 }
 
+/* Released versions ignored the keys of share groups and streams groups, whatever their values. */
+static const char *ignored_before(const struct config_given *g, const struct config_name *name,
+                                  char value[24])
+{
+    struct topic_config rule = config_rule(name);
+    double number;
+    if (name->key == CONFIG_SHARE_ASSIGNORS && strcasestr(g->value, "simple") == NULL) {
+        snprintf(value, 24, "simple");
+        return "the assignor simple is used; there is no other";
+    }
+    if (!config_was_ignored(name->key) || rule.type != CONFIG_INT ||
+        !number_read(g->value, &number) ||
+        (number >= (double)rule.min && number <= (double)rule.max))
+        return NULL;
+    snprintf(value, 24, "%lld", (long long)(number < (double)rule.min ? rule.min : rule.max));
+    return "it is out of range, so the nearest allowed number is used";
+}
+
 char *config_former_value(const struct config *c, const struct config_given *g,
                           const struct config_name *name)
 {
-    const char *value = "0", *meaning = zero_retention(c, g, name);
+    char text[24] = "0";
+    const char *value = text, *meaning = zero_retention(c, g, name);
+    if (meaning == NULL)
+        meaning = ignored_before(g, name, text);
     FOR_EACH (f, FORMER, ARRAY_COUNT(FORMER))
         if (meaning == NULL && strcmp(f->name, name->name) == 0 && is_meant(f, g->value)) {
             value = f->value;

@@ -5,6 +5,9 @@
 #include "broker/config/config.h"
 #include "coord/image/image.h"
 
+/* True for the keys of share groups and streams groups. Released versions started with any value of
+ * them, so a number outside of its limits is a warning, and the nearest limit counts. */
+bool config_was_ignored(enum config_key key);
 /* A part of config_check(). */
 int config_check_groups(const struct config *c) MUST_CHECK;
 /* False if `key` is such a default, and the value is outside of its limits. */

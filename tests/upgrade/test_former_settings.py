@@ -83,3 +83,11 @@ def test_every_edge_value_that_a_release_served_with_starts_the_server(tmp_path)
     with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
         found = [line for lines in pool.map(broken, range(WORKERS)) for line in lines]
     assert {line.split(":")[0] for line in found} == REFUSED, "\n".join(found)
+
+
+def test_values_of_queues_that_a_release_ignored_are_warnings(tmp_path):
+    port = port_block()
+    for setting in ("group.share.record.lock.duration.ms=1000", "group.share.max.size=5000",
+                    "group.share.assignors=my.Own", "group.streams.heartbeat.interval.ms=50000"):
+        serves, log = start(BINARY, tmp_path, port, setting)
+        assert serves and f"what you expect key={setting.split('=')[0]}" in log, log
