@@ -74,6 +74,7 @@ bool offsets_freshen(struct errand *e)
     for (bool first = true; errand_copies(e, "groups"); first = false) {
         struct progress progress;
         int64_t waited_ms = clock_monotonic_ms() - began_ms;
+        (void)errand_refresh(e); /* a broker may have died */
         progress_gather(e, NULL, 0, first, &progress);
         progress_deinit(&progress);
         if (progress.offsets_age_ms >= 0 && progress.offsets_age_ms <= waited_ms && !first)

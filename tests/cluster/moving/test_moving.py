@@ -214,6 +214,7 @@ def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
     assert "A transaction is open at the source: topic undone-b, partition 0" in said
     assert set(here.states("undone").values()) == {"following"}
     assert here.send("undone-a", ["early"]) == ["POLICY_VIOLATION"]
+    until(lambda: "without a promotion, because a transaction is open" in here.run("events"))
 
     with background(here, "promote", "undone", "--yes", "--timeout", 60000 * SLOWER) as promoting:
         until(lambda: set(here.states("undone").values()) == {"closing"})
@@ -233,8 +234,7 @@ def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
     begin(moved, "undone-b", "here")
     moved.commit_transaction(30)
     until(lambda: here.values("undone-b") == ["open", "here"])
-    events = here.run("events", "--kind", "mirror")
-    assert "went back to following" in events and "undone-a and 1 more got promoted" in events
+    until(lambda: "undone-a and 1 more got promoted" in here.run("events", "--kind", "mirror"))
 
 
 def test_a_forgotten_writer_is_reported_and_a_fence_refuses_it(here, source):
