@@ -73,7 +73,7 @@ AUDIT(alter_share_group_offsets)
 AUDIT(delete_share_group_offsets)
 {
     FOR_EACH (t, out->responses, out->responses_count)
-        audit_part(a, t->error_code, SLICE_FMT "=[deleted]", SLICE_ARG(t->topic_name));
+        audit_part(a, t->error_code, SLICE_FMT "-*=[deleted]", SLICE_ARG(t->topic_name));
     if (a->change.size > 0 || out->error_code != ERR_NONE)
         audit_entry(a, out->error_code, "group", in->group_id, "offsets were deleted");
 }

@@ -66,6 +66,13 @@ static const struct rule RULES[] = {
     {"a producer still writes to the source of a promoted topic", "mirror", "mirror", "{mirror}",
      "the source has taken {records} records of topic {topic} since the promotion",
      .reason = "a producer was forgotten"},
+    /* The names of topics are left out, because everybody who may see the group sees these. */
+    {"dead letters wait", "queue", "group", "{group}",
+     .details = "its dead letters cannot be written, so their records wait"},
+    {"a record's due time cannot be read, delivering it at once", "queue", "group", "{group}",
+     "a record was delivered at once", .reason = "its header has no time"},
+    {"a record is due only after retention may have deleted it", "queue", "group", "{group}",
+     .details = "a record is due only after retention may have deleted it"},
     {"access denied", "denied", "broker",
      .details = "it refused {operation} on {resource} {name}, asked for"},
     {"a client could not log in", "denied", "broker",

@@ -205,7 +205,7 @@ export function table(label, columns, rows, { key, order } = {}) {
 }
 
 /** The kinds of events that stand out. */
-const TROUBLE = ["fenced", "disk", "throttled", "txn_timeout", "denied"];
+const TROUBLE = ["fenced", "disk", "throttled", "txn_timeout", "denied", "queue"];
 
 /** @param {ClusterEvent} event */
 function eventLine({ time: when, kind, resource, subject, text }) {

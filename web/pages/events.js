@@ -10,7 +10,7 @@ const KINDS = [
   ["leader,isr", "Leaders and in-sync replicas"],
   ["move,balance,drain", "Moves and drains"],
   ["topic,config", "Topics and settings"],
-  ["group,offsets,txn_timeout", "Groups and transactions"],
+  ["group,offsets,queue,txn_timeout", "Groups and transactions"],
   ["mirror", "Mirrors"],
   ["acl,user,quota", "Users, ACLs and quotas"],
   ["denied,throttled", "Refused or throttled"],

@@ -63,7 +63,7 @@ CHANGES = {
     "alter_share_group_offsets": ({"group_id": "queue", "topics": [
         {"topic_name": TOPIC, "partitions": [{"start_offset": 7}]}]}, "group queue", "0=7", "NONE"),
     "delete_share_group_offsets": ({"group_id": "old-queue", "topics": [{"topic_name": TOPIC}]},
-                                   "group old-queue", "orders=[deleted]", "NONE"),
+                                   "group old-queue", "orders-*=[deleted]", "NONE"),
     "redrive_shares": ({"group_id": GROUP, "offsets": [4]}, "group billing", "0=4..4",
                        "GROUP_ID_NOT_FOUND"),
     "delete_groups": ({"groups_names": ["old"]}, "group old", "", "NONE"),

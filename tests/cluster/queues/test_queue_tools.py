@@ -96,6 +96,7 @@ def test_every_view_has_the_same_depth_on_every_broker(shared):
         until(lambda: described(queue)["partitions"][0]["waits_for"], what="the letter's reason")
         assert depth(described(queue)) == wanted
         assert "dlq.missing" in run(shared, "why", "group", queue.group, status=1)
+        until(lambda: "Group deep: its dead letters" in run(shared, "events", "--kind", "queue"))
 
         def scraped(node, *where):
             found = scrape(shared, node, *where)
