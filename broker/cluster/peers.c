@@ -30,6 +30,11 @@ struct peers *peers_start(const struct peers_parts *parts)
     return p;
 }
 
+struct peers *peers_start_like(const struct peers *p)
+{
+    return peers_start(&p->parts);
+}
+
 static void thread_stop(void *arg)
 {
     thread_assert(&NET);
@@ -148,6 +153,21 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
         return peer->client;
     peer->by_controller = !peer->by_controller;
     return peer_connect(p, thread, b, peer) ? peer->client : NULL;
+}
+
+void peers_prune(struct peers *p, struct net_thread *thread, const struct image *img)
+{
+    struct peers_thread *t = &p->threads[thread->index];
+    if (img == NULL)
+        thread_stop(t);
+    for (size_t i = t->peers.count; i-- > 0;) {
+        struct peer *peer = t->peers.items[i];
+        if (image_broker_here(img, peer->node_id))
+            continue;
+        vec_remove(&t->peers, i);
+        client_free(peer->client);
+        free(peer);
+    }
 }
 
 /* --- One question to several brokers --- */

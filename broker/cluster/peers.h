@@ -29,6 +29,8 @@ struct peers_parts {
 };
 
 struct peers *peers_start(const struct peers_parts *parts);
+/* The same as `p`, with shared connections of its own. */
+struct peers *peers_start_like(const struct peers *p);
 /* Closes the shared connections. Further requests are not sent. `p` may be NULL. */
 void peers_stop(struct peers *p);
 /* Call it after the network threads have ended. `p` may be NULL. */
@@ -38,6 +40,9 @@ void peers_free(struct peers *p);
  * for it, or after peers_stop(). */
 struct client *peers_client(struct peers *p, struct net_thread *thread,
                             const struct image_broker *b) ON(NET);
+/* Closes this thread's shared connections to fenced brokers, and so ends their requests. With NULL
+ * it does what peers_stop() does, for this thread. */
+void peers_prune(struct peers *p, struct net_thread *thread, const struct image *img) ON(NET);
 /* Points a connection of the caller's own to the broker's current address. *client is NULL at the
  * start. It is replaced if the address has changed, and requests on the old connection end with
  * -ECANCELED. Returns false if `b` is NULL or has no address. *client then stays as it is. */

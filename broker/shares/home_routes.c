@@ -5,11 +5,6 @@
 
 #define ANSWER_MS 15000
 
-struct home_route {
-    int32_t node_id;
-    struct client *client;
-};
-
 struct sent {
     home_answered *answered;
     void *arg;
@@ -33,17 +28,6 @@ static void remote_answered(void *arg, int err, const void *response)
     sent_done(s);
 }
 
-static struct home_route *route_get(struct home_routes *rs, int32_t node_id)
-{
-    FOR_EACH (route, rs->routes.items, rs->routes.count)
-        if ((*route)->node_id == node_id)
-            return *route;
-    struct home_route *route = mem_zalloc(sizeof(*route));
-    route->node_id = node_id;
-    vec_push(&rs->routes, route);
-    return route;
-}
-
 void home_routes_send(struct home_routes *rs, const struct image_broker *leader,
                       const struct store_shares_request *in, home_answered *answered, void *arg)
 {
@@ -54,26 +38,27 @@ void home_routes_send(struct home_routes *rs, const struct image_broker *leader,
         home_host_serve(rs->host, &(struct home_call){in, &s->out, &s->arena, sent_done, s});
         return;
     }
-    struct home_route *route = route_get(rs, leader->node_id);
-    if (peers_connect_as_node(rs->parts->peers, rs->thread, leader, "millrace-shares",
-                              &route->client))
-        client_send(route->client, API_STORE_SHARES, 0, in, ANSWER_MS, remote_answered, s);
+    struct client *client = peers_client(rs->peers, rs->thread, leader);
+    if (client != NULL)
+        client_send(client, API_STORE_SHARES, 0, in, ANSWER_MS, remote_answered, s);
     else
         net_call(rs->thread, sent_done, s);
 }
 
 void home_routes_prune(struct home_routes *rs, const struct image *img)
 {
-    for (size_t i = rs->routes.count; i-- > 0;) {
-        struct home_route *route = rs->routes.items[i];
-        if (img != NULL && image_broker_here(img, route->node_id))
-            continue;
-        vec_remove(&rs->routes, i);
-        client_free(route->client);
-        free(route);
-    }
-    if (img == NULL)
-        vec_deinit(&rs->routes);
+    peers_prune(rs->peers, rs->thread, img);
+}
+
+void home_routes_init(struct home_routes *rs, const struct homes_parts *parts,
+                      struct net_thread *thread, struct home_host *host)
+{
+    *rs = (struct home_routes){parts, thread, host, peers_start_like(parts->peers)};
+}
+
+void home_routes_deinit(struct home_routes *rs)
+{
+    peers_free(rs->peers);
 }
 
 const char *home_error_text(enum error_code err)

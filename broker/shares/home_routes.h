@@ -6,14 +6,17 @@
 
 #include "broker/shares/home_host.h"
 
-struct home_route;
-
 struct home_routes {
     const struct homes_parts *parts;
     struct net_thread *thread;
     struct home_host *host;
-    VEC(struct home_route *) routes;
+    struct peers *peers; /* of its own, because answers wait for a disk */
 };
+
+void home_routes_init(struct home_routes *rs, const struct homes_parts *parts,
+                      struct net_thread *thread, struct home_host *host);
+/* Call it after home_routes_prune() has given up all calls. */
+void home_routes_deinit(struct home_routes *rs);
 
 /* `out` is valid during the call. If the leader did not answer, its error is
  * ERR_NETWORK_EXCEPTION. After every error the request may have been carried out. */

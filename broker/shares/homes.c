@@ -597,7 +597,7 @@ struct homes *homes_start(const struct homes_parts *parts)
     mutex_init(&h->lock);
     list_init(&h->claims);
     h->host = home_host_new(&h->parts, h->thread);
-    h->routes = (struct home_routes){.parts = &h->parts, .thread = h->thread, .host = h->host};
+    home_routes_init(&h->routes, &h->parts, h->thread, h->host);
     h->office = letters_office_new(&h->routes);
     return h;
 }
@@ -630,6 +630,7 @@ void homes_free(struct homes *h)
     }
     vec_deinit(&h->lines);
     letters_office_free(h->office);
+    home_routes_deinit(&h->routes);
     home_host_free(h->host);
     mutex_deinit(&h->lock);
     free(h);

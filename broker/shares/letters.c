@@ -451,8 +451,8 @@ void letters_office_applied(struct letters_office *o, const struct image *img)
 struct letters_office *letters_office_new(const struct home_routes *like)
 {
     struct letters_office *o = mem_alloc(sizeof(*o));
-    *o = (struct letters_office){
-        .routes = {.parts = like->parts, .thread = like->thread, .host = like->host}, .block = -1};
+    *o = (struct letters_office){.block = -1};
+    home_routes_init(&o->routes, like->parts, like->thread, like->host);
     list_init(&o->waiting);
     mutex_init(&o->lock);
     return o;
@@ -468,6 +468,7 @@ void letters_office_stop(struct letters_office *o)
 
 void letters_office_free(struct letters_office *o)
 {
+    home_routes_deinit(&o->routes);
     mutex_deinit(&o->lock);
     free(o);
 }

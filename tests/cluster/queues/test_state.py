@@ -3,6 +3,7 @@ import select
 
 from backups import millrace, restore
 from commands import await_voters, command, elect_uncleanly, set_topic
+from guarded import AUTHORIZER
 from millrace_cluster import until
 from queue_member import ACCEPT, RELEASE, Queue
 from raw import api
@@ -54,6 +55,18 @@ def test_topic_comes_with_the_first_queue_and_is_closed_to_clients(shared):
         assert api.produce(conn, HOMES, batch([b"x"])).error == INVALID_TOPIC
         assert api.delete_records(conn, HOMES, -1)[1] == INVALID_TOPIC
         assert api.delete_topics(conn, [HOMES])[HOMES] == INVALID_TOPIC
+
+
+def test_home_on_another_node_is_reached_with_acls_and_replaced_when_it_freezes(make_cluster):
+    cluster = make_cluster(3, authorizer_class_name=AUTHORIZER, super_users="User:ANONYMOUS")
+    queue = work(Queue(cluster, "far", replicas=1))
+    home = queue.leader()
+    move(queue, [home % 3 + 1])
+    with queue.member() as member:
+        got = member.take()
+        cluster.pause(home)
+        member.answer(got)
+        assert got.ranges == [(2, 2, 2), (5, 7, 1)]
 
 
 def test_partition_that_moves_away_from_its_home_keeps_its_state(shared):
