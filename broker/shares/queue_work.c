@@ -105,8 +105,8 @@ static int notes_read(struct looking *l, struct batches *b)
     struct share_batch batch;
     int64_t end = look->first_offset;
     int err = 0;
-    while (end < look->end_offset && look->notes.count < SHARE_LOOK_RECORDS &&
-           (err = batches_next(b, &batch)) > 0) {
+    while (end < MIN(look->needed_end, look->end_offset) &&
+           look->notes.count < SHARE_LOOK_RECORDS && (err = batches_next(b, &batch)) > 0) {
         bool wanted = !batch.skipped && batch.first_offset < look->end_offset;
         if (wanted && (err = batches_load(b, &l->batch)) != 0)
             break;

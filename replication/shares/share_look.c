@@ -31,7 +31,8 @@ bool share_look_wanted(const struct share_partition *sp, struct share_look *look
     if (first >= end || (has_enough(sp) && !overtaken))
         return false;
     look->first_offset = first;
-    look->end_offset = MIN(end, sp->rules.by_key ? INT64_MAX : s.range.end_offset);
+    look->needed_end = sp->rules.by_key ? end : MIN(end, s.range.end_offset);
+    look->end_offset = end;
     look->number = sp->looks;
     return true;
 }
@@ -123,9 +124,9 @@ static void note_take(struct reading *r, const struct share_note *note)
         return;
     note_count(sp, note, due_ms);
     now.unread = false;
-    if (now.range.deliveries == 0 && due_ms > r->wall_ms) {
+    if (now.range.deliveries == 0) {
         now.unread = due_ms > r->wall_ms + SOON_MS && !sp->rules.by_key;
-        now.range.due_ms = now.unread ? due_ms - SOON_MS / 2 : due_ms;
+        now.range.due_ms = now.unread ? due_ms - SOON_MS / 2 : due_ms > r->wall_ms ? due_ms : 0;
     }
     if (sp->rules.by_key && note->key != 0 && !MUTANT(MUTANT_SHARE_KEYS_IGNORED))
         now.blocked = keys_add(&sp->keys, note->offset, note->key);
@@ -160,8 +161,11 @@ void share_looked(struct share_partition *sp, const struct share_look *look, str
         r.note = look->notes.items;
         r.notes_end = r.note + look->notes.count;
     }
-    SHARE_FOR_EACH (s, sp, SPAN_UNREAD, look->first_offset, look->end_offset) {
-        span_read(&r, &s);
+    /* Spans that would wake soon are read now, too. So a batch is read about once a second. */
+    SHARE_FOR_EACH (s, sp, SPAN_OPEN, look->first_offset, look->end_offset) {
+        bool far = s.range.deliveries == 0 && s.range.due_ms > time.wall_ms + SOON_MS / 2;
+        if (s.unread && !far)
+            span_read(&r, &s);
         if (r.sleeps)
             break;
     }

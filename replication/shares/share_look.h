@@ -27,7 +27,8 @@ struct share_note {
 
 struct share_look {
     int64_t first_offset;
-    /* The reader may lower it. Offsets below it without a note have no record for a member. */
+    int64_t needed_end; /* the reader may stop at the end of the batch that reaches it */
+    /* The reader lowers it. Offsets below it without a note have no record for a member. */
     int64_t end_offset;
     int64_t number;
     VEC(struct share_note) notes; /* sorted; the caller's */

@@ -348,24 +348,29 @@ void share_lettered(struct share_partition *sp, int64_t first_offset, int64_t en
 
 /* --- Settings, and beginning again --- */
 
+/* Adds a span of which nothing has been read. */
+static void span_add_unread(struct share_partition *sp, struct span s)
+{
+    bool open = s.range.state == SHARE_AVAILABLE || s.range.state == SHARE_ACQUIRED;
+    bool fresh = s.range.deliveries == 0;
+    s.blocked = false;
+    s.unread = open && (sp->rules.by_key || (fresh && share_reads_records(&sp->rules)));
+    s.range.due_ms = fresh ? 0 : s.range.due_ms;
+    if (span_size(&s) > 0)
+        span_add(sp, &s);
+}
+
 /* Forgets keys and schedules, so that the open records are read again if the rules need that. */
-static void reread_all(struct share_partition *sp, const struct share_rules *rules)
+static void reread_all(struct share_partition *sp)
 {
     struct ranges old = sp->ranges;
     sp->ranges = (struct ranges){.seed = old.seed};
-    sp->rules = *rules;
     sp->held = sp->delayed = sp->archiving = sp->finished = sp->read_and_ready = 0;
     sp->sleep_until_ms = 0;
     sp->looks++;
     keys_deinit(&sp->keys);
-    RANGES_FOR_EACH (s, &old, SPAN_ANY, sp->start_offset) {
-        bool open = s.range.state == SHARE_AVAILABLE || s.range.state == SHARE_ACQUIRED;
-        bool fresh = s.range.deliveries == 0;
-        s.blocked = false;
-        s.unread = open && (rules->by_key || (fresh && share_reads_records(rules)));
-        s.range.due_ms = fresh ? 0 : s.range.due_ms;
-        span_add(sp, &s);
-    }
+    RANGES_FOR_EACH (s, &old, SPAN_ANY, sp->start_offset)
+        span_add_unread(sp, s);
     ranges_deinit(&old);
 }
 
@@ -385,10 +390,10 @@ void share_configure(struct share_partition *sp, const struct share_rules *rules
                      struct share_time time)
 {
     struct share_rules old = sp->rules;
+    sp->rules = *rules;
     if (reread || rules->by_key != old.by_key || rules->by_header != old.by_header ||
         rules->delay_ms != old.delay_ms)
-        reread_all(sp, rules);
-    sp->rules = *rules;
+        reread_all(sp);
     if (rules->backoff_ms != old.backoff_ms || rules->backoff_ms_max != old.backoff_ms_max)
         backoffs_limit(sp, time);
 }
@@ -426,7 +431,7 @@ int32_t share_reopen(struct share_partition *sp, const int64_t *offsets, int32_t
     FOR_EACH (offset, offsets, count)
         reopened += reopen_one(sp, *offset);
     if (reopened > 0 && sp->rules.by_key)
-        reread_all(sp, &sp->rules);
+        reread_all(sp);
     return reopened;
 }
 
@@ -435,22 +440,25 @@ void share_init(struct share_partition *sp, const struct share_update *stored, b
 {
     /* A group may be reset to any offset. The last one leaves no room for a span. */
     int64_t start = MIN(stored->start_offset, INT64_MAX - 1);
-    *sp = (struct share_partition){.ranges_max = SHARE_RANGES_MAX,
+    struct span blank = {.range.first_offset = start};
+    *sp = (struct share_partition){.rules = *rules,
+                                   .ranges_max = SHARE_RANGES_MAX,
                                    .start_offset = start,
                                    .handed_end = start,
                                    .updated_start = is_new ? -1 : start,
                                    .sent = !is_new,
                                    .stored = !is_new};
     rng_init(&sp->rng, (uint64_t)time.wall_ms ^ (uint64_t)start);
-    ranges_put(&sp->ranges, &(struct span){.range = {.first_offset = sp->start_offset,
-                                                     .end_offset = INT64_MAX}});
     FOR_EACH (r, stored->ranges, stored->ranges_count) {
         if (share_range_is_blank(r))
             continue;
-        ranges_put(&sp->ranges, &(struct span){.range = *r});
-        sp->handed_end = MAX(sp->handed_end, r->end_offset);
+        blank.range.end_offset = r->first_offset;
+        span_add_unread(sp, blank);
+        span_add_unread(sp, (struct span){.range = *r});
+        sp->handed_end = blank.range.first_offset = r->end_offset;
     }
-    reread_all(sp, rules);
+    blank.range.end_offset = INT64_MAX;
+    span_add_unread(sp, blank);
     backoffs_limit(sp, time);
     share_advance(sp);
 }

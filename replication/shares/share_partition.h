@@ -20,7 +20,9 @@
 #include "replication/shares/ranges.h"
 #include "replication/shares/share_figures.h"
 
-#define SHARE_RANGES_MAX 125000 /* share_set_room() */
+/* For share_set_room(). A million records that are finished in any order need half as many spans.
+ * Twice this number must fit into one batch of a home. */
+#define SHARE_RANGES_MAX 600000
 
 /* The settings in force. */
 struct share_rules {

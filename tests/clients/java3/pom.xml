@@ -31,7 +31,6 @@
         <configuration>
           <excludes>
             <exclude>**/Expressions.java</exclude>
-            <exclude>**/Shares.java</exclude>
           </excludes>
         </configuration>
       </plugin>

@@ -9,9 +9,10 @@
 #include "replication/shares/share_look.h"
 #include "replication/shares/share_take.h"
 
-#define WALL_MS INT64_C(1800000000000)
-#define HOUR_MS INT64_C(3600000)
-#define MEMBER  7
+#define WALL_MS       INT64_C(1800000000000)
+#define HOUR_MS       INT64_C(3600000)
+#define BATCH_RECORDS 128 /* for reading notes */
+#define MEMBER        7
 
 struct queue {
     struct share_partition sp;
@@ -65,8 +66,9 @@ static void look_all(struct queue *q)
 {
     struct share_look look = {0};
     while (share_look_wanted(&q->sp, &look) && look.first_offset < q->log_end) {
-        int64_t most = MIN(q->log_end, look.first_offset + SHARE_LOOK_RECORDS);
-        look.end_offset = MIN(look.end_offset, most);
+        int64_t needed = MIN(look.needed_end, look.first_offset + SHARE_LOOK_RECORDS);
+        int64_t batch_end = (needed + BATCH_RECORDS - 1) / BATCH_RECORDS * BATCH_RECORDS;
+        look.end_offset = MIN(look.end_offset, MIN(batch_end, q->log_end));
         vec_clear(&look.notes);
         for (int64_t offset = look.first_offset; offset < look.end_offset; offset++)
             vec_push(&look.notes, q->note(offset));
@@ -190,6 +192,34 @@ static void million_delayed_records_need_few_spans_and_are_not_in_the_way(void *
     queue_deinit(&q);
 }
 
+#define SCATTERED 20000 /* records, due in another order within as many milliseconds */
+
+static struct share_note scattered(int64_t offset)
+{
+    return (struct share_note){offset, WALL_MS, WALL_MS + 1 + offset * 7919 % SCATTERED, 0};
+}
+
+/* It has as much room for each record as a queue has for each of a million. */
+static void records_that_are_due_in_any_order_go_out_in_time(void **unused)
+{
+    (void)unused;
+    struct share_rules rules = rules_default();
+    rules.by_header = true;
+    struct queue q = queue_of(rules, SCATTERED, scattered);
+    share_set_room(&q.sp, SHARE_RANGES_MAX / (1000000 / SCATTERED));
+    for (int64_t ms = 100; ms <= SCATTERED; ms += 100) {
+        pass(&q, 100);
+        take(&q, 500);
+        assert_int_equal(q.take.records, 100);
+        FOR_EACH (r, q.take.acquired.items, q.take.acquired.count)
+            answer(&q, r->first_offset, r->end_offset - 1, SHARE_ACCEPT);
+        store(&q);
+    }
+    /* A batch is read each second, and once more for a span that reaches into it. */
+    assert_in_range(q.notes_read, SCATTERED, SCATTERED * 2 * (SCATTERED / 1000));
+    queue_deinit(&q);
+}
+
 static struct share_note one_each_ms(int64_t offset)
 {
     return (struct share_note){offset, WALL_MS - 1000000 + offset, 0, 0};
@@ -309,6 +339,7 @@ int main(void)
         cmocka_unit_test(backoff_doubles_up_to_its_limit_and_adds_at_most_a_fifth),
         cmocka_unit_test(backoff_of_a_wrong_clock_ends_at_the_limit),
         cmocka_unit_test(million_delayed_records_need_few_spans_and_are_not_in_the_way),
+        cmocka_unit_test(records_that_are_due_in_any_order_go_out_in_time),
         cmocka_unit_test(delay_alone_reads_only_what_is_soon_due),
         cmocka_unit_test(keys_are_known_only_a_bounded_way_ahead),
         cmocka_unit_test(spans_are_bounded_and_all_records_go_out_in_the_end),
