@@ -204,7 +204,8 @@ static enum error_code stamp_find(void *arg, struct partition *p)
     q->stamp = (struct home_stamp){epoch, -1};
     if (epoch > 0)
         log_epoch_end(log, epoch - 1, &before, &q->stamp.start_offset);
-    q->stamp.start_offset = MAX(q->stamp.start_offset, (int64_t)0);
+    if (q->stamp.start_offset < 0)
+        q->stamp.start_offset = log_first_epoch_start(log);
     return ERR_NONE;
 }
 

@@ -26,6 +26,7 @@ struct balance_move {
     int32_t replicas[IMAGE_REPLICAS_MAX];
     int replicas_count;
     int64_t bytes;
+    bool shrinks; /* it leaves fewer replicas */
 };
 
 struct balance_moves {

@@ -454,7 +454,8 @@ static void moves_propose(struct balance_moves *moves, const char *why,
         struct alter_reassignment alter = {.topic = m->topic,
                                            .partition = m->partition,
                                            .replicas = m->replicas,
-                                           .replicas_count = m->replicas_count};
+                                           .replicas_count = m->replicas_count,
+                                           .allow_factor_change = m->shrinks};
         command_encode_alter_reassignment(command_add(fx), &alter);
         LOG_INFO("moving a partition",
                  "topic=" SLICE_FMT " partition=%d from=%d to=%d bytes=%ld reason=%s",

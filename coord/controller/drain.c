@@ -4,6 +4,7 @@
 #include "coord/controller/balance_internal.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image_internal.h"
+#include "coord/image/topic_name.h"
 
 int32_t drain_left(const struct image *img, int32_t node_id)
 {
@@ -22,7 +23,7 @@ static enum error_code can_leave(const struct image_topic *topic, int32_t index,
     const struct image_partition *p = &topic->partitions[index];
     const char *name = (const char *)topic->name.data;
     int size = (int)MIN(topic->name.size, 60), wanted = p->replicas_count - p->removing_count;
-    if (wanted > others) {
+    if (others < (topic_holds_queues(topic) ? 1 : wanted)) {
         snprintf(reason, 200,
                  "Partition %d of topic %.*s has %d replicas, and without broker %d there are only "
                  "%d brokers for them",
@@ -97,7 +98,8 @@ static struct load *drain_target(struct balance *b, const struct image_partition
 
 /* Moves all replicas off drained brokers in one move. It replaces a current move, because that one
  * ends only when all of its target is in sync. One of these brokers may be drained now and dead, or
- * a new replica may receive no data. */
+ * a new replica may receive no data. The topic of the queues shrinks with the cluster, as it has
+ * grown with it. */
 static void drain_partition(struct drain *d, int32_t t, int32_t index)
 {
     struct balance *b = &d->b;
@@ -105,7 +107,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
     const struct image_partition *p = &topic->partitions[index];
     const struct set_partition *stuck = balance_stuck(b, topic, index);
     bool dead = stuck != NULL && stuck->epoch == STUCK_DEAD;
-    struct balance_move m = {.topic = topic->name, .partition = index, .from = -1};
+    struct balance_move m = {.topic = topic->name, .partition = index, .from = -1, .to = -1};
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
         if (ids_contain(p->removing, p->removing_count, id))
@@ -114,6 +116,11 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
                     (dead && ids_contain(p->adding, p->adding_count, id) &&
                      !ids_contain(p->isr, p->isr_count, id));
         struct load *to = goes ? drain_target(b, p, id, &m) : NULL;
+        if (goes && to == NULL && topic_holds_queues(topic)) {
+            m.from = id;
+            m.shrinks = true;
+            continue;
+        }
         m.replicas[m.replicas_count++] = to != NULL ? to->node_id : id;
         if (to == NULL)
             continue;
@@ -121,7 +128,10 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
         m.from = id;
         m.to = to->node_id;
     }
-    if (m.from < 0)
+    bool stays = false;
+    FOR_EACH (id, m.replicas, m.replicas_count)
+        stays = stays || image_broker_active(b->img, *id);
+    if (m.from < 0 || (m.shrinks && !stays))
         return;
     b->copying += p->adding_count == 0 || stuck != NULL;
     vec_push(&b->out->list, m);

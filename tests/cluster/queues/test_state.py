@@ -2,7 +2,7 @@
 import select
 
 from backups import millrace, restore
-from commands import await_voters, command, elect_uncleanly, set_topic
+from commands import await_voters, command, elect_uncleanly, set_topic, voters
 from guarded import AUTHORIZER
 from millrace_cluster import until
 from queue_member import ACCEPT, RELEASE, Queue
@@ -174,13 +174,13 @@ def test_restore_keeps_the_state(shared, tmp_path):
     check_work(queue)
 
 
-def test_state_gets_replicas_and_homes_as_one_node_becomes_three(make_cluster):
+def test_homes_follow_as_one_node_becomes_three_and_then_two(make_cluster):
     cluster = make_cluster(1)
     queue = work(Queue(cluster, "small", replicas=1))
     cluster.run("add")
     cluster.run("add")
     until(lambda: len(homes_of(cluster)[0].isr) == 3, what="three replicas of the home")
-    spread = Queue(cluster, "spread", partitions=3)
+    spread = Queue(cluster, "spread", partitions=3, replicas=1)
     for partition in range(3):
         spread.produce(1, partition)
         with spread.member(spread.leader(partition), partitions=(partition,)) as member:
@@ -191,3 +191,11 @@ def test_state_gets_replicas_and_homes_as_one_node_becomes_three(make_cluster):
     await_voters(cluster, {1, 2, 3})
     cluster.kill(1)
     check_work(queue)
+    cluster.start(1)
+    cluster.await_isr(HOMES, 3)
+    assert command(cluster, "voters", 1).returncode == 0
+    await_voters(cluster, 1)
+    (voter,) = voters(cluster)
+    done = command(cluster, "drain", voter % 3 + 1, through=voter)
+    assert done.returncode == 0, done.stderr
+    assert {len(p.replicas) for p in cluster.seen_by(voter, HOMES).values()} == {2}
