@@ -392,6 +392,29 @@ def test_a_removed_acl_counts_for_a_fetch_that_waits(world):
     assert (found["error_code"], found["records"]) == (29, b"")
 
 
+@pytest.mark.parametrize("lost", ["TOPIC", "GROUP"])
+def test_a_removed_acl_counts_for_a_share_fetch_that_waits(world, lost):
+    ids = {"name": TOPIC, "topic_id": world.ids[TOPIC]}
+    end = world.ask_as_admin("ListOffsets", replica_id=-1, topics=[
+        {"name": TOPIC, "partitions": [{"partition_index": 0, "timestamp": -1}]}])
+    end = end["topics"][0]["partitions"][0]["offset"]
+    assert codes(world.ask_as_admin("AlterShareGroupOffsets", group_id="waits", topics=[
+        {"topic_name": TOPIC, "partitions": [{"start_offset": end}]}])) == {0}
+    fetch = {"group_id": "waits", "member_id": lost, "max_wait_ms": 10000 * SLOWER, "min_bytes": 1,
+             "max_records": 1, "topics": [{"topic_id": ids["topic_id"], "partitions": [{}]}]}
+    needs = {"TOPIC": ("READ", "TOPIC", TOPIC), "GROUP": ("READ", "GROUP", "waits")}
+    world.allow(*needs.values())
+    asked = world.client.send(APIS["ShareFetch"].key, 2, encode("ShareFetch", 2, fetch))
+    world.allow(*(need for resource, need in needs.items() if resource != lost))
+    assert codes(world.ask_as_admin("Produce", **REQUESTS["produce"][""].values(ids))) == {0}
+    answer = world.client.receive(APIS["ShareFetch"].key, 2, asked)
+    told = decode("ShareFetch", 2, answer.data[answer.position:])
+    assert not any(p["records"] for t in told["responses"] for p in t["partitions"])
+    found = world.ask_as_admin("ShareFetch", **{**fetch, "member_id": f"admin-{lost}"})
+    assert found["responses"][0]["partitions"][0]["acquired_records"] == [
+        {"first_offset": end, "last_offset": end, "delivery_count": 1}]
+
+
 def test_a_deny_wins(world):
     wanted = {"topics": [{"name": TOPIC, "partitions": [{"partition_index": 0, "timestamp": -1}]}]}
     world.allow(("ALL", "TOPIC", "*"))
