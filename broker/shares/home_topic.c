@@ -131,8 +131,8 @@ bool home_topic_extend(const struct image *img, int32_t home, struct uuid id,
     memcpy(&id, QUEUES_TOPIC_ID, strlen(QUEUES_TOPIC_ID));
     if (homes != NULL)
         command_encode_create_partitions(
-            command, &(struct create_partitions){QUEUES_TOPIC, count + more, all,
-                                                 assigned ? more : -1});
+            command,
+            &(struct create_partitions){QUEUES_TOPIC, count + more, all, assigned ? more : -1});
     else if (assigned)
         command_encode_create_topic(command, &(struct create_topic){.name = QUEUES_TOPIC,
                                                                     .topic_id = id,

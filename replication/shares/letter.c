@@ -56,8 +56,8 @@ bool letter_add(struct batch_builder *batch, const struct letter_terms *terms,
                   copied.value.size + h.bytes.size;
     bool fits = batch->header.records_count == 0 || size <= (size_t)terms->bytes_max;
     if (fits)
-        batch_builder_append(batch, terms->now_ms, copied.key, copied.value,
-                             buffer_slice(&h.bytes), h.count);
+        batch_builder_append(batch, terms->now_ms, copied.key, copied.value, buffer_slice(&h.bytes),
+                             h.count);
     buffer_deinit(&h.bytes);
     return fits;
 }
