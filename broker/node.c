@@ -434,7 +434,8 @@ static int events_begin(struct node *n)
                                      .peers = peers_make(n),
                                      .quorum = n->quorum,
                                      .replicas = n->replicas,
-                                     .groups = n->groups};
+                                     .groups = n->groups,
+                                     .tiering = n->tiering};
     return events_start(
         n->events, events_table_new(n->quorum_dir, config_number(&n->config, CONFIG_EVENTS_ROWS),
                                     config_number(&n->config, CONFIG_EVENTS_BYTES)));

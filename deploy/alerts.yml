@@ -149,6 +149,23 @@ groups:
           summary: "No majority of the brokers agrees with the clock of {{ $labels.instance }}."
           description: The broker expires nothing, so disks fill. Check the time on all machines.
 
+      - alert: MillraceStoreFails
+        expr: millrace_tier_store_failing_seconds > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the store of tiered topics."
+          description: Disks fill, and old records cannot be read. millrace doctor says why.
+
+      - alert: MillraceUploadsFail
+        expr: millrace_tier_failing_partitions > 0
+          unless on (job, instance) millrace_tier_store_failing_seconds > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload or delete records of {{ $labels.topic }}."
+          description: The store works for other partitions. The node's log says why.
+
       - alert: MillraceMetadataLarge
         expr: millrace_metadata_bytes > 0.5 * millrace_metadata_bytes_max
         for: 10m

@@ -3,6 +3,7 @@
 
 #include "broker/coordinators/groups.h"
 #include "broker/events/events.h"
+#include "broker/tiering/tiering.h"
 #include "replication/reads.h"
 
 #define TIMES_MAX 200 /* timestamps in one answer; each may need a read from the disk */
@@ -25,6 +26,17 @@ static void producer_note(void *arg, const struct log_producer *p)
 static int64_t time_at(struct reading *reading, struct replica *r, int64_t offset)
 {
     return offset >= 0 && reading->times++ < TIMES_MAX ? replica_time_at(r, offset) : -1;
+}
+
+static void tier_note(struct tiering *tiering, struct node_facts_replica *out)
+{
+    struct tiering_partition p;
+    struct tiering_status s;
+    if (!tiering_partition(tiering, out->topic_id, out->partition, &p) ||
+        !tiering_status(tiering, &s))
+        return;
+    out->unsent_bytes = p.lag_bytes;
+    out->store_fails = p.failing || s.failing_ms >= 0 || s.reads_failing_ms >= 0;
 }
 
 static void replica_add(struct reading *reading, const struct image_topic *topic, int32_t index,
@@ -50,6 +62,7 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
         if (with_age && out.start_offset < out.watermark)
             out.oldest_ms = time_at(reading, r, out.start_offset);
     }
+    tier_note(reading->parts->tiering, &out);
     if (view.online)
         vec_push(&reading->replicas, out);
     replica_unref(r);

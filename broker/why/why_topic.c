@@ -1,6 +1,7 @@
 /* Why partitions are offline, behind or moving, and why a topic keeps more than its retention. */
 #include "broker/why/why.h"
 
+#include "coord/image/image_tier.h"
 #include "coord/image/offline.h"
 #include "proto/base/ids.h"
 
@@ -217,6 +218,28 @@ static void retention_tell(struct why *w, const struct span *s)
                 (long long)size, (long long)bytes, (long long)setting(w, s, "segment.bytes"));
 }
 
+static void tier_tell(struct why *w, const struct span *s)
+{
+    int64_t stored = 0, unsent = 0;
+    int32_t failing = 0, broker = -1;
+    for (int32_t i = s->first; i < s->end; i++) {
+        const struct image_partition *p = &s->topic->partitions[i];
+        const struct node_facts_replica *r = why_replica(w, s->topic, i, p->leader);
+        stored += p->tier != NULL ? p->tier->bytes : 0;
+        unsent += r != NULL ? r->unsent_bytes : 0;
+        if (r != NULL && r->store_fails && failing++ == 0)
+            broker = p->leader;
+    }
+    why_say(w, WHY_FACT, "It is tiered. The store has %lld bytes, and %lld are not uploaded.",
+            (long long)stored, (long long)unsent);
+    if (failing > 0)
+        why_say(w, WHY_PROBLEM,
+                "The store fails for the leader of %s: see millrace why broker %d. Records stay "
+                "on the disks until they are uploaded, and consumers of older ones may have to "
+                "wait.",
+                why_counted(w, failing, "partition"), broker);
+}
+
 static void state_tell(struct why *w, const struct span *s)
 {
     size_t before = w->reasons.count;
@@ -231,10 +254,12 @@ static void state_tell(struct why *w, const struct span *s)
                 s->end);
     for (int32_t i = s->first, told = 0; i < s->end && told < WHY_SHOWN; i++)
         told += why_transaction(w, s->topic, i);
-    if (w->settings != NULL) {
+    if (w->settings != NULL)
         minimum_tell(w, s);
+    if (image_topic_is_tiered(w->img, s->topic))
+        tier_tell(w, s);
+    else if (w->settings != NULL)
         retention_tell(w, s);
-    }
 }
 
 enum error_code why_topic(struct why *w, struct slice name, int32_t partition)

@@ -303,6 +303,12 @@ static int disks_check(struct doctor *d)
             doctor_tell(d, FINDING_BAD, "certificate", "Correct the file. No restart is needed.",
                         "broker %d refused a renewal, and uses the old files: " SLICE_FMT, node->id,
                         SLICE_ARG(out.refused_renewal));
+        if (status == STATUS_DONE && out.store_failure.size > 0)
+            doctor_tell(d, FINDING_BAD, "store",
+                        "Until it works, tiered topics fill the disks, and old records cannot be "
+                        "read.",
+                        "the store fails for broker %d: " SLICE_FMT, node->id,
+                        SLICE_ARG(out.store_failure));
     }
     return status;
 }

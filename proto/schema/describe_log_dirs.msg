@@ -25,3 +25,4 @@ response
     is_cordoned          bool            5+  ignorable
   stray_bytes            int64           2+  tag=10000  # our own: records that are set aside
   refused_renewal        string          2+  tag=10001  # our own: why a new certificate is not used
+  store_failure          string          2+  tag=10002  # our own: why the store of the tier fails

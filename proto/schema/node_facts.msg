@@ -30,6 +30,8 @@ response
     txn_offset    int64  # where the oldest open transaction begins; -1: none is open
     txn_producer  int64
     txn_ms        int64  # the timestamp of the record there; -1: not known
+    unsent_bytes  int64  tag=0  # a tiered leader's records that are not in the store
+    store_fails   bool   tag=1  # for this node, or for this partition
   events          []events_row  common
     time_ms       int64
     node          int32

@@ -59,6 +59,26 @@ tests:
             value: 1
   - interval: 1m
     input_series:
+      - series: millrace_tier_store_failing_seconds{job="millrace",instance="a"}
+        values: 0+60x40
+      - series: millrace_tier_failing_partitions{job="millrace",instance="a",topic="t"}
+        values: 1x40
+      - series: millrace_tier_failing_partitions{job="millrace",instance="b",topic="t"}
+        values: 1x40
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 32m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceStoreFails", alertstate="firing", instance="a",
+              job="millrace", severity="warning"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="MillraceUploadsFail", alertstate="firing", instance="b",
+              job="millrace", severity="warning", topic="t"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: millrace_clock_agrees{job="millrace",instance="a"}
         values: 1 0x20
     promql_expr_test:

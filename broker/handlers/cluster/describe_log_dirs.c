@@ -6,6 +6,7 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
+#include "broker/tiering/tiering.h"
 #include "replication/reads.h"
 #include "replication/strays.h"
 
@@ -126,6 +127,14 @@ static struct slice refused_renewal(struct request *req)
     return SLICE("");
 }
 
+static struct slice store_failure(struct request *req)
+{
+    struct tiering_status s;
+    if (!tiering_status(req->node->tiering, &s) || MAX(s.failing_ms, s.reads_failing_ms) < 0)
+        return SLICE("");
+    return arena_printf(&req->arena, "%s", s.failing_ms >= 0 ? s.reason : s.cache.reason);
+}
+
 HANDLER(describe_log_dirs)
 {
     thread_assert(&NET);
@@ -141,6 +150,7 @@ HANDLER(describe_log_dirs)
     out->results_count = count;
     out->stray_bytes = strays_size(req->node->replicas).bytes;
     out->refused_renewal = refused_renewal(req);
+    out->store_failure = store_failure(req);
     for (int i = 0; i < count; i++)
         dir_fill(&s, i, &out->results[i]);
     vec_deinit(&s.list);

@@ -110,7 +110,7 @@ def test_pages_and_news_miss_nothing_and_repeat_nothing(shared):
 
 
 @pytest.mark.parametrize("words, status, said", [
-    ("events -k leaders", 2, "leader,move"), ("events --since yesterday", 2, "is not a time"),
+    ("events -k leaders", 2, "isr,leader"), ("events --since yesterday", 2, "is not a time"),
     ("events --since 10m -n 1", 0, " ago "), ("events -t a -g b", 2, "only one"),
     ("events -t never", 0, "No such event"), ("why topic never", 1, "UNKNOWN_TOPIC"),
     ("why group never", 1, "GROUP_ID_NOT_FOUND"), ("why broker 9", 1, "NOT_REGISTERED"),

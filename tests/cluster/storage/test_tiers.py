@@ -7,10 +7,11 @@ from confluent_kafka import KafkaException, Producer
 import pytest
 
 import metrics
-from commands import set_topic, verify
+from commands import command, set_topic, verify
 from console_api import Api
 from load import Load, check_history, read_all, read_messages
 from millrace_cluster import until
+from moves import millrace
 from raw import admin, api, records
 from tiers import Tier, tier_settings
 
@@ -124,6 +125,11 @@ def test_a_failing_store_stops_no_write_and_makes_no_consumer_skip(tier):
         until(lambda: metrics.value(metrics.scrape(tier.nodes, leader), KAFKA + "copylagbytes",
                                     topic=topic) > 50000, what="a lag")
         until(lambda: "the store fails" in tier.nodes.log(leader), what="a line in the log")
+        where = tier.nodes.bootstrap()
+        assert f"the store fails for broker {leader}: " in millrace(where, "doctor", status=1)
+        assert f"why broker {leader}." in millrace(where, "why", "topic", topic, status=1)
+        until(lambda: "cannot use the store" in millrace(where, "why", "broker", leader,
+                                                         status=None), what="the event")
         assert tier.offset(topic, EARLIEST_LOCAL).offset == 50
         assert tier.offset(topic, EARLIEST).offset == 0
         assert not tier.store.exists()
@@ -257,3 +263,21 @@ def test_followers_and_the_consoles_search_read_from_the_store(tier):
     for order, wanted in (("oldest", range(100)), (None, range(99, -1, -1))):
         hits = console.all(f"topics/{topic}/messages", limit=37, from_=order)
         assert [int(hit["offset"]) for hit in hits] == list(wanted)
+
+
+def test_balancing_and_a_drain_copy_only_the_tail(make_cluster, tmp_path):
+    tier = Tier(make_cluster(3, **tier_settings(tmp_path / "store")), tmp_path / "store")
+    nodes = tier.nodes
+    topic = tier.create_topic("spread", partitions=4, local_retention_ms="-2")
+    with Load(nodes.bootstrap(), topic, 4, rate=1000) as load:
+        until(lambda: all(tier.ranges(topic, p) for p in range(4)), what="objects")
+        nodes.run("add")
+        until(lambda: sum(4 in p.isr for p in nodes.seen_by(1, topic).values()) == 3, 60,
+              "replicas on the new broker")
+        assert "The store has" in millrace(nodes.bootstrap(), "why", "topic", topic, status=None)
+        copied = list(nodes.data(4).glob(f"{topic}-*/*.log"))
+        assert copied and all(int(path.stem) > 0 for path in copied)
+        assert command(nodes, "drain", 4).returncode == 0
+    assert not load.failures
+    nodes.stop(4)
+    check_history(load.acks, read_all(nodes.bootstrap(), topic, 4))
