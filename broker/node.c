@@ -394,6 +394,7 @@ static void server_open(struct node *n)
                                                    .quorum = n->quorum,
                                                    .replicas = n->replicas,
                                                    .wiring = n->wiring,
+                                                   .tiering = n->tiering,
                                                    .barrier = &n->barrier,
                                                    .quotas = n->quotas,
                                                    .memory = n->memory,

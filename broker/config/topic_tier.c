@@ -15,6 +15,7 @@ struct check {
     const struct config *config;
     const struct image *img;
     struct image_topic topic; /* only its name and its settings */
+    const char *failure;
     char *reason;
 };
 
@@ -63,6 +64,10 @@ static enum error_code check_switching_on(const struct check *k)
                          "remote.log.storage.system.enable=true and remote.storage.url");
     if (level_of(k->img) < LEVEL_TIERS)
         return refuse(k, "Tiered storage needs a finished upgrade: run `millrace cluster upgrade`");
+    if (slice_is_null(image_tier_store(k->img)) && k->failure[0] != '\0') {
+        snprintf(k->reason, 200, "The store fails: %.180s", k->failure);
+        return ERR_INVALID_CONFIG;
+    }
     if (slice_is_null(image_tier_store(k->img)))
         return refuse(k, "No broker has reached the store yet: `millrace events` names the cause");
     if (topic_name_is_internal(k->topic.name))
@@ -96,9 +101,10 @@ static enum error_code check(const struct check *k, const struct image_topic *be
 }
 
 enum error_code topic_tier_check_create(const struct config *c, const struct image *img,
-                                        const struct create_topic *command, char reason[200])
+                                        const struct create_topic *command, const char *failure,
+                                        char reason[200])
 {
-    struct check k = {c, img, {.name = command->name}, reason};
+    struct check k = {c, img, {.name = command->name}, failure, reason};
     k.topic.configs_count = command->configs_count;
     k.topic.configs = topic_config_set_new(command->configs, &k.topic.configs_count);
     enum error_code err = check(&k, NULL);
@@ -107,11 +113,12 @@ enum error_code topic_tier_check_create(const struct config *c, const struct ima
 }
 
 enum error_code topic_tier_check_alter(const struct config *c, const struct image *img,
-                                       const struct alter_configs *command, char reason[200])
+                                       const struct alter_configs *command, const char *failure,
+                                       char reason[200])
 {
     if (slice_is_null(command->topic))
         return ERR_NONE;
-    struct check k = {c, img, {.name = command->topic}, reason};
+    struct check k = {c, img, {.name = command->topic}, failure, reason};
     k.topic.configs = metadata_altered_configs(img, command, &k.topic.configs_count);
     enum error_code err = check(&k, image_find_topic(img, command->topic));
     topic_config_set_free(k.topic.configs, k.topic.configs_count);

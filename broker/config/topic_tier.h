@@ -5,10 +5,10 @@
 #include "coord/metadata/command.h"
 
 /* Call these after metadata_check_*() has allowed the command. ERR_INVALID_CONFIG with a sentence
- * in `reason`. */
+ * in `reason`. `failure` says why the store fails for this broker; "": it does not. */
 enum error_code topic_tier_check_create(const struct config *c, const struct image *img,
-                                        const struct create_topic *command,
+                                        const struct create_topic *command, const char *failure,
                                         char reason[200]) MUST_CHECK;
 enum error_code topic_tier_check_alter(const struct config *c, const struct image *img,
-                                       const struct alter_configs *command,
+                                       const struct alter_configs *command, const char *failure,
                                        char reason[200]) MUST_CHECK;

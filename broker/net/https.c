@@ -1,7 +1,6 @@
 /* Calls libcurl. */
 #include "broker/net/https.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -10,30 +9,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "broker/net/library.h"
+#include "broker/net/curl_library.h"
 #include "broker/net/tls_pack.h"
 #include "proto/base/logging.h"
 
-#define LIBRARY       "libcurl.so.4"
 #define REDIRECTS_MAX 3L
-
-/* clang-format off */
-#define FUNCTIONS(F)                                                                               \
-    F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_init) F(curl_easy_perform)               \
-    F(curl_easy_setopt) F(curl_easy_strerror) F(curl_global_init)
-/* clang-format on */
-
-/* libcurl's header has macros of these names. */
-#undef curl_easy_getinfo
-#undef curl_easy_setopt
-
-/* Their successors, CURLOPT_PROTOCOLS_STR and so on, are missing in libcurl before 7.85. */
-#define OPTION_PROTOCOLS          ((CURLoption)181)
-#define OPTION_REDIRECT_PROTOCOLS ((CURLoption)182)
-
-struct curl {
-    FUNCTIONS(LIBRARY_FIELD)
-};
 
 struct https {
     struct curl library;
@@ -75,11 +55,9 @@ static char *copy_of(const char *text)
 struct https *https_new(const struct https_settings *settings, char error[HTTPS_ERROR_MAX])
 {
     struct https *h = mem_zalloc(sizeof(*h));
-    struct curl *library = &h->library;
-    const struct library_function functions[] = {FUNCTIONS(LIBRARY_ROW)};
-    const char *why = library_load(LIBRARY, functions, ARRAY_COUNT(functions));
-    if (why != NULL || library->curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-        snprintf(error, HTTPS_ERROR_MAX, "libcurl cannot be loaded: %s", why ? why : "it failed");
+    const char *why = curl_library_load(&h->library);
+    if (why != NULL) {
+        snprintf(error, HTTPS_ERROR_MAX, "libcurl cannot be loaded: %s", why);
         free(h);
         return NULL;
     }
@@ -127,11 +105,7 @@ static bool trust_set(const struct https *h, CURL *curl, int fd)
 {
     char path[32];
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    const char *file = getenv("SSL_CERT_FILE"), *folder = getenv("SSL_CERT_DIR");
-    if (fd >= 0)
-        return SET(CURLOPT_CAINFO, path) && SET(CURLOPT_CAPATH, (char *)NULL);
-    return (file == NULL || SET(CURLOPT_CAINFO, file)) &&
-           (folder == NULL || SET(CURLOPT_CAPATH, folder));
+    return curl_library_trust(&h->library, curl, fd >= 0 ? path : NULL);
 }
 
 static bool request_set(const struct https *h, CURL *curl, const struct https_request *r)

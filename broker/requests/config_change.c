@@ -15,6 +15,7 @@
 #include "broker/requests/named.h"
 #include "broker/requests/submissions.h"
 #include "broker/self.h"
+#include "broker/tiering/tiering.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/topic_config.h"
@@ -325,12 +326,14 @@ static enum error_code try_now(struct request *req, const struct config_change *
     enum error_code err;
     struct alter_configs all = wide(c);
     struct alter_resource one = narrow(c);
+    struct tiering_status store;
+    tiering_status(req->parts->tiering, &store);
     if (is_wide(c))
         err = metadata_check_alter_configs(req->image, &all, reason);
     else
         err = metadata_check_alter_resource(req->image, &one, reason);
     if (err == ERR_NONE && is_wide(c))
-        err = topic_tier_check_alter(req->parts->config, req->image, &all, reason);
+        err = topic_tier_check_alter(req->parts->config, req->image, &all, store.reason, reason);
     return err == ERR_INVALID_CONFIG && c->type == CONFIG_RESOURCE_BROKER ? ERR_INVALID_REQUEST
                                                                           : err;
 }

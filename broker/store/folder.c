@@ -13,8 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/net/offload.h"
+#include "broker/store/lanes.h"
 #include "proto/base/rng.h"
+#include "proto/base/thread.h"
 #include "replication/log/fs.h"
 
 #define INCOMING      "incoming"
@@ -23,19 +24,10 @@
 #define RENAMES_MAX   8
 #define COLLECTED_MAX (4 * STORE_LIST_MAX)
 
-enum lane { LANE_READ, LANE_AHEAD, LANE_REST, LANES };
-
 struct folder {
     char *root;
-    struct offload *lanes[LANES];
-    atomic_bool stopped;
+    struct lanes lanes;
     atomic_bool tidied;
-};
-
-struct task {
-    struct folder *folder;
-    struct store_call *call;
-    int (*run)(struct folder *f, struct store_call *call);
 };
 
 static void path_of(const struct folder *f, const char *key, char path[FS_PATH_MAX])
@@ -55,7 +47,7 @@ static int copy(const struct folder *f, int to, int from, int64_t position, int6
 {
     off_t at = position;
     while (at < position + size) {
-        if (atomic_load(&f->stopped))
+        if (atomic_load(&f->lanes.stopped))
             return -ECANCELED;
         ssize_t n =
             sendfile(to, from, &at, (size_t)MIN(position + size - at, (int64_t)PIECE_BYTES));
@@ -274,65 +266,28 @@ static int delete_keys(struct folder *f, struct store_call *call)
 
 /* --- The store --- */
 
-static void task_run(void *arg)
+static int run(struct lanes *lanes, enum lanes_call kind, struct store_call *call)
 {
-    struct task task = *(struct task *)arg;
-    struct store_call *call = task.call;
-    free(arg);
-    call->err = atomic_load(&task.folder->stopped) ? -ECANCELED : task.run(task.folder, call);
-    if (call->err == -ENOENT && !is_there(task.folder)) {
-        call->err = -EIO;
+    static int (*const CALLS[])(struct folder *, struct store_call *) = {put, get, list,
+                                                                         delete_keys};
+    struct folder *f = CONTAINER_OF(lanes, struct folder, lanes);
+    int err = CALLS[kind](f, call);
+    if (err == -ENOENT && !is_there(f)) {
         snprintf(call->reason, sizeof(call->reason),
-                 "%.150s is not the cluster's store: it is empty, gone or not mounted",
-                 task.folder->root);
-    } else if (call->err != 0) {
-        snprintf(call->reason, sizeof(call->reason), "%.150s: %s", task.folder->root,
-                 call->err == -ENOENT   ? "the object is missing"
-                 : call->err == -ERANGE ? "the object is too short"
-                                        : strerror(-call->err));
+                 "%.150s is not the cluster's store: it is empty, gone or not mounted", f->root);
+        return -EIO;
     }
-    call->done(call);
+    if (err != 0)
+        snprintf(call->reason, sizeof(call->reason), "%.150s: %s", f->root,
+                 err == -ENOENT   ? "the object is missing"
+                 : err == -ERANGE ? "the object is too short"
+                                  : strerror(-err));
+    return err;
 }
 
-static void begin(struct task task, enum lane lane)
+static void folder_free(struct lanes *lanes)
 {
-    struct task *copy = mem_alloc(sizeof(*copy));
-    *copy = task;
-    offload_run(task.folder->lanes[lane], task_run, copy);
-}
-
-static void begin_put(void *arg, struct store_call *call)
-{
-    begin((struct task){arg, call, put}, LANE_REST);
-}
-
-static void begin_get(void *arg, struct store_call *call)
-{
-    begin((struct task){arg, call, get}, call->ahead ? LANE_AHEAD : LANE_READ);
-}
-
-static void begin_list(void *arg, struct store_call *call)
-{
-    begin((struct task){arg, call, list}, LANE_REST);
-}
-
-static void begin_delete(void *arg, struct store_call *call)
-{
-    begin((struct task){arg, call, delete_keys}, LANE_REST);
-}
-
-static void folder_stop(void *arg)
-{
-    atomic_store(&((struct folder *)arg)->stopped, true);
-}
-
-static void folder_free(void *arg)
-{
-    struct folder *f = arg;
-    FOR_EACH (lane, f->lanes, LANES) {
-        offload_stop(*lane);
-        offload_free(*lane);
-    }
+    struct folder *f = CONTAINER_OF(lanes, struct folder, lanes);
     free(f->root);
     free(f);
 }
@@ -341,8 +296,7 @@ void folder_store_open(const char *root, struct store_host *out)
 {
     struct folder *f = mem_zalloc(sizeof(*f));
     f->root = mem_strdup(root);
-    FOR_EACH (lane, f->lanes, LANES)
-        *lane = offload_new();
-    *out = (struct store_host){
-        {f, begin_put, begin_get, begin_list, begin_delete}, folder_stop, folder_free};
+    f->lanes.run = run;
+    f->lanes.free = folder_free;
+    lanes_start(&f->lanes, out);
 }

@@ -5,6 +5,7 @@
 #include <semaphore.h>
 
 #include "broker/store/folder.h"
+#include "broker/store/s3.h"
 
 #define FILE_SCHEME "file://"
 
@@ -16,9 +17,11 @@ bool store_is_wanted(const struct config *c)
 int store_open(const struct config *c, struct store_host *out)
 {
     const char *url = config_text(c, CONFIG_STORE_URL);
+    if (strncmp(url, "s3://", 5) == 0)
+        return s3_store_open(c, out);
     if (strncmp(url, FILE_SCHEME "/", strlen(FILE_SCHEME "/")) != 0 ||
         strlen(url) > FOLDER_ROOT_MAX)
-        return config_refuse(c, CONFIG_STORE_URL, "file:///FOLDER");
+        return config_refuse(c, CONFIG_STORE_URL, "s3://BUCKET/PREFIX or file:///FOLDER");
     folder_store_open(url + strlen(FILE_SCHEME), out);
     return 0;
 }

@@ -360,6 +360,9 @@ URL = re.compile(r"\b(?:https?|ftp)://(\[?[\w.:-]+)")
 NAMESPACES = {"maven.apache.org", "www.w3.org"}  # names inside XML, nothing is fetched from them
 # The one address that a script may download from: libraft's release, where no mirror has it.
 UPSTREAM = {"deploy/libraft": "https://" "github.com/cowsql/raft/archive/"}
+# The S3 store has to know AWS's addresses. These two files build and compare them as text.
+AWS_FILES = {"broker/store/addresses.c", "tests/unit/broker/store/test_s3.c"}
+AWS = re.compile(r"sts\.$|.*\.amazonaws\.com(\.cn)?$|169\.254\.")
 HOSTS = re.compile(r"\b(?:[a-z0-9-]+\.)+(?:debian|pypi|pythonhosted|npmjs|maven|golang|crates|"
                    r"docker|ubuntu|quay|ghcr)\.(?:org|com|io|net)\b")
 
@@ -384,7 +387,8 @@ def machine_paths(tree):
             hosts = [m.group(1) for m in URL.finditer(line)] + HOSTS.findall(line)
             for host in hosts:
                 name = host.split(":")[0]
-                if name not in NAMESPACES and not is_local(name):
+                is_aws = path in AWS_FILES and AWS.match(name)
+                if name not in NAMESPACES and not is_local(name) and not is_aws:
                     yield path, number, f'address of a host: "{host}"'
 
 

@@ -12,6 +12,7 @@
 #include "broker/requests/request.h"
 #include "broker/requests/request_quota.h"
 #include "broker/requests/submissions.h"
+#include "broker/tiering/tiering.h"
 #include "coord/image/topic_name.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
@@ -133,9 +134,12 @@ static bool settle_early(struct request *req, const struct map *named, const str
         return true;
     }
     char reason[200] = "";
+    struct tiering_status store;
+    tiering_status(req->parts->tiering, &store);
     o->error_code = (int16_t)metadata_check_create_topic(req->image, c, reason);
     if (o->error_code == ERR_NONE)
-        o->error_code = (int16_t)topic_tier_check_create(req->parts->config, req->image, c, reason);
+        o->error_code = (int16_t)topic_tier_check_create(req->parts->config, req->image, c,
+                                                         store.reason, reason);
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)request_count_partitions(req, STRICT_VERSION,
                                                           MAX(c->partitions, c->assignments_count));

@@ -1,0 +1,98 @@
+/* The pure parts of the S3 store. AWS's addresses are only text here. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+
+#include "broker/store/addresses.h"
+#include "broker/store/sigv4.h"
+#include "broker/store/xml.h"
+#include "proto/base/vec.h"
+
+static const char *place(const char *url, const char *endpoint, const char *region)
+{
+    static char text[2048];
+    struct bucket b;
+    if (!address_of_bucket(url, &b) || !address_set_host(&b, endpoint, region))
+        return "refused";
+    snprintf(text, sizeof(text), "%s://%s%s/%s", b.scheme, b.host, b.path, b.prefix);
+    return text;
+}
+
+static void the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots(void **state)
+{
+    (void)state;
+    static const char *const CASES[][4] = {
+        {"s3://b", NULL, "eu-west-1", "https://b.s3.eu-west-1.amazonaws.com/"},
+        {"s3://b/p/q/", NULL, "cn-north-1", "https://b.s3.cn-north-1.amazonaws.com.cn/p/q/"},
+        {"s3://a.b/p", NULL, "us-east-1", "https://s3.us-east-1.amazonaws.com/a.b/p/"},
+        {"s3://b/p", "https://localhost:443/", "r", "https://localhost/b/p/"},
+        {"s3://b/", "http://[::1]:9000", "r", "http://[::1]:9000/b/"},
+        {"s3://b", "http://[::1]", "r", "http://[::1]/b/"},
+        {"s3://b", "http://localhost/b", "r", "refused"},
+        {"s3://b", "http://localhost:99999", "r", "refused"},
+        {"s3://b", "localhost", "r", "refused"},
+        {"s3://b/../c", NULL, "r", "refused"},
+        {"s3://b//c", NULL, "r", "refused"},
+        {"s3://b?x", NULL, "r", "refused"},
+        {"s3:///p", NULL, "r", "refused"}};
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++)
+        assert_string_equal(place(CASES[i][0], CASES[i][1], CASES[i][2]), CASES[i][3]);
+}
+
+static void credentials_are_asked_for_where_the_sdks_ask(void **state)
+{
+    (void)state;
+    char url[ADDRESS_SIZE];
+    address_of_sts(NULL, "eu-west-1", url);
+    assert_string_equal(url, "https://sts.eu-west-1.amazonaws.com/");
+    address_of_instance(NULL, NULL, url);
+    assert_string_equal(url, "http://169.254.169.254/latest");
+    address_of_instance("http://localhost:1/", "IPv6", url);
+    assert_string_equal(url, "http://localhost:1/latest");
+    assert_true(address_of_container("/v2/x", "https://localhost/", url));
+    assert_string_equal(url, "http://169.254.170.2/v2/x");
+    assert_true(address_of_container(NULL, "http://[::1]:80/x", url));
+    assert_false(address_of_container(NULL, "http://127.0.0.1.example/x", url));
+    assert_false(address_of_container(NULL, "http://127.0.0.1:1@example/x", url));
+    assert_false(address_of_container(".example/x", NULL, url));
+}
+
+static void a_query_is_encoded_as_it_is_signed(void **state)
+{
+    (void)state;
+    struct buffer out = {0};
+    sigv4_encode(&out, SLICE("a/b c+=~_.-\xc3\xa4"));
+    assert_true(slice_equals_text(buffer_slice(&out), "a%2Fb%20c%2B%3D~_.-%C3%A4"));
+    buffer_deinit(&out);
+}
+
+static void an_element_counts_only_if_it_is_whole_and_fits(void **state)
+{
+    (void)state;
+    char text[8];
+    struct slice xml =
+        SLICE("<L a=\"b\"><KeyCount>2</KeyCount><Key/><Key>a&amp;&#x2B;&#47;</Key></L>");
+    for (size_t size = 0; size < xml.size; size++)
+        assert_true(slice_is_null(xml_find(slice_of(xml.data, size), "L")));
+    struct slice rest = xml_find(xml, "L");
+    assert_true(slice_equals_text(xml_next(&rest, "Key"), ""));
+    assert_true(xml_text(rest, "Key", text, sizeof(text)));
+    assert_string_equal(text, "a&+/");
+    assert_false(xml_text(rest, "Key", text, 4));
+    assert_false(xml_text(SLICE("<K>a\nb</K>"), "K", text, sizeof(text)));
+    assert_false(xml_text(SLICE("<K>&amp</K>"), "K", text, sizeof(text)));
+    assert_string_equal(text, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots),
+        cmocka_unit_test(credentials_are_asked_for_where_the_sdks_ask),
+        cmocka_unit_test(a_query_is_encoded_as_it_is_signed),
+        cmocka_unit_test(an_element_counts_only_if_it_is_whole_and_fits)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
