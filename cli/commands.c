@@ -192,6 +192,20 @@ static const struct option MIRROR_CREATE[] = {
     {'r', "replicas", "COUNT", "of new topics (default: as at the source)"},
     {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
     {0, "keep-longer", NULL, "keep records that the source deletes, by the retention here"},
+    {0, "consistent", NULL, "keep a point for failover --consistent; the source is Millrace"},
+    {0}};
+/* `mirror failback` skips the first. */
+static const struct option MIRROR_REVERSE[] = {
+    {0, "timeout", "MS", "take writes again after this time (default: 30000)"},
+    {0, "source", "HOST:PORT,...", "brokers of the other cluster"},
+    {0, "topics", "REGEX", "only topics whose whole name matches"},
+    {0, "groups", "REGEX", "only groups whose whole name matches"},
+    {0, "consistent", NULL, "keep a point for failover --consistent"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
+static const struct option MIRROR_FAILOVER[] = {
+    {0, "consistent", NULL, "go back to a point where no transaction is torn"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_STATUS[] = {{'p', "partitions", NULL, "show each partition"},
                                               {0}};
@@ -209,6 +223,7 @@ static const struct option MIRROR_PROMOTE[] = {
     {0}};
 static const struct option MIRROR_USERS[] = {
     {0, "from", "FOLDER", "a copy of Kafka's folder __cluster_metadata-0"},
+    {0, "from-source", NULL, "ask a source that is Millrace, as its super user and over TLS"},
     {0, "replace", NULL, "also change the passwords of users that exist here"},
     {0}};
 static const struct option MIRROR_BACK[] = {
@@ -473,6 +488,16 @@ const struct cli_command COMMAND_TABLE[] = {
      "Gives the source what was written since the promotion.\n"
      "Records keep their offsets. At the end, the offsets of groups are sent, too.",
      run_mirror_back, CONNECTED},
+    {"mirror", "failover", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_FAILOVER,
+     "Takes writes here at once, without the source.\n"
+     "What was not copied is missing. See docs/two-sites.md.",
+     run_mirror_failover, CONNECTED},
+    {"mirror", "failback", "MIRROR", 1, 1, MIRROR_REVERSE + 1,
+     "Lets this cluster follow the one that has taken over from it.\n"
+     "Records that only this cluster has are set aside.",
+     run_mirror_turn, CONNECTED},
+    {"mirror", "reverse", "MIRROR", 1, 1, MIRROR_REVERSE,
+     "Hands the writes over to this cluster's copy, and follows that.", run_mirror_turn, CONNECTED},
     {"mirror", "delete", "MIRROR", 1, 1, MIRROR_DELETE, "Deletes a mirror, and keeps its topics.",
      run_mirror_change, CONNECTED},
 

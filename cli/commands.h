@@ -93,6 +93,8 @@ int run_why(struct cluster *c, const struct args *a);
 int run_mirror_create(struct cluster *c, const struct args *a); /* also check and set */
 int run_mirror_change(struct cluster *c, const struct args *a); /* pause, resume and delete */
 int run_mirror_promote(struct cluster *c, const struct args *a);
+int run_mirror_failover(struct cluster *c, const struct args *a);
+int run_mirror_turn(struct cluster *c, const struct args *a); /* failback and reverse */
 int run_mirror_status(struct cluster *c, const struct args *a);
 int run_mirror_verify(struct cluster *c, const struct args *a);
 int run_mirror_users(struct cluster *c, const struct args *a);

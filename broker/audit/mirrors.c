@@ -4,12 +4,20 @@
 /* `check` changes nothing, but lets a node connect to an address. The keys of users stay secret. */
 AUDIT(alter_mirror)
 {
-    static const char *const DETAILS[][2] = {
-        {"check", "its source was checked"},  {"create", "it was created"},
-        {"set", "its settings were changed"}, {"pause", "it was paused"},
-        {"resume", "it was resumed"},         {"promote", "a promotion was requested"},
-        {"back", "the way back was begun"},   {"delete", "it was deleted"},
-        {"users", "users were imported"}};
+    static const char *const DETAILS[][2] = {{"check", "its source was checked"},
+                                             {"create", "it was created"},
+                                             {"set", "its settings were changed"},
+                                             {"pause", "it was paused"},
+                                             {"resume", "it was resumed"},
+                                             {"promote", "a promotion was requested"},
+                                             {"back", "the way back was begun"},
+                                             {"delete", "it was deleted"},
+                                             {"failover", "it failed over"},
+                                             {"failover-consistent", "it failed over"},
+                                             {"failback", "topics follow again"},
+                                             {"reverse", "the sides were changed"},
+                                             {"source-users", "users were imported"},
+                                             {"users", "users were imported"}};
     const char *details = "it was changed";
     if (slice_equals_text(in->action, "compare"))
         return;

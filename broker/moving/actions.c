@@ -7,11 +7,13 @@
 #include "broker/moving/ledger.h"
 #include "broker/moving/progress.h"
 #include "broker/moving/promote.h"
+#include "broker/moving/sites.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 
 #define VALUE_MAX    4000
 #define LIMIT_MS_MAX 3600000
+#define TURN_MS_MAX  90000 /* the request waits meanwhile */
 
 struct action {
     struct errand *e;
@@ -56,7 +58,8 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
                                                                      : "a number from 1 to 32";
     if (slice_equals_text(s->name, MIRROR_RATE))
         return absent || number_of(s->value, INT64_MAX) > 0 ? NULL : "a number above 0";
-    if (slice_equals_text(s->name, MIRROR_KEEP_LONGER))
+    if (slice_equals_text(s->name, MIRROR_KEEP_LONGER) ||
+        slice_equals_text(s->name, MIRROR_CONSISTENT))
         return absent || slice_equals_text(s->value, "true") ? NULL : "true";
     if (slice_equals_text(s->name, MIRROR_WITHOUT))
         return without_is_valid(s->value) ? NULL : "some of groups, settings, acls and quotas";
@@ -137,25 +140,30 @@ static bool compare(struct action *a)
     return true;
 }
 
+bool mirror_create(struct errand *e, struct image_resource *mirror, struct slice cluster_id)
+{
+    struct buffer command = {0};
+    setting_put(mirror, SLICE(MIRROR_CLUSTER_ID), cluster_id);
+    ledger_clear(e);
+    command_encode_create_mirror(
+        &command, &(struct create_mirror){e->name, mirror->configs, mirror->configs_count});
+    errand_submit(e, &command, "create mirror", e->name);
+    return errand_wait(e) && errand_refresh(e);
+}
+
 /* From CREATE_MIRROR on, problems are only reported. The controller tries again. */
 static bool create(struct action *a)
 {
     struct errand *e = a->e;
     struct image_resource *mirror = suppose(a);
     const struct metadata_response *m = mirror != NULL ? check_source(e) : NULL;
-    struct buffer command = {0};
     if (m == NULL || !slice_is_null(errand_first_problem(e)))
         return false;
-    setting_put(mirror, SLICE(MIRROR_CLUSTER_ID), m->cluster_id);
-    ledger_clear(e);
-    command_encode_create_mirror(
-        &command, &(struct create_mirror){e->name, mirror->configs, mirror->configs_count});
-    errand_submit(e, &command, "create mirror", e->name);
-    if (!errand_wait(e))
+    if (!mirror_create(e, mirror, m->cluster_id))
         return false;
     int32_t ignored;
     /* The ACLs come first, so that no record is open to more users than at the source. */
-    if (errand_refresh(e) && acls_copy(e, &ignored) && errand_refresh(e))
+    if (acls_copy(e, &ignored) && errand_refresh(e))
         (void)topics_copy(e, m);
     return true;
 }
@@ -351,18 +359,77 @@ static bool users(struct action *a)
     return true;
 }
 
+static bool users_of_source(struct action *a)
+{
+    const struct mirror_facts_response *facts =
+        facts_ask(a->e, (struct mirror_facts_request){.wants_users = true});
+    if (facts == NULL)
+        return false;
+    struct alter_mirror_user *all =
+        ERRAND_ARRAY(a->e, struct alter_mirror_user, facts->users_count);
+    for (int32_t i = 0; i < facts->users_count; i++) {
+        const struct mirror_facts_user *u = &facts->users[i];
+        all[i] = (struct alter_mirror_user){u->name, u->mechanism,  u->iterations,
+                                            u->salt, u->stored_key, u->server_key};
+    }
+    return users_import(a->e, all, facts->users_count, a->in->force);
+}
+
+/* Topics whose mirror was deleted can fail over, too. */
+static bool failover(struct action *a)
+{
+    bool consistent = slice_equals_text(a->in->action, "failover-consistent");
+    if (!topics_find(a))
+        return false;
+    if (a->count == 0 && !a->e->exists)
+        return errand_problem(a->e, "There is no mirror " SLICE_FMT ". See millrace mirror status.",
+                              SLICE_ARG(a->e->name));
+    if (!topics_keep(a, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED)),
+                     MIRROR_PROMOTED))
+        return false;
+    return a->count == 0 || sites_failover(a->e, a->topics, a->count, consistent);
+}
+
+static bool turn(struct action *a)
+{
+    struct turn t = {.reverses = slice_equals_text(a->in->action, "reverse"),
+                     .timeout_ms = a->in->timeout_ms};
+    if (t.reverses && (t.timeout_ms <= 0 || t.timeout_ms > TURN_MS_MAX))
+        return errand_problem(a->e, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);
+    t.mirror = suppose(a);
+    if (t.mirror == NULL || (a->e->exists && !set(a)) || !sites_turn(a->e, &t))
+        return false;
+    a->topics = t.topics;
+    a->count = t.count;
+    return true;
+}
+
+/* Whether an action needs a mirror of its name. */
+enum presence { EXISTS, IS_NEW, EITHER };
+
 static const struct {
     const char *word;
     bool (*run)(struct action *a);
-    bool is_new, changes;
-} ACTIONS[] = {{"check", check, true, false},      {"compare", compare, false, false},
-               {"create", create, true, true},     {"set", set, false, true},
-               {"pause", pause_some, false, true}, {"resume", resume, false, true},
-               {"promote", promote, false, true},  {"back", back, false, true},
-               {"delete", drop, false, true},      {"users", users, false, true}};
+    enum presence mirror;
+    bool changes;
+} ACTIONS[] = {{"check", check, IS_NEW, false},
+               {"compare", compare, EXISTS, false},
+               {"create", create, IS_NEW, true},
+               {"set", set, EXISTS, true},
+               {"pause", pause_some, EXISTS, true},
+               {"resume", resume, EXISTS, true},
+               {"promote", promote, EXISTS, true},
+               {"back", back, EXISTS, true},
+               {"delete", drop, EXISTS, true},
+               {"users", users, EXISTS, true},
+               {"source-users", users_of_source, EXISTS, true},
+               {"failover", failover, EITHER, true},
+               {"failover-consistent", failover, EXISTS, true},
+               {"failback", turn, EITHER, true},
+               {"reverse", turn, EITHER, true}};
 
 /* So that the client's next request finds the change on any broker. */
-static void brokers_await(struct errand *e)
+void brokers_await(struct errand *e)
 {
     struct question *all = ERRAND_ARRAY(e, struct question, e->img->brokers_count);
     struct await_image_request in = {e->img->index};
@@ -390,14 +457,14 @@ static enum error_code run(struct action *a)
     } else if (!topic_name_valid(in->mirror) || in->mirror.size > MIRROR_NAME_MAX) {
         errand_problem(e, "A mirror's name has 1 to %d letters, digits, '.', '_' and '-'.",
                        MIRROR_NAME_MAX);
-    } else if (e->exists == ACTIONS[i].is_new) {
+    } else if (ACTIONS[i].mirror == (e->exists ? IS_NEW : EXISTS)) {
         err = e->exists ? ERR_DUPLICATE_RESOURCE : ERR_RESOURCE_NOT_FOUND;
         errand_problem(e,
                        e->exists ? "Mirror " SLICE_FMT
                                    " exists already. See millrace mirror status."
                                  : "There is no mirror " SLICE_FMT ". See millrace mirror status.",
                        SLICE_ARG(in->mirror));
-    } else if ((ACTIONS[i].is_new || topics_find(a)) && ACTIONS[i].run(a)) {
+    } else if ((ACTIONS[i].mirror != EXISTS || topics_find(a)) && ACTIONS[i].run(a)) {
         err = ERR_NONE;
         (void)errand_refresh(e);
         if (ACTIONS[i].changes && a->out->attempt == 0)

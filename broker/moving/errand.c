@@ -14,11 +14,17 @@
 /* The versions in which a question is asked. All of them came with Kafka 3.0 at the latest. */
 static const struct {
     int16_t api_key, min, max;
-} VERSIONS[] = {{API_METADATA, 10, 12},        {API_LIST_OFFSETS, 4, 7},
-                {API_OFFSET_FETCH, 8, 9},      {API_FIND_COORDINATOR, 4, 4},
-                {API_LIST_GROUPS, 4, 5},       {API_DESCRIBE_CONFIGS, 1, 4},
-                {API_DESCRIBE_ACLS, 1, 3},     {API_DESCRIBE_CLIENT_QUOTAS, 0, 1},
-                {API_DESCRIBE_LOG_DIRS, 1, 4}, {API_INCREMENTAL_ALTER_CONFIGS, 0, 1}};
+} VERSIONS[] = {{API_METADATA, 10, 12},
+                {API_LIST_OFFSETS, 4, 7},
+                {API_OFFSET_FETCH, 8, 9},
+                {API_FIND_COORDINATOR, 4, 4},
+                {API_LIST_GROUPS, 4, 5},
+                {API_DESCRIBE_CONFIGS, 1, 4},
+                {API_DESCRIBE_ACLS, 1, 3},
+                {API_DESCRIBE_CLIENT_QUOTAS, 0, 1},
+                {API_DESCRIBE_LOG_DIRS, 1, 4},
+                {API_INCREMENTAL_ALTER_CONFIGS, 0, 1},
+                {API_FETCH, 12, 12}};
 
 void errand_init(struct errand *e, const struct moving_parts *parts)
 {

@@ -160,6 +160,7 @@ static void topic_progress(struct moving *m, const struct image_topic *topic, st
             .index = i,
             .high_watermark = p.high_watermark,
             .end = p.end_offset,
+            .stable = p.stable_offset,
             .last_epoch = p.last_epoch,
             .coordinator_epoch = p.coordinator_epoch,
             .source_end = p.source_end_offset,

@@ -185,6 +185,8 @@ static int row_order(const void *a, const void *b)
 static bool differs(const struct row *row, const struct committed_offset *here)
 {
     const struct offset_fetch_group_partition *there = row->there;
+    if (!topic_is_mirrored(row->topic) && topic_mirror_partition(row->topic, 0).cuts)
+        return false; /* it went back to a consistent point, with its offsets */
     if (here == NULL)
         return true;
     if (here->expire_time_ms != COPIED)

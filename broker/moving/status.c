@@ -26,6 +26,11 @@ static void topic_tell(struct errand *e, const struct image_topic *topic)
         errand_note(e, "Topic " SLICE_FMT " is paused.", SLICE_ARG(topic->name));
     else if (m->state == MIRROR_FOLLOWING && m->attempt != 0 && m->reason.size > 0)
         errand_note(e, "The last promotion was undone. " SLICE_FMT, SLICE_ARG(m->reason));
+    else if (m->state == MIRROR_SEALED)
+        errand_problem(e,
+                       "Topic " SLICE_FMT " takes no writes until millrace mirror reverse has "
+                                          "ended. If that was cut short, repeat it.",
+                       SLICE_ARG(topic->name));
     else if (m->state == MIRROR_CLOSING)
         errand_note(e, "A promotion is under way. Producers wait for it.");
     if (m->state == MIRROR_PROMOTED && topic_mirror_partition(topic, 0).held_offset >= 0)

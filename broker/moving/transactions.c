@@ -1,4 +1,5 @@
 /* Takes over transactional ids with their producer ids and epochs, so that zombies stay fenced. */
+#include "broker/moving/offsets.h"
 #include "broker/moving/promote.h"
 
 #define IDS_AT_ONCE 2000
@@ -33,6 +34,7 @@ static bool some_copy(struct errand *e, int32_t broker,
     struct import_txns c = {
         .time_ms = self_stamp_ms(e->parts->self),
         .coordinator_epoch = coordinator_epoch,
+        .replaces = offsets_have_returned(e),
         .txns = ERRAND_ARRAY(e, struct command_imported_txn, out->transaction_states_count)};
     struct buffer command = {0};
     FOR_EACH (t, out->transaction_states, out->transaction_states_count) {

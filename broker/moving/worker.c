@@ -5,6 +5,7 @@
 
 #include "broker/moving/copy.h"
 #include "broker/moving/offsets.h"
+#include "broker/moving/points.h"
 #include "broker/moving/promote.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -164,7 +165,7 @@ static void settings_round(struct errand *e, int32_t *next)
     (void)settings_copy(e, topics + from, *next - from);
 }
 
-static void topics_round(struct crew *c, int32_t *next)
+static void topics_round(struct crew *c, int32_t *next, struct buffer *point)
 {
     struct errand *e = &c->topics.errand;
     int32_t count;
@@ -183,6 +184,8 @@ static void topics_round(struct crew *c, int32_t *next)
         return;
     (void)topics_copy(e, m);
     settings_round(e, next);
+    if (errand_refresh(e))
+        point_advance(e, point);
     const struct mirror_progress_forgotten *forgotten = watch_promoted(e, m, &count);
     forgotten_keep(c, forgotten, count);
 }
@@ -192,6 +195,7 @@ static void topics_run(void *arg)
     struct crew *c = arg;
     struct worker *w = &c->topics;
     int32_t next = 0;
+    struct buffer point = {0};
     /* `mirror create` makes the first topics itself, so the first round is not urgent. */
     for (int64_t due_ms = clock_monotonic_ms() + TOPICS_MS; !rest_for(&w->rest, LOOK_MS);) {
         struct quorum_status status;
@@ -201,13 +205,16 @@ static void topics_run(void *arg)
         bool works = begin(w) && status.leader && !errand_is_paused(&w->errand);
         if (works && (promote_drive(&w->errand, &w->rest) || clock_monotonic_ms() < due_ms))
             continue;
+        if (!works) /* another controller may store a newer one */
+            buffer_deinit(&point);
         if (works)
-            topics_round(c, &next);
+            topics_round(c, &next, &point);
         else if (!status.leader)
             forgotten_keep(c, NULL, 0);
         publish(w, "topics");
         due_ms = works ? clock_monotonic_ms() + TOPICS_MS : 0;
     }
+    buffer_deinit(&point);
     end(w);
 }
 

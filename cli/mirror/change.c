@@ -9,13 +9,11 @@
 #define GRACE_MS   60000 /* a new controller begins the time limit anew */
 
 /* Options that are settings of the mirror. */
-static const char *const SETTINGS[][2] = {{"topics", "topics"},
-                                          {"groups", "groups"},
-                                          {"replicas", "replicas"},
-                                          {"without", "without"},
-                                          {"rate", "bytes.per.second"},
-                                          {"keep-longer", "keep.longer"},
-                                          {"cluster-id", "source.cluster.id"}};
+static const char *const SETTINGS[][2] = {
+    {"topics", "topics"},           {"groups", "groups"},
+    {"replicas", "replicas"},       {"without", "without"},
+    {"rate", "bytes.per.second"},   {"consistent", "consistent"},
+    {"keep-longer", "keep.longer"}, {"cluster-id", "source.cluster.id"}};
 
 /* The first word is the mirror, the others are topics. */
 static struct alter_mirror_request request_of(struct cluster *c, const struct args *a)
@@ -28,22 +26,30 @@ static struct alter_mirror_request request_of(struct cluster *c, const struct ar
         .topics_count = topics};
 }
 
+static void settings_read_options(struct cluster *c, const struct args *a,
+                                  struct alter_mirror_request *in)
+{
+    bool sets = slice_equals_text(in->action, "set");
+    in->source = slice_from_text(arg(a, "source"));
+    in->settings = alter_mirror_setting_array(&c->arena, (int32_t)ARRAY_COUNT(SETTINGS));
+    for (size_t i = 0; i < ARRAY_COUNT(SETTINGS); i++) {
+        const char *given = arg(a, SETTINGS[i][0]);
+        bool is_switch =
+            strcmp(SETTINGS[i][0], "keep-longer") == 0 || strcmp(SETTINGS[i][0], "consistent") == 0;
+        if (given != NULL)
+            in->settings[in->settings_count++] = (struct alter_mirror_setting){
+                slice_from_text(SETTINGS[i][1]), slice_from_text(is_switch                ? "true"
+                                                                 : sets && *given == '\0' ? NULL
+                                                                                          : given)};
+    }
+}
+
 int run_mirror_create(struct cluster *c, const struct args *a)
 {
     struct alter_mirror_request in = request_of(c, a);
     struct alter_mirror_response out;
     bool sets = slice_equals_text(in.action, "set");
-    in.source = slice_from_text(arg(a, "source"));
-    in.settings = alter_mirror_setting_array(&c->arena, (int32_t)ARRAY_COUNT(SETTINGS));
-    for (size_t i = 0; i < ARRAY_COUNT(SETTINGS); i++) {
-        const char *given = arg(a, SETTINGS[i][0]);
-        bool is_switch = strcmp(SETTINGS[i][0], "keep-longer") == 0;
-        if (given != NULL)
-            in.settings[in.settings_count++] = (struct alter_mirror_setting){
-                slice_from_text(SETTINGS[i][1]), slice_from_text(is_switch                ? "true"
-                                                                 : sets && *given == '\0' ? NULL
-                                                                                          : given)};
-    }
+    settings_read_options(c, a, &in);
     if (slice_is_null(in.source) && (!sets || in.settings_count == 0))
         return say(STATUS_USAGE, sets ? "name what shall change. See millrace mirror set --help"
                                       : "name the source's brokers: --source HOST:PORT,...");
@@ -174,4 +180,48 @@ int run_mirror_promote(struct cluster *c, const struct args *a)
                    a->words.items[0]);
     promoted_print(c, &o, clock_monotonic_ms() - began_ms);
     return STATUS_DONE;
+}
+
+/* --- Two sites --- */
+
+static int sides_change(struct cluster *c, const struct alter_mirror_request *in,
+                        const char *result)
+{
+    struct alter_mirror_response out;
+    int status = mirror_alter(c, in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    (void)findings_print(c, out.findings, out.findings_count); /* the sides have changed anyway */
+    if (!c->json)
+        printf("Topics that %s now: %d.\n", result, out.topics_count);
+    return STATUS_DONE;
+}
+
+int run_mirror_failover(struct cluster *c, const struct args *a)
+{
+    struct alter_mirror_request in = request_of(c, a);
+    if (arg(a, "consistent") != NULL)
+        in.action = SLICE("failover-consistent");
+    int status = confirm(a, "Take writes here, and give up what mirror %s has not copied?",
+                         a->words.items[0]);
+    return status == STATUS_DONE ? sides_change(c, &in, "take writes here") : status;
+}
+
+int run_mirror_turn(struct cluster *c, const struct args *a)
+{
+    struct alter_mirror_request in = request_of(c, a);
+    bool reverses = slice_equals_text(in.action, "reverse");
+    int64_t limit_ms = PROMOTE_MS;
+    settings_read_options(c, a, &in);
+    if (slice_is_null(in.source))
+        return say(STATUS_USAGE, "name the other cluster's brokers: --source HOST:PORT,...");
+    int status = reverses ? arg_number(a, "timeout", 1, INT32_MAX, &limit_ms) : STATUS_DONE;
+    in.timeout_ms = (int32_t)limit_ms;
+    if (status == STATUS_DONE)
+        status =
+            confirm(a,
+                    reverses ? "Stop taking writes here, and follow %s?"
+                             : "Follow %s, and set aside the records that only this cluster has?",
+                    arg(a, "source"));
+    return status == STATUS_DONE ? sides_change(c, &in, "follow the other cluster") : status;
 }

@@ -145,9 +145,10 @@ static void newest_keep(const struct reading *u, struct alter_mirror_request *in
 int run_mirror_users(struct cluster *c, const struct args *a)
 {
     struct reading u = {.arena = &c->arena};
-    struct alter_mirror_request in = {.action = SLICE("users"),
-                                      .mirror = slice_from_text(a->words.items[0]),
-                                      .force = arg(a, "replace") != NULL};
+    struct alter_mirror_request in = {
+        .action = arg(a, "from-source") != NULL ? SLICE("source-users") : SLICE("users"),
+        .mirror = slice_from_text(a->words.items[0]),
+        .force = arg(a, "replace") != NULL};
     struct alter_mirror_response out;
     int status = arg(a, "from") != NULL ? log_read(&u, arg(a, "from")) : STATUS_DONE;
     newest_keep(&u, &in);

@@ -1,4 +1,8 @@
-/* Writes and loads the rows of mirrored topics. */
+/* Writes, loads and reads the rows of mirrors. */
+#include "coord/database/database_mirrors.h"
+
+#include <errno.h>
+
 #include "coord/database/database_internal.h"
 
 #include "coord/image/image_mirrors.h"
@@ -112,4 +116,52 @@ void database_load_mirrored(struct database *s, struct image_topic *t, struct ar
                                        .limit_ms = sqlite3_column_int64(st, 6)};
     sqlite3_reset(st);
     load_partitions(s->db, t, arena);
+}
+
+/* --- Reading, with a connection of its own, because it is rare --- */
+
+static int read_end(sqlite3 *db, sqlite3_stmt *st, int rc)
+{
+    sqlite3_finalize(st);
+    sqlite3_close(db);
+    return rc == SQLITE_DONE || rc == SQLITE_ROW ? 0 : -EIO;
+}
+
+int database_read_moment(struct database *s, const struct moment_visitor *v)
+{
+    static const char SQL[] = "SELECT transactional_id, NULL, NULL, NULL, value FROM transactions"
+                              " UNION ALL SELECT group_id, topic, partition, committed_offset,"
+                              " metadata FROM group_offsets";
+    sqlite3 *db = database_connect(s);
+    sqlite3_stmt *st = NULL;
+    int rc = db != NULL ? sqlite3_prepare_v2(db, SQL, -1, &st, NULL) : SQLITE_ERROR;
+    while (st != NULL && (rc = sqlite3_step(st)) == SQLITE_ROW) {
+        struct committed_offset o = {.topic = database_column(st, 1),
+                                     .partition = sqlite3_column_int(st, 2),
+                                     .offset = sqlite3_column_int64(st, 3),
+                                     .metadata = database_column(st, 4)};
+        if (slice_is_null(o.topic))
+            v->txn(v->arg, database_column(st, 0), o.metadata);
+        else
+            v->offset(v->arg, database_column(st, 0), &o);
+    }
+    return read_end(db, st, rc);
+}
+
+int database_read_mirror_point(struct database *s, struct slice mirror, struct arena *arena,
+                               struct slice *value)
+{
+    sqlite3 *db = database_connect(s);
+    sqlite3_stmt *st = NULL;
+    int rc = db == NULL ? SQLITE_ERROR
+                        : sqlite3_prepare_v2(db, "SELECT value FROM mirror_points WHERE mirror=?",
+                                             -1, &st, NULL);
+    *value = SLICE_NULL;
+    if (st != NULL) {
+        database_bind_text(st, 1, mirror);
+        rc = sqlite3_step(st);
+    }
+    if (rc == SQLITE_ROW)
+        *value = arena_copy(arena, database_column(st, 0));
+    return read_end(db, st, rc);
 }

@@ -24,8 +24,8 @@ int16_t versions_choose(const struct api_versions_response *v, int16_t api_key, 
     if (api_key == API_LIST_EVENTS || api_key == API_EXPLAIN)
         return versions_level(v) >= 3 ? 0 : -1;
     if (api_key == API_DISCONNECT_USER || api_key == API_ALTER_MIRROR ||
-        api_key == API_DESCRIBE_MIRRORS || api_key == API_REDRIVE_SHARES ||
-        api_key == API_DESCRIBE_QUEUES)
+        api_key == API_DESCRIBE_MIRRORS || api_key == API_MIRROR_FACTS ||
+        api_key == API_REDRIVE_SHARES || api_key == API_DESCRIBE_QUEUES)
         return versions_level(v) >= 4 ? 0 : -1;
     if (api_key == API_CHECKSUM_REPLICA)
         return versions_level(v) >= COMPARISON_LEVEL ? 0 : -1;

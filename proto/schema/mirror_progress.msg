@@ -21,6 +21,7 @@ response
     index              int32
     high_watermark     int64
     end                int64
+    stable             int64
     last_epoch         int32
     coordinator_epoch  int32
     source_end         int64

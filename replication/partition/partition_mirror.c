@@ -222,6 +222,8 @@ static enum error_code approach(struct partition *p, int64_t asked, int64_t base
                                 int64_t wall_ms, struct mirror_need *need)
 {
     int64_t end = log_end_offset(p->log), to = MIN(asked, base_offset);
+    if (is_empty(p))
+        p->mirror.begun_offset = asked; /* that may be within the first batch */
     if (to == end)
         return ERR_NONE;
     if (is_empty(p))
@@ -349,11 +351,12 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     *behind = false;
     mirror_forget_deleted(p);
     /* Records before a lost range are the last copy. Only retention here deletes them. */
-    if (!copies(p) || m->keeps_longer || start < m->lost_offset ||
-        p->mirror.source_start_offset <= start)
+    bool keeps = m->keeps_longer || start < m->lost_offset;
+    int64_t wanted = MAX(keeps ? 0 : p->mirror.source_start_offset, p->mirror.begun_offset);
+    if (!copies(p) || wanted <= start)
         return ERR_NONE;
-    int64_t to = MIN(p->mirror.source_start_offset, p->high_watermark);
-    *behind = to < p->mirror.source_start_offset;
+    int64_t to = MIN(wanted, p->high_watermark);
+    *behind = to < wanted;
     enum error_code err = log_raise_start(p->log, to);
     mirror_forget_deleted(p);
     return err;

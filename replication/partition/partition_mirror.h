@@ -83,6 +83,7 @@ struct partition_mirror {
     int32_t fresh_epoch; /* of the source, then */
     int64_t current_ms;  /* the source wrote what this log lacks after this time */
     int64_t source_start_offset; /* as last heard */
+    int64_t begun_offset;        /* what it asked for when its log was empty */
     int64_t own_offset;          /* the first one after the source's records; -1: it has none */
     /* Not 0: it has emptied its log, and a follower below this may have stale records. */
     int64_t purged_offset;

@@ -33,7 +33,7 @@ static enum error_code cut_off(struct partition *p, int64_t offset, int64_t anew
               : log_truncate(p->log, offset, p->state.mirror.wall_ms);
     p->high_watermark =
         MAX(MIN(p->high_watermark, log_end_offset(p->log)), log_start_offset(p->log));
-    p->mirror.source_start_offset = 0;
+    p->mirror.source_start_offset = p->mirror.begun_offset = 0;
     return err;
 }
 

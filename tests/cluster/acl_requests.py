@@ -254,6 +254,7 @@ REQUESTS = {
     "disconnect_user": case(user="x"),
     "alter_mirror": case(action="pause", mirror="x"),
     "describe_mirrors": case(),
+    "mirror_facts": case(),
     "redrive_shares": of_topic(lambda t: {"group_id": MINE, "topic_id": t["topic_id"]},
                                exists=True),
 }

@@ -1,0 +1,45 @@
+# What a mirror asks a source that is Millrace. The answer has all that was decided before it.
+api 20063 MirrorFacts
+versions 0
+flexible 0+
+
+request
+  wants_topics        bool  # those that have or had a mirror
+  wants_transactions  bool  # all, and at the same moment the offsets of all groups
+  wants_ending        bool  # only transactions whose markers are being written
+  wants_users         bool  # for a super user, over TLS
+
+response
+  error_code      int16
+  topics          []topic
+    name          string
+    topic_id      uuid
+    source_id     uuid
+    mirror        string
+    cluster_id    string  # of its source; empty if the mirror is deleted
+    state         int8
+    attempt       int64
+    reason        string
+    partitions    []partition
+      end_offset  int64   default=-1
+      end_epoch   int32   default=-1
+      own_epoch   int32
+      commits     bytes   nullable default=null  # only in a stored point
+  transactions    []transaction
+    producer_id   int64
+    epoch         int16
+    state         int8
+    start_ms      int64
+  offsets         []offset
+    group         string
+    topic         string
+    partition     int32
+    offset        int64
+    metadata      string  nullable
+  users           []user
+    name          string
+    mechanism     int8
+    iterations    int32
+    salt          bytes
+    stored_key    bytes
+    server_key    bytes

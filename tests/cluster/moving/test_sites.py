@@ -1,0 +1,236 @@
+"""Two clusters of three nodes change sides, as docs/two-sites.md says."""
+import collections
+import itertools
+import json
+import threading
+
+import pytest
+from confluent_kafka import KafkaException, TopicPartition
+
+import manual
+import moves
+from cluster_fixtures import clusters
+from millrace_cluster import until
+from raw import api, records
+
+SETTINGS = {"default.replication.factor": 3, "group.initial.rebalance.delay.ms": 0}
+
+
+class Site(moves.Side):
+    def follow(self, other, name, *words):
+        self.run("mirror", "create", name, "--source", other.bootstrap(), "--topics", f"{name}.*",
+                 "--groups", f"{name}.*", *words)
+
+    def turn(self, verb, other, name, *words, **options):
+        return self.run("mirror", verb, name, "--source", other.bootstrap(), "--topics",
+                        f"{name}.*", "--groups", f"{name}.*", "--yes", *words, **options)
+
+    def as_written(self, heading, name, other):
+        """Runs the manual's first command there, for the mirror and the topics of this name."""
+        words = manual.blocks("two-sites.md", heading)[0][0].split()[1:-2]
+        words[2] = name
+        if "--source" in words:
+            words[words.index("--source") + 1] = other.bootstrap()
+            words += ["--topics", f"{name}.*", "--groups", f"{name}.*"]
+        return self.run(*words)
+
+    def states(self, name):
+        status = json.loads(self.run("mirror", "status", name, "--json", status=None))
+        return {topic["state"] for topic in status["topics"]}
+
+    def producer(self, **config):
+        return moves.Producer({"bootstrap.servers": self.bootstrap(), "log_level": 0,
+                               "retry.backoff.ms": 20, "linger.ms": 0, **config})
+
+    def transactional(self, name):
+        made = self.producer(**{"transactional.id": name})
+        made.init_transactions(60)
+        return made
+
+    def kill(self):
+        for node in self.cluster.ids():
+            self.cluster.pause(node)
+        for node in self.cluster.ids():
+            self.cluster.kill(node)
+
+    def strays(self, topic):
+        return [
+            path for node in self.cluster.ids()
+            for path in self.cluster.data(node).glob(f"{topic}-*-stray")
+        ]
+
+
+@pytest.fixture(scope="module")
+def both(request, tmp_path_factory):
+    for make in clusters(tmp_path_factory.mktemp("sites"), lambda: request.session.testsfailed):
+        yield Site(make(3, **SETTINGS)), Site(make(3, **SETTINGS))
+
+
+@pytest.fixture
+def sites(both):
+    yield both
+    for site in both:
+        site.cluster.up_again()
+        for line in site.run("mirror", "status", "--json", status=None).splitlines():
+            site.run("mirror", "delete", json.loads(line)["name"], "--force", "--yes")
+
+
+def await_values(site, topic, wanted):
+    until(lambda: site.run("consume", topic, "-e", status=None).split() == wanted, 30,
+          f"{wanted} in {topic}")
+
+
+def test_a_reversal_cuts_nothing_and_is_undone_while_a_transaction_is_open(sites):
+    east, west = sites
+    east.create("turn")
+    east.send("turn", ["one"])
+    east.commit("turn-readers", "turn", 1)
+    assert "no copy of a topic" in east.turn("reverse", west, "turn", status=1)
+    west.follow(east, "turn")
+    assert "still follows this one" in east.turn("failback", west, "turn", status=1)
+    producer = east.transactional("turn")
+    producer.begin_transaction()
+    producer.produce("turn", "two")
+    assert producer.flush(30) == 0
+    said = east.turn("reverse", west, "turn", "--timeout", 500, status=1)
+    assert "takes writes again" in said and "transaction is open" in said
+    assert "There are no mirrors" in east.run("mirror",
+                                              "status") and west.states("turn") == {"following"}
+    assert east.send("turn", ["three"]) == []
+
+    reversal = threading.Thread(target=east.turn, args=("reverse", west, "turn"))
+    reversal.start()
+    until(lambda: west.states("turn") == {"closing"})
+    with east.cluster.connect(east.cluster.leader("turn")) as conn:
+        assert api.produce(conn, "turn", records.batch([b"late"])).error == 19  # clients try again
+    producer.produce("turn", "four")
+    producer.commit_transaction(60)
+    reversal.join()
+    assert east.states("turn") == {"following"} and "There are no mirrors" in west.run(
+        "mirror", "status")
+    assert west.committed("turn-readers", "turn").offset == 1
+    assert east.send("turn", ["refused"]) == ["POLICY_VIOLATION"]
+
+    wanted = ["one", "two", "three", "four"]
+    for name, active, other in (("five", west, east), ("six", east, west)):
+        producer = active.transactional("turn")
+        producer.begin_transaction()
+        producer.produce("turn", name)
+        producer.commit_transaction(60)
+        wanted.append(name)
+        await_values(other, "turn", wanted)
+        other.run("mirror", "verify", "turn")
+        active.as_written("Change sides", "turn", other)
+    assert east.strays("turn") == west.strays("turn") == []
+
+
+def test_a_failover_aborts_what_is_open_and_the_failback_sets_the_rest_aside(sites):
+    east, west = sites
+    east.create("over", 2)
+    east.send("over", ["copied"])
+    producer = east.transactional("over")
+    producer.begin_transaction()
+    producer.produce("over", "open", partition=0)
+    assert producer.flush(30) == 0
+    west.follow(east, "over")
+    until(lambda: "open" in west.run("consume", "over", "-e", "-X",
+                                     "isolation.level=read_uncommitted"))
+    west.run("mirror", "pause", "over")
+    producer.commit_transaction(60)
+    east.send("over", ["only-in-east"])
+    east.kill()
+    west.cluster.kill(west.cluster.leader("over"))
+
+    assert "no consistent point" in west.run("mirror", "failover", "over", "--consistent", "--yes",
+                                             status=1)
+    west.as_written("Fail over", "over", east)
+    assert west.send("over", ["in-west"]) == []
+    await_values(west, "over", ["copied", "in-west"])
+    west.cluster.up_again()
+    east.cluster.up_again()
+    assert east.send("over", ["split"]) == []
+    east.cluster.await_isr("over", 3)
+    assert "never got" in east.as_written("Fail back", "over", west)
+    await_values(east, "over", ["copied", "in-west"])
+    east.cluster.await_isr("over", 3)
+    east.run("mirror", "verify", "over")
+    east.run("cluster", "verify", "over")
+    assert "only-in-east" in east.run("dump", east.strays("over")[0], status=None)
+
+
+def test_a_consistent_failover_tears_no_transaction_and_keeps_their_offsets(sites):
+    """Each transaction writes its number to every partition, and commits it as an offset."""
+    east, west = sites
+    names = ("whole-a", "whole-b", "whole-c")
+    east.create("whole", 6)
+    east.create("whole-in")
+    east.send("whole-in", range(100000))
+    stopping = threading.Event()
+
+    def work(name):
+        producer, consumer = east.transactional(name), east.consumer(name)
+        group = consumer.consumer_group_metadata()
+        consumer.close()
+        try:
+            for number in itertools.takewhile(lambda _: not stopping.is_set(), itertools.count(1)):
+                producer.begin_transaction()
+                for index in range(6):
+                    producer.produce("whole", f"{name}:{number}", partition=index)
+                producer.send_offsets_to_transaction([TopicPartition("whole-in", 0, number)], group,
+                                                     3)
+                producer.commit_transaction(3)
+        except KafkaException:
+            pass
+
+    def point():
+        return west.run("cluster", "sql", "SELECT hex(value) FROM mirror_points")
+
+    workers = [threading.Thread(target=work, args=(name,)) for name in names]
+    for worker in workers:
+        worker.start()
+    try:
+        until(lambda: all(east.committed(name, "whole-in").offset > 0 for name in names))
+        west.as_written("Set up", "whole", east)
+        until(lambda: "whole-a".encode().hex() in point().lower(), 30, "a consistent point")
+        seen = east.committed(names[0], "whole-in").offset
+        until(lambda: west.committed(names[0], "whole-in").offset > seen)
+        east.kill()
+    finally:
+        stopping.set()
+        for worker in workers:
+            worker.join()
+    assert "goes back by" in west.run("mirror", "failover", "whole", "--consistent", "--yes")
+    found = collections.Counter(west.values("whole"))
+    assert set(found.values()) == {6}
+    for name in names:
+        last = west.committed(name, "whole-in").offset
+        assert last > 0 and {it
+                             for it in found
+                             if name in it} == {f"{name}:{i + 1}"
+                                                for i in range(last)}
+    west.cluster.await_isr("whole", 3)
+    west.run("cluster", "verify", "whole")
+
+
+def test_what_the_source_loses_in_an_unclean_election_is_cut_and_set_aside(sites):
+    east, west = sites
+    east.cluster.create_topic("unclean", 1, 2, unclean_leader_election_enable="true",
+                              min_insync_replicas="1")
+    east.send("unclean", ["kept"])
+    west.follow(east, "unclean")
+    first = east.cluster.partition("unclean")
+    other, = set(first.replicas) - {first.leader}
+    east.cluster.stop(other)
+    east.send("unclean", ["lost", "too"])
+    east.commit("unclean-readers", "unclean", 3)
+    until(lambda: west.committed("unclean-readers", "unclean").offset == 3)
+    epoch = west.cluster.partition("unclean").epoch
+    east.cluster.kill(first.leader)
+    east.cluster.start(other)
+    east.cluster.await_leader("unclean", other_than=first.leader)
+    east.send("unclean", ["new"])
+    await_values(west, "unclean", ["kept", "new"])
+    assert west.cluster.partition("unclean").epoch > epoch and west.strays("unclean")
+    assert west.committed("unclean-readers", "unclean").offset <= 2
+    west.cluster.await_isr("unclean", 3)
+    west.run("cluster", "verify", "unclean")
