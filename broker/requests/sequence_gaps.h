@@ -13,6 +13,10 @@
  *     retry shortly after the first batch went to the new one (a race between librdkafka's
  *     threads).
  *
+ * A log takes any sequence number from a producer that it does not know. So if a producer's first
+ * batch was refused, the next one on the connection could overtake it, and the first one would be
+ * refused for ever. For the same while, such a batch gets NOT_LEADER_OR_FOLLOWER, too.
+ *
  * The while ends when both GAP_GRACE_MS and GAP_GRACE_REQUESTS have passed. Time alone is not
  * enough: a refusal may wait for seconds behind the answer to an earlier request.
  */
@@ -22,6 +26,7 @@
 #include <stdint.h>
 
 #include "proto/errors.h"
+#include "proto/records.h"
 
 #define GAP_GRACE_MS       1000
 #define GAP_GRACE_REQUESTS 10    /* idempotent producers have five in flight, and some prepared */
@@ -36,6 +41,8 @@ struct gap_grace {
 struct sequence_gaps {
     struct gap_grace refusal; /* since the last temporary refusal */
     struct gap_grace change;  /* since the first gap after a leader change */
+    struct gap_grace first;   /* since the last refusal of a batch with sequence number 0 */
+    uint64_t firsts;          /* a bit for each of them, by a hash of producer and partition */
     int64_t forget_ms;        /* from when on a gap after a leader change is a first one */
 };
 
@@ -45,3 +52,9 @@ void sequence_gaps_request(struct sequence_gaps *g);
  * producer has written nothing here under this leader. */
 enum error_code sequence_gaps_answer(struct sequence_gaps *g, enum error_code err,
                                      bool leader_changed, int64_t now_ms);
+/* Call it for each batch that is not appended. */
+void sequence_gaps_refused(struct sequence_gaps *g, const struct batch_header *h, int32_t partition,
+                           enum error_code err, int64_t now_ms);
+/* Returns true if the batch has to be refused unless the log knows its producer. */
+bool sequence_gaps_may_overtake(const struct sequence_gaps *g, const struct batch_header *h,
+                                int32_t partition, int64_t now_ms);

@@ -58,13 +58,17 @@ static void errors_fill(struct request *req, const struct validated *v,
 struct append_check {
     const struct node *node;
     struct txn_guard *guard;
+    bool may_overtake; /* sequence_gaps.h */
 };
 
 static enum error_code check_append(void *arg, struct partition *p)
 {
     const struct append_check *check = arg;
-    return handover_began(&check->node->self) ? ERR_NOT_LEADER_OR_FOLLOWER
-                                              : txn_append_check(check->guard, p);
+    bool overtakes =
+        check->may_overtake &&
+        log_producer_last_offset(partition_log(p), check->guard->header->producer_id) < 0;
+    return overtakes || handover_began(&check->node->self) ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                           : txn_append_check(check->guard, p);
 }
 
 static enum error_code append_to(struct request *req, struct replica *r, struct slice batch,
@@ -73,7 +77,10 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
 {
     thread_assert(&NET);
     struct partition_append_result result;
-    struct append_check check = {req->node, guard};
+    struct append_check check = {req->node, guard,
+                                 req->conn->gaps.firsts != 0 &&
+                                     sequence_gaps_may_overtake(&req->conn->gaps, guard->header,
+                                                                r->index, clock_monotonic_ms())};
     /* The bytes are in the request's own buffer or in the rebuilt copy, so offsets and times may be
      * written there. */
     enum error_code err =
@@ -117,8 +124,10 @@ static void append_kept(struct request *req, struct txn_append *a)
     if (a->err == ERR_NONE)
         a->err = append_to(req, a->r, a->batch, &a->guard, in->acks, out);
     failure_count(a->r, a->err);
-    if (a->err != ERR_NONE)
-        out->error_code = (int16_t)a->err;
+    if (a->err == ERR_NONE)
+        return;
+    out->error_code = (int16_t)a->err;
+    sequence_gaps_refused(&req->conn->gaps, &a->header, out->index, a->err, clock_monotonic_ms());
 }
 
 /* Appends the batch now, or keeps it until its partition belongs to its transaction. */
@@ -269,8 +278,12 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
         enum error_code err = topic_err;
         if (err == ERR_NONE)
             err = append(req, topic, &c, scratch, p);
-        if (err != ERR_NONE)
-            p->error_code = (int16_t)err;
+        if (err == ERR_NONE)
+            continue;
+        struct batch_header h;
+        p->error_code = (int16_t)err;
+        if (batch_header_decode(c.in->records, &h) == 0)
+            sequence_gaps_refused(&req->conn->gaps, &h, p->index, err, clock_monotonic_ms());
         if (err == ERR_POLICY_VIOLATION && topic_is_mirrored(topic))
             p->error_message = SLICE("This topic is a mirror's copy. Write to its source, or "
                                      "promote it: millrace mirror promote");

@@ -14,9 +14,9 @@ from cluster_fixtures import clusters
 from console_api import Api
 from millrace_cluster import SLOWER, until
 from moves import BINARY, YEAR_MS
-from raw import groups
+from raw import api, groups, records
 
-LOADING = 14
+NOT_LEADER, LOADING, NOT_ENOUGH_REPLICAS = 6, 14, 19
 
 
 @pytest.fixture(scope="module")
@@ -235,6 +235,26 @@ def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
     moved.commit_transaction(30)
     until(lambda: here.values("undone-b") == ["open", "here"])
     until(lambda: "undone-a and 1 more got promoted" in here.run("events", "--kind", "mirror"))
+
+
+def test_a_batch_does_not_overtake_a_first_one_that_the_promotion_has_refused(here, source):
+    source.create("first")
+    here.begin("first")
+    producer = transactional(source, "first-id")
+    begin(producer, "first", "old")
+    with here.cluster.connect(here.cluster.leader("first")) as conn:
+        own = api.init_producer_id(conn).id
+
+        def send(sequence):
+            batch = records.batch([b"%d" % sequence], producer=(own, 0, sequence))
+            return api.produce(conn, "first", batch).error
+        with background(here, "promote", "first", "--yes", "--timeout", 60000 * SLOWER):
+            until(lambda: send(0) == NOT_ENOUGH_REPLICAS)
+            producer.commit_transaction(30)
+        assert send(1) == NOT_LEADER
+        until(lambda: send(0) == 0)
+        assert send(1) == 0
+    assert here.values("first") == ["old", "0", "1"]
 
 
 def test_a_forgotten_writer_is_reported_and_a_fence_refuses_it(here, source):
