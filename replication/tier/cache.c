@@ -15,6 +15,7 @@
 #define MEMORY_BYTES_MAX (16 << 20)
 #define LOADS_AHEAD_MAX  32
 #define RETRY_MS         500
+#define AWAITED_MS       1000 /* a reader has this long to come for its chunk */
 #define IDLE_MS          300000
 #define TELL_MS          10000 /* between two log lines about failed loads */
 #define BLOCK_BYTES      (256 << 10)
@@ -41,8 +42,9 @@ struct item {
     struct list link; /* in `idle`, unless it is loading */
     enum item_state state;
     int users;
-    bool unread; /* a chunk that was loaded ahead, and not wanted yet */
-    bool told;   /* a reader got the failure */
+    bool unread;  /* a chunk that was loaded ahead, and not wanted yet */
+    bool told;    /* a reader got the failure */
+    bool awaited; /* a reader waits for it */
     int64_t used_ms;
     int64_t memory_bytes;
 };
@@ -117,12 +119,13 @@ static void item_free(struct item *item)
     free(item);
 }
 
-/* Drops what is too much, or too old. `newest` stays in any case, because a reader waits for it. */
+/* Drops what is too much, or too old. `newest` stays in any case. So do chunks that readers are
+ * about to take, unless the disk is nearly full: else each load would push out the one before. */
 static void trim(struct tier_cache *cache, const struct item *newest, int64_t idle_before_ms)
 {
     struct list gone, *link;
     const struct fs *fs = cache->parts.fs;
-    int64_t free_bytes = fs->free_bytes(fs->arg, cache->parts.dir);
+    int64_t free_bytes = fs->free_bytes(fs->arg, cache->parts.dir), now = now_ms(cache);
     list_init(&gone);
     mutex_lock(&cache->lock);
     if (free_bytes >= 0)
@@ -134,7 +137,9 @@ static void trim(struct tier_cache *cache, const struct item *newest, int64_t id
         if (!files && !memory && idle_before_ms == INT64_MIN)
             break;
         bool goes = memory || (files && file_bytes(item) > 0) || item->used_ms < idle_before_ms;
-        if (!goes || item->users > 0 || item == newest)
+        bool spared = item->awaited && now - item->used_ms < AWAITED_MS &&
+                      (free_bytes < 0 || free_bytes > cache->counts.file_bytes);
+        if (!goes || spared || item->users > 0 || item == newest)
             continue;
         item_unlink(cache, item);
         list_push_back(&gone, &item->link);
@@ -277,6 +282,7 @@ static void load_begin(struct tier_cache *cache, const struct tier_ask *ask, str
     item->entry = *ask->entry;
     item->number = cache->next_number++;
     item->unread = ask->ahead > 0;
+    item->awaited = ask->ahead == 0;
     atomic_init(&item->piece.streak, ask->ahead);
     item_path(item, path);
     struct load *load = mem_zalloc(sizeof(*load) + strlen(path) + 1);
@@ -316,8 +322,10 @@ static int item_use(struct tier_cache *cache, struct item *item, const struct ti
 {
     if (ask->ahead > atomic_load(&item->piece.streak))
         atomic_store(&item->piece.streak, ask->ahead);
-    if (ask->ahead == 0)
+    if (ask->ahead == 0) {
         note_read(cache, item);
+        item->awaited = item->state == ITEM_LOADING;
+    }
     if (item->state == ITEM_FAILED && !item->told && ask->ahead == 0) {
         item->told = true;
         return -EIO;

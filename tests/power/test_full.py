@@ -1,6 +1,7 @@
 """The disk of one node fills up. The node rejects writes, everything else keeps working, and the
 node recovers by itself once space is free. It is also the active controller, with its metadata on
 the same disk."""
+import contextlib
 import os
 import subprocess
 import time
@@ -10,9 +11,11 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
                                    ResourceType)
 
 from commands import BINARY
-from load import Load, check_history, read_all
-from millrace_cluster import until
+from disks import Disk
+from load import Load, check_history, read_all, read_messages
+from millrace_cluster import Cluster, until
 from raw import api, records
+from tiers import Tier, tier_settings
 
 PARTITIONS = 3
 STORAGE_ERROR = 56
@@ -81,3 +84,47 @@ def test_a_full_disk_refuses_and_recovers_by_itself(powered):
         load.finish()
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+
+
+def test_a_disk_that_filled_while_the_store_was_gone_empties_itself(tmp_path):
+    """The cache is full, too, and gives way."""
+    settings = tier_settings(tmp_path / "store") | {"remote_storage_object_bytes": 1 << 20,
+                                                    "remote_storage_chunk_bytes": 1 << 19}
+    cluster = Cluster(tmp_path / "cluster", log_dir_reserve_bytes=1 << 20, **settings)
+    tier, values = Tier(cluster, tmp_path / "store"), []
+
+    def send():
+        value = os.urandom(500000)
+        with cluster.connect(1) as conn:
+            error = api.produce(conn, topic, records.batch([value])).error
+        values.extend([value] * (error == 0))
+        return error
+
+    def stays_full():
+        time.sleep(1.5)  # the node looks for room once a second
+        refused = send() == STORAGE_ERROR
+        while send() == 0:
+            continue
+        return refused
+
+    def check():
+        assert [m.value() for m in read_messages(cluster.bootstrap(), topic, 1)] == values
+
+    with contextlib.ExitStack() as undo:
+        disk = Disk(tmp_path / "disk.img", cluster.data(1), 80)
+        undo.callback(disk.unmount)
+        undo.callback(cluster.end)
+        cluster.up(1)
+        topic = tier.create_topic("tiered", replicas=1)
+        assert not any(send() for _ in range(20))
+        tier.await_only_in_store(topic, 20)
+        check()
+        with tier.store_gone():
+            until(lambda: send() == STORAGE_ERROR, what="a full disk")
+            assert len(values) > 40
+            until(lambda: len(list((cluster.data(1) / "tier-cache").iterdir())) < 3,
+                  what="the cache's room")
+            until(stays_full, what="a disk that stays full")
+        until(lambda: send() == 0, 60, "a record taken")
+        tier.await_only_in_store(topic, len(values))
+        check()

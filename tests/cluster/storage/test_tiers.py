@@ -1,4 +1,5 @@
 """Tiered storage with a folder as the store: clients see one log, whatever happens."""
+import concurrent.futures
 import shutil
 import time
 
@@ -281,3 +282,35 @@ def test_balancing_and_a_drain_copy_only_the_tail(make_cluster, tmp_path):
     assert not load.failures
     nodes.stop(4)
     check_history(load.acks, read_all(nodes.bootstrap(), topic, 4))
+
+
+def test_a_topic_that_is_made_again_during_uploads_has_only_its_own_records(tier):
+    for _ in range(4):
+        topic = tier.create_topic("again")
+        tier.fill(topic, 300)
+        folder = until(lambda: tier.keys(topic), what="an object")[0].parents[1]
+        with tier.nodes.connect(1) as conn:
+            assert api.delete_topics(conn, [topic]) == {topic: 0}
+    values = tier.fill(tier.create_topic(topic), 50)
+    tier.await_only_in_store(topic, 50)
+    assert [m.value() for m in read_messages(tier.nodes.bootstrap(), topic, 1)] == values
+    until(lambda: not list(folder.glob("*/*.log")), what="the old objects gone")
+
+
+def test_many_readers_get_on_without_room_in_the_cache(make_cluster, tmp_path):
+    settings = tier_settings(tmp_path / "store") | {"remote_storage_cache_bytes": 0}
+    tier = Tier(make_cluster(1, **settings), tmp_path / "store")
+    topic = tier.create_topic("crowded", replicas=1)
+    tier.fill(topic, 500)
+    tier.await_only_in_store(topic, 500)
+
+    def read(first):
+        with tier.nodes.connect(1) as conn:
+            for offset in range(first, first + 50, 5):
+                until(lambda at=offset: api.fetch(conn, [(topic, 0, at)], 11,
+                                                  max_wait_ms=500).partitions[0].records)
+
+    with concurrent.futures.ThreadPoolExecutor(45) as pool:
+        list(pool.map(read, range(0, 450, 10)))
+    loads = metrics.value(metrics.scrape(tier.nodes, 1), "millrace_tier_cache_misses_total")
+    assert loads < 600, "chunks were dropped before their readers came"
