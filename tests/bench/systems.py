@@ -1,4 +1,5 @@
 """The systems that are measured. Each is three servers on loopback, and a load program."""
+import ctypes
 import os
 import subprocess
 import time
@@ -9,6 +10,7 @@ from targets import ROOT, Cluster, build, build_dir, port_block
 from certificates import Authority  # targets has put its folder on the path
 
 NODES = (1, 2, 3)
+CLONE_NEWNET = 0x40000000
 ERLANG = ("base crypto eldap inets mnesia os-mon parsetools public-key runtime-tools ssl "
           "syntax-tools tools xmerl")
 
@@ -16,6 +18,14 @@ ERLANG = ("base crypto eldap inets mnesia os-mon parsetools public-key runtime-t
 def listens(port: int) -> bool:
     """It does not connect, because a server of the floor takes one connection only."""
     return f"0100007F:{port:04X} 00000000:0000 0A" in Path("/proc/net/tcp").read_text()
+
+
+def network_leave() -> bool:
+    """Moves this process and its later children to a network namespace with only a loopback."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        return False
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    return True
 
 
 class System:
@@ -172,9 +182,12 @@ class Nats(System):
 class Rabbit(System):
     consumes = False  # this client stalls when it reads the large load from RabbitMQ 3.10
 
-    def __init__(self, name: str, folder: Path) -> None:
+    def __init__(self, name: str, folder: Path, streams: bool = True) -> None:
+        """It listens for the stream protocol, or else for AMQP."""
         super().__init__(name, folder)
-        self.programs = go_programs()
+        self.streams = streams
+        if streams:
+            self.programs = go_programs()
         subprocess.run([ROOT / "deploy/install", *(f"erlang-{p}" for p in ERLANG.split())],
                        check=True)
         root = Path(subprocess.check_output([ROOT / "tests/lib/unpacked", "rabbitmq-server"],
@@ -183,16 +196,18 @@ class Rabbit(System):
 
     def start(self) -> None:
         self.spawn(self.port, "epmd", "-port", self.port, "-address", "127.0.0.1")
-        (self.folder / "plugins").write_text("[rabbitmq_stream].")
+        (self.folder / "plugins").write_text("[rabbitmq_stream]." if self.streams else "[].")
         # Replicas of a stream find each other by the machine's name.
         (self.folder / "inetrc").write_text(
             f'{{host,{{127,0,0,1}},["localhost","{os.uname().nodename}"]}}.\n'
             '{hosts_file,""}.\n{lookup,[file]}.\n')
         for node in NODES:
+            listener = f"listeners.tcp.1 = 127.0.0.1:{self.port + node}\n"
+            if self.streams:
+                listener = (f"listeners.tcp = none\nstream.{listener}"
+                            "stream.advertised_host = 127.0.0.1\n")
             (self.folder / f"{node}.conf").write_text(
-                f"listeners.tcp = none\nstream.listeners.tcp.1 = 127.0.0.1:{self.port + node}\n"
-                "stream.advertised_host = 127.0.0.1\n"
-                "cluster_formation.classic_config.nodes.1 = r1@localhost\n")
+                f"{listener}cluster_formation.classic_config.nodes.1 = r1@localhost\n")
             self.spawn(
                 self.port + node, self.home / "sbin/rabbitmq-server", HOME=self.folder,
                 ERL_EPMD_PORT=self.port, ERL_INETRC=self.folder / "inetrc",
