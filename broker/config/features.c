@@ -16,7 +16,7 @@ const struct feature features[] = {
     {LEVEL_FEATURE, LEVEL_FIRST, LEVEL_NOW, LEVEL_FIRST, LEVEL_FIRST},
     {"kraft.version", 0, 0, 0, LEVEL_FIRST},        /* voters are not changed by hand */
     {"share.version", 0, 2, 2, LEVEL_SHARE_GROUPS}, /* 2: dead letters */
-    {"streams.version", 0, 0, 0, LEVEL_FIRST},
+    {"streams.version", 0, 1, 1, LEVEL_SHARE_GROUPS},
     {"transaction.version", 0, 2, 2, LEVEL_FIRST},
 };
 const int features_count = (int)ARRAY_COUNT(features);

@@ -228,7 +228,8 @@ LAG = {"lag": COUNT,
        "lag_seconds": said(maybe(REAL), "The age of the oldest record that is not committed."),
        "records_without_commit": said(
            COUNT, "Records in partitions that have no committed offset. They are not in `lag`.")}
-GROUP = {"name": TEXT, "state": maybe(TEXT), "type": said(maybe(TEXT), "classic or consumer."),
+GROUP = {"name": TEXT, "state": maybe(TEXT),
+         "type": said(maybe(TEXT), "classic, consumer or streams."),
          "coordinator": COUNT, "members": COUNT, "topics": many(TEXT), **LAG}
 route("GET groups", "groups", "List groups", page(named("Group", thing(**GROUP))),
       query={**PAGING, "sort": sort("name lag"), "topic": said(TEXT, "They have offsets in it.")})

@@ -3,11 +3,13 @@
 #include "broker/coordinators/group_kind.h"
 
 #include "broker/coordinators/groups_share.h"
+#include "broker/coordinators/groups_streams.h"
 #include "proto/base/clock.h"
 
 /* Ends with NULL. */
 static const struct group_kind *const KINDS[] = {
     &SHARE_KIND,
+    &STREAMS_KIND,
     NULL,
 };
 

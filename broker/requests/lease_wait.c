@@ -18,6 +18,8 @@ static bool waits(int16_t key)
                                    API_DESCRIBE_GROUPS,
                                    API_DELETE_GROUPS,
                                    API_OFFSET_DELETE,
+                                   API_STREAMS_GROUP_HEARTBEAT,
+                                   API_STREAMS_GROUP_DESCRIBE,
                                    API_CONSUMER_GROUP_HEARTBEAT,
                                    API_CONSUMER_GROUP_DESCRIBE};
     FOR_EACH (known, KEYS, ARRAY_COUNT(KEYS))

@@ -2,6 +2,7 @@
 #include "cli/admin/group.h"
 
 #include "proto/base/clock.h"
+#include "proto/client/streams_view.h"
 
 #define SETTLE_MS 10000 /* how long a coordinator may take to load the group */
 
@@ -93,8 +94,7 @@ static void take_consumer(struct cluster *c, const struct consumer_group_describ
     }
 }
 
-/* A group has one of two protocols. The coordinator knows which, the client has to try. */
-static int members_read(struct cluster *c, struct channel *channel, struct group *g)
+static int read_consumer(struct cluster *c, struct channel *channel, struct group *g)
 {
     struct consumer_group_describe_request in = {.group_ids = &g->id, .group_ids_count = 1};
     struct consumer_group_describe_response out;
@@ -107,6 +107,49 @@ static int members_read(struct cluster *c, struct channel *channel, struct group
         return read_classic(c, channel, g);
     take_consumer(c, out.groups, g);
     return STATUS_DONE;
+}
+
+/* Asks for the metadata of the topics that the group has parts of. */
+static int topics_read(struct cluster *c, const struct group *g, struct metadata_response *out)
+{
+    struct slice *names = arena_need(&c->arena, sizeof(*names) * (g->parts.count + 1));
+    int32_t count = 0;
+    FOR_EACH (p, g->parts.items, g->parts.count)
+        if (count == 0 || !slice_equal(names[count - 1], p->topic))
+            names[count++] = p->topic;
+    *out = (struct metadata_response){0};
+    return count > 0 ? cluster_metadata(c, names, count, out) : STATUS_DONE;
+}
+
+static int read_streams(struct cluster *c, struct channel *channel, struct group *g)
+{
+    struct streams_group_describe_request in = {.group_ids = &g->id, .group_ids_count = 1};
+    struct streams_group_describe_response out;
+    struct metadata_response m;
+    int status = cluster_ask(c, channel, API_STREAMS_GROUP_DESCRIBE, INT16_MAX, &in, &out);
+    if (status != STATUS_DONE || out.groups_count != 1 ||
+        out.groups->error_code == ERR_UNSUPPORTED_VERSION ||
+        (g->error_code = out.groups->error_code) != ERR_NONE)
+        return status;
+    take_consumer(c, streams_as_consumers(out.groups, &c->arena), g);
+    g->type = SLICE("streams");
+    status = topics_read(c, g, &m);
+    FOR_EACH (topic, m.topics, status == STATUS_DONE ? m.topics_count : 0)
+        for (size_t i = g->parts.count; i-- > 0;)
+            if (g->parts.items[i].partition >= topic->partitions_count &&
+                slice_equal(g->parts.items[i].topic, topic->name))
+                vec_remove(&g->parts, i);
+    return status;
+}
+
+/* A group has one of three protocols. The coordinator knows which, the client has to try. */
+static int members_read(struct cluster *c, struct channel *channel, struct group *g)
+{
+    int status = read_consumer(c, channel, g);
+    if (status != STATUS_DONE || g->error_code != ERR_GROUP_ID_NOT_FOUND ||
+        channel_version(channel, API_STREAMS_GROUP_DESCRIBE, INT16_MAX) < 0)
+        return status;
+    return read_streams(c, channel, g);
 }
 
 /* --- offsets --- */
@@ -151,16 +194,11 @@ static int bounds_read(struct cluster *c, struct group *g, int64_t which)
 
 int group_add_others(struct cluster *c, struct group *g)
 {
-    struct slice *names = arena_need(&c->arena, sizeof(*names) * (g->parts.count + 1));
     struct metadata_response m;
     struct place *places;
-    int32_t count = 0;
     size_t known = g->parts.count;
-    FOR_EACH (p, g->parts.items, g->parts.count)
-        if (count == 0 || !slice_equal(names[count - 1], p->topic))
-            names[count++] = p->topic;
-    int status = count > 0 ? cluster_metadata(c, names, count, &m) : STATUS_DONE;
-    if (count == 0 || status != STATUS_DONE)
+    int status = topics_read(c, g, &m);
+    if (known == 0 || status != STATUS_DONE)
         return status;
     size_t all = places_of(c, &m, &places);
     FOR_EACH (place, places, all)

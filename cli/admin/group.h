@@ -19,7 +19,7 @@ struct group_part {
 };
 
 struct group {
-    struct slice id, state, type, assignor; /* type: "classic" or "consumer" */
+    struct slice id, state, type, assignor; /* type: "classic", "consumer" or "streams" */
     int32_t coordinator;
     int16_t error_code; /* of the last answer */
     struct group_member *members;

@@ -244,6 +244,10 @@ REQUESTS = {
     "write_share_group_state": share_state(),
     "delete_share_group_state": share_state(),
     "read_share_group_state_summary": share_state(),
+    "streams_group_heartbeat": of_topic(lambda t: {
+        "group_id": MINE, "member_id": "m", "member_epoch": -1,
+        "topology": {"subtopologies": [{"source_topics": [t["name"]]}]}}),
+    "streams_group_describe": case(group_ids=[MINE]),
     "unregister_controller": case(controller_id=9),
     "drain_broker": case(broker_id=99),
     "cluster_status": case(),

@@ -210,16 +210,6 @@ def test_the_cluster_itself(tools, is_kafka):
         assert done.text.count(served) == 3, served
 
 
-def test_share_groups_and_streams_groups_are_switched_off(tools, is_kafka):
-    """In Apache Kafka 4.4 they are on, unless share.version and streams.version are 0."""
-    answer = "GroupIdNotFoundException" if is_kafka else "UnsupportedVersionException"
-    for tool in ("kafka-share-groups", "kafka-streams-groups"):
-        done = tools.run(tool, "--list")
-        assert done.status == 0 and done.text.strip() == "", done
-        done = tools.run(tool, "--describe", "--group", "any")
-        assert answer in done.text, done
-
-
 def test_acls_are_switched_off(tools):
     done = tools.run("kafka-acls", "--list")
     assert done.status == 1 and "SecurityDisabledException" in done.text, done

@@ -41,6 +41,8 @@ CLASSES = {
     "kafka-dump-log": "org.apache.kafka.tools.DumpLogSegments",
     "kafka-streams-application-reset": "org.apache.kafka.tools.StreamsResetter",
     "kafka-share-groups": "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
+    "kafka-console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
+    "kafka-share-consumer-perf-test": "org.apache.kafka.tools.ShareConsumerPerformance",
     "kafka-streams-groups": "org.apache.kafka.tools.streams.StreamsGroupCommand",
 }
 BOOTSTRAP_FIRST = ("kafka-features", "kafka-metadata-quorum", "kafka-transactions")

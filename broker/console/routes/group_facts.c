@@ -1,7 +1,9 @@
 /* Each step sends one request to each broker, however many groups there are. */
 #include "broker/console/routes/group_facts.h"
 
+#include "broker/coordinators/groups_streams.h"
 #include "proto/base/clock.h"
+#include "proto/client/streams_view.h"
 
 struct group_facts facts_of(const struct call *c, struct slice name)
 {
@@ -93,15 +95,24 @@ static void consumer_take(struct call *c, struct group_facts *g,
     }
 }
 
+static void streams_take(struct call *c, struct group_facts *g,
+                         const struct streams_group_describe_group *told)
+{
+    consumer_take(c, g, streams_as_consumers(told, &c->arena));
+    if (g != NULL && g->err == ERR_NONE)
+        g->type = SLICE("streams");
+}
+
 /* Returns the request for this coordinator's groups, or NULL. DescribeGroups does not find groups
- * of the newer protocol, so those are asked for afterwards. */
-static const void *request_for(struct call *c, int32_t node, const struct map *groups, bool classic)
+ * of the newer protocols, so those are asked for afterwards. */
+static const void *request_for(struct call *c, int32_t node, const struct map *groups, int16_t key)
 {
     struct slice *names = CALL_ARRAY(c, struct slice, groups->count);
     int32_t count = 0;
     MAP_FOR_EACH (entry, groups) {
         struct group_facts *g = entry->value;
-        if (g->coordinator == node && (classic || g->err == ERR_GROUP_ID_NOT_FOUND)) {
+        if (g->coordinator == node &&
+            (key == API_DESCRIBE_GROUPS || g->err == ERR_GROUP_ID_NOT_FOUND)) {
             g->err = ERR_COORDINATOR_NOT_AVAILABLE;
             names[count++] = g->name;
         }
@@ -109,35 +120,44 @@ static const void *request_for(struct call *c, int32_t node, const struct map *g
     union {
         struct describe_groups_request classic;
         struct consumer_group_describe_request consumer;
+        struct streams_group_describe_request streams;
     } *in = arena_need(&c->arena, sizeof(*in));
-    if (classic)
+    if (key == API_DESCRIBE_GROUPS)
         in->classic = (struct describe_groups_request){.groups = names, .groups_count = count};
-    else
+    else if (key == API_CONSUMER_GROUP_DESCRIBE)
         in->consumer =
             (struct consumer_group_describe_request){.group_ids = names, .group_ids_count = count};
+    else
+        in->streams =
+            (struct streams_group_describe_request){.group_ids = names, .group_ids_count = count};
     return count > 0 ? in : NULL;
 }
 
-static void describe(struct call *c, const struct map *groups, bool classic)
+static void describe(struct call *c, const struct map *groups, int16_t key)
 {
     struct ask *asks = CALL_ARRAY(c, struct ask, c->img->brokers_count);
     size_t count = 0;
     FOR_EACH (broker, c->img->brokers, c->img->brokers_count) {
         int32_t node = (*broker)->node_id;
-        asks[count] = (struct ask){.node = node, .in = request_for(c, node, groups, classic)};
+        asks[count] = (struct ask){.node = node, .in = request_for(c, node, groups, key)};
         count += asks[count].in != NULL;
     }
-    ask_all(c, classic ? API_DESCRIBE_GROUPS : API_CONSUMER_GROUP_DESCRIBE, asks, count,
-            ASK_FIGURES_MS);
+    ask_all(c, key, asks, count, ASK_FIGURES_MS);
     FOR_EACH (ask, asks, count) {
-        const struct describe_groups_response *older = classic ? ask->out : NULL;
-        const struct consumer_group_describe_response *newer = classic ? NULL : ask->out;
-        if (older != NULL)
-            FOR_EACH (told, older->groups, older->groups_count)
+        const struct describe_groups_response *classic = ask->out;
+        const struct consumer_group_describe_response *consumer = ask->out;
+        const struct streams_group_describe_response *streams = ask->out;
+        if (ask->out == NULL)
+            continue;
+        if (key == API_DESCRIBE_GROUPS)
+            FOR_EACH (told, classic->groups, classic->groups_count)
                 classic_take(c, map_find(groups, told->group_id), told);
-        if (newer != NULL)
-            FOR_EACH (told, newer->groups, newer->groups_count)
+        else if (key == API_CONSUMER_GROUP_DESCRIBE)
+            FOR_EACH (told, consumer->groups, consumer->groups_count)
                 consumer_take(c, map_find(groups, told->group_id), told);
+        else
+            FOR_EACH (told, streams->groups, streams->groups_count)
+                streams_take(c, map_find(groups, told->group_id), told);
     }
 }
 
@@ -146,8 +166,10 @@ void facts_members(struct call *c, struct group_facts *groups, size_t count)
     struct map by_name = {0};
     FOR_EACH (g, groups, count)
         map_put(&by_name, g->name, g);
-    describe(c, &by_name, true);
-    describe(c, &by_name, false);
+    describe(c, &by_name, API_DESCRIBE_GROUPS);
+    describe(c, &by_name, API_CONSUMER_GROUP_DESCRIBE);
+    if (streams_enabled(c->img))
+        describe(c, &by_name, API_STREAMS_GROUP_DESCRIBE);
     map_deinit(&by_name);
 }
 

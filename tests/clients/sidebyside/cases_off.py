@@ -1,11 +1,10 @@
-"""Features that are off on both sides: share and streams groups, delegation tokens, SASL, …"""
+"""Features that are off on both sides: delegation tokens, SASL, changes of voters, …"""
 import uuid
 
 from cases_admin import versions
 from messages import gen
 
 STRANGE = uuid.UUID(int=7)
-MEMBER = "AAAAAAAAAAAAAAAAAAAAAA"
 
 
 @versions("SaslHandshake")
@@ -62,70 +61,6 @@ def alter_user_scram_credentials(side, version):
     yield alter(deleted=[("nobody", 1)])
     yield alter(deleted=[("nobody", 1), ("", 1), ("b", 7)])
     yield alter(("", 1, 4096), ("c", 0, 4096), ("d", 1, 1), ("e", 2, 10**7))
-
-
-@versions("ShareGroupHeartbeat")
-def share_group_heartbeat(side, version):
-    yield side.call(1, "ShareGroupHeartbeat", version)
-    yield side.call(1, "ShareGroupHeartbeat", version, group_id="g", member_id=MEMBER,
-                    subscribed_topic_names=[side.topic()])
-
-
-@versions("ShareGroupDescribe")
-def share_group_describe(side, version):
-    yield side.call(1, "ShareGroupDescribe", version, group_ids=["g", "", "g"])
-
-
-@versions("ShareFetch")
-def share_fetch(side, version):
-    yield side.call(1, "ShareFetch", version)
-    yield side.call(1, "ShareFetch", version, group_id="g", member_id=MEMBER, topics=[
-        {"topic_id": STRANGE, "partitions": [{"partition_index": 0}]}])
-
-
-@versions("ShareAcknowledge")
-def share_acknowledge(side, version):
-    batch = {"first_offset": 0, "last_offset": 1, "acknowledge_types": [1]}
-    yield side.call(1, "ShareAcknowledge", version)
-    yield side.call(1, "ShareAcknowledge", version, group_id="g", member_id=MEMBER, topics=[
-        {"topic_id": STRANGE, "partitions": [
-            {"partition_index": 0, "acknowledgement_batches": [batch]}]}])
-
-
-@versions("DescribeShareGroupOffsets")
-def describe_share_group_offsets(side, version):
-    yield side.call(1, "DescribeShareGroupOffsets", version, groups=[
-        {"group_id": "g", "topics": [{"topic_name": "t", "partitions": [0, 5]}]},
-        {"group_id": "h", "topics": None}, {"group_id": "", "topics": None}])
-
-
-@versions("AlterShareGroupOffsets")
-def alter_share_group_offsets(side, version):
-    yield side.call(1, "AlterShareGroupOffsets", version, group_id="g", topics=[
-        {"topic_name": "t", "partitions": [{"partition_index": 0, "start_offset": 0}]}])
-
-
-@versions("DeleteShareGroupOffsets")
-def delete_share_group_offsets(side, version):
-    yield side.call(1, "DeleteShareGroupOffsets", version, group_id="g", topics=[
-        {"topic_name": "t"}, {"topic_name": "u"}])
-
-
-@versions("StreamsGroupHeartbeat")
-def streams_group_heartbeat(side, version):
-    yield side.call(1, "StreamsGroupHeartbeat", version)
-    yield side.call(1, "StreamsGroupHeartbeat", version, group_id="g", member_id="m")
-
-
-@versions("StreamsGroupDescribe")
-def streams_group_describe(side, version):
-    yield side.call(1, "StreamsGroupDescribe", version, group_ids=["g", "", "g"])
-
-
-@versions("StreamsGroupTopologyDescriptionUpdate")
-def streams_group_topology_description_update(side, version):
-    yield side.call(1, "StreamsGroupTopologyDescriptionUpdate", version, group_id="g",
-                    member_id="m")
 
 
 @versions("AddRaftVoter")

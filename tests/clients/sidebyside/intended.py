@@ -43,11 +43,15 @@ INTENDED = [
     r"^client_metrics_and_groups step 6: .*: 0, in Kafka 40",
     # An IP quota must name an address. Kafka also accepts a host name, which it resolves once.
     r"^quotas_of_addresses step 0: .*: 42, in Kafka 0",
-    # Missing features cannot be enabled (share.version, streams.version, kraft.version). A feature
-    # that is always on cannot be disabled (eligible.leader.replicas.version).
+    # A new member of a share group is asked to come back soon, when its partitions are ready.
+    r"^share_group_heartbeat step 5: answer\.heartbeat_interval_ms: 100,",
+    # A member of a streams group that has missed an answer gets its tasks again.
+    r"^streams_group_heartbeat step 8: answer\.\w+_tasks: \d, in Kafka None",
+    # A missing feature cannot be enabled (kraft.version). A feature that is always on cannot be
+    # disabled (eligible.leader.replicas.version).
     r"what_is_served step 1: answer\[0\].min_version: 1, in Kafka 0",
     r"what_is_served step 1: answer: .*'eligible.leader.replicas.version'",
-    r"what_is_served step 1: answer\[[245]\].max_version: 0, in Kafka [12]",
+    r"what_is_served step 1: answer\[2\].max_version: 0, in Kafka 1",
 ]
 
 

@@ -13,7 +13,6 @@ SETTINGS = {"default.replication.factor": "3", "num.partitions": "1", "min.insyn
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
             "num.network.threads": "3",
             "broker.session.timeout.ms": "30000"}  # no broker is fenced on a busy machine
-SAFE_DOWNGRADE = 2
 GROUP, TRANSACTION = 0, 1  # key types of FindCoordinator
 COORDINATOR_MOVES, COORDINATOR_S_MAX = {14, 15, 16}, 20
 SETTLE_S, SETTLE_S_MAX = 0.2, 10  # Apache Kafka answers before all brokers know of a change
@@ -55,15 +54,6 @@ class Side:
     def start(self):
         self._script("up", 3)
         self.addresses = self._script("bootstrap").split(",")
-        if self.is_kafka:
-            self._switch_off("share.version", "streams.version")
-
-    def _switch_off(self, *features):
-        """Disables features that Millrace does not have."""
-        answer = self.change(1, "UpdateFeatures", 2, timeout_ms=10000, feature_updates=[
-            {"feature": name, "max_version_level": 0, "upgrade_type": SAFE_DOWNGRADE}
-            for name in features])
-        assert answer["error_code"] == 0, answer
 
     def stop(self):
         for conn in self.connections.values():

@@ -8,7 +8,9 @@ import cases_groups
 import cases_off
 import cases_records
 import cases_settings
+import cases_share_groups
 import cases_steps
+import cases_streams_groups
 import cases_topics
 import cases_txns
 import cases_wrong
@@ -18,7 +20,8 @@ from messages import APIS
 from recorded import plain
 
 MODULES = (cases_admin, cases_consumer_groups, cases_groups, cases_off, cases_records,
-           cases_settings, cases_steps, cases_topics, cases_txns, cases_wrong)
+           cases_settings, cases_share_groups, cases_steps, cases_streams_groups, cases_topics,
+           cases_txns, cases_wrong)
 CASES = [case for module in MODULES
          for _, case in inspect.getmembers(module, inspect.isfunction)
          if hasattr(case, "api") and case.__module__ == module.__name__]

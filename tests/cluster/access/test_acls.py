@@ -13,6 +13,7 @@ from guarded import (AUTHORIZER, DENY, OPERATIONS, RESOURCES, Guarded, acl, crea
 from messages import APIS, ask, decode, encode
 from millrace_cluster import ROOT, SLOWER, until
 from raw.records import batch
+from raw.streams_groups import Members, internal, subtopology
 from raw.wire import Closed, Connection
 
 sys.path.insert(0, str(ROOT / "tests" / "tidy"))
@@ -36,6 +37,8 @@ ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_it
              ("share_acknowledge", ""): "test_acknowledgements_need_the_group_and_the_topic",
              ("describe_queues", "to see it"): "test_hidden_topics_of_a_queue",
              ("describe_queues", "to see settings"): "test_hidden_topics_of_a_queue",
+             ("streams_group_heartbeat", "for its internal topics"): "test_topics_of_a_topology",
+             ("streams_group_describe", "of its topology"): "test_topics_of_a_topology",
              ("consumer_group_describe", "of its members"): "test_hidden_topics_of_a_group"}
 # (user, listener, mechanism). The ACLs are for these clients, and never for the other user.
 CLIENTS = [("alice", "SASL_PLAINTEXT", "SCRAM-SHA-256"), ("alice", "SASL_SSL", "OAUTHBEARER"),
@@ -353,6 +356,36 @@ def test_acknowledgements_need_the_group_and_the_topic(world):
         world.allow(*granted)
         answer = world.ask("ShareAcknowledge", 2, **session, share_session_epoch=1, topics=topics)
         assert codes(answer) & {29, 30} == refused
+
+
+def test_topics_of_a_topology(world):
+    stores = ["app-a", "app-b"]
+    members = Members(
+        lambda **fields: world.ask("StreamsGroupHeartbeat", 1, group_id="app", **fields),
+        [subtopology(0, [TOPIC], stores=[internal(name) for name in stores])])
+
+    def described():
+        found = world.ask("StreamsGroupDescribe", 1, group_ids=["app"])["groups"][0]
+        return found["error_code"], len(found["members"]), found["topology"] is not None
+
+    def details():
+        return "|".join(status["status_detail"] for status in members.beat("m")["status"])
+
+    some = [("READ", "GROUP", "app"), ("DESCRIBE", "TOPIC", TOPIC), ("DESCRIBE", "TOPIC", "app-a")]
+    world.allow(*some)
+    assert members.join("m")["error_code"] == 29
+    world.allow(*some, ("DESCRIBE", "TOPIC", "app-b"), ("CREATE", "TOPIC", "app-a"))
+    assert members.join("m")["error_code"] == 0
+    assert "missing: app-a, app-b; Unauthorized to CREATE on topics app-b." in details()
+    assert described() == (0, 1, True)
+    for way in [("CREATE", "CLUSTER", "kafka-cluster")], [("CREATE", "TOPIC", "*")]:
+        world.allow(*some, *way)
+        assert "missing" in details() and "missing" not in details()
+        deleted = world.ask_as_admin("DeleteTopics", timeout_ms=10000,
+                                     topics=[{"name": name} for name in stores])
+        assert codes(deleted) == {0}
+    assert described() == (29, 0, False)
+    members.beat("m", -1)
 
 
 def test_what_nodes_send_is_for_nodes(world):

@@ -12,6 +12,7 @@ from metrics import scrape, value
 from millrace_cluster import until
 from raw import api
 from raw.records import batch
+from raw.streams_groups import Members, subtopology
 from watched import watched_node
 
 BUDGET = 32 << 20
@@ -80,6 +81,20 @@ def test_members_of_consumer_groups(node, held):
               for n in range(40)]
     assert set(errors) == {0, NOT_AVAILABLE}
     assert {beat(n, member_epoch=-1) for n, error in enumerate(errors) if error == 0} == {0}
+
+
+def test_topologies_of_streams_groups(node, held):
+    alice = held.enter_context(node.node.as_user("alice"))
+    subtopologies = [subtopology(0, [f"{n:0200}" for n in range(2500)])]
+    members = [Members(lambda n=n, **fields: ask(alice, "StreamsGroupHeartbeat", 1,
+                                                 group_id=f"app-{n}", **fields), subtopologies)
+               for n in range(40)]
+    errors = [group.join("m")["error_code"] for group in members]
+    assert set(errors) == {0, NOT_AVAILABLE}
+    for n in (n for n, error in enumerate(errors) if error == 0):
+        assert members[n].beat("m", -1)["error_code"] == 0
+        assert ask(alice, "DeleteGroups", 2, groups_names=[f"app-{n}"])["results"][0][
+            "error_code"] == 0
 
 
 def test_fetch_sessions(node, held):
