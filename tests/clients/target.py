@@ -4,10 +4,12 @@ import os
 import time
 import uuid
 
+import messages
 from raw import api, groups
 from raw.wire import Connection
 
 SETTLE_S = 20
+GROUP_RESOURCE = 32
 
 
 def until(attempt, timeout_s=SETTLE_S, what="the expected state"):
@@ -96,6 +98,13 @@ class Target:
     def topic_id(self, topic):
         with self.connect() as conn:
             return api.metadata(conn, [topic], 12).topics[0].id
+
+    def set_group(self, group, **settings):
+        configs = [{"name": k.replace("_", "."), "value": str(v)} for k, v in settings.items()]
+        with self.connect() as conn:
+            answer = messages.ask(conn, "IncrementalAlterConfigs", 1, resources=[
+                {"resource_type": GROUP_RESOURCE, "resource_name": group, "configs": configs}])
+        assert answer["responses"][0]["error_code"] == 0, answer
 
     def coordinator(self, group, **fields):
         """A new connection to the group's coordinator, once there is one that serves."""

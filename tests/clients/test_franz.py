@@ -27,6 +27,9 @@ SCENARIOS = [
     "admin_groups",
     "admin_reassignment",
     "admin_transactions",
+    "share_members_get_each_record_once",
+    "share_records_are_renewed_released_and_rejected",
+    "share_admin",
 ]
 
 

@@ -31,7 +31,14 @@ COMMON = [
 ]
 
 
-OF_4 = ["consumer_protocol_subscribes_by_expression"]
+OF_4 = [
+    "consumer_protocol_subscribes_by_expression",
+    "share_members_get_each_record_once",
+    "share_released_records_come_again_up_to_the_limit",
+    "share_lock_ends_unless_it_is_renewed",
+    "share_read_committed_leaves_out_aborted_records",
+    "share_admin_client",
+]
 
 
 @pytest.fixture(scope="module")

@@ -160,6 +160,17 @@ def test_transactions_of_templates_and_listeners_are_all_or_nothing(orders):
     assert app.hear("OUT") == ["d"], "nothing twice"
 
 
+def test_a_share_listener_accepts_releases_and_rejects(app_of, topic, group, target):
+    target.set_group(group, share_auto_offset_reset="earliest", share_delivery_count_limit=3)
+    app = app_of("millrace.queue.Workers", topic=topic, group=group)
+    app.hear("READY")
+    app.say("accept release reject")
+    assert sorted(app.hear("GOT", 5)) == ["accept 1", "reject 1", "release 1", "release 2",
+                                          "release 3"]
+    app.say("accept-last")
+    assert app.hear("GOT") == ["accept-last 1"]
+
+
 def test_retry_topics_lead_to_the_dead_letters(orders):
     app, name = orders
     app.say(f"send {name}-work a once-b never-c")

@@ -31,6 +31,7 @@
         <configuration>
           <excludes>
             <exclude>**/Expressions.java</exclude>
+            <exclude>**/Shares.java</exclude>
           </excludes>
         </configuration>
       </plugin>

@@ -50,6 +50,9 @@ func main() {
 		{"admin_groups", adminGroups},
 		{"admin_reassignment", adminReassignment},
 		{"admin_transactions", adminTransactions},
+		{"share_members_get_each_record_once", shareEachOnce},
+		{"share_records_are_renewed_released_and_rejected", shareAnswers},
+		{"share_admin", shareAdmin},
 	}...))
 }
 

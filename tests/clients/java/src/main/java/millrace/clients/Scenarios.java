@@ -52,7 +52,7 @@ public final class Scenarios {
         all.put("buffer_memory_smaller_than_the_load_only_slows", Scenarios::bufferMemory);
         Transactions.addTo(all);
         ConsumerProtocol.addTo(all);
-        addExpressions(all);
+        addOf4(all);
         if (args.length > 1)
             all.keySet().removeIf(name -> !name.startsWith(args[1]));
         for (Map.Entry<String, Scenario> one : all.entrySet()) {
@@ -67,13 +67,15 @@ public final class Scenarios {
         admin.close();
     }
 
-    private static void addExpressions(Map<String, Scenario> all) throws Exception {
+    private static void addOf4(Map<String, Scenario> all) throws Exception {
         try {
             Class<?> type = Class.forName("millrace.clients.Expressions");
             all.put("consumer_protocol_subscribes_by_expression",
                 (Scenario) type.getDeclaredConstructor().newInstance());
+            Class.forName("millrace.clients.Shares").getDeclaredMethod("addTo", Map.class)
+                .invoke(null, all);
         } catch (ClassNotFoundException err) {
-            /* The client of java3/ has no such subscriptions. */
+            /* The client of java3/ has neither these subscriptions nor share groups. */
         }
     }
 
