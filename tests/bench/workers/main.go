@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,7 @@ const (
 	recordBytes = 100
 	fillChunk   = 5000
 	recordsMax  = 1000000
+	pacedTurns  = 50
 	failoverMax = 60 * time.Second
 )
 
@@ -65,9 +67,11 @@ func step(words ...any) {
 }
 
 // backlog fills the queue for as long as the measurement will take, or twice that for batches.
+// Each member has five turns at least.
 func backlog(q queue) (count int) {
 	limit := *span * time.Duration(min(*batch, 2))
-	for began := time.Now(); count < min(recordsMax, 100000**batch) && time.Since(began) < limit; {
+	least, most := 5**members**batch, min(recordsMax, 100000**batch)
+	for began := time.Now(); count < least || (count < most && time.Since(began) < limit); {
 		q.fill(fillChunk)
 		count += fillChunk
 	}
@@ -103,35 +107,39 @@ func drain(all []member, count int) {
 	step("drained", taken, last.Sub(began).Seconds(), turns[len(turns)/2], turns[len(turns)*99/100])
 }
 
-// pause lets each member take a record every 20 ms. After the kill it waits for as many deliveries
-// as take a second, and prints the longest time without one.
+// pause lets each member take a record every 20 ms. It prints the longest turn of any member, once
+// each has had 50 turns after the kill.
 func pause(q queue, all []member) {
-	deliveries := make(chan time.Time, fillChunk)
+	var started sync.WaitGroup
+	var killed atomic.Bool
+	longest := make(chan time.Duration)
 	deadline := time.Now().Add(failoverMax)
 	for _, turn := range all {
+		started.Add(1)
 		go func() {
-			for turn(deadline) > 0 {
-				deliveries <- time.Now()
-				time.Sleep(20 * time.Millisecond)
+			var own time.Duration
+			for before, after := 0, 0; after < pacedTurns; time.Sleep(20 * time.Millisecond) {
+				asked := time.Now()
+				if turn(deadline) == 0 {
+					log.Fatal("the deliveries do not go on")
+				}
+				if killed.Load() {
+					own, after = max(own, time.Since(asked)), after+1
+				} else if before++; before == pacedTurns {
+					started.Done()
+				}
 			}
+			longest <- own
 		}()
 	}
-	last, longest := <-deliveries, time.Duration(0)
-	await := func(count int) {
-		for range count {
-			select {
-			case at := <-deliveries:
-				last, longest = at, max(longest, at.Sub(last))
-			case <-time.After(time.Until(deadline)):
-				log.Fatal("the deliveries do not go on")
-			}
-		}
-	}
-	await(50 * len(all))
+	started.Wait()
 	step("leader", q.leader())
-	longest = 0
-	await(len(deliveries) + 50*len(all))
-	step("paused", longest.Seconds())
+	killed.Store(true)
+	var found time.Duration
+	for range all {
+		found = max(found, <-longest)
+	}
+	step("paused", found.Seconds())
 }
 
 func main() {

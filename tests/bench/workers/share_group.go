@@ -69,15 +69,20 @@ func someTime() []kgo.RecordHeader {
 	return []kgo.RecordHeader{{Key: "due", Value: strconv.AppendInt(nil, due, 10)}}
 }
 
-func newMember() member {
-	c := client(kgo.ConsumeTopics(*name), kgo.ShareGroup(*name), kgo.ShareMaxRecords(int32(*batch)),
+// Apache Kafka walks through all that a fetch may return. The default of 50 MB makes it very slow.
+func newConsumer() *kgo.Client {
+	return client(kgo.ConsumeTopics(*name), kgo.ShareGroup(*name), kgo.ShareMaxRecords(int32(*batch)),
 		kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.FetchMaxBytes(int32(32768+2*recordBytes**batch)),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			if !*failover {
 				check(results.Error())
 			}
 		}))
-	// A poll accepts the records of the last one. Its answer comes when that is stored.
+}
+
+// A poll accepts the records of the last one. The next records come when that is stored.
+func memberOf(c *kgo.Client) member {
 	return func(deadline time.Time) (got int) {
 		ctx, cancel := context.WithDeadline(background, deadline)
 		defer cancel()
@@ -93,9 +98,13 @@ func (q shareGroup) join(count int) (all []member) {
 	q.produce(*delayed, someTime)
 	ready := make(chan bool, count)
 	for range count {
-		turn := newMember()
-		all = append(all, turn)
-		go func() { ready <- turn(time.Now().Add(2*time.Minute)) > 0 }()
+		c := newConsumer()
+		all = append(all, memberOf(c))
+		go func() {
+			got := memberOf(c)(time.Now().Add(2 * time.Minute))
+			c.MarkAcks(kgo.AckAccept)
+			ready <- got > 0 && c.FlushAcks(background) == nil
+		}()
 	}
 	q.fill(2 * count * *batch) // the client may fetch ahead
 	for range count {
