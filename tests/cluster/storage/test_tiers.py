@@ -28,7 +28,7 @@ def store(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def settings(store):
-    return tier_settings(store)
+    return tier_settings(store) | {"log_cleaner_backoff_ms": 50}
 
 
 @pytest.fixture
@@ -314,3 +314,27 @@ def test_many_readers_get_on_without_room_in_the_cache(make_cluster, tmp_path):
         list(pool.map(read, range(0, 450, 10)))
     loads = metrics.value(metrics.scrape(tier.nodes, 1), "millrace_tier_cache_misses_total")
     assert loads < 600, "chunks were dropped before their readers came"
+
+
+def test_a_topic_that_was_compacted_keeps_its_gaps_in_the_store(tier):
+    nodes = tier.nodes
+    topic = nodes.create_topic("sparse", cleanup_policy="compact", min_cleanable_dirty_ratio="0",
+                               segment_ms="100")
+    producer = Producer({"bootstrap.servers": nodes.bootstrap(), "batch.num.messages": 3})
+    for i in range(600):
+        producer.produce(topic, bytes(1000), b"%d" % (i if i % 100 > 70 else 0))
+    assert producer.flush(30) == 0
+    kept = [i for i in range(600) if i % 100 > 70 or i == 570]
+
+    def compacted():
+        producer.produce(topic, b"closes a segment", b"last")
+        return producer.flush(30) == 0 and offsets_read(tier, topic)[:len(kept)] == kept
+    until(compacted, 40, "a compaction")
+    set_topic(nodes.bootstrap(), topic, "cleanup.policy", "delete")
+    set_topic(nodes.bootstrap(), topic, "remote.storage.enable", "true")
+    set_topic(nodes.bootstrap(), topic, "local.retention.ms", "1")
+    end = tier.offset(topic, LATEST).offset
+    tier.await_only_in_store(topic, end)
+    read = offsets_read(tier, topic)
+    assert read[:len(kept)] == kept and read[-1] == end - 1
+    assert tier.fetch(topic, 130).records  # inside a gap
