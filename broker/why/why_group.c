@@ -153,6 +153,10 @@ enum error_code why_group(struct why *w, struct slice name, const struct committ
         why_more(w, " It waits until its leader sends the assignment.");
     else if (slice_equals_text(w->group_state, "Reconciling"))
         why_more(w, " It waits until its members have given up or taken partitions.");
+    else if (slice_equals_text(w->group_state, "NotReady"))
+        why_say(w, WHY_PROBLEM,
+                "No task runs, because topics of its topology are missing or have the wrong number "
+                "of partitions. The application's log names them.");
     if (w->queue != NULL)
         why_queue(w);
     lag_tell(w, offsets, count);

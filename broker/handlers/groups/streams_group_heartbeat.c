@@ -5,6 +5,7 @@
  * the quota of its client. What goes wrong is added to the status that the client logs.
  */
 #include "broker/coordinators/groups_streams.h"
+#include "broker/moving/moving.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "broker/requests/config_change.h"
@@ -192,6 +193,9 @@ HANDLER(streams_group_heartbeat)
         err = names_check(req, in->topology, &message);
     if (err == ERR_NONE)
         err = streams_request_check(in, &req->arena, &message);
+    if (err == ERR_NONE && in->member_epoch == 0 &&
+        moving_holds_group(req->node->moving, req->image, in->group_id))
+        err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err != ERR_NONE) {
         refuse(req, err, message);
         return;

@@ -85,6 +85,8 @@ def test_the_status_says_why_an_internal_topic_cannot_be_created(shared):
         "Internal topics are missing: many, odd; Creation failed: many (")
     assert "odd (Invalid value odd for configuration cleanup.policy" in status["status_detail"]
     assert describe(shared, "stuck")["group_state"] == "NotReady"
+    with shared.connect(1) as conn:
+        assert "No task runs" in str(ask(conn, "Explain", 0, resource="group", subject="stuck"))
     shared.create_topic("many")
     shared.create_topic("odd")
     settle(shared, "stuck", members, "a")

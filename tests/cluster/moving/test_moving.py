@@ -12,9 +12,12 @@ import metrics
 import moves
 from cluster_fixtures import clusters
 from console_api import Api
+from messages import ask
 from millrace_cluster import SLOWER, until
 from moves import BINARY, YEAR_MS
 from raw import api, groups, records
+from raw.streams_groups import Members, subtopology
+from target import Target
 
 NOT_LEADER, LOADING, NOT_ENOUGH_REPLICAS = 6, 14, 19
 
@@ -181,6 +184,22 @@ def test_a_group_joins_here_only_after_it_has_left_the_source(here, source, prot
     old.close()
     assert int(until(lambda: new.poll(0.1), 60).value()) == 7
     new.close()
+
+
+def test_a_streams_group_waits_while_it_has_members_at_the_source(here, source):
+    def members(side):
+        def call(**fields):
+            with Target(side.cluster.bootstrap(), "") as it, it.coordinator("streaming") as conn:
+                return ask(conn, "StreamsGroupHeartbeat", 1, group_id="streaming", **fields)
+        return Members(call, [subtopology(0, ["streaming"])])
+    source.create("streaming")
+    old, new = members(source), members(here)
+    until(lambda: old.join("old")["error_code"] == 0)
+    here.begin("streaming")
+    assert new.join("new")["error_code"] == LOADING
+    here.await_sentence("streaming", "streaming waits to join here, because it has members")
+    old.beat("old", -1)
+    until(lambda: new.join("new")["error_code"] == 0)
 
 
 def test_a_source_that_does_not_answer_holds_up_only_its_own_groups(here, source):

@@ -1,6 +1,8 @@
 /* What follows from a topology and the cluster's topics: internal topics, tasks and statuses. */
 #include "streams_kit.h"
 
+#include "proto/base/rng.h"
+
 /* The topics are a(4), b(4) and c(6). */
 static struct streams_kit *joined(const char *topology)
 {
@@ -131,6 +133,42 @@ TEST(tasks_follow_the_topics)
     sk_free(k);
 }
 
+/* Topics have several roles at once here, which no client does. */
+TEST(any_topology_is_refused_or_has_a_status_or_runs)
+{
+    struct rng rng;
+    int ran = 0;
+    rng_init(&rng, 1);
+    for (int n = 0; n < 1500; n++) {
+        struct buffer text = {0};
+        for (uint64_t subs = 1 + rng_below(&rng, 3); subs > 0; subs--) {
+            for (uint64_t words = 1 + rng_below(&rng, 4); words > 0; words--) {
+                char role = "<<~>>+="[rng_below(&rng, 7)];
+                buffer_printf(&text, "%c%c%s ", role, "acrs"[rng_below(&rng, 4)],
+                              role == '~' && rng_below(&rng, 3) == 0 ? "/6" : "");
+            }
+            text.data[text.size - 1] = subs > 1 ? ';' : '\0';
+        }
+        struct streams_kit *k = sk_new((const char *)text.data, 1);
+        k->config.standbys = 1;
+        k->members[0].port = 80;
+        sk_topic(k, "a", 4);
+        sk_topic(k, "c", 6);
+        enum error_code err = sk_send(k, 0, 0);
+        if (err == ERR_NONE && k->g.topology->laid_out) {
+            sk_create_missing(k);
+            sk_failover(k);
+            sk_settle(k, 0, 2);
+            ran++;
+        } else if (err != ERR_STREAMS_INVALID_TOPOLOGY && k->out.status_count != 1) {
+            fail_msg("%s", text.data);
+        }
+        sk_free(k);
+        buffer_deinit(&text);
+    }
+    assert_true(ran > 50);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -140,6 +178,7 @@ int main(void)
         cmocka_unit_test(a_topology_that_cannot_work_is_refused),
         cmocka_unit_test(a_group_keeps_its_first_topology),
         cmocka_unit_test(tasks_follow_the_topics),
+        cmocka_unit_test(any_topology_is_refused_or_has_a_status_or_runs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
