@@ -271,6 +271,14 @@ static void changes_answer(struct served *s, const struct home *home,
     buffer_deinit(&state);
 }
 
+static size_t changes_bytes(const struct store_shares_request *in)
+{
+    size_t bytes = 0;
+    FOR_EACH (change, in->changes, in->changes_count)
+        bytes += change->value.size;
+    return bytes;
+}
+
 static enum error_code changes_append(struct served *s, const struct image *img, struct replica *r,
                                       struct hosted *h)
 {
@@ -285,7 +293,8 @@ static enum error_code changes_append(struct served *s, const struct image *img,
     struct batch_header header;
     enum error_code err = ERR_NONE;
     batch_builder_init(&builder);
-    home_snapshots(home, now_ms, &builder);
+    if (changes_bytes(in) < STATES_BYTES) /* both together have to fit into a segment */
+        home_snapshots(home, now_ms, &builder);
     int32_t snapshots = builder.header.records_count;
     out->results = arena_need(s->call.arena, sizeof(*out->results) * count);
     out->results_count = (int32_t)count;
