@@ -317,3 +317,28 @@ def share_dead_letters(side, version):
             yield q.ack("a", (0, 0, answer))
         yield until(lambda offset=offset: written(offset))
         yield q.fetch("a")
+
+
+@versions("ShareGroupHeartbeat")
+def share_groups_beside_other_kinds(side, _):
+    def commit(q):
+        return q.ask("OffsetCommit", 9, group_id=q.name, topics=[
+            {"name": q.topic, "partitions": [{"committed_metadata": ""}]}])
+    q, other = Queue(side), Queue(side)
+    q.reset(0)
+    yield commit(q)
+    yield q.ask("OffsetFetch", 8, groups=[{"group_id": q.name, "topics": None}])
+    yield q.ask("OffsetDelete", 0, group_id=q.name, topics=[])
+    yield q.ask("DescribeGroups", 6, groups=[q.name])
+    yield q.ask("ConsumerGroupDescribe", 1, group_ids=[q.name])
+    yield q.ask("JoinGroup", 9, group_id=q.name, session_timeout_ms=10000,
+                protocol_type="consumer", protocols=[{"name": "range"}])["error_code"]
+    yield q.ask("Heartbeat", 4, group_id=q.name, member_id="m")
+    yield q.ask("ConsumerGroupHeartbeat", 1, group_id=q.name, member_id="m",
+                rebalance_timeout_ms=1000, subscribed_topic_names=[], topic_partitions=[])
+    yield [g for g in q.ask("ListGroups", 5)["groups"] if g["group_id"] == q.name]
+    yield q.ask("DeleteGroups", 2, groups_names=[q.name])
+    commit(other)
+    refused = other.beat("a", 0, subscribed_topic_names=[other.topic])
+    yield refused["error_code"], refused["member_id"], refused["member_epoch"]
+    yield other.reset(0)
