@@ -125,6 +125,15 @@ static void offer_users(struct cluster *c, const char *begun)
             offer(begun, it->user);
 }
 
+static void offer_mirrors(struct cluster *c, const char *begun)
+{
+    struct describe_mirrors_request in = {.states = true};
+    struct describe_mirrors_response out;
+    if (cluster_ask(c, NULL, API_DESCRIBE_MIRRORS, 0, &in, &out) == STATUS_DONE)
+        FOR_EACH (it, out.mirrors, out.mirrors_count)
+            offer(begun, it->name);
+}
+
 /* Returns the word at this position of a command's usage. In "TOPIC ..." every position is a
  * topic. */
 static struct slice kind_of(const struct cli_command *command, size_t at)
@@ -156,11 +165,8 @@ static void offer_values(struct cluster *c, struct slice kind, const char *begun
     static const struct {
         const char *kind;
         void (*offer)(struct cluster *c, const char *begun);
-    } ASKED[] = {{"TOPIC", offer_topics},
-                 {"TOPIC[:0,1]", offer_topics},
-                 {"GROUP", offer_groups},
-                 {"BROKER", offer_brokers},
-                 {"USER", offer_users}};
+    } ASKED[] = {{"TOPIC", offer_topics},   {"TOPIC[:0,1]", offer_topics}, {"GROUP", offer_groups},
+                 {"BROKER", offer_brokers}, {"MIRROR", offer_mirrors},     {"USER", offer_users}};
     struct slice value;
     for (size_t i = 0; i < ARRAY_COUNT(LISTS); i++) {
         struct slice rest = slice_from_text(LISTS[i].values);

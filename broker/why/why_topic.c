@@ -1,6 +1,7 @@
 /* Why partitions are offline, behind or moving, and why a topic keeps more than its retention. */
 #include "broker/why/why.h"
 
+#include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/offline.h"
 #include "proto/base/ids.h"
@@ -275,6 +276,9 @@ enum error_code why_topic(struct why *w, struct slice name, int32_t partition)
     struct span s = {topic, MAX(partition, 0),
                      partition < 0 ? topic->partitions_count : partition + 1};
     state_tell(w, &s);
+    if (topic_is_mirrored(topic))
+        why_say(w, WHY_FACT, "It is a mirror's copy (%s), and refuses writes until it is promoted.",
+                mirror_state_name(topic->mirror->state));
     why_history(w, "These were the last changes of leaders and replicas.",
                 (struct why_filter){.kinds = "leader,isr,move"}, 6);
     why_history(w, "These were the last changes of the topic.",

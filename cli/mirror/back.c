@@ -6,10 +6,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-#define AT_ONCE   64 /* partitions; each holds one Fetch answer */
-#define IDLE_MS   200
-#define SETTLE_MS 30000
-#define LEAVE_MS  60000
+#define AT_ONCE  64 /* partitions; each holds one Fetch answer */
+#define IDLE_MS  200
+#define LEAVE_MS 60000
 
 struct going_back {
     struct sides sides;
@@ -115,9 +114,7 @@ static int ends_read(struct going_back *g, bool *open)
         places[i] = (struct place){g->ways.items[i].source.topic, g->ways.items[i].source.partition,
                                    .timestamp = OFFSET_END};
     for (int8_t isolation = 0; isolation < 2 && status == STATUS_DONE; isolation++) {
-        status = offsets_ask(c, places, count, isolation, SETTLE_MS);
-        if (status == STATUS_DONE)
-            status = places_say_errors(places, count);
+        status = offsets_await(c, places, count, isolation);
         for (size_t i = 0; i < count; i++) {
             struct cursor *k = &g->ways.items[i].cursor;
             k->end = isolation == 0 ? places[i].offset : k->end;

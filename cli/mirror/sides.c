@@ -3,10 +3,12 @@
 
 #include <unistd.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/json.h"
 
 #define SETTLE_MS  30000 /* how long a partition may be without a leader */
 #define REQUEST_MS 30000
+#define AGAIN_MS   1000
 
 static int require(const struct cluster *c)
 {
@@ -154,6 +156,24 @@ void sides_close(struct sides *s)
 
 /* --- Partitions --- */
 
+int offsets_await(struct cluster *c, struct place *places, size_t count, int8_t isolation)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
+    int status;
+    while ((status = offsets_ask(c, places, count, isolation, SETTLE_MS)) == STATUS_UNREACHED &&
+           clock_monotonic_ms() < deadline_ms) {
+        channel_close(c->first);
+        c->first = NULL;
+        FOR_EACH (node, c->nodes.items, c->nodes.count) {
+            channel_close(node->channel);
+            node->channel = NULL;
+        }
+        say(STATUS_DONE, "trying again");
+        pause_ms(AGAIN_MS);
+    }
+    return status == STATUS_DONE ? places_say_errors(places, count) : status;
+}
+
 int bounds_read(struct cluster *c, struct slice topic, struct bounds **out, int32_t *count)
 {
     static const struct {
@@ -173,9 +193,7 @@ int bounds_read(struct cluster *c, struct slice topic, struct bounds **out, int3
     *out = arena_need(&c->arena, sizeof(**out) * ((size_t)*count + 1));
     for (size_t q = 0; q < ARRAY_COUNT(QUESTIONS) && status == STATUS_DONE; q++) {
         places_ask_for(places, (size_t)*count, QUESTIONS[q].timestamp);
-        status = offsets_ask(c, places, (size_t)*count, QUESTIONS[q].isolation, SETTLE_MS);
-        if (status == STATUS_DONE)
-            status = places_say_errors(places, (size_t)*count);
+        status = offsets_await(c, places, (size_t)*count, QUESTIONS[q].isolation);
         for (int32_t i = 0; i < *count; i++) {
             struct bounds *b = &(*out)[i];
             b->moved = b->end != places[i].offset;

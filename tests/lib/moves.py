@@ -66,7 +66,7 @@ class Side:
         made = Producer({"bootstrap.servers": self.bootstrap(), "log_level": 0, **config})
         errors = []
         for value in values:
-            made.produce(topic, str(value), key, partition,
+            made.produce(topic, None if value is None else str(value), key, partition,
                          on_delivery=lambda err, _: err and errors.append(err.name()))
         assert made.flush(60) == 0
         return errors
@@ -148,11 +148,12 @@ def start_kafka(folder, count=1, settings=None):
         raise
 
 
-def start_millrace(make_cluster):
+def start_millrace(make_cluster, settings=None):
     cluster = make_cluster(0)
     ports = {"PLAINTEXT": 0, "SASL_PLAINTEXT": 11, "CONTROLLER": 1000}
-    cluster.settings = {**GUARDED, "log.retention.ms": YEAR_MS, "listeners": ",".join(
-        f"{name}://127.0.0.1:{cluster.port + port}" for name, port in ports.items())}
+    cluster.settings = {**GUARDED, "log.retention.ms": YEAR_MS, **(settings or {})}
+    cluster.settings["listeners"] = ",".join(
+        f"{name}://127.0.0.1:{cluster.port + port}" for name, port in ports.items())
     return Source(cluster.up(1), f"127.0.0.1:{cluster.port + 11}")
 
 

@@ -1,9 +1,11 @@
 """`millrace mirror`, command by command. The source is one Millrace node, or with
 MILLRACE_SOURCE=kafka an Apache Kafka. Each test has a mirror of its own."""
+import itertools
 import json
 import signal
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import TopicCollection
@@ -27,8 +29,9 @@ def here(request, tmp_path_factory):
     made = clusters(tmp_path_factory.mktemp("moving"), lambda: request.session.testsfailed)
     make = next(made)
     kafka = moves.is_kafka_wanted()
-    source = (moves.start_kafka(tmp_path_factory.mktemp("kafka")) if kafka
-              else moves.start_millrace(make))
+    quick = {"log.cleaner.backoff.ms": 200}
+    source = (moves.start_kafka(tmp_path_factory.mktemp("kafka"), 1, quick) if kafka
+              else moves.start_millrace(make, quick))
     try:
         yield moves.Target(make, tmp_path_factory.mktemp("logins"), source)
     finally:
@@ -127,6 +130,7 @@ def test_topics_settings_acls_and_quotas_follow_the_source(here, source):
     until(lambda: here.acls("carol") == ["own", "stays"])
     until(lambda: "consumer_byte_rate" in here.run("quota", "list"))
     assert here.values("follow-gone") == ["last"]
+    assert "a mirror's copy (stopped)" in here.run("why", "topic", "follow-gone", status=None)
     assert "follow-gone is stopped" in here.run("why", "mirror", "follow", status=1)
     assert "follow-gone is stopped" in here.mirror("promote", "follow", "--yes", status=1)
     assert "not promoted" in here.mirror("delete", "follow", "--yes", status=1)
@@ -215,6 +219,10 @@ def test_a_source_that_does_not_answer_holds_up_only_its_own_groups(here, source
     source.cluster.stop(1)
     try:
         assert join("silent-old") == LOADING
+        with here.cluster.connect(here.cluster.coordinator("silent-old")) as conn:
+            assert ask(conn, "StreamsGroupHeartbeat", 0, group_id="silent-old", member_id="m",
+                       rebalance_timeout_ms=1000, process_id="p", active_tasks=[], standby_tasks=[],
+                       warmup_tasks=[], topology={"subtopologies": []})["error_code"] == LOADING
         until(lambda: join("silent-new") != LOADING)
         here.await_sentence("silent", "silent-old waits to join here, because the source does not")
         assert source.address in here.mirror("promote", "silent", "--yes", status=1)
@@ -261,19 +269,57 @@ def test_a_batch_does_not_overtake_a_first_one_that_the_promotion_has_refused(he
     here.begin("first")
     producer = transactional(source, "first-id")
     begin(producer, "first", "old")
-    with here.cluster.connect(here.cluster.leader("first")) as conn:
+    numbers = itertools.count(1)
+    with here.cluster.connect(here.cluster.leader("first")) as conn, ThreadPoolExecutor() as pool:
         own = api.init_producer_id(conn).id
 
         def send(sequence):
             batch = records.batch([b"%d" % sequence], producer=(own, 0, sequence))
             return api.produce(conn, "first", batch).error
+
+        def is_refused():
+            """A batch is parked until the metadata changes."""
+            sent = pool.submit(send, 0)
+            until(lambda: sent.done() or here.set("first", "segment.jitter.ms", str(next(numbers))))
+            return sent.result() == NOT_ENOUGH_REPLICAS
         with background(here, "promote", "first", "--yes", "--timeout", 60000 * SLOWER):
-            until(lambda: send(0) == NOT_ENOUGH_REPLICAS)
+            until(is_refused)
             producer.commit_transaction(30)
         assert send(1) == NOT_LEADER
         until(lambda: send(0) == 0)
         assert send(1) == 0
     assert here.values("first") == ["old", "0", "1"]
+
+
+def test_verify_compares_a_compacted_topic_by_its_newest_records(here, source):
+    source.create("keys", cleanup_policy="compact", segment_ms=1, min_cleanable_dirty_ratio=0,
+                  min_compaction_lag_ms=3600000, delete_retention_ms=0)
+    source.send("keys", ["kept"], key="kept")
+    source.send("keys", ["doomed"], key="doomed")
+    source.send("keys", ["old", "new"], key="changed")
+    producer = transactional(source, "keys-id")
+    producer.begin_transaction()
+    producer.produce("keys", "aborted", "kept")
+    producer.flush(30)
+    producer.abort_transaction(30)
+    here.begin("keys", "--without", "settings")
+    here.set("keys", "delete.retention.ms", "3600000")
+    until(lambda: "old" in here.values("keys"))
+    source.set("keys", "min.compaction.lag.ms", "0")
+
+    def compacted(value):
+        source.send("keys", ["next segment"], key="roll")
+        return value not in source.values("keys")
+    until(lambda: compacted("old"), 60)
+    assert "1 of 1 partitions are equal" in here.mirror("verify", "keys")
+    assert "old" in here.values("keys")
+
+    here.mirror("pause", "keys", "keys")
+    source.send("keys", [None], key="doomed")
+    until(lambda: compacted("doomed") and
+          "doomed" not in source.run("consume", "keys", "-e", "-f", "%k\\n"), 60)
+    said = here.mirror("verify", "keys", status=1)
+    assert "offset 1: the record is missing at the source" in said
 
 
 def test_a_forgotten_writer_is_reported_and_a_fence_refuses_it(here, source):
@@ -320,6 +366,11 @@ def test_the_way_back_keeps_offsets_also_after_a_kill_within_transactions(here, 
     with background(here, "back", "back", "--yes", "--follow") as following:
         until(lambda: source.run("consume", "back", "-p", 0, "-e", "-X",
                                  "isolation.level=read_uncommitted").split()[-1] == "plain", 60)
+        leader = here.cluster.leader("back", 1)
+        here.cluster.kill(leader)
+        here.cluster.start(leader)
+        here.send("back", ["later"], 1, **{"enable.idempotence": True})
+        until(lambda: "later" in source.values("back"), 60)
         following.send_signal(signal.SIGKILL)
     one.produce("back", "c", partition=0)
     one.flush(30)
@@ -331,6 +382,6 @@ def test_the_way_back_keeps_offsets_also_after_a_kill_within_transactions(here, 
     def records(side):
         return sorted(side.run("consume", "back", "back-keys", "-e", "-f", "%t %p %o %T %s\\n")
                       .splitlines())
-    assert records(source) == records(here) and len(records(here)) == 108
+    assert records(source) == records(here) and len(records(here)) == 109
     assert source.committed("back-g", "back", 1).offset == 42
     assert "3 of 3 partitions are equal" in here.mirror("verify", "back")
