@@ -36,3 +36,12 @@ AUDIT(alter_mirror)
         audit_add(&a->change, "user=" SLICE_FMT, SLICE_ARG(it->name));
     audit_entry(a, out->error_code, "mirror", in->mirror, details);
 }
+
+/* It changes nothing, but the keys of users leave the cluster. */
+AUDIT(mirror_facts)
+{
+    if (!in->wants_users)
+        return;
+    audit_add(&a->change, "users=%d", MAX(out->users_count, 0));
+    audit_entry(a, out->error_code, "cluster", SLICE(""), "another cluster read the keys of users");
+}

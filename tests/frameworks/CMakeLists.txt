@@ -17,7 +17,7 @@ if(NIGHTLY)
            COMMAND env MILLRACE_KAFKA_NODES=3 ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_move.py)
   add_test(NAME cluster_moving_from_kafka
            COMMAND env MILLRACE_SOURCE=kafka
-                   ${CMAKE_SOURCE_DIR}/tests/cluster/run -q test_moving.py)
+                   ${CMAKE_SOURCE_DIR}/tests/cluster/run -q test_moving.py test_mirror.py)
   set_tests_properties(frameworks_long frameworks_move_three_nodes cluster_moving_from_kafka
     PROPERTIES
     LABELS nightly

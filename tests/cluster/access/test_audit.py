@@ -87,6 +87,7 @@ CHANGES = {
     "disconnect_user": ({"user": "x"}, "user x", "connections=0 tokens=", "NONE"),
     "alter_mirror": ({"action": "pause", "mirror": "x"}, "mirror x", "action=pause",
                      "RESOURCE_NOT_FOUND"),
+    "mirror_facts": ({"wants_users": True}, "cluster ", "users=0", "CLUSTER_AUTHORIZATION_FAILED"),
     "update_features": ({"feature_updates": [{"feature": "group.version", "max_version_level": 1}]},
                         "cluster ", "group.version=1", "NONE"),
     "drain_broker": ({"broker_id": 9}, "broker 9", "drain=true", "BROKER_ID_NOT_REGISTERED"),

@@ -389,3 +389,8 @@ def test_tls_and_a_login_whose_password_changes(here, source, far, tmp_path):
     give(far.authority.file, "another-password")
     await_copy(here, "secure", source=far)
     assert "to be a super user" in here.run("mirror", "users", "secure", "--from-source", status=1)
+    far.cluster.stop(1)
+    far.cluster.settings["super.users"] += ";User:mirror"
+    far.cluster.start(1)
+    here.run("mirror", "users", "secure", "--from-source")
+    assert "mirror" in here.run("user", "list") and "users=1" in far.cluster.log(1)

@@ -1,0 +1,183 @@
+/* The states of mirrored topics, and that the database gives each of them back. */
+#include <unistd.h>
+
+#include "../metadata/metadata_kit.h"
+#include "coord/database/database.h"
+#include "coord/image/image_mirrors.h"
+
+#define ANY_STATE 0x7f
+
+struct node {
+    char dir[64];
+    struct database *database;
+    struct kit k;
+};
+
+static const struct uuid A = {{1}}, B = {{2}}, AT_SOURCE = {{9}};
+
+static enum error_code stored(struct node *n, enum error_code err)
+{
+    database_apply(n->database, n->k.index, &n->k.changes, kit_image(&n->k));
+    struct metadata *loaded = database_load(n->database);
+    assert_int_equal(metadata_digest(loaded), metadata_digest(n->k.m));
+    metadata_free(loaded);
+    return err;
+}
+
+#define RUN(n, name, ...) stored(n, KIT_RUN(&(n)->k, name, &(struct name){__VA_ARGS__}))
+
+static enum error_code create(struct node *n, const char *name, const char *cluster_id)
+{
+    struct image_config id = {SLICE(MIRROR_CLUSTER_ID), slice_from_text(cluster_id)};
+    return RUN(n, create_mirror, slice_from_text(name), &id, 1);
+}
+
+static enum error_code follow(struct node *n, const char *name, struct uuid id, int32_t partitions)
+{
+    struct create_topic topic = {.name = slice_from_text(name),
+                                 .topic_id = id,
+                                 .partitions = partitions,
+                                 .replication_factor = 1};
+    return RUN(n, mirror_topic, SLICE("old"), AT_SOURCE, 7, 1, topic);
+}
+
+static enum error_code change(struct node *n, int8_t state, int64_t attempt,
+                              struct command_mirrored *topics, int32_t count)
+{
+    return RUN(n, change_mirrored, SLICE("old"), ANY_STATE, state, SLICE("why"), 5, attempt, 100,
+               false, topics, count);
+}
+
+static enum error_code note(struct node *n, int8_t kind, int32_t leader_epoch, int32_t epoch,
+                            int64_t offset, int64_t end_offset)
+{
+    struct mirror_note one = {kind, A, 0, leader_epoch, epoch, offset, end_offset};
+    assert_int_equal(RUN(n, note_mirrored, &one, 1), ERR_NONE);
+    return command_value_error(kit_value(&n->k), 0);
+}
+
+static const struct image_topic *topic(struct node *n, struct uuid id)
+{
+    return image_find_topic_by_id(kit_image(&n->k), id);
+}
+
+static int32_t epoch(struct node *n)
+{
+    return topic(n, A)->partitions[0].leader_epoch;
+}
+
+static int set_up(void **state)
+{
+    struct node *n = *state = calloc(1, sizeof(*n));
+    char path[128];
+    strcpy(n->dir, "mirrors-test-XXXXXX");
+    assert_non_null(mkdtemp(n->dir));
+    snprintf(path, sizeof(path), "%s/metadata.db", n->dir);
+    assert_int_equal(database_open(path, NULL, NULL, &n->database), 0);
+    kit_init(&n->k);
+    assert_int_equal(RUN(n, form_cluster, .cluster_id = SLICE("c"), .level = LEVEL_NOW), ERR_NONE);
+    assert_int_equal(stored(n, kit_register(&n->k, 1, 1, -1, NULL)), ERR_NONE);
+    assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
+    assert_int_equal(create(n, "old", "source"), ERR_NONE);
+    assert_int_equal(follow(n, "a", A, 1), ERR_NONE);
+    assert_int_equal(follow(n, "b", B, 1), ERR_NONE);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct node *n = *state;
+    char command[128];
+    database_close(n->database);
+    kit_deinit(&n->k);
+    snprintf(command, sizeof(command), "rm -r %s", n->dir);
+    free(n);
+    return system(command);
+}
+
+static void the_epoch_stays_above_the_sources(void **state)
+{
+    struct node *n = *state;
+    int32_t first = epoch(n);
+    assert_true(first > 7);
+    assert_int_equal(note(n, MIRROR_NOTE_EPOCH, first, first - 1, 0, 0), ERR_NONE);
+    assert_int_equal(epoch(n), first);
+    assert_int_equal(note(n, MIRROR_NOTE_EPOCH, first, first, 0, 0), ERR_NONE);
+    assert_true(epoch(n) > first);
+    assert_int_equal(note(n, MIRROR_NOTE_CUT, first, 0, 3, 0), ERR_FENCED_LEADER_EPOCH);
+    assert_int_equal(note(n, MIRROR_NOTE_EPOCH, -1, INT32_MAX, 0, 0), ERR_INVALID_REQUEST);
+    assert_int_equal(follow(n, "a", A, 2), ERR_NONE);
+    assert_true(topic(n, A)->partitions[1].leader_epoch > 7);
+}
+
+static void lost_ranges_join_and_a_cut_below_them_forgets_them(void **state)
+{
+    struct node *n = *state;
+    assert_int_equal(note(n, MIRROR_NOTE_LOST, -1, 0, 5, 10), ERR_NONE);
+    assert_int_equal(note(n, MIRROR_NOTE_LOST, -1, 0, 10, 20), ERR_NONE);
+    assert_int_equal(note(n, MIRROR_NOTE_HOLD, -1, 0, 4, 0), ERR_NONE);
+    struct mirror_partition p = topic_mirror_partition(topic(n, A), 0);
+    assert_true(p.lost_offset == 5 && p.lost_end_offset == 20 && p.held_offset == 4);
+    assert_int_equal(note(n, MIRROR_NOTE_CUT, -1, 0, 15, 0), ERR_NONE);
+    assert_int_equal(topic_mirror_partition(topic(n, A), 0).lost_end_offset, 0);
+}
+
+static void a_promotion_takes_all_topics_or_none(void **state)
+{
+    struct node *n = *state;
+    struct command_mirror_end end = {.offset = 10, .epoch = 7};
+    struct command_mirrored both[] = {{.topic_id = A, .ends = &end, .ends_count = 1},
+                                      {.topic_id = B}};
+    int32_t first = epoch(n);
+    assert_int_equal(change(n, MIRROR_CLOSING, 1, &both[0], 1), ERR_NONE);
+    assert_int_equal(change(n, MIRROR_CLOSING, 2, &both[1], 1), ERR_NONE);
+    assert_int_equal(change(n, MIRROR_PROMOTED, 1, both, 2), ERR_INVALID_REQUEST);
+    assert_int_equal(topic_mirror_state(topic(n, A)), MIRROR_CLOSING);
+    assert_int_equal(change(n, MIRROR_PROMOTED, 1, both, 1), ERR_NONE);
+    struct mirror_partition p = topic_mirror_partition(topic(n, A), 0);
+    assert_true(p.end_offset == 10 && p.end_epoch == 7 && p.own_epoch == epoch(n));
+    assert_int_equal(epoch(n), first + MIRROR_EPOCHS_PROMOTED);
+    assert_int_equal(note(n, MIRROR_NOTE_CUT, -1, 0, 3, 0), ERR_INVALID_REQUEST);
+}
+
+static void a_topic_follows_again_only_if_no_epoch_was_used_twice(void **state)
+{
+    struct node *n = *state;
+    struct command_mirror_end end = {.offset = 10, .epoch = 7, .commits = SLICE("12345678")};
+    struct command_mirrored a = {A, AT_SOURCE, &end, 1};
+    assert_int_equal(change(n, MIRROR_PROMOTED, 0, &a, 1), ERR_NONE);
+    assert_int_equal(change(n, MIRROR_SEALED, 1, &a, 1), ERR_NONE);
+    end.own_epoch = epoch(n);
+    assert_int_equal(change(n, MIRROR_FOLLOWING, 0, &a, 1), ERR_INVALID_REQUEST);
+    end.own_epoch++;
+    assert_int_equal(change(n, MIRROR_FOLLOWING, 0, &a, 1), ERR_NONE);
+    assert_true(epoch(n) > end.own_epoch && topic_mirror_partition(topic(n, A), 0).cuts);
+}
+
+static void a_mirror_with_topics_is_deleted_only_by_stopping_them(void **state)
+{
+    struct node *n = *state;
+    assert_int_equal(create(n, "old", "other"), ERR_DUPLICATE_RESOURCE);
+    assert_int_equal(create(n, "self", "c"), ERR_INVALID_REQUEST);
+    assert_int_equal(RUN(n, put_mirror_point, SLICE("old"), SLICE("point")), ERR_NONE);
+    assert_int_equal(RUN(n, delete_mirror, SLICE("old"), false, 9), ERR_INVALID_REQUEST);
+    assert_int_equal(RUN(n, delete_topic, B), ERR_NONE);
+    assert_int_equal(RUN(n, delete_mirror, SLICE("old"), true, 9), ERR_NONE);
+    assert_int_equal(topic_mirror_state(topic(n, A)), MIRROR_STOPPED);
+    assert_int_equal(change(n, MIRROR_PROMOTED, 0, &(struct command_mirrored){.topic_id = A}, 1),
+                     ERR_NONE);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_epoch_stays_above_the_sources),
+        TEST(lost_ranges_join_and_a_cut_below_them_forgets_them),
+        TEST(a_promotion_takes_all_topics_or_none),
+        TEST(a_topic_follows_again_only_if_no_epoch_was_used_twice),
+        TEST(a_mirror_with_topics_is_deleted_only_by_stopping_them),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
