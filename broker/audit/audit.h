@@ -7,7 +7,7 @@ struct events;
 
 /* Call it once for a request: before its answer is sent, or when it ends without one. */
 void audit_request(struct events *e, struct request *req);
-/* A Metadata request has created this topic. */
+/* A Metadata request, or the heartbeat of a streams group, has created this topic. */
 void audit_topic_created(struct events *e, struct request *req, struct slice name);
 
 /* A user of the console begins to read a topic's records. */

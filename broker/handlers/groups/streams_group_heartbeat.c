@@ -4,6 +4,7 @@
  * While the group lacks internal topics, each heartbeat tries to create them, with the rights and
  * the quota of its client. What goes wrong is added to the status that the client logs.
  */
+#include "broker/audit/audit.h"
 #include "broker/coordinators/groups_streams.h"
 #include "broker/moving/moving.h"
 #include "broker/node.h"
@@ -73,6 +74,16 @@ static void created(struct request *req)
     request_reply(req);
 }
 
+static void submitted(struct request *req, void *arg, enum error_code err, struct slice value)
+{
+    struct beat_state *s = req->state;
+    const struct streams_group_heartbeat_topic_info *info = arg;
+    s->errors[info - s->beat.missing] = (int16_t)err;
+    s->messages[info - s->beat.missing] = value;
+    if (err == ERR_NONE)
+        audit_topic_created(req->node->events, req, info->name);
+}
+
 static void create(struct request *req, struct submissions *all, int32_t i)
 {
     thread_assert(&NET);
@@ -99,7 +110,7 @@ static void create(struct request *req, struct submissions *all, int32_t i)
     }
     struct buffer command = {0};
     command_encode_create_topic(&command, &c);
-    submissions_add(req, all, &command, &s->errors[i], &s->messages[i]);
+    submissions_add_custom(req, all, &command, submitted, &s->beat.missing[i]);
 }
 
 /* A client that may not create all of them creates none. */

@@ -87,6 +87,10 @@ def test_the_status_says_why_an_internal_topic_cannot_be_created(shared):
     assert describe(shared, "stuck")["group_state"] == "NotReady"
     with shared.connect(1) as conn:
         assert "No task runs" in str(ask(conn, "Explain", 0, resource="group", subject="stuck"))
+    log = shared.log(shared.coordinator("stuck")).splitlines()
+    (audited,) = [line for line in log if "operation=StreamsGroupHeartbeat" in line
+                  and any(f'name="{name}"' in line for name in ("many", "odd", "good"))]
+    assert 'name="good"' in audited
     shared.create_topic("many")
     shared.create_topic("odd")
     settle(shared, "stuck", members, "a")
