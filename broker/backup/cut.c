@@ -46,10 +46,33 @@ static bool is_later(const struct cut *cut, const struct txn *t, const struct ba
     return (t == NULL || t->version < 2) && seems_later(cut, t, h, written_ms);
 }
 
+/* txn_has_partition() knows only transactions that are not decided yet. */
 static bool will_be_ended(const struct txn *t, const struct backup_log *log)
 {
-    return t != NULL && (t->state == TXN_ONGOING || txn_is_ending(t->state)) &&
-           txn_has_partition(t, (struct txn_partition){log->topic_id, log->partition});
+    if (t == NULL || (t->state != TXN_ONGOING && !txn_is_ending(t->state)))
+        return false;
+    FOR_EACH (p, t->partitions.items, t->partitions.count)
+        if (p->partition == log->partition && uuid_equal(p->topic_id, log->topic_id))
+            return true;
+    return false;
+}
+
+int64_t cut_looks_back_to_ms(const struct txn *t, const struct backup_log *log)
+{
+    return txn_is_ending(t->state) && t->version < 2 && will_be_ended(t, log)
+               ? t->updated_ms - CLOCKS_APART_MS
+               : INT64_MAX;
+}
+
+void cut_see_earlier(struct cut *cut, const struct batch_header *h)
+{
+    const struct txn *t =
+        batch_is_control(h) ? map_find(&cut->metadata->txns, MAP_KEY(h->producer_id)) : NULL;
+    if (t == NULL || !txn_is_ending(t->state) || h->producer_epoch != t->epoch)
+        return;
+    int64_t start_ms = batch_txn_start_ms(h);
+    if (start_ms >= 0 ? start_ms == t->start_ms : h->max_timestamp >= t->updated_ms)
+        map_put(&cut->ended, MAP_KEY(h->producer_id), cut);
 }
 
 static void see_transactional(struct cut *cut, const struct batch_header *h, int64_t written_ms)
@@ -60,11 +83,13 @@ static void see_transactional(struct cut *cut, const struct batch_header *h, int
         cut->decided = true;
     } else if (batch_is_control(h)) {
         map_remove(&cut->unknown, MAP_KEY(h->producer_id));
+        cut_see_earlier(cut, h);
     } else if (h->records_count > 0) {
         /* A transaction of version 2 that is ending has raised the epoch already. Records with that
-         * epoch belong to the next one. */
-        bool is_next = t != NULL && txn_is_ending(t->state) && t->version >= 2 &&
-                       h->producer_epoch == t->epoch;
+         * epoch belong to the next one. In version 1, those after its marker do. */
+        bool is_next = t != NULL && txn_is_ending(t->state) &&
+                       (t->version >= 2 ? h->producer_epoch == t->epoch
+                                        : map_find(&cut->ended, MAP_KEY(h->producer_id)) != NULL);
         if (is_next || !will_be_ended(t, cut->log))
             map_put(&cut->unknown, MAP_KEY(h->producer_id), cut);
     }
@@ -96,4 +121,5 @@ bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied)
 void cut_deinit(struct cut *cut)
 {
     map_deinit(&cut->unknown);
+    map_deinit(&cut->ended);
 }

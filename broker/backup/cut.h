@@ -19,6 +19,7 @@ struct cut {
     int64_t end_before; /* records below it are older than the metadata */
     bool same_node;     /* the log and the metadata are from one backup */
     struct map unknown; /* producers with an open transaction that no coordinator would end */
+    struct map ended;   /* producers whose ending transaction has its marker here already */
     bool decided;
     int64_t seen_bytes;
     int64_t bytes, end_offset; /* what is kept of the batches so far */
@@ -26,6 +27,11 @@ struct cut {
 
 /* Call this for each batch of the log, in order. written_ms is the time of its file. */
 void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms);
+/* The marker of an ending transaction may be before the log's first batch. The first function says
+ * from which timestamp on to look for it; INT64_MAX: it does not matter. Show those batches to the
+ * second one, before cut_see(). */
+int64_t cut_looks_back_to_ms(const struct txn *t, const struct backup_log *log);
+void cut_see_earlier(struct cut *cut, const struct batch_header *h);
 /* Whether compaction may have removed older values in favor of records that the cut removes. Those
  * keys would have no value left. */
 bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied);

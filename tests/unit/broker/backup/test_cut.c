@@ -83,6 +83,16 @@ static void open_transaction_loses_its_marker_and_is_left_to_its_coordinator(voi
     assert_int_equal(kept(TXN_ONGOING, 2, 0, "r5 p0 m6 p0"), 2);
 }
 
+static void decided_transaction_keeps_its_records_before_its_marker_is_written(void **state)
+{
+    (void)state;
+    assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 s6 r5 p0"), 4);
+    assert_int_equal(kept(TXN_PREPARE_COMMIT, 2, 0, "r3 m4 r4 p0"), 4);
+    /* Its coordinator writes the marker again, which would commit the next records. */
+    assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 s7 r5 p0"), 2);
+    assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 m5 r5 p0"), 2);
+}
+
 static void compacted_records_stay(void **state)
 {
     (void)state;
@@ -126,6 +136,7 @@ int main(void)
         cmocka_unit_test(plain_records_and_finished_transactions_stay),
         cmocka_unit_test(later_transaction_goes_from_its_first_record_on),
         cmocka_unit_test(open_transaction_loses_its_marker_and_is_left_to_its_coordinator),
+        cmocka_unit_test(decided_transaction_keeps_its_records_before_its_marker_is_written),
         cmocka_unit_test(compacted_records_stay),
         cmocka_unit_test(marker_that_names_its_transaction_needs_no_clock),
         cmocka_unit_test(older_marker_stays_if_any_witness_says_so),
