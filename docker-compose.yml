@@ -16,6 +16,9 @@
 #
 # With MILLRACE_SECURITY=off, everybody may do everything without TLS. A cluster that last ran
 # without logins stays so until MILLRACE_SECURITY=on. See docs/security.md.
+#
+# With MILLRACE_TIER=on, topics can keep older records in a volume that all brokers share. It stays
+# on from then on. See docs/tiers.md.
 
 x-image: &image
   image: ${MILLRACE_IMAGE:-millrace}
@@ -61,7 +64,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS:
         INSIDE://broker-1:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9092
     ports: ["${MILLRACE_BIND:-127.0.0.1}:9092:9092", "127.0.0.1:${MILLRACE_CONSOLE:-9644}:9644"]
-    volumes: [data-1:/var/lib/millrace, "secrets-1:/etc/millrace/secrets:ro"]
+    volumes: [data-1:/var/lib/millrace, "secrets-1:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
   broker-2:
     <<: *broker
@@ -72,7 +75,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS:
         INSIDE://broker-2:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9093
     ports: ["${MILLRACE_BIND:-127.0.0.1}:9093:9092"]
-    volumes: [data-2:/var/lib/millrace, "secrets-2:/etc/millrace/secrets:ro"]
+    volumes: [data-2:/var/lib/millrace, "secrets-2:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
   broker-3:
     <<: *broker
@@ -83,7 +86,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS:
         INSIDE://broker-3:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9094
     ports: ["${MILLRACE_BIND:-127.0.0.1}:9094:9092"]
-    volumes: [data-3:/var/lib/millrace, "secrets-3:/etc/millrace/secrets:ro"]
+    volumes: [data-3:/var/lib/millrace, "secrets-3:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
   broker-4:
     <<: *broker
@@ -96,7 +99,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS:
         INSIDE://broker-4:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9095
     ports: ["${MILLRACE_BIND:-127.0.0.1}:9095:9092"]
-    volumes: [data-4:/var/lib/millrace, "secrets-4:/etc/millrace/secrets:ro"]
+    volumes: [data-4:/var/lib/millrace, "secrets-4:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
   # Runs before the brokers, and ends. It gives each its certificate and the settings for logins.
   secrets:
@@ -106,6 +109,7 @@ services:
     healthcheck: {disable: true}
     environment:
       SECURITY: ${MILLRACE_SECURITY:-}
+      TIER: ${MILLRACE_TIER:-}
       HOST: ${MILLRACE_HOST:-127.0.0.1}
     working_dir: /volumes
     tmpfs: /var/lib/millrace # else each run leaves an empty volume behind
@@ -118,6 +122,7 @@ services:
       - data-1:/volumes/data-1
       - data-2:/volumes/data-2
       - data-3:/volumes/data-3
+      - tier:/volumes/tier
     entrypoint: [sh, -euc]
     command:
       - |
@@ -143,6 +148,14 @@ services:
             create.users=$$(cat secrets/node-1/first-users)" ;;
         *) echo "MILLRACE_SECURITY is on or off, not $$SECURITY"; exit 1 ;;
         esac
+        if [ "$${TIER:-off}" = on ] || any tier/incoming; then
+          chown millrace: tier
+          settings="$$settings
+            remote.log.storage.system.enable=true
+            remote.storage.url=file:///mnt/tier"
+        elif [ "$${TIER:-off}" != off ]; then
+          echo "MILLRACE_TIER is on or off, not $$TIER"; exit 1
+        fi
         for node in secrets/node-?; do echo "$$settings" >"$$node/server.properties"; done
         chown -R millrace: secrets/node-?
 
@@ -160,3 +173,4 @@ volumes:
   secrets-2:
   secrets-3:
   secrets-4:
+  tier:

@@ -17,7 +17,10 @@ static const struct option RESTORE[] = {
     {0, "uncut", NULL, "keep transactions that are newer than the metadata"},
     {0, "uncut-compacted", NULL, "keep them only where a cut could lose compacted keys"},
     {0, "skip-damaged", NULL, "end a damaged log before its damage, instead of failing"},
+    {0, "read-only", NULL, "rehearse: the cluster never writes to the store of tiered topics"},
     {0}};
+static const struct option TIER_VERIFY[] = {
+    {0, "read", NULL, "also download each object, and check its checksums"}, {0}};
 /* With a node's file these commands have --json of their own. A client's forms skip it. */
 static const struct option JSON[] = {{0, "json", NULL, "print one JSON object per line"}, {0}};
 static const struct option DRAIN[] = {{0, "json", NULL, "print one JSON object per line"},
@@ -446,6 +449,11 @@ const struct cli_command COMMAND_TABLE[] = {
      "Use it only when most voters are lost for good. The node continues with the metadata of\n"
      "its own log, or of a snapshot FILE. Read docs/recovery.md first.",
      run_on_node, ON_NODE},
+    {"tier", "status", "", 0, 0, NULL, "Shows what the store has, and whether it works.",
+     run_tier_status, CONNECTED},
+    {"tier", "verify", "FILE.properties", 1, 1, TIER_VERIFY,
+     "On a broker: checks that the store has all objects.\nSee docs/tiers.md.", run_tier_verify,
+     ON_NODE},
     {"events", NULL, "", 0, 0, EVENTS, "Shows failovers, rebalances, and who changed what.",
      run_events, CONNECTED},
     {"why", "topic", "TOPIC", 1, 1, WHY_TOPIC, "Explains why it is offline, behind, or large.",
@@ -508,8 +516,10 @@ const struct cli_command COMMAND_TABLE[] = {
      run_backup, ON_NODE},
     {"backup", "verify", "FOLDER", 1, 1, NULL, "Reads a whole backup, and lists what is damaged.",
      run_backup_verify, ON_NODE},
-    {"restore", NULL, "FILE.properties FOLDER", 2, 2, RESTORE,
-     "Fills a node's empty folders from its backup.\nSee docs/backup.md.", run_restore, ON_NODE},
+    {"restore", NULL, "FILE.properties FOLDER|URL", 2, 2, RESTORE,
+     "Fills a node's empty folders from its backup, or from the store.\n"
+     "See docs/backup.md. With s3://… or file://…, see docs/tiers.md.",
+     run_restore, ON_NODE},
     {"dump", NULL, "FOLDER", 1, 1, DUMP, "Prints the records in a partition's folder.", run_dump,
      LOCAL},
 

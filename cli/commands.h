@@ -14,6 +14,9 @@ int run_secrets(struct cluster *c, const struct args *a);
 int run_backup(struct cluster *c, const struct args *a);
 int run_backup_verify(struct cluster *c, const struct args *a);
 int run_restore(struct cluster *c, const struct args *a);
+int run_tier_verify(struct cluster *c, const struct args *a);
+/* tier.c */
+int run_tier_status(struct cluster *c, const struct args *a);
 /* node/cluster_command.c: `millrace cluster … FILE` */
 int run_on_node(struct cluster *c, const struct args *a);
 /* topic.c, topic_change.c */

@@ -166,6 +166,14 @@ groups:
           summary: "{{ $labels.instance }} cannot upload or delete records of {{ $labels.topic }}."
           description: The store works for other partitions. The node's log says why.
 
+      - alert: MillraceRestorePointOld
+        expr: min by (job) (millrace_tier_restore_point_age_seconds) > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store has no recent restore point of {{ $labels.job }}."
+          description: A restore from the store would lose more. The brokers' logs say why.
+
       - alert: MillraceMetadataLarge
         expr: millrace_metadata_bytes > 0.5 * millrace_metadata_bytes_max
         for: 10m

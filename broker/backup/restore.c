@@ -12,8 +12,7 @@
 #include "broker/backup/places.h"
 #include "broker/backup/tally.h"
 #include "broker/backup/verify.h"
-#include "broker/cluster/folders.h"
-#include "proto/base/rng.h"
+#include "coord/database/point_file.h"
 #include "proto/text/progress.h"
 #include "replication/copy/log_copy.h"
 
@@ -93,21 +92,6 @@ static int check_files(const struct restoring *r, const struct config *c)
     return -EINVAL;
 }
 
-static int take_folders(const struct places *p)
-{
-    if (access(p->quorum, F_OK) == 0) {
-        fprintf(stderr,
-                "millrace: this node has data (%s). Stop it and empty its folders first. Nothing "
-                "is ever overwritten\n",
-                p->quorum);
-        return -EEXIST;
-    }
-    int err = 0;
-    for (size_t i = 0; err == 0 && i < p->log_dirs.count; i++)
-        err = place_take(p->log_dirs.items[i]);
-    return err;
-}
-
 /* --- Which replicas may lead --- */
 
 static const char *metadata_path(const struct restoring *r)
@@ -139,6 +123,15 @@ static int join_others(struct restoring *r)
     return err;
 }
 
+static int set_read_only(const struct restoring *r)
+{
+    char reason[POINT_REASON_SIZE];
+    int err = point_file_set_read_only(r->joined_path, reason);
+    if (err != 0)
+        fprintf(stderr, "millrace: %s\n", reason);
+    return err;
+}
+
 /* An empty replica that counts as in sync may lead. The others would then delete their records. */
 static int check_lacking(const struct restoring *r)
 {
@@ -167,23 +160,6 @@ static size_t disk_of(const struct restoring *r, const struct backup_log *log)
     return (size_t)log->disk % r->places.log_dirs.count;
 }
 
-static int write_text(const struct restoring *r, size_t disk, const char *name, const char *text)
-{
-    char path[FS_PATH_MAX];
-    snprintf(path, sizeof(path), "%s/%s", r->places.log_dirs.items[disk], name);
-    return place_report(fs_write_text(&fs_real, path, text), "write", path);
-}
-
-static int disk_begin(const struct restoring *r, size_t disk)
-{
-    char id[UUID_TEXT_SIZE], owner[200];
-    uuid_to_text(rng_system_uuid(), id);
-    snprintf(owner, sizeof(owner), "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n",
-             r->own.cluster_id, r->own.node_id, id);
-    int err = write_text(r, disk, FOLDER_RESTORING, "millrace restore has not finished.\n");
-    return err == 0 ? write_text(r, disk, "meta.properties", owner) : err;
-}
-
 /* Without this checkpoint, the node would take a gap between compacted segments for the log's
  * end. */
 static int write_cleaned_offsets(const struct restoring *r, size_t disk)
@@ -199,22 +175,10 @@ static int write_cleaned_offsets(const struct restoring *r, size_t disk)
     }
     buffer_printf(&text, "0\n%d\n" SLICE_FMT, count, SLICE_ARG(buffer_slice(&lines)));
     buffer_append(&text, "", 1);
-    int err = write_text(r, disk, "cleaner-offset-checkpoint", (const char *)text.data);
+    int err = places_write(&r->places, disk, "cleaner-offset-checkpoint", (const char *)text.data);
     buffer_deinit(&lines);
     buffer_deinit(&text);
     return err;
-}
-
-static int disk_end(const struct restoring *r, size_t disk)
-{
-    const char *dir = r->places.log_dirs.items[disk];
-    char path[FS_PATH_MAX];
-    int err = write_cleaned_offsets(r, disk); /* also syncs the names of the logs */
-    if (err != 0)
-        return err;
-    snprintf(path, sizeof(path), "%s/" FOLDER_RESTORING, dir);
-    err = fs_real.remove(NULL, path);
-    return place_report(err == 0 ? fs_real.sync_dir(NULL, dir) : err, "remove", path);
 }
 
 /* --- The logs --- */
@@ -318,9 +282,7 @@ static int restore_log(struct restoring *r, struct backup_log *log)
 static int fill(struct restoring *r, const struct config *c)
 {
     bool is_first = r->own.node_id == r->first.node_id;
-    int err = 0;
-    for (size_t i = 0; err == 0 && i < r->places.log_dirs.count; i++)
-        err = disk_begin(r, i);
+    int err = places_restore_begin(&r->places, r->own.cluster_id, r->own.node_id);
     r->tally = tally_of(&r->own);
     for (size_t i = 0; err == 0 && i < r->own.logs.count; i++)
         if (r->own.logs.items[i].copied)
@@ -329,7 +291,9 @@ static int fill(struct restoring *r, const struct config *c)
     if (err == 0 && is_first)
         err = r->options->take_over(c, metadata_path(r));
     for (size_t i = 0; err == 0 && i < r->places.log_dirs.count; i++)
-        err = disk_end(r, i);
+        err = write_cleaned_offsets(r, i);
+    if (err == 0)
+        err = places_restore_end(&r->places);
     if (err == 0 && r->damages > 0)
         printf("The backup is damaged. `millrace dump` can read the records after the damage.\n");
     if (err != 0)
@@ -352,9 +316,11 @@ int restore_run(const struct config *c, const struct restore_options *options)
     if (err == 0)
         err = check_files(&r, c);
     if (err == 0)
-        err = take_folders(&r.places);
-    if (err == 0 && options->with.count > 0)
+        err = places_take(&r.places);
+    if (err == 0 && (options->with.count > 0 || options->read_only))
         err = join_others(&r);
+    if (err == 0 && options->read_only)
+        err = set_read_only(&r);
     if (err == 0)
         err = check_lacking(&r);
     if (err == 0)

@@ -12,6 +12,7 @@ struct restore_options {
     bool uncut;             /* keep transactions that are newer than the metadata */
     bool uncut_compacted;   /* keep them only where a cut could lose keys */
     bool skip_damaged;      /* a damaged log ends before its damage */
+    bool read_only;         /* the cluster will not write to its store */
     VEC(const char *) with; /* the other nodes' backups, named like `first` */
     /* Makes this node the only voter, with the metadata in this file. */
     int (*take_over)(const struct config *c, const char *file);

@@ -3,6 +3,7 @@
 #include "broker/metrics/metrics_internal.h"
 #include "broker/tiering/tiering.h"
 #include "coord/image/image_tier.h"
+#include "proto/base/clock.h"
 
 #define KAFKA "kafka_server_brokertopicmetrics_remote"
 
@@ -63,6 +64,11 @@ static void topics_print(const struct metrics_parts *from, struct exposition *e)
             metric_value(e, row->figures[k]);
         }
     }
+    const char *key = config_text(from->config, CONFIG_TIER_RESTORE_KEY);
+    if (img != NULL && key != NULL && *key != '\0' && !image_tier_is_read_only(img))
+        metric_one(e, "millrace_tier_restore_point_age_seconds", "gauge",
+                   "Age of the newest restore point in the store; since 1970 if there is none.",
+                   (double)MAX(clock_wall_ms() - image_tier_point_ms(img), (int64_t)0) / 1000);
     vec_deinit(&rows);
     image_unref(img);
 }

@@ -5,6 +5,7 @@
 
 #include "broker/config/node_settings.h"
 #include "broker/net/offload.h"
+#include "broker/tiering/restore_points.h"
 #include "broker/tiering/tiering_internal.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
@@ -296,7 +297,8 @@ int tiering_start(const struct tiering_parts *parts, struct tiering **out)
     rest_init(&t->rest);
     t->reader.cache = cache_make(t);
     replicas_set_tier(parts->replicas, &t->reader);
-    return thread_start(&t->thread, &BACKGROUND, "tiering", tiering_run, t);
+    err = thread_start(&t->thread, &BACKGROUND, "tiering", tiering_run, t);
+    return err == 0 ? restore_points_start(t, &t->points) : err;
 }
 
 void tiering_stop(struct tiering *t)
@@ -307,6 +309,8 @@ void tiering_stop(struct tiering *t)
     t->host.stop(t->host.store.arg);
     rest_end(&t->rest);
     pthread_join(t->thread, NULL);
+    restore_points_stop(t->points);
+    t->points = NULL;
     offload_stop(t->workers);
 }
 

@@ -13,6 +13,7 @@ struct tiering {
     struct tier_reader reader; /* its prefix is set once, before a replica has a role */
     struct tier_hands hands;
     struct offload *workers;
+    struct restore_points *points; /* NULL: none are written */
     pthread_t thread;
     struct rest rest;
     char own_id[UUID_TEXT_SIZE]; /* which this broker proposes for the store */

@@ -57,19 +57,27 @@ static int result_print(struct cluster *c, struct slice text)
     return STATUS_DONE;
 }
 
-int run_cluster_sql(struct cluster *c, const struct args *a)
+int operate_query(struct cluster *c, const char *command, const char *query, struct slice *result)
 {
-    struct query_metadata_request in = {.query = slice_from_text(a->words.items[0])};
+    struct query_metadata_request in = {.query = slice_from_text(query)};
     struct query_metadata_response out;
     struct operating o = {.cluster = c};
-    int status = operate_needs_level(c, OPERATE_LEVEL, "sql");
+    int status = operate_needs_level(c, OPERATE_LEVEL, command);
     if (status == STATUS_DONE && in.query.size > INT16_MAX)
         status = say(STATUS_USAGE, "a query can have at most %d bytes", INT16_MAX);
     if (status == STATUS_DONE)
         status = operate_ask(&o, API_QUERY_METADATA, &in, &out);
     if (status != STATUS_DONE)
         return status;
-    if (out.error_code != ERR_NONE)
-        return say_refused(out.error_code, out.error_message, "the query failed");
-    return result_print(c, out.result);
+    *result = out.result;
+    return out.error_code == ERR_NONE
+               ? STATUS_DONE
+               : say_refused(out.error_code, out.error_message, "the query failed");
+}
+
+int run_cluster_sql(struct cluster *c, const struct args *a)
+{
+    struct slice result = SLICE_NULL;
+    int status = operate_query(c, "sql", a->words.items[0], &result);
+    return status == STATUS_DONE ? result_print(c, result) : status;
 }

@@ -1,8 +1,9 @@
-/* millrace backup and restore. The work is done in broker/backup/. */
+/* millrace backup, restore and tier verify. The work is done in broker/backup/. */
 #include <sys/stat.h>
 
 #include "broker/backup/backup.h"
-#include "broker/backup/restore.h"
+#include "broker/backup/from_store.h"
+#include "broker/backup/tier_verify.h"
 #include "broker/backup/verify.h"
 #include "broker/node.h"
 #include "broker/requests/descriptors.h"
@@ -36,6 +37,18 @@ int run_backup_verify(struct cluster *c, const struct args *a)
     return verify_run(a->words.items[0]) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+int run_tier_verify(struct cluster *c, const struct args *a)
+{
+    struct config config;
+    (void)c;
+    prepare();
+    int rc = node_file_read(&config, a);
+    if (rc == 0)
+        rc = tier_verify_run(&config, arg(a, "read") != NULL);
+    config_deinit(&config);
+    return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 static int take_over(const struct config *c, const char *file)
 {
     struct node *n = mem_zalloc(sizeof(*n));
@@ -52,6 +65,7 @@ int run_restore(struct cluster *c, const struct args *a)
                                       .first = arg(a, "first"),
                                       .uncut = arg(a, "uncut") != NULL,
                                       .uncut_compacted = arg(a, "uncut-compacted") != NULL,
+                                      .read_only = arg(a, "read-only") != NULL,
                                       .skip_damaged = arg(a, "skip-damaged") != NULL};
     struct config config;
     const char *other;
@@ -61,7 +75,7 @@ int run_restore(struct cluster *c, const struct args *a)
     prepare();
     int rc = node_file_read(&config, a);
     if (rc == 0)
-        rc = restore_run(&config, &restore);
+        rc = (from_store_is_url(restore.dir) ? from_store_run : restore_run)(&config, &restore);
     config_deinit(&config);
     vec_deinit(&restore.with);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -49,13 +49,23 @@ struct slice image_tier_store(const struct image *img)
     return slice_next(&stores, ',', &first) ? first : SLICE_NULL;
 }
 
-int64_t image_tier_generation(const struct image *img)
+static int64_t number_of(const struct image *img, const char *name)
 {
-    struct slice text = setting(img, TIER_GENERATION);
+    struct slice text = setting(img, name);
     int64_t number = 0;
     FOR_EACH (digit, text.data, MIN(text.size, (size_t)18))
         number = number * 10 + (*digit - '0');
     return number;
+}
+
+int64_t image_tier_generation(const struct image *img)
+{
+    return number_of(img, TIER_GENERATION);
+}
+
+int64_t image_tier_point_ms(const struct image *img)
+{
+    return number_of(img, TIER_POINT_MS);
 }
 
 bool image_tier_is_read_only(const struct image *img)

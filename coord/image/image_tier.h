@@ -16,6 +16,8 @@
 #define TIER_GENERATION "generation"
 /* If it is set, this cluster neither writes to the store nor deletes there. */
 #define TIER_READ_ONLY "read.only"
+/* When the newest restore point was taken, by the clock of its broker. Only people read it. */
+#define TIER_POINT_MS "restore.point.ms"
 
 /* Immutable and counted. The store has the records [start_offset, end_offset). */
 struct image_tier {
@@ -37,6 +39,7 @@ void image_tier_unref(struct image_tier *tier);
 /* The id of the cluster's store; null until a broker has reached one. */
 struct slice image_tier_store(const struct image *img);
 int64_t image_tier_generation(const struct image *img);
+int64_t image_tier_point_ms(const struct image *img); /* 0: there is none */
 bool image_tier_is_read_only(const struct image *img);
 /* Whether the topic asks for the tier, and the cluster has a store. */
 bool image_topic_is_tiered(const struct image *img, const struct image_topic *topic);

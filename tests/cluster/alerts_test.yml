@@ -79,6 +79,18 @@ tests:
             value: 1
   - interval: 1m
     input_series:
+      - series: millrace_tier_restore_point_age_seconds{job="millrace",instance="a"}
+        values: 0+60x30
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 27m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceRestorePointOld", alertstate="firing", job="millrace",
+              severity="warning"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: millrace_clock_agrees{job="millrace",instance="a"}
         values: 1 0x20
     promql_expr_test:

@@ -103,12 +103,13 @@ class Compose(unittest.TestCase):
             for name in node["environment"]:
                 self.assertIn(name[len("KAFKA_"):].lower().replace("_", "."), keys)
 
-    def is_closed(self, volumes, security=""):
+    def is_closed(self, volumes, security="", tier=""):
         """Runs the service `secrets` in a folder, without chown. Returns whether security is on."""
         script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }\n' + self.secrets["command"][0]
         subprocess.run([*self.secrets["entrypoint"], script.replace("$$", "$")], cwd=volumes,
                        check=True, stdout=subprocess.DEVNULL,
-                       env={**os.environ, **self.secrets["environment"], "SECURITY": security})
+                       env={**os.environ, **self.secrets["environment"], "SECURITY": security,
+                            "TIER": tier})
         (text,) = {(volumes / f"secrets/node-{n}/server.properties").read_text() for n in "1234"}
         return "PLAINTEXT" not in text and "authorizer.class.name" in text
 
@@ -133,6 +134,19 @@ class Compose(unittest.TestCase):
                          [False, False, True, True])
         with self.assertRaises(subprocess.CalledProcessError):
             self.is_closed(volumes, "yes")
+
+    def test_the_tier_is_off_until_it_is_switched_on_and_stays_on_once_it_was_used(self):
+        volumes = self.new_volumes()
+
+        def has_tier(tier):
+            self.is_closed(volumes, "off", tier)
+            return "file:///mnt/tier" in (volumes / "secrets/node-4/server.properties").read_text()
+
+        self.assertEqual([has_tier(how) for how in ("", "on", "off")], [False, True, False])
+        (volumes / "tier/incoming").mkdir()
+        self.assertTrue(has_tier(""))
+        for node in self.four.values():
+            self.assertIn("/mnt/tier", str(node["volumes"]))
 
 
 def main():

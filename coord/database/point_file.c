@@ -1,0 +1,219 @@
+/* Reads and changes a snapshot with SQL. */
+#include "coord/database/point_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "coord/database/database_internal.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
+#include "coord/image/topic_config.h"
+#include "coord/metadata/txn.h"
+
+#define EPOCH_LAST (INT16_MAX - 1) /* that a producer can have */
+
+static const char LOGS[] =
+    "SELECT topics.name, topic_id, partition, leader_epoch, start_offset, end_offset, entries,"
+    " (SELECT value FROM configs c WHERE c.topic_id=topics.topic_id"
+    "  AND c.name='remote.storage.enable')"
+    " FROM partitions JOIN topics USING(topic_id) LEFT JOIN tiers USING(topic_id, partition)"
+    " ORDER BY topics.name, partition";
+
+/* The table `ends` has a row for each partition. ?1 is the node. */
+#define END_OF(table, topic)                                                                       \
+    "(SELECT log_end FROM ends e WHERE " topic " AND e.partition=" table ".partition)"
+#define CLAMP(table)                                                                               \
+    "UPDATE " table " SET leader_epoch=-1, committed_offset=" END_OF(                              \
+        table, "e.name=topic") " WHERE committed_offset>" END_OF(table, "e.name=topic")
+#define QUEUE_END END_OF("share_partitions", "e.topic_id=share_partitions.topic_id")
+#define OWN_START                                                                                  \
+    "(SELECT log_start FROM ends e WHERE e.topic_id=tiers.topic_id AND "                           \
+    "e.partition=tiers.partition)"
+
+static const char *const SETTLE[] = {
+    CLAMP("group_offsets"), CLAMP("txn_offsets"),
+    "UPDATE share_partitions SET start_offset=min(start_offset, coalesce(" QUEUE_END ", 0))",
+    "UPDATE tiers SET start_offset=max(start_offset, coalesce(" OWN_START ", 0))",
+    "UPDATE tiers SET end_offset=start_offset, last_epoch=-1, bytes=0, objects=0, entries=x''"
+    " WHERE start_offset>=end_offset",
+    /* A move under way goes on from this node to the same target. */
+    "UPDATE partitions SET replicas=replicas||','||?1, removing=ltrim(removing||','||?1, ','),"
+    " adding=(SELECT group_concat(value) FROM json_each('['||replicas||']')"
+    "  WHERE ','||removing||',' NOT LIKE '%,'||value||',%')"
+    " WHERE ','||replicas||',' NOT LIKE '%,'||?1||',%'",
+    "UPDATE partitions SET isr=''||?1, elr='', offline='', unsure='', reports='',"
+    " adding=trim(replace(','||adding||',', ','||?1||',', ','), ',')"};
+
+static int end(sqlite3 *db, bool ok, char reason[POINT_REASON_SIZE])
+{
+    if (!ok)
+        snprintf(reason, POINT_REASON_SIZE, "the metadata's copy: %s", sqlite3_errmsg(db));
+    sqlite3_close(db);
+    return ok ? 0 : -EIO;
+}
+
+/* --- Reading --- */
+
+static bool read_head(sqlite3 *db, struct point_file *out)
+{
+    sqlite3_stmt *row = NULL;
+    bool ok = sqlite3_prepare_v2(db,
+                                 "SELECT (SELECT value FROM cluster WHERE key='applied_index'),"
+                                 " (SELECT value FROM cluster WHERE key='cluster_id'),"
+                                 " (SELECT value FROM resource_configs"
+                                 "  WHERE kind=? AND name='" TIER_GENERATION "'), node_id"
+                                 " FROM brokers",
+                                 -1, &row, NULL) == SQLITE_OK &&
+              sqlite3_bind_int(row, 1, RESOURCE_TIER) == SQLITE_OK;
+    while (ok && sqlite3_step(row) == SQLITE_ROW) {
+        struct slice id = database_column(row, 1);
+        out->applied_index = sqlite3_column_int64(row, 0);
+        snprintf(out->cluster_id, sizeof(out->cluster_id), SLICE_FMT, SLICE_ARG(id));
+        out->generation = sqlite3_column_int64(row, 2);
+        vec_push(&out->brokers, sqlite3_column_int(row, 3));
+    }
+    return sqlite3_finalize(row) == SQLITE_OK && ok;
+}
+
+static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
+{
+    sqlite3_stmt *row = NULL;
+    bool ok = sqlite3_prepare_v2(db, LOGS, -1, &row, NULL) == SQLITE_OK;
+    while (ok && sqlite3_step(row) == SQLITE_ROW) {
+        struct slice name = database_column(row, 0), id = database_column(row, 1);
+        ok = id.size == sizeof(struct uuid) && name.size > 0 && !memchr(name.data, '/', name.size);
+        if (!ok)
+            break;
+        struct point_log log = {.topic = slice_to_text(name),
+                                .partition = sqlite3_column_int(row, 2),
+                                .leader_epoch = sqlite3_column_int(row, 3),
+                                .start_offset = sqlite3_column_int64(row, 4),
+                                .end_offset = sqlite3_column_int64(row, 5),
+                                .tiered = topic_config_is_true(database_column(row, 7))};
+        memcpy(&log.topic_id, id.data, id.size);
+        if (with_heads && sqlite3_column_bytes(row, 6) > 0)
+            buffer_append_slice(&log.head, database_column(row, 6));
+        vec_push(&out->logs, log);
+    }
+    return sqlite3_finalize(row) == SQLITE_OK && ok;
+}
+
+int point_file_read(const char *path, bool with_heads, struct point_file *out)
+{
+    sqlite3 *db = NULL;
+    *out = (struct point_file){0};
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+              read_head(db, out) && read_logs(db, with_heads, out);
+    return end(db, ok, out->reason);
+}
+
+void point_file_deinit(struct point_file *file)
+{
+    FOR_EACH (log, file->logs.items, file->logs.count) {
+        free(log->topic);
+        buffer_deinit(&log->head);
+    }
+    vec_deinit(&file->logs);
+    vec_deinit(&file->brokers);
+}
+
+/* --- Changing --- */
+
+static bool run(sqlite3 *db, const char *sql, int64_t number)
+{
+    sqlite3_stmt *s = NULL;
+    bool ok =
+        sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&
+        (sqlite3_bind_parameter_count(s) == 0 || sqlite3_bind_int64(s, 1, number) == SQLITE_OK) &&
+        sqlite3_step(s) == SQLITE_DONE;
+    sqlite3_finalize(s);
+    return ok;
+}
+
+static bool set(sqlite3 *db, const char *name, int64_t value)
+{
+    char sql[160];
+    snprintf(sql, sizeof(sql),
+             "REPLACE INTO resource_configs VALUES(%d, '" SLICE_FMT "', '%s', ?1)", RESOURCE_TIER,
+             SLICE_ARG(TIER_RESOURCE), name);
+    return run(db, sql, value);
+}
+
+static bool fill_ends(sqlite3 *db, const struct point_file *file)
+{
+    sqlite3_stmt *s = NULL;
+    bool ok =
+        run(db,
+            "CREATE TEMP TABLE ends(topic_id, name, partition, log_start, log_end,"
+            " UNIQUE(topic_id, partition), UNIQUE(name, partition))",
+            0) &&
+        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?)", -1, &s, NULL) == SQLITE_OK;
+    FOR_EACH (log, file->logs.items, ok ? file->logs.count : 0) {
+        sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
+        sqlite3_bind_text(s, 2, log->topic, -1, SQLITE_STATIC);
+        sqlite3_bind_int(s, 3, log->partition);
+        sqlite3_bind_int64(s, 4, log->start_offset);
+        sqlite3_bind_int64(s, 5, log->log_end_offset);
+        ok = ok && sqlite3_step(s) == SQLITE_DONE && sqlite3_reset(s) == SQLITE_OK;
+    }
+    sqlite3_finalize(s);
+    return ok;
+}
+
+static bool fence_one(sqlite3_stmt *row, sqlite3_stmt *update)
+{
+    struct txn *t;
+    struct buffer value = {0};
+    if (txn_decode(database_column(row, 0), database_column(row, 1), &t) != 0)
+        return false;
+    t->epoch = MAX(t->epoch, (int16_t)EPOCH_LAST);
+    t->last_epoch = -1;
+    t->previous_producer_id = -1;
+    t->timeout_ms = 1;
+    txn_encode(t, &value);
+    sqlite3_bind_int(update, 1, t->epoch);
+    sqlite3_bind_blob(update, 2, value.data, (int)value.size, SQLITE_STATIC);
+    sqlite3_bind_value(update, 3, sqlite3_column_value(row, 0));
+    bool ok = sqlite3_step(update) == SQLITE_DONE && sqlite3_reset(update) == SQLITE_OK;
+    buffer_deinit(&value);
+    txn_free(t);
+    return ok;
+}
+
+/* A producer that has outlived the cluster would commit a transaction whose first records are lost.
+ * Its epoch may be any later one, so each id gets the last. Open transactions time out at once. */
+static bool fence_producers(sqlite3 *db)
+{
+    sqlite3_stmt *row = NULL, *update = NULL;
+    bool ok = sqlite3_prepare_v2(db, "SELECT transactional_id, value FROM transactions", -1, &row,
+                                 NULL) == SQLITE_OK &&
+              sqlite3_prepare_v2(db,
+                                 "UPDATE transactions SET producer_epoch=?, value=?"
+                                 " WHERE transactional_id=?",
+                                 -1, &update, NULL) == SQLITE_OK;
+    while (ok && sqlite3_step(row) == SQLITE_ROW)
+        ok = fence_one(row, update);
+    sqlite3_finalize(update);
+    return sqlite3_finalize(row) == SQLITE_OK && ok;
+}
+
+int point_file_settle(const char *path, struct point_file *file, int32_t node_id)
+{
+    sqlite3 *db = NULL;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+              run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) && fill_ends(db, file);
+    FOR_EACH (sql, SETTLE, ARRAY_COUNT(SETTLE))
+        ok = ok && run(db, *sql, node_id);
+    ok = ok && fence_producers(db) && set(db, TIER_GENERATION, file->generation) &&
+         run(db, "COMMIT", 0);
+    return end(db, ok, file->reason);
+}
+
+int point_file_set_read_only(const char *path, char reason[POINT_REASON_SIZE])
+{
+    sqlite3 *db = NULL;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+              set(db, TIER_READ_ONLY, 1);
+    return end(db, ok, reason);
+}

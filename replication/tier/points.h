@@ -1,0 +1,76 @@
+/*
+ * Restore points: what a cluster needs to come back from its store alone.
+ *
+ *   CLUSTER/points/….point   the metadata, encrypted
+ *   CLUSTER/points/….tail    one broker's records that no object had yet, then a list of pieces
+ *
+ * A tail has a piece for each tiered partition that the broker leads, also if nothing is new. The
+ * metadata is uploaded only once the tails cover it: each such partition has a piece that reaches a
+ * high watermark from after the metadata. So no restored log is older than the metadata, as in a
+ * backup. Indexes of the metadata log tell "after". No clock does.
+ */
+#pragma once
+
+#include "proto/base/map.h"
+#include "replication/tier/job.h"
+
+/* All of this is in its key. */
+struct point_object {
+    int64_t generation;
+    int64_t index; /* of the metadata log. A tail's watermarks were read after it was applied */
+    int64_t needs_index; /* a tail builds on those from this index on */
+    int64_t written_ms, node_id;
+    int64_t bytes;
+    int64_t list_size, list_crc; /* of a tail's list, which follows its bytes */
+    bool is_tail;
+};
+
+struct point_objects {
+    VEC(struct point_object) list; /* the oldest first */
+};
+
+enum piece_kind {
+    PIECE_WHOLE,   /* it ends at the high watermark */
+    PIECE_PART,    /* more follows in the next tail */
+    PIECE_LEFT_OUT /* the topic uploads nothing */
+};
+
+struct piece_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+struct piece {
+    struct piece_key key;
+    int32_t leader_epoch;
+    int64_t start_offset;            /* of the whole log */
+    int64_t base_offset, end_offset; /* of this piece */
+    int64_t position, size;          /* in the tail */
+    uint32_t crc;
+    enum piece_kind kind;
+};
+
+void point_key(const char *prefix, const struct point_object *o, char key[STORE_KEY_SIZE]);
+void piece_append(struct buffer *list, const struct piece *piece);
+/* Whether the piece shows how far a log must reach for metadata with this index and epoch. */
+bool piece_covers(const struct point_object *tail, const struct piece *piece, int64_t index,
+                  int32_t leader_epoch);
+/* The tails below this index are not needed for metadata of that generation and index. */
+int64_t points_floor(const struct point_objects *all, int64_t generation, int64_t index);
+
+/* These wait for the store. They return 0, or -errno with the reason in the outcome. */
+int points_list(const struct tier_hands *hands, const char *prefix, struct point_objects *out,
+                struct tier_outcome *outcome) MUST_CHECK;
+int points_put(const struct tier_hands *hands, const char *prefix, const struct point_object *o,
+               const struct store_part parts[2], struct tier_outcome *outcome) MUST_CHECK;
+
+/* Shows the pieces of a generation's tails from an index on. A tail that is gone is left out. So is
+ * a damaged one, and the result is -EBADMSG then. */
+struct piece_reader {
+    int64_t generation, index;
+    void (*each)(void *arg, const struct point_object *tail, const struct piece *piece);
+    void *arg;
+};
+int points_read_pieces(const struct tier_hands *hands, const char *prefix,
+                       const struct point_objects *all, const struct piece_reader *reader,
+                       struct tier_outcome *outcome) MUST_CHECK;

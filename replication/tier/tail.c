@@ -1,0 +1,192 @@
+/* Copies the newest committed batches of many partitions into one file. */
+#include "replication/tier/tail.h"
+
+#include <errno.h>
+
+#include "proto/base/crc32c.h"
+#include "replication/partition/partition_tier.h"
+#include "replication/tier/job_internal.h"
+
+#define TAIL_BYTES  (256 << 20) /* one more batch may follow */
+#define PIECE_BYTES (16 << 20)
+#define BLOCK_BYTES (256 << 10)
+
+struct chain {
+    struct piece_key key;
+    int32_t leader_epoch;
+    int64_t sent_end, made_end; /* of the pieces in the store; the same with the newest piece */
+    bool in_tail, is_whole;
+    /* Tails from needs_index on have all between the head's end and sent_end. Once the head reaches
+     * next_offset, those from next_index on do. */
+    int64_t needs_index, next_offset, next_index;
+};
+
+void tails_begin(struct tails *t, const struct point_object *object, struct fs_file file)
+{
+    t->object = *object;
+    t->object.is_tail = true;
+    t->object.needs_index = object->index;
+    t->file = file;
+    t->has_news = object->index != t->sent_index;
+    t->has_more = false;
+    buffer_clear(&t->list);
+    MAP_FOR_EACH (entry, &t->chains)
+        ((struct chain *)entry->value)->in_tail = false;
+}
+
+/* `stored_end` is where objects end, or where the log starts. */
+static struct chain *chain_of(struct tails *t, const struct piece *piece, int64_t stored_end)
+{
+    struct chain *c = map_find(&t->chains, MAP_KEY(piece->key));
+    if (c == NULL) {
+        c = mem_zalloc(sizeof(*c));
+        c->key = piece->key;
+        map_put(&t->chains, MAP_KEY(c->key), c);
+    }
+    if (c->leader_epoch != piece->leader_epoch || stored_end >= c->sent_end) {
+        c->leader_epoch = piece->leader_epoch;
+        c->sent_end = c->next_offset = stored_end;
+        c->next_index = t->object.index;
+    }
+    if (stored_end >= c->next_offset) {
+        c->needs_index = c->next_index;
+        c->next_offset = c->sent_end;
+        c->next_index = t->object.index;
+    }
+    return c;
+}
+
+static int copy_range(struct tails *t, const struct file_range *range, struct piece *piece)
+{
+    const struct fs *fs = ((const struct segment *)range->owner)->fs;
+    struct buffer block = {0};
+    struct slice batch;
+    struct batch_header h;
+    int err = 0;
+    for (int64_t at = 0, size = BLOCK_BYTES; err == 0 && at < range->size;) {
+        size_t wanted = (size_t)MIN(size, range->size - at), whole = 0;
+        int64_t got = fs->read(fs->arg, (struct fs_file){range->fd}, buffer_reserve(&block, wanted),
+                               wanted, range->position + at);
+        struct slice rest = slice_of(block.data, (size_t)MAX(got, (int64_t)0));
+        while (batch_next(&rest, &batch, &h) > 0 && batch_crc_matches(batch)) {
+            whole += batch.size;
+            piece->end_offset = batch_next_offset(&h);
+        }
+        bool is_large = whole == 0 && rest.size >= BATCH_HEADER_SIZE &&
+                        batch_header_decode(rest, &h) == 0 && batch_size(&h) > size &&
+                        batch_size(&h) <= range->size - at;
+        size = is_large ? batch_size(&h) : BLOCK_BYTES;
+        err = whole > 0 ? fs_write_at(fs, t->file, block.data, whole, piece->position + piece->size)
+              : is_large ? 0
+                         : -EBADMSG;
+        piece->crc = crc32c(piece->crc, block.data, whole);
+        piece->size += (int64_t)whole;
+        at += (int64_t)whole;
+    }
+    buffer_deinit(&block);
+    return err;
+}
+
+static struct partition *led(struct replica *r, int32_t leader_epoch)
+{
+    struct partition *p = r->partition;
+    return p != NULL && partition_role(p) == PARTITION_LEADER && !p->log->doubted &&
+                   partition_leader_epoch(p) == leader_epoch && partition_watermark_is_known(p)
+               ? p
+               : NULL;
+}
+
+/* -EBADMSG: the log cannot be read there now. */
+static int copy_next(struct tails *t, const struct tier_hands *hands, struct replica *r,
+                     struct piece *piece, int64_t high_watermark)
+{
+    struct log_read read = {0};
+    struct log_read_limits limits = {high_watermark, PIECE_BYTES, true};
+    mutex_lock(&r->lock);
+    struct partition *p = led(r, piece->leader_epoch);
+    enum error_code refused = p != NULL ? log_read(p->log, piece->end_offset, &limits, &read)
+                                        : ERR_NOT_LEADER_OR_FOLLOWER;
+    mutex_unlock(&r->lock);
+    if (refused == ERR_NONE && read.unread && hands->check != NULL)
+        refused = hands->check(r, &read);
+    if (refused != ERR_NONE || read.range.size == 0)
+        return -EBADMSG;
+    int err = copy_range(t, &read.range, piece);
+    if (err == -EBADMSG && hands->check != NULL)
+        (void)hands->check(r, &read); /* has the damage repaired, and may release the range */
+    if (read.range.size > 0)
+        read.range.release(read.range.owner);
+    return err;
+}
+
+int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r,
+              int32_t leader_epoch)
+{
+    struct piece piece = {
+        .key = {r->topic_id, r->index}, .leader_epoch = leader_epoch, .position = t->object.bytes};
+    int64_t high_watermark = 0, stored_end = 0;
+    bool uploads = false;
+    mutex_lock(&r->lock);
+    const struct partition *p = led(r, leader_epoch);
+    bool leads = p != NULL && partition_is_tiered(p);
+    if (leads) {
+        high_watermark = p->high_watermark;
+        piece.start_offset = partition_start_offset(p);
+        stored_end = MAX(p->tier.end_offset, log_start_offset(p->log));
+        uploads = !p->config.log.tier.copy_disabled;
+    }
+    mutex_unlock(&r->lock);
+    if (!leads)
+        return 0;
+    struct chain *c = chain_of(t, &piece, uploads ? stored_end : high_watermark);
+    piece.base_offset = piece.end_offset = c->sent_end;
+    int err = 0;
+    while (err == 0 && piece.end_offset < high_watermark && piece.size < PIECE_BYTES &&
+           piece.position + piece.size < TAIL_BYTES)
+        err = copy_next(t, hands, r, &piece, high_watermark);
+    piece.kind = !uploads                            ? PIECE_LEFT_OUT
+                 : piece.end_offset < high_watermark ? PIECE_PART
+                                                     : PIECE_WHOLE;
+    piece_append(&t->list, &piece);
+    t->object.bytes += piece.size;
+    t->object.needs_index = MIN(t->object.needs_index, c->needs_index);
+    t->has_news = t->has_news || piece.size > 0 || (!c->is_whole && piece.kind != PIECE_PART);
+    t->has_more = t->has_more || (piece.kind == PIECE_PART && err == 0);
+    c->made_end = piece.end_offset;
+    c->in_tail = true;
+    c->leader_epoch = uploads ? leader_epoch : -1; /* the next piece cannot build on this one */
+    c->is_whole = piece.kind != PIECE_PART;
+    return err == -EBADMSG ? 0 : err;
+}
+
+int tails_send(struct tails *t, const struct tier_hands *hands, const char *prefix,
+               struct tier_outcome *outcome)
+{
+    VEC(struct piece_key) gone = {0};
+    const struct store_part parts[2] = {{.fd = t->file.fd, .size = t->object.bytes},
+                                        {.bytes = t->list.data, .size = (int64_t)t->list.size}};
+    t->object.list_size = parts[1].size;
+    t->object.list_crc = crc32c(0, t->list.data, t->list.size);
+    t->has_news = t->has_news && t->list.size > 0;
+    int err = t->has_news ? points_put(hands, prefix, &t->object, parts, outcome) : 0;
+    t->sent_index = err == 0 ? t->object.index : -1;
+    MAP_FOR_EACH (entry, &t->chains) {
+        struct chain *c = entry->value;
+        if (!c->in_tail)
+            vec_push(&gone, c->key);
+        else if (err == 0)
+            c->sent_end = c->made_end;
+    }
+    FOR_EACH (key, gone.items, gone.count)
+        free(map_remove(&t->chains, MAP_KEY(*key)));
+    vec_deinit(&gone);
+    return err;
+}
+
+void tails_deinit(struct tails *t)
+{
+    MAP_FOR_EACH (entry, &t->chains)
+        free(entry->value);
+    map_deinit(&t->chains);
+    buffer_deinit(&t->list);
+}
