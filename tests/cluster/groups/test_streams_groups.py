@@ -7,7 +7,7 @@ import pytest
 from commands import BINARY
 from console_api import Api
 from messages import ask
-from millrace_cluster import SLOWER, until
+from millrace_cluster import until
 from raw.streams_groups import Members, internal, subtopology, word_count
 
 MOVED = {14, 15, 16}
@@ -60,14 +60,19 @@ def test_members_keep_their_tasks_and_epochs_when_the_coordinator_is_killed(shar
 
 
 def test_a_silent_member_is_removed_and_its_tasks_go_to_the_other(shared):
-    with shared.connect(1) as conn:
-        ask(conn, "IncrementalAlterConfigs", 1, resources=[{
-            "resource_type": OF_GROUP, "resource_name": "silent",
-            "configs": [{"name": "streams.session.timeout.ms", "value": f"{1000 * SLOWER:.0f}"}]}])
+    def set_session(timeout_ms):
+        with shared.connect(1) as conn:
+            ask(conn, "IncrementalAlterConfigs", 1, resources=[{
+                "resource_type": OF_GROUP, "resource_name": "silent",
+                "configs": [{"name": "streams.session.timeout.ms", "value": str(timeout_ms)}]}])
+
     members = members_of(shared, "silent", [subtopology(0, [shared.create_topic("silent-in", 2)])])
     members.join("a")
     members.join("b")
     settle(shared, "silent", members, "a", "b")
+    set_session(1000)
+    members.beat("b")
+    set_session(45000)
     until(lambda: members.beat("a") and members.counts("a") == [2, 0])
     assert members.beat("b")["error_code"] == UNKNOWN_MEMBER_ID
     with shared.connect(shared.coordinator("silent")) as conn:
