@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -36,6 +37,7 @@
 #define MEMORY_RETRY_MS   20
 #define MEMORY_LOOK_MS    1000 /* the interval while connections wait for request memory */
 #define SILENT_LOOKS_MAX  3
+#define GONE_LOOK_MS      200
 #define SIDE_MS           5000       /* on a side thread, after the last large request */
 #define BROKER_BYTES_MAX  (64 << 20) /* brokers may always send this much */
 
@@ -415,11 +417,15 @@ bool conn_shares_thread(const struct conn *c)
     return !net_is_side(c->all->parts.net, c->thread) && is_of_client(c) && login_is_over(c->login);
 }
 
-static void on_gone(evutil_socket_t fd, short what, void *arg)
+/* A timer, because libevent does not report a reset to an event with only EV_CLOSED. Its loop would
+ * spin on that socket. */
+static void gone_look(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     thread_assert(&NET);
-    conn_close(arg, NULL);
+    struct conn *c = arg;
+    if (poll(&(struct pollfd){.fd = c->fd, .events = POLLRDHUP}, 1, 0) > 0)
+        conn_close(c, NULL);
 }
 
 void conn_note_large(struct conn *c, struct request *req)
@@ -434,8 +440,9 @@ void conn_note_large(struct conn *c, struct request *req)
     if (!request_put_off(req, waits)) {
         conn_close(c, NO_MEMORY_REASON);
     } else if (waits) {
-        c->gone = event_new(c->thread->base, c->fd, EV_CLOSED, on_gone, c);
-        CHECK(c->gone != NULL && event_add(c->gone, NULL) == 0);
+        struct timeval every = {.tv_usec = GONE_LOOK_MS * 1000};
+        c->gone = event_new(c->thread->base, -1, EV_PERSIST, gone_look, c);
+        CHECK(c->gone != NULL && event_add(c->gone, &every) == 0);
     } else {
         move_when_quiet(c);
     }

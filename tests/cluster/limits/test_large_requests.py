@@ -1,4 +1,7 @@
 """A large request moves its connection to a side thread. The client does not notice that."""
+import socket
+import struct
+
 import pytest
 
 from guarded import acl, create_acls
@@ -65,8 +68,10 @@ def test_compressed_records_count_by_their_size_after_decompression(watched, cou
         assert offsets == list(range(first + 1, first + count + 2))
 
 
-def test_it_ends_when_its_client_leaves(watched):
+@pytest.mark.parametrize("resets", [False, True])
+def test_it_ends_when_its_client_leaves(watched, resets):
     with watched.node.as_user("alice") as conn:
+        conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
         wait_for_records(conn, "quiet", 0)
         conn.send(FETCH, 4, LARGE)
         until(lambda: charged(watched) >= len(LARGE))
