@@ -356,6 +356,28 @@ def test_what_the_source_sends_is_checked(here, source, far):
     until(lambda: here.values("checked") == ["good", "after", "back"])
 
 
+def test_a_source_with_the_versions_of_kafka_3_0_is_asked_by_name(here, source, far):
+    """Millrace plays that source, with other maxima in its answer to ApiVersions."""
+    highest, fetches = {1: 12, 2: 7, 3: 11}, set()
+
+    def change(frame):
+        if frame[:2] == b"\0\1" and frame[4:8] != b"\0\0\0\0" and b"aged" in frame:
+            fetches.add(frame[3])
+        if frame[4:6] == b"\0\0" and frame[7:9] == b"\0\0" and frame[14:16] == b"\0\1":
+            for at in range(14, 35, 7):
+                frame[at + 5] = highest[frame[at + 1]]
+
+    far.line.change = change
+    far.create("aged", 2)
+    write(far, "aged", "one")
+    here.run("mirror", "create", "aged", "--source", far.line.address, "--topics", "aged")
+    await_copy(here, "aged", 2, far)
+    write(far, "aged", "two")
+    await_copy(here, "aged", 2, far)
+    assert fetches == {12}
+    far.line.change = lambda frame: None
+
+
 def test_tls_and_a_login_whose_password_changes(here, source, far, tmp_path):
     def give(trusted, password):
         own = far.authority.sign("mirror")
