@@ -20,8 +20,9 @@ static bool has_enough(const struct share_partition *sp)
 bool share_look_wanted(const struct share_partition *sp, struct share_look *look)
 {
     struct span s, ready;
-    if (!share_reads_records(&sp->rules) ||
-        !ranges_find(&sp->ranges, sp->start_offset, SPAN_UNREAD, &s))
+    /* A record that was deleted while it is held cannot be read. It never goes out again. */
+    int64_t from = MAX(sp->start_offset, sp->log_start_offset);
+    if (!share_reads_records(&sp->rules) || !ranges_find(&sp->ranges, from, SPAN_UNREAD, &s))
         return false;
     int64_t first = s.range.first_offset, end = share_horizon(sp);
     if (sp->sleep_until_ms != 0)

@@ -5,6 +5,7 @@ import pytest
 
 from millrace_cluster import until
 from queue_member import ACCEPT, REJECT, RELEASE, Queue
+from raw import api
 from raw.records import batch, now_ms
 
 LONG_MS = 60000  # longer than a connection's timeout: only a wake-up ends such a wait
@@ -123,6 +124,18 @@ def test_records_of_a_key_go_out_one_after_the_other(make):
         assert two.fetch(acks=[(0, 0, REJECT)]).offsets == [2]
         assert one.fetch(wait_ms=LONG_MS, acks=[(1, 1, ACCEPT)]).offsets == [6]
         assert two.fetch(acks=[(2, 2, ACCEPT)]).offsets == [5]
+
+
+def test_held_record_that_was_deleted_holds_up_no_reading(make, shared):
+    q = make()
+    q.produce(2)
+    with q.member() as one, q.member() as two:
+        one.take(1, exact=True)
+        with shared.connect(q.leader()) as conn:
+            assert api.delete_records(conn, q.topic, 1) == (1, 0)
+        q.configure(share_ordering="key")
+        assert two.fetch(wait_ms=LONG_MS).offsets == [1]
+        assert one.ack((0, 0, ACCEPT)) == 0
 
 
 def test_paused_queue_takes_answers_and_hands_out_nothing(make):
