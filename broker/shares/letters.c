@@ -47,7 +47,8 @@ struct letters {
     struct ranges todo;
     struct ranges large; /* their letters do not fit. They do not hold up the others */
     int64_t large_bytes; /* the size of the largest of them */
-    int32_t large_limit; /* this and the next: the settings under which they do not fit */
+    int32_t large_limit; /* this and the next two: the settings under which they do not fit */
+    int8_t large_codec;
     bool large_copied;
     bool busy, halted, freed, logged;
     int64_t retry_ms, pause_ms, failed_ms;
@@ -261,6 +262,7 @@ static void built(void *arg)
         ranges_put(&l->large, &span);
         l->large_bytes = MAX(l->large_bytes, (int64_t)l->batch.bytes.size);
         l->large_limit = l->batch.terms.bytes_max;
+        l->large_codec = l->batch.terms.codec;
         l->large_copied = l->batch.terms.copy;
         batch_drop(l);
     }
@@ -286,6 +288,7 @@ static void batch_begin(struct letters *l, const struct letters_target *t)
                                                 .partition = l->source.partition,
                                                 .copy = t->copy,
                                                 .bytes_max = t->bytes_max,
+                                                .codec = t->codec,
                                                 .now_ms = self_wall_ms(parts->self)},
                                       .producer_id = l->producer_id,
                                       .sequence = l->sequence};
@@ -309,7 +312,8 @@ static void letters_send(struct letters *l, const struct letters_target *t) ON(N
                                           .topic_id = t->topic_id,
                                           .partition = t->partition,
                                           .letters = buffer_slice(&l->batch.bytes)};
-    if (l->large_limit != t->bytes_max || l->large_copied != t->copy) {
+    if (l->large_limit != t->bytes_max || l->large_codec != t->codec ||
+        l->large_copied != t->copy) {
         ranges_move(&l->todo, &l->large);
         l->large_bytes = 0;
     }

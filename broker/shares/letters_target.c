@@ -68,6 +68,7 @@ static void existing(const struct config *c, const struct image *img, const stru
     } else {
         topic_partition_config(c, img, t, &config);
         out->bytes_max = config.rules.message_bytes_max;
+        out->codec = config.rules.codec;
         out->way = LETTERS_SEND;
     }
 }

@@ -21,6 +21,7 @@ struct letters_target {
     int32_t partition;
     const struct image_broker *leader;
     int32_t bytes_max; /* max.message.bytes */
+    int8_t codec;      /* compression.type */
     bool copy;
 };
 

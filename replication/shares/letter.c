@@ -62,12 +62,13 @@ bool letter_add(struct batch_builder *batch, const struct letter_terms *terms,
     return fits;
 }
 
-/* Every client reads gzip. */
+/* Every client reads gzip. But a topic with a codec of its own would change the size again. */
 bool letters_finish(struct batch_builder *batch, const struct letter_terms *terms,
                     struct buffer *out)
 {
     bool fits = BATCH_HEADER_SIZE + batch->body.size <= (size_t)terms->bytes_max;
+    int codec = terms->codec == CODEC_PRODUCER ? CODEC_GZIP : terms->codec;
     buffer_clear(out);
-    int err = batch_builder_finish(batch, fits ? CODEC_NONE : CODEC_GZIP, CODEC_LEVEL_DEFAULT, out);
+    int err = batch_builder_finish(batch, fits ? CODEC_NONE : codec, CODEC_LEVEL_DEFAULT, out);
     return err == 0 && out->size <= (size_t)terms->bytes_max;
 }

@@ -11,6 +11,7 @@ struct letter_terms {
     int32_t partition;
     bool copy;         /* key, value and headers of the record */
     int32_t bytes_max; /* of the batch */
+    int8_t codec;      /* compression.type of the letters' topic */
     int64_t now_ms;
 };
 

@@ -118,6 +118,17 @@ def test_letter_that_is_too_large_waits_and_holds_up_no_other(shared):
     until(lambda: queue.start_and_lag() == (3, 0))
 
 
+def test_size_of_a_letter_follows_its_topics_compression(shared):
+    queue = lettered(shared, "plain", topic_settings={"max.message.bytes": "5000",
+                                                      "compression.type": "uncompressed"})
+    queue.produce([bytes(9000), b"small"])
+    reject_all(queue)
+    assert letters(queue, 1)[0][1] == b"small"
+    await_reason(queue, "offset 0 is too large")
+    set_topic(shared.bootstrap(), "dlq.plain", "compression.type", "gzip")
+    assert letters(queue, 2)[1][1] == bytes(9000)
+
+
 def test_letter_of_a_deleted_record_says_so(shared):
     queue = lettered(shared, "late", create=False)
     queue.produce([b"a", b"b"])
