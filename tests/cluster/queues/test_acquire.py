@@ -1,4 +1,5 @@
 """ShareFetch and ShareAcknowledge on a partition's leader: sessions, locks, counts and limits."""
+import os
 import uuid
 
 import pytest
@@ -283,6 +284,34 @@ def test_records_that_are_only_in_the_store_are_delivered(shared, store, orderin
         while len(delivered) < len(values):
             delivered += [r[2] for r in m.fetch(wait_ms=LONG_MS).records]
     assert delivered == values
+
+
+def test_fetch_that_does_not_wait_gets_records_from_the_disk(make, shared):
+    q = make()
+    values = [os.urandom(50000) for _ in range(8)]
+    for value in values:
+        q.produce([value])
+    delivered = []
+    with q.member() as m:
+        delivered += m.take(1).records
+        while len(delivered) < len(values):
+            for path in shared.data(m.node).rglob(f"{q.topic}-0/*.log"):
+                with path.open("rb") as file:
+                    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            got = m.fetch(3)
+            assert got.records, got.error
+            delivered += got.records
+    assert [r[2] for r in delivered] == values
+
+
+def test_any_name_is_good_for_a_group(shared):
+    topic = shared.create_topic("named")
+    queues = [Queue(shared, name, topic=topic) for name in ("a:b:0", "x" * 255, 'ä %s\n"/../')]
+    queues[0].produce(1)
+    for q in queues:
+        with q.member() as m:
+            m.answer(m.take())
+        until(lambda q=q: q.start_and_lag() == (1, 0))
 
 
 def test_broker_finishes_markers_and_aborted_records(make, shared):

@@ -1,11 +1,12 @@
 """A queue gets another leader: on purpose, after a kill, or while the former one is frozen."""
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from millrace_cluster import until
 from queue_member import ACCEPT, NOT_LEADER, RELEASE, Queue
-from raw import admin
+from raw import admin, wire
 from raw.records import now_ms
 
 LONG_MS = 60000  # longer than a connection's timeout: only a wake-up ends such a wait
@@ -54,6 +55,29 @@ def test_planned_move_does_not_wait_for_a_silent_member(shared):
         move(q, successor)
         assert new.take().ranges == [(0, 0, 1)]
         assert waiting().error == silent.ack((0, 0, ACCEPT)) == NOT_LEADER
+
+
+def test_clean_stop_lets_members_answer_first(shared):
+    def attempt():
+        q = Queue(shared, f"stopped-{time.monotonic_ns()}")
+        q.produce(3)
+        leader = q.leader()
+        stops = shared.log(leader).count("stopping, handing")
+        with q.member() as old, ThreadPoolExecutor() as pool:
+            old.take(2, exact=True)
+            pool.submit(shared.stop, leader)
+            until(lambda: shared.log(leader).count("stopping, handing") > stops, what="the stop")
+            try:
+                in_time = old.ack((0, 1, ACCEPT)) == 0
+            except (wire.Closed, ConnectionError):
+                in_time = False  # the machine needed more than the second that members get
+        shared.await_leader(q.topic, other_than=leader)
+        with q.member() as new:
+            assert new.take().ranges == [(2, 2, 1)] or not in_time
+        shared.start(leader)
+        shared.await_isr("__millrace_queues", 3)
+        return in_time
+    until(attempt, what="an answer in time")
 
 
 def test_next_leader_goes_on_where_a_killed_one_was(shared):
