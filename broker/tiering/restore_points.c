@@ -45,9 +45,10 @@ static int fail(struct restore_points *p, int err, const char *what)
     return err;
 }
 
-/* The file has no name, so a crash leaves nothing behind. */
+/* The file has no name, so a crash leaves nothing behind. It is too large for the quorum's disk. */
 static int scratch_open(struct restore_points *p, struct fs_file *out)
 {
+    snprintf(p->scratch, sizeof(p->scratch), "%s/restore-point.upload", tiering_log_dir(p->t));
     unlink(p->scratch);
     int err = fs_real.open(NULL, p->scratch, FS_CREATE_NEW, out);
     unlink(p->scratch);
@@ -312,7 +313,6 @@ int restore_points_start(struct tiering *t, struct restore_points **out)
     p->taken_ms = clock_monotonic_ms() - p->interval_ms;
     p->told_ms = clock_monotonic_ms() - TELL_MS;
     snprintf(p->path, sizeof(p->path), "%s/restore-point.sqlite", dir);
-    snprintf(p->scratch, sizeof(p->scratch), "%s/restore-point.upload", dir);
     rest_init(&p->rest);
     err = thread_start(&p->thread, &BACKGROUND, "points", points_run, p);
     if (err == 0)

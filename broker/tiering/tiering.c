@@ -256,14 +256,19 @@ static void loaded(void *arg, struct uuid topic_id, int32_t partition)
     replicas_tier_loaded(t->parts.replicas, topic_id, partition);
 }
 
-static struct tier_cache *cache_make(struct tiering *t)
+const char *tiering_log_dir(const struct tiering *t)
 {
-    char dir[FS_PATH_MAX];
     struct replicas *rs = t->parts.replicas;
     int at = 0;
     while (at + 1 < replicas_dirs_count(rs) && replicas_dir_failed(rs, at))
         at++;
-    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, replicas_dir_path(rs, at));
+    return replicas_dir_path(rs, at);
+}
+
+static struct tier_cache *cache_make(struct tiering *t)
+{
+    char dir[FS_PATH_MAX];
+    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, tiering_log_dir(t));
     return tier_cache_new(&(struct tier_cache_parts){
         .store = &t->host.store,
         .fs = &fs_real,

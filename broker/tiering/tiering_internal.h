@@ -39,6 +39,7 @@ struct tiering {
 
 /* tiering.c */
 struct tier_options tiering_options(struct tiering *t, const struct image *img);
+const char *tiering_log_dir(const struct tiering *t); /* the first one that works */
 enum error_code tiering_submit(struct tiering *t, struct buffer *command) MUST_CHECK;
 /* Notes how a job ended that needed the store. Returns true if its failure is to be logged. */
 bool tiering_note(struct tiering *t, const struct tier_outcome *outcome) HOLDS(t->lock);

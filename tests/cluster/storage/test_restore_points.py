@@ -268,3 +268,34 @@ def test_damage_and_wrong_keys_are_named(make, store):
     cluster.start(1)
     kept, = values_of(cluster, "t")
     assert len(kept) >= 45 and kept == values[:len(kept)]
+
+
+def test_large_batches_and_a_queue_come_back_and_a_backup_can_be_rehearsed(make, store, tmp_path):
+    cluster = make(1, remote_storage_object_bytes=64 << 20, remote_storage_chunk_bytes=4 << 20)
+    Tier(cluster, None).create_topic("t", replicas=1, **IN_TAILS)
+    values = [b"%d" % number * 900000 for number in range(10)] * 2 + [b"small"]
+    with cluster.connect(1) as conn:
+        for value in values:
+            assert api.produce(conn, "t", records.batch([value])).error == 0
+
+    def take(count):
+        done = run("queue", "consume", "workers", "t", "-c", count, "--timeout", 20000,
+                   "-b", cluster.address(1))
+        assert done.returncode == 0, done.stderr
+        return done.stdout.encode().split()
+
+    assert run("config", "set", "group", "workers", "share.auto.offset.reset=earliest",
+               "-b", cluster.address(1)).returncode == 0
+    assert take(2) == values[:2]
+    await_point(cluster)
+    millrace("backup", cluster, 1, tmp_path / "backup")
+    lose_everything(cluster)
+    millrace("restore", cluster, 1, tmp_path / "backup", "--read-only")
+    cluster.start(1)
+    assert status(cluster)["read_only"] and values_of(cluster, "t") == [values]
+    assert not [key for key in store.keys() if "/generations/" in key or key.endswith(".log")]
+    lose_everything(cluster)
+    restore(cluster, store)
+    cluster.start(1)
+    assert values_of(cluster, "t") == [values]
+    assert take(3) == values[:3]
