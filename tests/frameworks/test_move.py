@@ -170,6 +170,7 @@ def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make
             here.await_sentence("old", "java-readers waits to join here")
             apps.stop_consumers(kafka)
             apps.await_work(kafka)
+        until(lambda: not any(it["problem"] for it in here.status("old")["findings"]))
         follow("When something is wrong")
 
         apps.stop_streams()

@@ -32,14 +32,13 @@ const COLUMNS = [
 ];
 
 /** @param {Mirror} mirror */
-function draw({ name, source, cluster_id, offsets_age_ms, findings, topics }) {
+function draw({ name, source, offsets_age_ms, findings, topics }) {
   const slowest = [...topics].sort((a, b) => (b.lag_ms ?? -1) - (a.lag_ms ?? -1));
   const shown = topics.length > TOPICS_SHOWN ? slowest.slice(0, TOPICS_SHOWN) : topics;
   return html`
     <h2>${name}</h2>
     ${facts({
       Source: source,
-      "Its cluster ID": cluster_id,
       Topics: count(topics.length),
       "Age of group offsets": seconds(offsets_age_ms),
     })}
