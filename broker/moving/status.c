@@ -29,7 +29,7 @@ static void topic_tell(struct errand *e, const struct image_topic *topic)
     else if (m->state == MIRROR_SEALED)
         errand_problem(e,
                        "Topic " SLICE_FMT " takes no writes until millrace mirror reverse has "
-                                          "ended. If that was cut short, repeat it.",
+                       "ended. If that was cut short, repeat it.",
                        SLICE_ARG(topic->name));
     else if (m->state == MIRROR_CLOSING)
         errand_note(e, "A promotion is under way. Producers wait for it.");
