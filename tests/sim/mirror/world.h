@@ -22,8 +22,14 @@
 #define COUNTED(X)                                                                                 \
     X(writes)                                                                                      \
     X(crashes)                                                                                     \
-    X(unclean) X(raises) X(cuts) X(anew) X(losses) X(begins) X(failovers) X(aborts) X(reversals)   \
-        X(failbacks) X(retries) X(same_ids) X(refusals) X(simulated_ms)
+    X(unclean)                                                                                     \
+    X(raises)                                                                                      \
+    X(cuts)                                                                                        \
+    X(anew)                                                                                        \
+    X(losses)                                                                                      \
+    X(begins)                                                                                      \
+    X(failovers)                                                                                   \
+    X(aborts) X(reversals) X(failbacks) X(retries) X(same_ids) X(refusals) X(simulated_ms)
 #define COUNTER_ID(name) COUNTER_##name,
 enum counter { COUNTED(COUNTER_ID) COUNTERS };
 #define COUNT(w, name) ((w)->counters[COUNTER_##name]++)
