@@ -5,6 +5,7 @@
  * the quota of its client. What goes wrong is added to the status that the client logs.
  */
 #include "broker/audit/audit.h"
+#include "broker/config/topic_tier.h"
 #include "broker/coordinators/groups_streams.h"
 #include "broker/moving/moving.h"
 #include "broker/node.h"
@@ -12,6 +13,7 @@
 #include "broker/requests/config_change.h"
 #include "broker/requests/request_quota.h"
 #include "broker/requests/submissions.h"
+#include "broker/tiering/tiering.h"
 #include "coord/image/topic_name.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
@@ -101,7 +103,12 @@ static void create(struct request *req, struct submissions *all, int32_t i)
         c.configs[c.configs_count++] =
             (struct image_config){config->key, config_value_trim(config->value)};
     char reason[200] = "";
+    struct tiering_status store;
+    tiering_status(req->parts->tiering, &store);
     s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, reason);
+    if (s->errors[i] == ERR_NONE)
+        s->errors[i] = (int16_t)topic_tier_check_create(req->parts->config, req->image, &c,
+                                                        store.reason, reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] = (int16_t)request_count_partitions(req, 0, c.partitions);
     if (s->errors[i] != ERR_NONE) {

@@ -19,7 +19,9 @@ OF_GROUP, SAFE_DOWNGRADE = 32, 2
 def settings():
     return {"group_streams_initial_rebalance_delay_ms": "0", "default_replication_factor": "3",
             "group_streams_assignment_interval_ms": "0", "group_streams_num_standby_replicas": "1",
-            "group_streams_min_session_timeout_ms": "1000"}
+            "group_streams_min_session_timeout_ms": "1000",
+            "group_streams_min_heartbeat_interval_ms": "100",
+            "group_streams_heartbeat_interval_ms": "100"}
 
 
 def call(cluster, group, api, version, **values):
@@ -99,6 +101,13 @@ def test_the_status_says_why_an_internal_topic_cannot_be_created(shared):
     shared.create_topic("many")
     shared.create_topic("odd")
     settle(shared, "stuck", members, "a")
+
+
+def test_an_internal_topic_is_checked_like_any_other(shared):
+    stores = [internal("far", remote_storage_enable="true")]
+    members = members_of(shared, "tiered", [
+        subtopology(0, [shared.create_topic("tiered-in")], stores=stores)])
+    assert "far (Tiered storage is switched off" in str(members.join("a")["status"])
 
 
 def test_our_commands_show_the_members_with_their_partitions(shared):
