@@ -366,10 +366,11 @@ static enum error_code check_txn_commit(struct groups *gs, struct group_slot *sl
                                         const struct group_committer *who)
 {
     if (who->generation < 0 && who->member_id.size == 0 && slice_is_null(who->instance_id)) {
-        const struct hosted_group *g = map_find(&slot->groups, c->group);
-        bool is_share = g != NULL && !group_commits_offsets(g);
+        struct hosted_group *g = NULL;
         enum error_code err = group_slot_check(gs, slot);
-        return err == ERR_NONE && is_share ? ERR_GROUP_ID_NOT_FOUND : err;
+        if (err == ERR_NONE)
+            err = group_slot_find(gs, slot, c->group, false, &g);
+        return g != NULL && !group_commits_offsets(g) ? ERR_GROUP_ID_NOT_FOUND : err;
     }
     enum error_code err = check_commit(gs, slot, c, who);
     if (err == ERR_STALE_MEMBER_EPOCH)
