@@ -215,6 +215,7 @@ def check_raise(cluster, before):
     cluster.start(3, env=before)
     assert raise_level(cluster, known) == INVALID_UPDATE_VERSION
     check_command_line(cluster, old=3)
+    check_no_queues(cluster)
     cluster.stop(3)
     cluster.start(3)
     assert f"from {used} to {known}" in operate(cluster, 1, "upgrade", "--dry-run")
@@ -229,6 +230,18 @@ def check_raise(cluster, before):
         cluster.start(3, env=before)
     cluster.start(3)
     check_queue(cluster)
+
+
+def check_no_queues(cluster):
+    """An older broker could not read such groups."""
+    with cluster.connect(1) as conn:
+        for name, version in (("ShareGroupHeartbeat", 1), ("StreamsGroupHeartbeat", 1),
+                              ("AlterShareGroupOffsets", 0)):
+            assert ask(conn, name, version, group_id="early")["error_code"] == UNSUPPORTED_VERSION
+        for feature in "share.version", "streams.version":
+            answer = ask(conn, "UpdateFeatures", 2, timeout_ms=10000, feature_updates=[
+                {"feature": feature, "max_version_level": 1, "upgrade_type": 1}])
+            assert answer["error_code"] == INVALID_UPDATE_VERSION
 
 
 def check_queue(cluster):
