@@ -7,6 +7,7 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/topic_settings.h"
 #include "coord/image/resource_config.h"
+#include "coord/metadata/command.h"
 #include "proto/base/logging.h"
 
 /* A group's setting, the broker's key that groups without their own setting use, and the broker's
@@ -106,21 +107,66 @@ int config_check_groups(const struct config *c)
     return 0;
 }
 
-enum error_code config_check_group(const struct config *c, struct slice name, struct slice value,
+static int64_t number_of(struct slice value)
+{
+    char text[24] = "";
+    memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
+    return strtoll(text, NULL, 10);
+}
+
+static enum error_code check_value(const struct config *c, struct slice name, struct slice value,
                                    char reason[200])
 {
     const struct config_bounded *b = bounded_find(name);
-    char text[24] = "";
-    if (b == NULL || slice_is_null(value))
+    if (slice_equals_text(name, "streams.assignor.name") && !slice_equals_text(value, "sticky")) {
+        snprintf(reason, 200, "streams.assignor.name must be sticky, which is the only assignor");
+        return ERR_INVALID_CONFIG;
+    }
+    if (b == NULL)
         return ERR_NONE;
-    memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
-    int64_t number = strtoll(text, NULL, 10);
+    int64_t number = number_of(value);
     bool small = b->min != CONFIG_COUNT && number < config_number(c, b->min);
     if (!small && number <= config_number(c, b->max))
         return ERR_NONE;
     snprintf(reason, 200, "%s must be %s than or equal to %s", b->name, small ? "greater" : "less",
              config_name(small ? b->min : b->max));
     return ERR_INVALID_CONFIG;
+}
+
+/* The value that is in force after the change. Sets *named if the change has this setting. */
+static int64_t number_after(const struct config *c, const struct image *img,
+                            const struct alter_resource *change, const char *name, bool *named)
+{
+    bool kept = !change->replace_all;
+    FOR_EACH (op, change->ops, change->ops_count)
+        if (slice_equals_text(op->name, name)) {
+            *named = true;
+            kept = false;
+            if (op->operation == CONFIG_SET)
+                return number_of(op->value);
+        }
+    return config_group_number(c, img, kept ? change->name : SLICE(""), name);
+}
+
+enum error_code config_check_group(const struct config *c, const struct image *img,
+                                   const struct alter_resource *change, char reason[200])
+{
+    /* Released versions allow any pair for consumer groups. */
+    static const char *const PAIRS[][2] = {
+        {"share.session.timeout.ms", "share.heartbeat.interval.ms"},
+        {"streams.session.timeout.ms", "streams.heartbeat.interval.ms"}};
+    FOR_EACH (op, change->ops, change->ops_count)
+        if (op->operation == CONFIG_SET && check_value(c, op->name, op->value, reason) != ERR_NONE)
+            return ERR_INVALID_CONFIG;
+    for (size_t i = 0; i < ARRAY_COUNT(PAIRS); i++) {
+        bool named = false;
+        int64_t session_ms = number_after(c, img, change, PAIRS[i][0], &named);
+        if (session_ms <= number_after(c, img, change, PAIRS[i][1], &named) && named) {
+            snprintf(reason, 200, "%s must be greater than %s", PAIRS[i][0], PAIRS[i][1]);
+            return ERR_INVALID_CONFIG;
+        }
+    }
+    return ERR_NONE;
 }
 
 int64_t config_group_number(const struct config *c, const struct image *img, struct slice group,

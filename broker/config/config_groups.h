@@ -12,8 +12,11 @@ bool config_was_ignored(enum config_key key);
 int config_check_groups(const struct config *c) MUST_CHECK;
 /* False if `key` is such a default, and the value is outside of its limits. */
 bool config_group_default_fits(const struct config *c, enum config_key key, int64_t value);
-/* Checks a group's setting against this broker's limits. Its format is checked elsewhere. */
-enum error_code config_check_group(const struct config *c, struct slice name, struct slice value,
+struct alter_resource;
+/* Checks a change of a group's settings against this broker's limits, and against each other. Their
+ * format is checked elsewhere. */
+enum error_code config_check_group(const struct config *c, const struct image *img,
+                                   const struct alter_resource *change,
                                    char reason[200]) MUST_CHECK;
 
 /* The group's own value or else the broker's, within this broker's limits. The setting must exist

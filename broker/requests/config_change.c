@@ -249,14 +249,20 @@ static enum error_code check_topic(struct request *req, const struct config_chan
                   (int)MIN(c->name.size, 150), (const char *)c->name.data);
 }
 
+static struct alter_resource narrow(const struct config_change *c)
+{
+    return (struct alter_resource){.kind = c->type,
+                                   .name = c->name,
+                                   .replace_all = c->replace_all,
+                                   .ops = c->ops,
+                                   .ops_count = c->ops_count};
+}
+
 static enum error_code check_group(struct request *req, const struct config_change *c,
                                    char reason[200])
 {
-    enum error_code err = ERR_NONE;
-    for (int32_t i = 0; err == ERR_NONE && i < c->ops_count; i++)
-        if (c->ops[i].operation == CONFIG_SET)
-            err = config_check_group(req->parts->config, c->ops[i].name, c->ops[i].value, reason);
-    return err;
+    struct alter_resource change = narrow(c);
+    return config_check_group(req->parts->config, req->image, &change, reason);
 }
 
 static enum error_code check_client_metrics(const struct config_change *c, char reason[200])
@@ -302,15 +308,6 @@ static struct alter_configs wide(const struct config_change *c)
         .ops = c->ops,
         .ops_count = c->ops_count,
     };
-}
-
-static struct alter_resource narrow(const struct config_change *c)
-{
-    return (struct alter_resource){.kind = c->type,
-                                   .name = c->name,
-                                   .replace_all = c->replace_all,
-                                   .ops = c->ops,
-                                   .ops_count = c->ops_count};
 }
 
 static bool is_wide(const struct config_change *c)

@@ -3,6 +3,7 @@
 #include "broker/coordinators/groups_share.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
+#include "coord/image/topic_name.h"
 
 #define MEMBER_ID_MAX 36 /* a UUID as text */
 
@@ -75,6 +76,11 @@ HANDLER(share_group_heartbeat)
         refusal.err = ERR_INVALID_REQUEST;
         refusal.beat.message = slice_from_text(check(in));
     }
+    FOR_EACH (name, in->subscribed_topic_names, in->subscribed_topic_names_count)
+        if (refusal.err == ERR_NONE && slice_equal(*name, QUEUES_TOPIC)) {
+            refusal.err = ERR_INVALID_TOPIC_EXCEPTION;
+            refusal.beat.message = NO_QUEUE_OF_QUEUES;
+        }
     if (refusal.err != ERR_NONE) {
         replied(req, &refusal);
         return;

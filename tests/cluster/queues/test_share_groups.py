@@ -6,7 +6,7 @@ from queue_member import OF_GROUP, Queue
 from raw import groups
 
 NO_MEMBER, NOT_EMPTY, NO_GROUP, FENCED, INVALID_CONFIG = 25, 68, 69, 110, 40
-OF_BROKER = 4
+OF_BROKER, INVALID_TOPIC = 4, 17
 
 
 @pytest.fixture(scope="module")
@@ -128,6 +128,9 @@ def test_a_name_belongs_to_one_kind_of_group(shared):
     assert answer_of(queue, "ConsumerGroupHeartbeat", 1, group_id=queue.group, member_id="m",
                      rebalance_timeout_ms=1000, subscribed_topic_names=[queue.topic],
                      topic_partitions=[])["error_code"] == NO_GROUP
+    answer = queue.call("TxnOffsetCommit", 3, shared.coordinator(queue.group), group_id=queue.group,
+                        transactional_id="t", topics=[{"name": queue.topic, "partitions": [{}]}])
+    assert answer["topics"][0]["partitions"][0]["error_code"] == NO_GROUP
     listed = queue.call("ListGroups", 5, shared.coordinator(queue.group), types_filter=["Share"])
     assert {"group_id": "kinds", "protocol_type": "share", "group_state": "Empty",
             "group_type": "share"} in listed["groups"]
@@ -135,6 +138,18 @@ def test_a_name_belongs_to_one_kind_of_group(shared):
     with shared.connect(shared.coordinator(queue.group)) as conn:
         until(lambda: groups.offset_commit(conn, queue.group, queue.topic, 1) == 0)
     assert Beating(queue, "one").beat() == NO_GROUP
+
+
+def test_no_group_reads_the_topic_that_its_acknowledgements_go_to(shared):
+    queue = Queue(shared, "circle")
+    queue.produce(1)
+    with queue.member() as member:
+        member.take()
+    queue.topic = "__millrace_queues"
+    assert Beating(queue, "one").beat() == INVALID_TOPIC
+    answer = answer_of(queue, "AlterShareGroupOffsets", 0, group_id=queue.group, topics=[
+        {"topic_name": queue.topic, "partitions": [{"partition_index": 0, "start_offset": 0}]}])
+    assert answer["responses"][0]["partitions"][0]["error_code"] == INVALID_TOPIC
 
 
 def test_offset_fetch_shows_the_lag_if_the_group_wants_that(shared):
@@ -163,6 +178,7 @@ def test_bad_settings_are_refused_and_change_nothing(shared):
             ("share.partition.max.record.locks", "4001"), ("share.session.timeout.ms", "499"),
             ("share.auto.offset.reset", "by_duration:PT"), ("share.retry.backoff.ms", "-1"),
             ("share.delivery.delay.ms", "1h"), ("share.ordering", "keys"), ("share.paused", "1"),
+            ("share.session.timeout.ms", "5000"), ("streams.assignor.name", "other"),
             ("errors.deadletterqueue.topic.name", "__mine"),
             ("errors.deadletterqueue.topic.name", "a b")]:
         assert change(queue, OF_GROUP, queue.group, key, value) == INVALID_CONFIG, key
