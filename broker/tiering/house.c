@@ -11,6 +11,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/tier/marks.h"
+#include "replication/tier/points.h"
 
 #define AGAIN_MS_MIN 1000 /* an upload may arrive after its topic's objects were deleted */
 
@@ -23,13 +24,32 @@ struct chore {
     int found;
 };
 
+/* Nodes that have lost all disks may start as an empty cluster with the same cluster.id. Its
+ * restore points would replace those that can bring the real one back. */
+static int check_unused(struct chore *c)
+{
+    struct point_objects all = {0};
+    int err = points_list(&c->t->hands, c->options.prefix, &all, &c->outcome);
+    FOR_EACH (o, all.list.items, all.list.count) {
+        if (err != 0 || o->is_tail || o->generation < c->options.generation)
+            continue;
+        snprintf(c->outcome.reason, sizeof(c->outcome.reason),
+                 "it has restore points of an earlier cluster with this cluster.id: run `millrace "
+                 "restore`, or use another remote.storage.url");
+        err = -EEXIST;
+    }
+    vec_deinit(&all.list);
+    return err;
+}
+
 static int propose_store(struct chore *c)
 {
     struct slice id = slice_from_text(c->t->own_id);
     struct command_config_op op = {SLICE(TIER_STORES), CONFIG_APPEND, id};
     struct buffer command = {0};
+    /* The mark comes first, because it creates a folder store. It is harmless in any store. */
     int err = tier_mark_store(&c->t->hands, &c->options, id, &c->outcome);
-    if (err != 0)
+    if (err != 0 || (err = check_unused(c)) != 0)
         return err;
     command_encode_alter_resource(
         &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
@@ -58,11 +78,26 @@ static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
     s->deleted = s->deleted || (partition < 0 && uuid_equal(topic_id, s->topic_id));
 }
 
+static bool is_spared(struct tiering *t, struct uuid topic_id)
+{
+    bool spared = false;
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&t->lock);
+    FOR_EACH (lost, t->lost.items, t->lost.count)
+        spared = spared || (uuid_equal(lost->id, topic_id) && now_ms < lost->until_ms);
+    mutex_unlock(&t->lock);
+    return spared;
+}
+
 /* A topic that is merely unknown may be newer than the image, or than a restored backup. */
 static bool is_deleted(void *arg, struct uuid topic_id)
 {
-    const struct chore *c = arg;
+    struct chore *c = arg;
     struct sought s = {topic_id, false};
+    if (is_spared(c->t, topic_id)) {
+        c->found++;
+        return false;
+    }
     return image_find_topic_by_id(c->img, topic_id) == NULL &&
            quorum_each_removal(c->t->parts.quorum, -1, removal_found, &s) == 0 && s.deleted;
 }
@@ -71,7 +106,7 @@ static int sweep_topics(struct chore *c)
 {
     struct tier_topics topics = {is_deleted, c, 0};
     int err = tier_sweep_topics(&c->t->hands, &c->options, &topics, &c->outcome);
-    c->found = topics.found;
+    c->found += topics.found;
     return err;
 }
 
@@ -101,28 +136,33 @@ static void chore_run(void *arg)
     free(c);
 }
 
-static bool lost_tiered_topic(const struct image *before, const struct image *img)
+/* Topics that were deleted before this process began need no note: its first search waits, too. */
+static void note_lost(struct tiering *t, const struct image *before, const struct image *img,
+                      int64_t now_ms)
 {
+    int64_t until_ms = now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS);
     struct image_diff diff = image_diff_begin(before, img, false);
-    while (before != img && image_diff_next(&diff))
-        if (diff.after == NULL &&
-            (diff.before->partitions[0].tier != NULL || image_topic_is_tiered(before, diff.before)))
-            return true;
-    return false;
+    while (before != img && image_diff_next(&diff)) {
+        if (diff.after != NULL || (diff.before->partitions[0].tier == NULL &&
+                                   !image_topic_is_tiered(before, diff.before)))
+            continue;
+        mutex_lock(&t->lock);
+        while (t->lost.count > 0 && t->lost.items[0].until_ms < now_ms)
+            vec_remove(&t->lost, 0);
+        vec_push(&t->lost, ((struct lost_topic){diff.before->id, until_ms}));
+        t->topics_ms = MIN(t->topics_ms, until_ms);
+        t->topics_again = true;
+        mutex_unlock(&t->lock);
+    }
 }
 
 void house_keep(struct tiering *t, const struct image *before, const struct image *img)
 {
     int64_t now_ms = clock_monotonic_ms();
-    bool lost = lost_tiered_topic(before, img);
+    note_lost(t, before, img, now_ms);
     bool named = !slice_is_null(image_tier_store(img));
     bool in_charge = img->slots[0].node_id == t->parts.self->id && !image_tier_is_read_only(img);
     mutex_lock(&t->lock);
-    if (lost) {
-        t->topics_ms =
-            MIN(t->topics_ms, now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS));
-        t->topics_again = true;
-    }
     bool verifies = !t->verified;
     bool may = now_ms >= t->retry_ms || (named && t->failures == 0);
     bool begins = !t->house_busy && may && (verifies || (in_charge && now_ms >= t->topics_ms));

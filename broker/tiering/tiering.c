@@ -327,6 +327,7 @@ void tiering_free(struct tiering *t)
     replicas_set_tier(t->parts.replicas, NULL);
     tier_cache_free(t->reader.cache);
     schedule_deinit(t);
+    vec_deinit(&t->lost);
     offload_free(t->workers);
     rest_deinit(&t->rest);
     mutex_deinit(&t->lock);

@@ -6,6 +6,11 @@
 #include "proto/base/map.h"
 #include "replication/tier/reader.h"
 
+struct lost_topic {
+    struct uuid id;
+    int64_t until_ms; /* its objects stay that long */
+};
+
 struct tiering {
     /* constant */
     struct tiering_parts parts;
@@ -35,6 +40,7 @@ struct tiering {
     bool verified;     /* the store is the cluster's, and knows this generation */
     int64_t topics_ms; /* when the objects of deleted topics are looked for */
     bool topics_again; /* a topic was deleted after that was set */
+    VEC(struct lost_topic) lost;
 };
 
 /* tiering.c */
