@@ -95,7 +95,7 @@ static int find_point(struct coming *k)
     struct stored *s = &k->stored;
     int err = find_cluster(k);
     if (err == 0)
-        err = stored_report(s, points_list(&s->hands, s->prefix, &k->all, &s->outcome));
+        err = stored_list_points(s, &k->all);
     if (err != 0 || (k->point = stored_newest_point(&k->all)) != NULL)
         return err;
     fprintf(stderr,

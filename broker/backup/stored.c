@@ -127,6 +127,27 @@ int stored_get_point(struct stored *s, const struct config *c, const struct poin
     return err;
 }
 
+/* A generation marks the store before its first point. People take it back by deleting the mark. */
+int stored_list_points(struct stored *s, struct point_objects *out)
+{
+    char folder[STORE_KEY_SIZE];
+    struct stored_keys marks = {0};
+    int64_t newest = 0;
+    size_t size = (size_t)snprintf(folder, sizeof(folder), "%sgenerations/", s->prefix);
+    int err = stored_report(s, points_list(&s->hands, s->prefix, out, &s->outcome));
+    if (err == 0)
+        err = stored_list(s, folder, &marks);
+    FOR_EACH (mark, marks.list.items, marks.list.count)
+        newest = MAX(newest, (int64_t)strtoll(mark->text + size, NULL, 10));
+    vec_deinit(&marks.list);
+    struct point_objects marked = *out;
+    while (marked.list.count > 0 && marked.list.items[marked.list.count - 1].generation > newest)
+        marked.list.count--;
+    if (stored_newest_point(&marked) != NULL) /* else any point is better than none */
+        *out = marked;
+    return err;
+}
+
 const struct point_object *stored_newest_point(const struct point_objects *all)
 {
     for (size_t i = all->list.count; i-- > 0;)

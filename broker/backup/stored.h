@@ -36,5 +36,7 @@ int stored_list_entries(struct stored *s, const struct tier_place *place, int64_
 /* Decrypts a point's metadata into a new file. */
 int stored_get_point(struct stored *s, const struct config *c, const struct point_object *point,
                      const char *path) MUST_CHECK;
+/* The cluster's points and tails, without those of a restore that was taken back. */
+int stored_list_points(struct stored *s, struct point_objects *out) MUST_CHECK;
 /* NULL: there is none. */
 const struct point_object *stored_newest_point(const struct point_objects *all);

@@ -126,7 +126,7 @@ static int check_point(struct walk *w, const struct config *c, const char *path)
     char taken[32];
     struct stored *s = &w->stored;
     struct point_objects all = {0};
-    int err = stored_report(s, points_list(&s->hands, s->prefix, &all, &s->outcome));
+    int err = stored_list_points(s, &all);
     const struct point_object *point = stored_newest_point(&all);
     if (err == 0 && point == NULL)
         printf("The store has no restore point.\n");

@@ -29,7 +29,8 @@ struct restore_points {
     struct tails tails;
     struct tier_options options;
     struct tier_outcome outcome;
-    bool has_asked; /* the store, in this round */
+    bool has_asked;   /* the store, in this round */
+    bool is_replaced; /* by a later generation */
     int64_t told_ms;
     bool is_waiting; /* `file` waits for its tails */
     struct point_file file;
@@ -254,6 +255,14 @@ static int round_run(struct restore_points *p, const struct image *img)
     return p->is_waiting ? metadata_go_on(p) : 0;
 }
 
+/* A replaced cluster writes nothing, until the newer generation's mark is taken back. */
+static int check_replaced(struct restore_points *p)
+{
+    struct store_call none = {0};
+    p->has_asked = true;
+    return tier_delete(&p->t->hands, &p->options, &none, &p->outcome);
+}
+
 static void round_note(struct restore_points *p)
 {
     struct tiering *t = p->t;
@@ -261,8 +270,9 @@ static void round_note(struct restore_points *p)
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&t->lock);
     bool tell = (p->has_asked || o->err != 0) && tiering_note(t, o) &&
-                (now_ms - p->told_ms >= TELL_MS || o->err == -EPERM);
+                (now_ms - p->told_ms >= TELL_MS || (o->err == -EPERM && !p->is_replaced));
     mutex_unlock(&t->lock);
+    p->is_replaced = o->store_failed ? p->is_replaced : o->err == -EPERM;
     if (!tell)
         return;
     p->told_ms = now_ms;
@@ -274,8 +284,8 @@ static void points_run(void *arg)
     struct restore_points *p = arg;
     struct tiering *t = p->t;
     int64_t pause_ms = p->interval_ms / TAILS_PER_POINT;
-    bool hurries = false, is_replaced = false;
-    while (!is_replaced && !rest_for(&p->rest, hurries ? 1 : pause_ms)) {
+    bool hurries = false;
+    while (!rest_for(&p->rest, hurries ? 1 : pause_ms)) {
         struct image *img = wiring_image(t->parts.wiring);
         mutex_lock(&t->lock);
         bool may = t->verified && (t->failures == 0 || clock_monotonic_ms() >= t->retry_ms);
@@ -285,10 +295,9 @@ static void points_run(void *arg)
             p->options = tiering_options(t, img);
             p->outcome = (struct tier_outcome){0};
             p->has_asked = false;
-            p->outcome.err = round_run(p, img);
+            p->outcome.err = p->is_replaced ? check_replaced(p) : round_run(p, img);
             round_note(p);
             hurries = p->outcome.err == 0 && p->tails.has_more;
-            is_replaced = p->outcome.err == -EPERM && !p->outcome.store_failed;
         }
         image_unref(img);
     }

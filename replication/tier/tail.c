@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/crc32c.h"
+#include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
@@ -128,12 +129,13 @@ int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r
     bool uploads = false;
     mutex_lock(&r->lock);
     const struct partition *p = led(r, leader_epoch);
-    bool leads = p != NULL && partition_is_tiered(p);
+    /* A mirrored topic uploads nothing yet, but a restore point must not wait for it. */
+    bool leads = p != NULL && (partition_is_tiered(p) || partition_is_mirrored(p));
     if (leads) {
         high_watermark = p->high_watermark;
         piece.start_offset = partition_start_offset(p);
         stored_end = MAX(p->tier.end_offset, log_start_offset(p->log));
-        uploads = !p->config.log.tier.copy_disabled;
+        uploads = partition_is_tiered(p) && !p->config.log.tier.copy_disabled;
     }
     mutex_unlock(&r->lock);
     if (!leads)
