@@ -6,6 +6,7 @@
 
 #include "broker/store/folder.h"
 #include "broker/store/s3.h"
+#include "proto/base/logging.h"
 
 #define FILE_SCHEME "file://"
 
@@ -19,6 +20,12 @@ int store_open(const struct config *c, struct store_host *out)
     const char *url = config_text(c, CONFIG_STORE_URL);
     if (strncmp(url, "s3://", 5) == 0)
         return s3_store_open(c, out);
+    if (strncmp(url, FILE_SCHEME "/", strlen(FILE_SCHEME "/")) != 0 && strchr(url, '@') != NULL) {
+        /* config_refuse() would show the password. */
+        LOG_ERROR("cannot use the store", "reason=\"remote.storage.url must be s3://BUCKET/PREFIX "
+                                          "or file:///FOLDER, without keys\"");
+        return -EINVAL;
+    }
     if (strncmp(url, FILE_SCHEME "/", strlen(FILE_SCHEME "/")) != 0 ||
         strlen(url) > FOLDER_ROOT_MAX)
         return config_refuse(c, CONFIG_STORE_URL, "s3://BUCKET/PREFIX or file:///FOLDER");

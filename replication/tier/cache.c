@@ -37,7 +37,8 @@ struct item {
     struct tier_cache *cache; /* constant, like the next three */
     struct item_key key;
     struct tier_entry entry;
-    int64_t number; /* names its file */
+    int64_t number;   /* names its file */
+    atomic_bool lost; /* somebody has removed that */
     /* guarded by the cache's lock */
     struct list link; /* in `idle`, unless it is loading */
     enum item_state state;
@@ -261,8 +262,9 @@ static void load_done(struct store_call *call)
     if (call->err == 0 && (call->err = check(item, call)) != 0)
         snprintf(call->reason, sizeof(call->reason), "%s",
                  call->err == -EBADMSG ? "the object is damaged" : strerror(-call->err));
-    if (call->err != 0 && call->path != NULL)
-        (void)cache->parts.fs->remove(cache->parts.fs->arg, call->path);
+    const struct fs *fs = cache->parts.fs;
+    if (call->err != 0 && call->path != NULL && fs->remove(fs->arg, call->path) == -ENOENT)
+        (void)fs->make_dir(fs->arg, cache->parts.dir); /* it may have been removed for room */
     if (item_settle(item, call))
         LOG_ERROR("could not read from the store",
                   "key=%s reason=\"%s\" next=\"consumers wait, nothing is skipped\"", call->key,
@@ -350,7 +352,8 @@ int tier_cache_find(struct tier_cache *cache, const struct tier_ask *ask, struct
     int64_t now = now_ms(cache);
     mutex_lock(&cache->lock);
     struct item *item = map_find(&cache->items, MAP_KEY(key));
-    if (item != NULL && item->state == ITEM_FAILED && now - item->used_ms >= RETRY_MS) {
+    if (item != NULL && ((item->state == ITEM_FAILED && now - item->used_ms >= RETRY_MS) ||
+                         (item->state == ITEM_READY && item->lost && item->users == 0))) {
         item_unlink(cache, item);
         item_free(item); /* it has no file */
         item = NULL;
@@ -383,7 +386,9 @@ int tier_piece_open(const struct tier_piece *piece, const struct fs **fs, struct
     char path[FS_PATH_MAX];
     item_path(item_of(piece), path);
     *fs = item_of(piece)->cache->parts.fs;
-    return (*fs)->open((*fs)->arg, path, FS_READ, file);
+    int err = (*fs)->open((*fs)->arg, path, FS_READ, file);
+    item_of(piece)->lost = err == -ENOENT;
+    return err;
 }
 
 /* --- The cache --- */

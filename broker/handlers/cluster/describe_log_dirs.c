@@ -7,6 +7,7 @@
 #include "broker/requests/access.h"
 #include "broker/requests/request.h"
 #include "broker/tiering/tiering.h"
+#include "coord/image/image_tier.h"
 #include "replication/reads.h"
 #include "replication/strays.h"
 
@@ -127,9 +128,20 @@ static struct slice refused_renewal(struct request *req)
     return SLICE("");
 }
 
+static bool has_tiered_topic(const struct image *img)
+{
+    for (int32_t i = 0; img != NULL && i < img->topics_count; i++)
+        if (image_topic_is_tiered(img, img->topics[i]))
+            return true;
+    return false;
+}
+
 static struct slice store_failure(struct request *req)
 {
     struct tiering_status s;
+    if (req->node->tiering == NULL && req->node->config.is_broker && has_tiered_topic(req->image))
+        return SLICE("it has none: set remote.log.storage.system.enable=true and "
+                     "remote.storage.url on every broker");
     if (!tiering_status(req->node->tiering, &s) || MAX(s.failing_ms, s.reads_failing_ms) < 0)
         return SLICE("");
     return arena_printf(&req->arena, "%s", s.failing_ms >= 0 ? s.reason : s.cache.reason);

@@ -10,6 +10,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 import pytest
 
 from backups import BINARY, lose_everything, millrace
+from commands import set_topic
 from load import read_messages
 from millrace_cluster import until
 from raw import api, groups, records
@@ -299,3 +300,51 @@ def test_large_batches_and_a_queue_come_back_and_a_backup_can_be_rehearsed(make,
     cluster.start(1)
     assert values_of(cluster, "t") == [values]
     assert take(3) == values[:3]
+
+
+def test_an_empty_cluster_of_the_same_id_leaves_the_restore_points_alone(make, store):
+    cluster = make(1, cluster_id="the-same-as-before")
+    tier = Tier(cluster, None)
+    values = tier.fill(tier.create_topic("t", replicas=1, **IN_TAILS), 20)
+    await_point(cluster)
+    lose_everything(cluster)
+    points = {key for key in store.keys() if "/points/" in key}
+    cluster.start(1)
+    until(lambda: "an earlier cluster" in cluster.log(1) or status(cluster).get("restore_point"))
+    assert points == {key for key in store.keys() if "/points/" in key}
+    lose_everything(cluster)
+    restore(cluster, store)
+    cluster.start(1)
+    assert values_of(cluster, "t") == [values]
+
+
+def test_a_restore_is_taken_back_by_deleting_its_mark(make, store):
+    real = make(1)
+    tier = Tier(real, None)
+    values = tier.fill(tier.create_topic("t", replicas=1, **IN_TAILS), 20)
+    await_point(real)
+    trial = elsewhere(make, 1)
+    restore(trial, store)
+    trial.start(1)
+    await_point(trial)
+    until(lambda: "restored elsewhere" in real.log(1), what="its refusal to delete")
+    trial.stop(1)
+    store.remove(*[key for key in store.keys() if "/generations/" in key])
+    values += tier.fill("t", 10)
+    await_point(real)
+    lose_everything(real)
+    restore(real, store)
+    real.start(1)
+    assert values_of(real, "t") == [values]
+
+
+def test_a_mirrored_topic_holds_no_restore_point_back(make, make_cluster, store):
+    cluster, source = make(1), make_cluster(1)
+    Tier(source, None).fill(source.create_topic("copy", replicas=1), 10)
+    made = run("mirror", "create", "m", "--source", source.bootstrap(), "-b", cluster.address(1))
+    assert made.returncode == 0, made.stderr
+    until(lambda: run("topic", "describe", "copy", "-b", cluster.address(1)).returncode == 0)
+    set_topic(cluster.bootstrap(), "copy", "remote.storage.enable", "true")
+    await_point(cluster)
+    lose_everything(cluster)
+    assert "copy had stopped its uploads" in restore(cluster, store)

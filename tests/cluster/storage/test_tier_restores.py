@@ -1,5 +1,6 @@
 """Tiered topics after disasters and mistakes: restores, unclean elections, a wrong store."""
 import shutil
+import time
 
 import pytest
 
@@ -7,6 +8,7 @@ import backups
 from commands import command, elect_uncleanly
 from load import read_messages
 from millrace_cluster import ScriptFailed, until
+from moves import millrace
 from raw import api
 from tiers import EARLIEST_LOCAL, Tier, tier_settings
 
@@ -112,7 +114,47 @@ def test_a_store_that_cannot_work_refuses_the_start_or_the_setting(make_tier, tm
     (tmp_path / "store").write_text("not a folder")
     nodes = make_tier(1).nodes
     spec = api.topic_spec("refused", configs={"remote.storage.enable": "true"})
+    until(lambda: "Not a directory" in nodes.log(1), what="the cause")
     with nodes.connect(1) as conn:
         answer = api.create_topics(conn, [spec])["refused"]
-    assert answer.error == INVALID_CONFIG and "reached the store" in answer.message
-    assert "Not a directory" in nodes.log(1)
+    assert answer.error == INVALID_CONFIG and "Not a directory" in answer.message
+
+
+def test_a_wrong_url_is_refused_without_its_password(make_tier):
+    wrong = make_tier(0, remote_storage_url="s3a://id:password@bucket").nodes
+    wrong.wanted_down.add(1)
+    with pytest.raises(ScriptFailed, match="remote.storage.url"):
+        wrong.up(1)
+    assert "password" not in wrong.log(1)
+
+
+def test_the_objects_of_a_deleted_topic_stay_for_the_whole_delay(make_tier):
+    tier = make_tier(1, remote_storage_delete_delay_ms=2000)
+    folders = {}
+    for topic in "first", "second":
+        tier.fill(tier.create_topic(topic, replicas=1), 20)
+        folders[topic] = until(lambda: tier.keys(topic), what="an object")[0].parents[1]
+    with tier.nodes.connect(1) as conn:
+        for topic, folder in folders.items():
+            deleted = time.monotonic()
+            assert api.delete_topics(conn, [topic]) == {topic: 0}
+            until(lambda: not folder.exists(), what="its objects gone")
+            assert time.monotonic() - deleted >= 2
+
+
+def test_a_cache_that_was_removed_is_filled_again_and_a_broker_without_a_store_is_named(make_tier):
+    tier = make_tier(1)
+    topic = tier.create_topic("cached", replicas=1)
+    values = tier.fill(topic, 50)
+    tier.await_only_in_store(topic, 50)
+    assert values_read(tier, topic) == values
+    shutil.rmtree(tier.nodes.data(1) / "tier-cache")
+    until(lambda: tier.fetch(topic, 0).records, what="the records")
+
+    tier.nodes.stop(1)
+    properties = tier.nodes.dir / "node-1" / "server.properties"
+    properties.write_text(properties.read_text().replace("system.enable=true",
+                                                         "system.enable=false"))
+    tier.nodes.settings["remote.log.storage.system.enable"] = "false"
+    tier.nodes.start(1)
+    assert "on every broker" in millrace(tier.nodes.bootstrap(), "doctor", status=1)
