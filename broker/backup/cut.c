@@ -95,12 +95,28 @@ static void see_transactional(struct cut *cut, const struct batch_header *h, int
     }
 }
 
+/* The producers of a mirror's source are not those of the metadata, even with the same id. A
+ * failover ends their open transactions in its own epoch. Returns false for any other batch. */
+static bool see_mirrored(struct cut *cut, const struct batch_header *h)
+{
+    void *of_source = &cut->unknown;
+    bool ends =
+        batch_is_control(h) && map_find(&cut->unknown, MAP_KEY(h->producer_id)) == of_source;
+    if (cut->log->own_epoch == 0 || (h->leader_epoch >= cut->log->own_epoch && !ends))
+        return false;
+    if (batch_is_control(h))
+        map_remove(&cut->unknown, MAP_KEY(h->producer_id));
+    else if (h->records_count > 0)
+        map_put(&cut->unknown, MAP_KEY(h->producer_id), of_source);
+    return true;
+}
+
 void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
 {
     if (cut->seen_bytes == 0)
         cut->end_offset = h->base_offset;
     cut->seen_bytes += batch_size(h);
-    if (!cut->decided && batch_is_transactional(h))
+    if (!cut->decided && batch_is_transactional(h) && !see_mirrored(cut, h))
         see_transactional(cut, h, written_ms);
     if (!cut->decided && cut->unknown.count == 0) {
         cut->bytes = cut->seen_bytes;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "coord/database/database_internal.h"
+#include "coord/image/image_mirrors.h"
 
 #define FORMAT 1
 #define ENDS                                                                                       \
@@ -45,6 +46,8 @@ static const char HEAD[] = "SELECT format, node_id, taken_ms,"
 static const char LOGS_WITH_ENDS[] =
     LOGS("end_before", " LEFT JOIN backup_ends USING(topic_id, partition)");
 static const char LOGS_WITHOUT_ENDS[] = LOGS("0", "");
+static const char MIRRORED[] = "SELECT name, partition, state, own_epoch FROM mirrored_partitions"
+                               " JOIN mirrored_topics USING(topic_id) JOIN topics USING(topic_id)";
 static const char LACKING[] =
     "SELECT name, topic_id, partition, 1, NULL, 0, 0, 0"
     " FROM main.partitions JOIN main.topics USING(topic_id) WHERE" OTHER_LACKS
@@ -174,6 +177,20 @@ static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
     return NULL;
 }
 
+static const char *read_mirrored(sqlite3_stmt *row, struct backup_file *out)
+{
+    char *topic = slice_to_text(database_column(row, 0));
+    const struct backup_log *log =
+        topic != NULL ? backup_file_find(out, topic, sqlite3_column_int(row, 1)) : NULL;
+    int state = sqlite3_column_int(row, 2);
+    bool follows = state != MIRROR_PROMOTED && state != MIRROR_SEALED;
+    if (log != NULL)
+        out->logs.items[log - out->logs.items].own_epoch =
+            follows ? INT32_MAX : sqlite3_column_int(row, 3);
+    free(topic);
+    return NULL;
+}
+
 static const char *read_txn(sqlite3_stmt *row, struct backup_file *out)
 {
     struct txn *t;
@@ -195,9 +212,12 @@ static const char *read_rows(sqlite3 *db, const char *sql, row_reader *read,
     return sqlite3_finalize(row) == SQLITE_OK ? wrong : sqlite3_errmsg(db);
 }
 
-static bool has_ends(sqlite3 *db)
+/* Older versions wrote fewer tables. */
+static bool has_table(sqlite3 *db, const char *name)
 {
-    return sqlite3_exec(db, "SELECT 1 FROM backup_ends LIMIT 0", NULL, NULL, NULL) == SQLITE_OK;
+    char sql[80];
+    snprintf(sql, sizeof(sql), "SELECT 1 FROM %s LIMIT 0", name);
+    return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
 }
 
 int backup_file_read(const char *path, struct backup_file *out)
@@ -210,7 +230,10 @@ int backup_file_read(const char *path, struct backup_file *out)
     if (wrong == NULL)
         wrong = read_rows(db, HEAD, read_head, out);
     if (wrong == NULL)
-        wrong = read_rows(db, has_ends(db) ? LOGS_WITH_ENDS : LOGS_WITHOUT_ENDS, read_log, out);
+        wrong = read_rows(db, has_table(db, "backup_ends") ? LOGS_WITH_ENDS : LOGS_WITHOUT_ENDS,
+                          read_log, out);
+    if (wrong == NULL && has_table(db, "mirrored_partitions"))
+        wrong = read_rows(db, MIRRORED, read_mirrored, out);
     if (wrong == NULL)
         wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
     if (wrong != NULL)

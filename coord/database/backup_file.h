@@ -20,6 +20,7 @@ struct backup_log {
     int64_t bytes;
     int64_t cleaned_offset;
     int64_t end_before; /* records below it are older than the snapshot */
+    int32_t own_epoch;  /* not 0: batches of lower leader epochs came through a mirror */
 };
 
 struct backup_file {
