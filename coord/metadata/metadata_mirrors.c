@@ -89,7 +89,8 @@ static void producer_ids_part(struct apply *a, struct slice source_id)
 {
     int64_t now = a->m->next_producer_id >> PRODUCER_RANGE_BITS;
     int64_t range = now > 0 ? now : range_of(a->m->img->cluster_id);
-    range += range == range_of(source_id);
+    if (range == range_of(source_id)) /* it may mirror this cluster, and step aside as well */
+        range += 1 + (slice_compare(a->m->img->cluster_id, source_id) > 0);
     if (range == now || MUTANT(MUTANT_MIRROR_SHARES_IDS))
         return;
     a->m->next_producer_id = range << PRODUCER_RANGE_BITS;
