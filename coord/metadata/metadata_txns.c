@@ -290,8 +290,10 @@ enum error_code apply_forget_txn(struct apply *a, const struct forget_txn *c)
     return ERR_NONE;
 }
 
+/* `used` has the producer ids of all transactional ids. Two must never share one, because pending
+ * offsets and markers name only that. */
 static bool import_one(struct apply *a, const struct import_txns *c,
-                       const struct command_imported_txn *in)
+                       const struct command_imported_txn *in, struct map *used)
 {
     const struct command_txn_producer *p = &in->producer;
     const struct txn *old = find(a, p->transactional_id);
@@ -300,11 +302,14 @@ static bool import_one(struct apply *a, const struct import_txns *c,
         return false;
     if (old != NULL &&
         (old->state == TXN_ONGOING || txn_is_ending(old->state) ||
+         old->previous_producer_id == p->producer_id ||
          (old->producer_id == p->producer_id ? old->epoch >= p->epoch : !c->replaces)))
         return false;
     struct txn *t = txn_new(p->transactional_id);
-    t->producer_id = p->producer_id;
-    t->epoch = p->epoch;
+    bool shared = map_put(used, MAP_KEY(p->producer_id), used) != NULL &&
+                  (old == NULL || old->producer_id != p->producer_id);
+    t->producer_id = shared ? a->m->next_producer_id++ : p->producer_id;
+    t->epoch = shared ? 0 : p->epoch;
     t->timeout_ms = in->timeout_ms;
     t->updated_ms = c->time_ms;
     store(a, t);
@@ -328,9 +333,14 @@ static void slots_raise(struct apply *a, int32_t coordinator_epoch)
 
 enum error_code apply_import_txns(struct apply *a, const struct import_txns *c)
 {
-    int64_t taken = 0;
+    int64_t taken = 0, ids_before = a->m->next_producer_id;
+    struct map used = {0};
+    MAP_FOR_EACH (entry, &a->m->txns)
+        map_put(&used, MAP_KEY(((const struct txn *)entry->value)->producer_id), &used);
     FOR_EACH (in, c->txns, c->txns_count)
-        taken += import_one(a, c, in);
+        taken += import_one(a, c, in, &used);
+    map_deinit(&used);
+    note_producer_ids(a, ids_before);
     if (c->coordinator_epoch >= 0)
         slots_raise(a, c->coordinator_epoch);
     apply_answer_int64(a, taken);

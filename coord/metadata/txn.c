@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "coord/image/image_mirrors.h"
 #include "proto/base/mutant.h"
 #include "proto/wire.h"
 
@@ -205,8 +206,15 @@ static bool is_present(const struct txn *t, const struct txn_init *in, struct tx
     return in->epoch == t->epoch && (in->producer_id == t->producer_id || !ids.renews);
 }
 
-/* Gives the producer a new id, because the old one has no epochs left. `last_epoch` is the epoch of
- * the old id whose producer may ask again. */
+/* An id from a mirror's source, or from before the first mirror. Another producer may have it too,
+ * and logs may know it with epochs of another cluster. */
+static bool id_is_foreign(const struct txn *t, struct txn_ids ids)
+{
+    return t->producer_id >> PRODUCER_RANGE_BITS != *ids.next >> PRODUCER_RANGE_BITS;
+}
+
+/* Gives the producer a new id, because the old one is foreign or has no epochs left. `last_epoch`
+ * is the epoch of the old id whose producer may ask again. */
 static void rotate(struct txn *t, int16_t last_epoch, struct txn_ids ids)
 {
     t->previous_producer_id = t->producer_id;
@@ -226,7 +234,8 @@ static enum error_code bump_for(struct txn *t, const struct txn_init *in, struct
         return ERR_PRODUCER_FENCED;
     if (t->producer_id < 0)
         t->producer_id = id_take(ids);
-    if ((current && epoch_is_last(t->epoch)) || (ids.renews && epoch_is_void(t->epoch))) {
+    if ((current && epoch_is_last(t->epoch)) || (ids.renews && epoch_is_void(t->epoch)) ||
+        (!expects && id_is_foreign(t, ids))) {
         rotate(t, last_epoch, ids);
     } else if (current) {
         t->last_epoch = (int16_t)(expects ? t->epoch : -1);

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+import backups
 import moves
 from certificates import Authority
 from cluster_fixtures import clusters
@@ -161,6 +162,60 @@ def test_producer_ids_and_leader_epochs_never_meet(here, source):
         assert write(here, "ids", "ours", producer=(here.old_id, 0, 0),
                      timestamps=moved["timestamps"]) == 2
     assert here.values("ids") == ["theirs", "moved", "ours"]
+
+
+@pytest.fixture(scope="module")
+def twins(make):
+    """Both clusters have given their first producer id to a transactional id. The source's has the
+    higher epoch. One topic is promoted, and one has failed over within a transaction."""
+    source, here = moves.Side(make(1)), moves.Side(make(1))
+    here.create("own")
+    here.tried = transactional(here, "tried")
+    for topic in "promoted", "failed":
+        source.create(topic)
+        producer = transactional(source, "moved")
+        begin(producer, topic, "committed")
+        producer.commit_transaction(60)
+    begin(producer, "promoted", "again")
+    producer.commit_transaction(60)
+    begin(producer, "failed", "open")
+    here.run("mirror", "create", "twin", "--source", source.bootstrap())
+    await_copy(here, "failed", source=source)
+    here.run("mirror", "failover", "twin", "failed", "--yes")
+    producer.abort_transaction(60)
+    here.run("mirror", "promote", "twin", "--yes")
+    return here
+
+
+def test_an_abort_leaves_the_offsets_of_an_id_from_the_source_alone(twins):
+    def send_offset(producer, group):
+        consumer = twins.consumer(group)
+        producer.send_offsets_to_transaction([moves.TopicPartition("promoted", 0, 1)],
+                                             consumer.consumer_group_metadata(), 60)
+        consumer.close()
+
+    def producer_id(name):
+        return json.loads(twins.run("transaction", "describe", name, "--json"))["producer"]
+
+    imported = producer_id("moved")
+    moved = transactional(twins, "moved")
+    for producer, group in (moved, "moved"), (twins.tried, "tried"):
+        begin(producer, "own", group)
+        send_offset(producer, group)
+    twins.tried.abort_transaction(60)
+    moved.commit_transaction(60)
+    assert twins.committed("moved", "promoted").offset == 1
+    assert twins.committed("tried", "promoted").offset < 0
+    assert imported != producer_id("tried")
+
+
+def test_a_restore_keeps_the_sources_transactions(twins, tmp_path):
+    for topic in "promoted", "failed":
+        assert twins.send(topic, ["here"]) == []
+    backups.millrace("backup", twins.cluster, 1, tmp_path / "backup")
+    backups.restore(twins.cluster, {1: tmp_path / "backup"})
+    assert twins.values("promoted") == ["committed", "again", "here"]
+    assert twins.values("failed") == ["committed", "here"]
 
 
 def test_the_log_start_follows_the_source_unless_records_are_kept_longer(here, source):

@@ -123,6 +123,17 @@ def test_a_reversal_cuts_nothing_and_is_undone_while_a_transaction_is_open(sites
         active.as_written("Change sides", "turn", other)
     assert east.strays("turn") == west.strays("turn") == []
 
+    # East knows the transactional id, but not what it has done since.
+    for name, active in ("seven", west), ("eight", east):
+        if active is east:
+            east.run("mirror", "failover", "turn", "--yes")
+        producer = active.transactional("turn")
+        producer.begin_transaction()
+        producer.produce("turn", name)
+        producer.commit_transaction(30)
+        wanted.append(name)
+        await_values(east, "turn", wanted)
+
 
 def test_a_failover_aborts_what_is_open_and_the_failback_sets_the_rest_aside(sites):
     east, west = sites

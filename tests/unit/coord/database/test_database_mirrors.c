@@ -4,6 +4,7 @@
 #include "../metadata/metadata_kit.h"
 #include "coord/database/database.h"
 #include "coord/image/image_mirrors.h"
+#include "proto/base/map.h"
 
 #define ANY_STATE 0x7f
 
@@ -168,6 +169,49 @@ static void a_mirror_with_topics_is_deleted_only_by_stopping_them(void **state)
                      ERR_NONE);
 }
 
+static struct command_txn_value init(struct node *n, const char *id)
+{
+    assert_int_equal(RUN(n, init_txn_producer, slice_from_text(id), 1000, -1, -1, 1, 0), ERR_NONE);
+    return command_value_txn(kit_value(&n->k));
+}
+
+static void an_imported_id_gets_a_producer_id_of_this_cluster_and_keeps_it(void **state)
+{
+    struct node *n = *state;
+    struct command_imported_txn in = {{SLICE("t"), 7, 3}, 1000};
+    assert_int_equal(RUN(n, import_txns, 1, -1, true, &in, 1), ERR_NONE);
+    int64_t own = init(n, "t").producer_id;
+    assert_true(own >> PRODUCER_RANGE_BITS > 0);
+    assert_int_equal(RUN(n, init_txn_producer, SLICE("t"), 1000, 7, 3, 1, 0), ERR_PRODUCER_FENCED);
+    assert_int_equal(RUN(n, import_txns, 1, -1, true, &in, 1), ERR_NONE);
+    assert_int_equal(init(n, "t").producer_id, own);
+}
+
+static int64_t range_with(const char *own_id, const char *source_id)
+{
+    struct kit k;
+    struct image_config id = {SLICE(MIRROR_CLUSTER_ID), slice_from_text(source_id)};
+    struct form_cluster form = {.cluster_id = slice_from_text(own_id), .level = LEVEL_NOW};
+    struct create_mirror mirror = {SLICE("m"), &id, 1};
+    kit_init(&k);
+    assert_int_equal(KIT_RUN(&k, form_cluster, &form), ERR_NONE);
+    assert_int_equal(KIT_RUN(&k, create_mirror, &mirror), ERR_NONE);
+    int64_t range = metadata_next_producer_id(k.m) >> PRODUCER_RANGE_BITS;
+    kit_deinit(&k);
+    return range;
+}
+
+static void two_sites_whose_ids_give_one_range_get_different_ones(void **state)
+{
+    char other[16] = "0";
+    (void)state;
+    for (int i = 1; hash_bytes(slice_from_text(other)) % PRODUCER_RANGES !=
+                    hash_bytes(SLICE("c")) % PRODUCER_RANGES;
+         i++)
+        snprintf(other, sizeof(other), "%d", i);
+    assert_int_not_equal(range_with("c", other), range_with(other, "c"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -178,6 +222,8 @@ int main(void)
         TEST(a_promotion_takes_all_topics_or_none),
         TEST(a_topic_follows_again_only_if_no_epoch_was_used_twice),
         TEST(a_mirror_with_topics_is_deleted_only_by_stopping_them),
+        TEST(an_imported_id_gets_a_producer_id_of_this_cluster_and_keeps_it),
+        cmocka_unit_test(two_sites_whose_ids_give_one_range_get_different_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
