@@ -31,6 +31,9 @@ SETTINGS = {
     "group.consumer.heartbeat.interval.ms": 300, "group.consumer.assignment.interval.ms": 50,
     "transaction.max.timeout.ms": TXN_TIMEOUT_MS, "queued.max.request.bytes": REQUEST_BYTES,
     "request.timeout.ms": 3000, "num.partitions": 3, "num.network.threads": 3}
+SETTINGS |= {f"group.{kind}.{key}": value for kind in ("share", "streams") for key, value in (
+    ("min.session.timeout.ms", 500), ("session.timeout.ms", 1000),
+    ("min.heartbeat.interval.ms", 100), ("heartbeat.interval.ms", 300))}
 COORDINATOR_NOT_AVAILABLE = 15
 PR_SET_CHILD_SUBREAPER = 36  # of prctl(2)
 
