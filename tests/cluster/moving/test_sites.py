@@ -196,7 +196,7 @@ def test_a_consistent_failover_tears_no_transaction_and_keeps_their_offsets(site
     def point():
         return west.run("cluster", "sql", "SELECT hex(value) FROM mirror_points")
 
-    workers = [threading.Thread(target=work, args=(name,)) for name in names]
+    workers = [threading.Thread(target=work, args=(name,), daemon=True) for name in names]
     for worker in workers:
         worker.start()
     try:
@@ -209,7 +209,7 @@ def test_a_consistent_failover_tears_no_transaction_and_keeps_their_offsets(site
     finally:
         stopping.set()
         for worker in workers:
-            worker.join()
+            worker.join(10)  # a client of the lost site may wait for ever
     assert "goes back by" in west.run("mirror", "failover", "whole", "--consistent", "--yes")
     found = collections.Counter(west.values("whole"))
     assert set(found.values()) == {6}
