@@ -229,7 +229,10 @@ static int check_end(const struct building *b)
 int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char *dir)
 {
     struct point_log *log = r->log;
-    struct backup_log named = {.topic_id = log->topic_id, .partition = log->partition};
+    struct backup_log named = {
+        .topic_id = log->topic_id,
+        .partition = log->partition,
+        .own_epoch = backup_file_own_epoch(parts->metadata, log->topic_id, log->partition)};
     int64_t from = MAX(log->end_offset, log->start_offset);
     struct building b = {.r = r,
                          .parts = parts,

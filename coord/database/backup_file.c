@@ -46,8 +46,9 @@ static const char HEAD[] = "SELECT format, node_id, taken_ms,"
 static const char LOGS_WITH_ENDS[] =
     LOGS("end_before", " LEFT JOIN backup_ends USING(topic_id, partition)");
 static const char LOGS_WITHOUT_ENDS[] = LOGS("0", "");
-static const char MIRRORED[] = "SELECT name, partition, state, own_epoch FROM mirrored_partitions"
-                               " JOIN mirrored_topics USING(topic_id) JOIN topics USING(topic_id)";
+static const char MIRRORED[] =
+    "SELECT topic_id, partition, state, own_epoch FROM mirrored_partitions"
+    " JOIN mirrored_topics USING(topic_id)";
 static const char LACKING[] =
     "SELECT name, topic_id, partition, 1, NULL, 0, 0, 0"
     " FROM main.partitions JOIN main.topics USING(topic_id) WHERE" OTHER_LACKS
@@ -158,6 +159,18 @@ static const char *read_head(sqlite3_stmt *row, struct backup_file *out)
     return sqlite3_column_int(row, 0) == FORMAT ? NULL : "a newer version of Millrace wrote it";
 }
 
+struct partition_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+int32_t backup_file_own_epoch(const struct backup_file *file, struct uuid topic_id,
+                              int32_t partition)
+{
+    struct partition_key key = {topic_id, partition};
+    return (int32_t)(intptr_t)map_find(&file->own_epochs, MAP_KEY(key));
+}
+
 static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
 {
     struct slice name = database_column(row, 0), id = database_column(row, 1);
@@ -172,6 +185,7 @@ static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
         memchr(name.data, '/', name.size) != NULL)
         return "a partition in it is not valid";
     memcpy(&log.topic_id, id.data, id.size);
+    log.own_epoch = backup_file_own_epoch(out, log.topic_id, log.partition);
     log.topic = slice_to_text(name);
     vec_push(&out->logs, log);
     return NULL;
@@ -179,15 +193,16 @@ static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
 
 static const char *read_mirrored(sqlite3_stmt *row, struct backup_file *out)
 {
-    char *topic = slice_to_text(database_column(row, 0));
-    const struct backup_log *log =
-        topic != NULL ? backup_file_find(out, topic, sqlite3_column_int(row, 1)) : NULL;
+    struct slice id = database_column(row, 0);
+    struct partition_key key = {.partition = sqlite3_column_int(row, 1)};
     int state = sqlite3_column_int(row, 2);
     bool follows = state != MIRROR_PROMOTED && state != MIRROR_SEALED;
-    if (log != NULL)
-        out->logs.items[log - out->logs.items].own_epoch =
-            follows ? INT32_MAX : sqlite3_column_int(row, 3);
-    free(topic);
+    intptr_t own_epoch = follows ? INT32_MAX : sqlite3_column_int(row, 3);
+    if (id.size != sizeof(key.topic_id))
+        return "a partition in it is not valid";
+    memcpy(&key.topic_id, id.data, id.size);
+    if (own_epoch != 0)
+        map_put(&out->own_epochs, MAP_KEY(key), (void *)own_epoch);
     return NULL;
 }
 
@@ -229,11 +244,11 @@ int backup_file_read(const char *path, struct backup_file *out)
                             : strerror(sqlite3_system_errno(db));
     if (wrong == NULL)
         wrong = read_rows(db, HEAD, read_head, out);
+    if (wrong == NULL && has_table(db, "mirrored_partitions"))
+        wrong = read_rows(db, MIRRORED, read_mirrored, out);
     if (wrong == NULL)
         wrong = read_rows(db, has_table(db, "backup_ends") ? LOGS_WITH_ENDS : LOGS_WITHOUT_ENDS,
                           read_log, out);
-    if (wrong == NULL && has_table(db, "mirrored_partitions"))
-        wrong = read_rows(db, MIRRORED, read_mirrored, out);
     if (wrong == NULL)
         wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
     if (wrong != NULL)
@@ -280,4 +295,5 @@ void backup_file_deinit(struct backup_file *file)
     MAP_FOR_EACH (entry, &file->txns)
         txn_free(entry->value);
     map_deinit(&file->txns);
+    map_deinit(&file->own_epochs);
 }

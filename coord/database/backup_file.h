@@ -31,6 +31,7 @@ struct backup_file {
     char cluster_id[64];
     int64_t brokers_count, partitions_count; /* of the whole cluster */
     VEC(struct backup_log) logs;             /* the replicas of the node */
+    struct map own_epochs;                   /* for backup_file_own_epoch() */
     struct map txns;                         /* producer id -> struct txn */
 };
 
@@ -44,6 +45,9 @@ int backup_file_finish(const char *path, const struct backup_file *file) MUST_CH
 /* Returns NULL if the node had no such replica. */
 const struct backup_log *backup_file_find(const struct backup_file *file, const char *topic,
                                           int32_t partition);
+/* As in struct backup_log, but for any partition of the cluster. */
+int32_t backup_file_own_epoch(const struct backup_file *file, struct uuid topic_id,
+                              int32_t partition);
 int backup_file_copy(const char *from, const char *to) MUST_CHECK;
 /* Lets the copies of another node's backup lead as well, where `path` has that node in sync. */
 int backup_file_join(const char *path, const char *other) MUST_CHECK;

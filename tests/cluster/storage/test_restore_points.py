@@ -9,6 +9,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 import pytest
 
+import moves
 from backups import BINARY, lose_everything, millrace
 from commands import set_topic
 from load import read_messages
@@ -348,3 +349,24 @@ def test_a_mirrored_topic_holds_no_restore_point_back(make, make_cluster, store)
     await_point(cluster)
     lose_everything(cluster)
     assert "copy had stopped its uploads" in restore(cluster, store)
+
+
+def test_the_transactions_of_a_mirrors_source_come_back(make, make_cluster, store):
+    """Both clusters have given their first producer id out. The source's has the higher epoch."""
+    source, here = moves.Side(make_cluster(1)), moves.Side(make(1))
+    transactional(here.cluster, "own")
+    source.create("moved")
+    for value in "first", "second":
+        producer = transactional(source.cluster, "theirs")
+        producer.begin_transaction()
+        producer.produce("moved", value)
+        producer.commit_transaction(60)
+    here.run("mirror", "create", "old", "--source", source.bootstrap())
+    here.run("mirror", "promote", "old", "--yes")
+    here.set("moved", "remote.storage.enable", "true")
+    assert here.send("moved", ["here"]) == []
+    await_point(here.cluster)
+    lose_everything(here.cluster)
+    restore(here.cluster, store)
+    here.cluster.start(1)
+    assert values_of(here.cluster, "moved") == [[b"first", b"second", b"here"]]
