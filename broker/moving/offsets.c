@@ -9,6 +9,7 @@
 #include "broker/moving/offsets.h"
 
 #include "broker/coordinators/groups.h"
+#include "broker/moving/bounds.h"
 #include "broker/moving/copy.h"
 #include "broker/moving/progress.h"
 
@@ -268,11 +269,11 @@ static void watermarks_read(struct round *r, struct progress *progress)
         progress_gather(r->e, topics, count, false, progress);
 }
 
-/* The highest offset that this cluster can take from the source; -1: not known. */
-static int64_t limit_of(const struct row *row, const struct mirror_progress_partition *p)
+/* The offset that this cluster can take from the source; -1: not known. */
+static int64_t offset_of(const struct row *row, const struct mirror_progress_partition *p)
 {
-    int64_t end = topic_mirror_partition(row->topic, row->there->partition_index).end_offset;
-    return !topic_is_mirrored(row->topic) ? end : p != NULL ? p->high_watermark : -1;
+    return bounds_group_offset(row->topic, row->there->partition_index,
+                               row->there->committed_offset, p != NULL ? p->high_watermark : -1);
 }
 
 /* --- Writing --- */
@@ -288,14 +289,14 @@ static void group_write(struct round *r, struct found *g, const struct progress 
         const struct offset_fetch_group_partition *there = row->there;
         const struct mirror_progress_partition *p =
             progress_find(progress, row->topic->id, there->partition_index);
-        int64_t limit = limit_of(row, p), offset = MIN(there->committed_offset, limit);
+        int64_t offset = offset_of(row, p);
         bool lowered = offset < there->committed_offset;
         bool copying = (MIRROR_BIT(row->topic->mirror->state) & MIRROR_COPYING) != 0;
         int32_t epoch = there->committed_leader_epoch;
         g->unsettled = g->unsettled || (lowered && copying && (p == NULL || p->lag != 0));
         g->doubtful = g->doubtful || (lowered && copying);
-        r->whole = r->whole && (limit >= 0 || !copying);
-        if (limit < 0 || (lowered && offset <= row->here && row->here <= there->committed_offset))
+        r->whole = r->whole && (offset >= 0 || !copying);
+        if (offset < 0 || (lowered && offset <= row->here && row->here <= there->committed_offset))
             continue;
         bool valid = !lowered && epoch >= 0 &&
                      epoch < row->topic->partitions[there->partition_index].leader_epoch;
@@ -391,9 +392,8 @@ bool offsets_compare(struct errand *e, bool (*between)(struct errand *e), struct
         r.seen.with_members += g->has_members;
         FOR_EACH (row, g->changed, g->changed_count) {
             int32_t index = row->there->partition_index;
-            int64_t limit = limit_of(row, progress_find(&progress, row->topic->id, index));
-            if (row->here >= MIN(row->there->committed_offset, limit) ||
-                (g->has_members && row->here >= 0))
+            int64_t offset = offset_of(row, progress_find(&progress, row->topic->id, index));
+            if (row->here >= offset || (g->has_members && row->here >= 0))
                 continue;
             r.whole = errand_problem(e,
                                      "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT

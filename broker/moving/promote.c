@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "broker/moving/bounds.h"
 #include "broker/moving/copy.h"
 #include "broker/moving/progress.h"
 #include "proto/base/clock.h"
@@ -101,16 +102,19 @@ static bool partition_is_ready(struct errand *e, const struct image_topic *topic
                                int64_t stable, int64_t end,
                                const struct mirror_progress_partition *here)
 {
-    if (end < 0 || stable < 0)
+    struct both_ends both = {stable, end, here != NULL ? here->high_watermark : -1,
+                             here != NULL ? here->end : -1};
+    enum promotion_wait wait = bounds_promotion_wait(both);
+    if (wait == WAIT_SOURCE)
         return errand_problem(e, "The source does not give the end of " PLACE_FMT ".",
                               PLACE(topic, i));
-    if (stable < end)
+    if (wait == WAIT_TRANSACTION)
         return errand_problem(
             e, "A transaction is open at the source: " PLACE_FMT ", from offset %lld.",
             PLACE(topic, i), (long long)stable);
-    if (here == NULL)
+    if (wait == WAIT_LEADER || here == NULL)
         return errand_problem(e, "No leader answers here for " PLACE_FMT ".", PLACE(topic, i));
-    if (here->high_watermark != end || here->end != end)
+    if (wait == WAIT_COPY)
         return errand_problem(
             e, "The source's " PLACE_FMT ", ends at %lld, and the copy at %lld%s" SLICE_FMT ".",
             PLACE(topic, i), (long long)end, (long long)here->high_watermark,

@@ -92,6 +92,8 @@ enum mutant {
     MUTANT_MIRROR_NO_FAILBACK_CUT = 106, /* a former source keeps what it wrote after a failover */
     MUTANT_MIRROR_COUNTS_CUT = 107,      /* a follower counts although it was just told to cut */
     MUTANT_MIRROR_KEEPS_STALE = 108,    /* a compacted copy goes on although it missed tombstones */
+    MUTANT_MIRROR_OFFSET_AHEAD = 109,   /* a copied group offset is above the watermark */
+    MUTANT_MIRROR_PROMOTES_EARLY = 110, /* a promotion does not wait for the watermark */
     MUTANT_SHARE_ANSWERED_EARLY = 120,  /* an acknowledgement is answered before it is stored */
     MUTANT_SHARE_ANY_HOLDER = 121,      /* any member may acknowledge a held record */
     MUTANT_SHARE_LATEST_UNSTORED = 122, /* records go out before the first start is stored */

@@ -86,7 +86,8 @@ target_link_libraries(sim_tier PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_tier generated)
 
 add_executable(sim_mirror cli.c journal.c disk.c mirror/run.c mirror/cluster.c mirror/fetch.c
-               mirror/check.c ${CMAKE_SOURCE_DIR}/broker/cluster/mirroring.c)
+               mirror/check.c ${CMAKE_SOURCE_DIR}/broker/cluster/mirroring.c
+               ${CMAKE_SOURCE_DIR}/broker/moving/bounds.c)
 target_compile_definitions(sim_mirror PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_mirror PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_mirror generated)
@@ -164,7 +165,7 @@ finds_mutants(sim_files 41-53 43-53 50-11 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
 finds_mutants(sim_tier 140-44 141-1 142-1 143-1 144-44 145-20 146-11 147-1 148-1)
-finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-129)
+finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-225 109-1 110-2)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)
 finds_mutants(sim_shares 120-1 121-1 122-88 123-2 124-1 125-1 126-1 127-3 128-1 129-1)

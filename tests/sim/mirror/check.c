@@ -1,6 +1,7 @@
 /* The clients, and the comparison of logs. */
 #include <stdio.h>
 
+#include "broker/moving/bounds.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_txn.h"
 #include "tests/sim/mirror/world.h"
@@ -171,11 +172,34 @@ void check_node(struct cluster *c, int n)
     if (partition_is_mirrored(p) && latest >= partition_leader_epoch(p))
         fail(c->w, "%c%d leads in epoch %d, and has records of epoch %d", c->name, n,
              partition_leader_epoch(p), latest);
+    if (c == c->w->active && leader_of(c) == n && log_end_offset(log) < c->w->promised_end)
+        fail(c->w, "%c%d is promoted, and lacks the source's records from %lld to %lld", c->name, n,
+             (long long)log_end_offset(log), (long long)c->w->promised_end);
     int64_t open = producers_first_open(&log->producers);
     if (!partition_is_mirrored(p) && open >= log_start_offset(log) && open < INT64_MAX &&
         log_epoch_at(log, open) < m.own_epoch)
         fail(c->w, "%c%d is promoted, and the source's transaction at %lld is open", c->name, n,
              (long long)open);
+}
+
+/* Any replica in sync may lead next. If it ends below the offset, the group starts anew. */
+void check_group_offset(struct world *w)
+{
+    struct cluster *c = w->passive;
+    const struct image_partition *state = topic_of(c)->partitions;
+    int from = leader_of(w->active), to = leader_of(c);
+    if (from < 0 || to < 0 || !topic_is_mirrored(topic_of(c)) || c->was_cut || w->compacts ||
+        w->deletes)
+        return;
+    int64_t offset = bounds_group_offset(topic_of(c), 0,
+                                         partition_high_watermark(w->active->nodes[from].partition),
+                                         partition_high_watermark(c->nodes[to].partition));
+    FOR_EACH (n, state->isr, state->isr_count) {
+        struct partition *p = c->nodes[*n].partition;
+        if (p != NULL && log_end_offset(partition_log(p)) < offset)
+            fail(w, "%c%d is in sync, and ends below the copied offset %lld", c->name, *n,
+                 (long long)offset);
+    }
 }
 
 /* What a consumer with read_committed has in the end: the offset of each key's value, or -1. */

@@ -1,6 +1,7 @@
 /* The plan, faults, the changes of sides, and the main loop. */
 #include <stdio.h>
 
+#include "broker/moving/bounds.h"
 #include "tests/sim/mirror/world.h"
 
 #define STEP_MS         20
@@ -84,6 +85,7 @@ static void sides_swap(struct world *w)
     struct cluster *was_active = w->active;
     w->active = w->passive;
     w->passive = was_active;
+    w->promised_end = 0;
 }
 
 /* The former source follows, once the mirror end is known. */
@@ -131,19 +133,37 @@ static bool all_follow(const struct cluster *c)
     return true;
 }
 
+/* Promotes the mirror of a sealed source, if it is ready. Its leader may die right then. */
+static void reverse(struct world *w)
+{
+    int from = leader_of(w->active), to = leader_of(w->passive);
+    if (from < 0 || to < 0 || w->active->nodes[from].img != w->active->img)
+        return;
+    struct partition *source = w->active->nodes[from].partition;
+    struct partition *copy = w->passive->nodes[to].partition;
+    int64_t end = log_end_offset(partition_log(source));
+    struct both_ends ends = {log_last_stable_offset(partition_log(source), end),
+                             partition_high_watermark(source) == end ? end : -1,
+                             partition_high_watermark(copy), log_end_offset(partition_log(copy))};
+    if (bounds_promotion_wait(ends) != WAIT_NOTHING)
+        return;
+    state_change(w->passive, MIRROR_PROMOTED, NULL);
+    sides_swap(w);
+    w->promised_end = end;
+    COUNT(w, reversals);
+    if (!w->healing && draw(w, 2) == 0)
+        node_crash(w->active, to);
+}
+
 static void operate(struct world *w)
 {
-    const char *what;
     bool follows = topic_is_mirrored(topic_of(w->passive));
     bool sealed = topic_mirror_state(topic_of(w->active)) == MIRROR_SEALED;
     if (!follows && (w->healing || draw(w, 3000) < STEP_MS)) {
         failback(w);
-    } else if (sealed && w->active->nodes[MAX(leader_of(w->active), 0)].img == w->active->img &&
-               is_all_equal(w, w->passive, &what)) {
-        state_change(w->passive, MIRROR_PROMOTED, NULL);
-        sides_swap(w);
-        COUNT(w, reversals);
-    } else if (!follows || sealed || w->healing || !all_follow(w->passive) ||
+    } else if (sealed) {
+        reverse(w);
+    } else if (!follows || w->healing || !all_follow(w->passive) ||
                draw(w, w->change_ms) >= STEP_MS) {
         return;
     } else if (draw(w, 4) == 0) {
@@ -212,6 +232,7 @@ static void elect_unclean(struct world *w)
         return;
     trace(w, "%c has an unclean election", c->name);
     c->was_cut = true;
+    w->promised_end = 0;
     COUNT(w, unclean);
 }
 
@@ -255,6 +276,7 @@ static void step(struct world *w)
     if (!w->healing)
         elect_unclean(w);
     operate(w);
+    check_group_offset(w);
     for (int i = 0; i < 2 * NODES; i++)
         node_step(w, &w->clusters[i / NODES], i % NODES);
 }

@@ -78,6 +78,7 @@ struct world {
     struct cluster clusters[2];
     struct cluster *active, *passive;
     int64_t deleted_offset; /* the highest log start that a leader had */
+    int64_t promised_end;   /* of the source at a planned promotion; 0 after any loss */
     char differs[16];       /* the replica that was last found to differ */
     int64_t *counters;
     char *failure;
@@ -119,5 +120,7 @@ void write_one(struct cluster *c, int n);
 void transactions_end(struct cluster *c, int n);
 /* What must be true of a node that has just taken over a role, or copied records. */
 void check_node(struct cluster *c, int n);
+/* Copies the offset of a group that has read all at the source. */
+void check_group_offset(struct world *w);
 /* NULL, or how the replica differs from the active cluster's leader. */
 const char *difference(struct world *w, struct cluster *c, int n);
