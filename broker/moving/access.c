@@ -66,36 +66,39 @@ static bool acls_change(struct errand *e, const struct acls new[2], const struct
     return errand_wait(e);
 }
 
-static void acl_see(struct errand *e, const struct acl *acl, struct map *there, struct acls new[2])
+/* Returns false if the ACL cannot be copied. */
+static bool acl_see(struct errand *e, const struct acl *acl, struct map *there, struct acls new[2])
 {
     struct slice key = acl_key(e, acl), noted = ledger_get(e, LEDGER_ACL, key);
     bool here = image_has_acl(e->img, acl);
     map_put(there, key, there);
     if (acl_wrong(acl) != NULL)
-        errand_problem(e, "An ACL of " SLICE_FMT " is not valid here: %s.",
-                       SLICE_ARG(acl->principal), acl_wrong(acl));
-    else if (slice_equals_text(noted, "begun") || (slice_is_null(noted) && !here))
+        return errand_problem(e, "An ACL of " SLICE_FMT " is not valid here: %s.",
+                              SLICE_ARG(acl->principal), acl_wrong(acl));
+    if (slice_equals_text(noted, "begun") || (slice_is_null(noted) && !here))
         vec_push(&new[acl->permission == ACL_ALLOW].list, *acl);
     else if (!here)
         errand_note(e,
                     "An ACL of " SLICE_FMT " on " SLICE_FMT
                     " was removed here, and is not copied again.",
                     SLICE_ARG(acl->principal), SLICE_ARG(acl->name));
+    return true;
 }
 
 static bool acls_follow(struct errand *e, const struct describe_acls_response *out)
 {
     struct acls new[2] = {0}, gone = {0};
     struct map there = {0};
+    bool valid = true;
     int count;
     const struct acl *here = image_acls(e->img, &count);
     FOR_EACH (r, out->resources, out->resources_count)
         FOR_EACH (it, r->acls, r->acls_count)
-            acl_see(e,
-                    &(struct acl){(uint8_t)r->resource_type, (uint8_t)r->pattern_type,
-                                  (uint8_t)it->operation, (uint8_t)it->permission_type,
-                                  r->resource_name, it->principal, it->host},
-                    &there, new);
+            valid &= acl_see(e,
+                             &(struct acl){(uint8_t)r->resource_type, (uint8_t)r->pattern_type,
+                                           (uint8_t)it->operation, (uint8_t)it->permission_type,
+                                           r->resource_name, it->principal, it->host},
+                             &there, new);
     FOR_EACH (acl, here, count) {
         struct slice key = acl_key(e, acl);
         if (map_find(&there, key) == NULL && !slice_is_null(ledger_get(e, LEDGER_ACL, key)))
@@ -109,10 +112,10 @@ static bool acls_follow(struct errand *e, const struct describe_acls_response *o
         vec_deinit(&acls->list);
     }
     map_deinit(&there);
-    return done;
+    return done && valid;
 }
 
-bool acls_copy(struct errand *e, int32_t *count)
+static bool acls_ask_and_follow(struct errand *e, int32_t *count)
 {
     struct describe_acls_request in = {.resource_type_filter = ACL_ANY_RESOURCE,
                                        .pattern_type_filter = ACL_ANY_PATTERN,
@@ -134,6 +137,14 @@ bool acls_copy(struct errand *e, int32_t *count)
                                  "could read the copy. Set authorizer.class.name, or add --without "
                                  "acls.");
     return acls_follow(e, out);
+}
+
+bool acls_copy(struct errand *e, int32_t *count)
+{
+    bool copied = acls_ask_and_follow(e, count);
+    if (!e->dry)
+        e->acls = copied ? ACLS_COPIED : ACLS_FAILED;
+    return copied;
 }
 
 /* --- Quotas --- */

@@ -162,7 +162,6 @@ static bool create(struct action *a)
     if (!mirror_create(e, mirror, m->cluster_id))
         return false;
     int32_t ignored;
-    /* The ACLs come first, so that no record is open to more users than at the source. */
     if (acls_copy(e, &ignored) && errand_refresh(e))
         (void)topics_copy(e, m);
     return true;

@@ -16,7 +16,8 @@ const struct metadata_response *topics_ask(struct errand *e, const struct image_
 /* Whether the mirror's filter chooses this topic. */
 bool topics_choose(const struct errand *e, struct slice name);
 int16_t topics_replicas(const struct errand *e, const struct metadata_topic_result *source);
-/* Creates the chosen topics that are missing, and adds partitions. */
+/* Adds partitions. Creates the chosen topics that are missing, but only after the ACLs were
+ * copied. */
 bool topics_copy(struct errand *e, const struct metadata_response *m);
 
 /* --- settings.c --- */

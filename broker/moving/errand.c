@@ -107,6 +107,7 @@ bool errand_refresh(struct errand *e)
 bool errand_begin(struct errand *e, struct slice name)
 {
     forget(e);
+    e->acls = ACLS_UNTRIED;
     e->name = arena_copy(&e->arena, name);
     return errand_refresh(e) && errand_suppose(e, e->mirror);
 }

@@ -49,6 +49,7 @@ struct errand {
     struct topic_regex *topics, *groups; /* NULL: all */
     bool exists;                         /* the mirror is in the metadata */
     bool dry;                            /* it changes nothing, and reports differences */
+    enum { ACLS_UNTRIED, ACLS_COPIED, ACLS_FAILED } acls; /* since errand_begin() */
     VEC(struct finding) findings;
     _Atomic bool canceled;
     /* private */

@@ -117,6 +117,16 @@ static bool existing_follow(struct errand *e, const struct image_topic *topic,
     return true;
 }
 
+/* No record may be open to more users than at the source, not even for a moment. */
+static bool acls_are_here(struct errand *e)
+{
+    int32_t ignored;
+    if (!e->dry && e->acls == ACLS_UNTRIED)
+        (void)acls_copy(e, &ignored);
+    return e->dry || e->acls == ACLS_COPIED ||
+           errand_problem(e, "New topics of the source wait until its ACLs are copied.");
+}
+
 bool topics_copy(struct errand *e, const struct metadata_response *m)
 {
     const struct metadata_topic_result **missing =
@@ -140,6 +150,6 @@ bool topics_copy(struct errand *e, const struct metadata_response *m)
         else
             missing[count++] = source;
     }
-    all = (count == 0 || create_all(e, missing, count)) && all;
+    all = (count == 0 || (acls_are_here(e) && create_all(e, missing, count))) && all;
     return errand_wait(e) && all;
 }

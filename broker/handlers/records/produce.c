@@ -39,6 +39,14 @@ static enum error_code refuse(struct request *req, enum error_code err, bool lea
     return sequence_gaps_answer(&req->conn->gaps, err, leader_changed, clock_monotonic_ms());
 }
 
+/* The number by which sequence_gaps.h tells partitions apart. The topic counts as the request names
+ * it, because a refused one may not be known here yet. */
+static int32_t place_of(const struct request *req, struct slice name, struct uuid id, int32_t index)
+{
+    uint64_t topic = hash_bytes(req->header.api_version >= 13 ? MAP_KEY(id) : name);
+    return (int32_t)((topic + (uint64_t)index) & INT32_MAX);
+}
+
 static void errors_fill(struct request *req, const struct validated *v,
                         struct produce_partition_result *out)
 {
@@ -77,10 +85,11 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
 {
     thread_assert(&NET);
     struct partition_append_result result;
-    struct append_check check = {req->node, guard,
-                                 req->conn->gaps.firsts != 0 &&
-                                     sequence_gaps_may_overtake(&req->conn->gaps, guard->header,
-                                                                r->index, clock_monotonic_ms())};
+    bool may_overtake = req->conn->gaps.firsts != 0 &&
+                        sequence_gaps_may_overtake(&req->conn->gaps, guard->header,
+                                                   place_of(req, r->topic, r->topic_id, r->index),
+                                                   clock_monotonic_ms());
+    struct append_check check = {req->node, guard, may_overtake};
     /* The bytes are in the request's own buffer or in the rebuilt copy, so offsets and times may be
      * written there. */
     enum error_code err =
@@ -127,7 +136,9 @@ static void append_kept(struct request *req, struct txn_append *a)
     if (a->err == ERR_NONE)
         return;
     out->error_code = (int16_t)a->err;
-    sequence_gaps_refused(&req->conn->gaps, &a->header, out->index, a->err, clock_monotonic_ms());
+    sequence_gaps_refused(&req->conn->gaps, &a->header,
+                          place_of(req, a->r->topic, a->r->topic_id, out->index), a->err,
+                          clock_monotonic_ms());
 }
 
 /* Appends the batch now, or keeps it until its partition belongs to its transaction. */
@@ -283,7 +294,9 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
         struct batch_header h;
         p->error_code = (int16_t)err;
         if (batch_header_decode(c.in->records, &h) == 0)
-            sequence_gaps_refused(&req->conn->gaps, &h, p->index, err, clock_monotonic_ms());
+            sequence_gaps_refused(&req->conn->gaps, &h,
+                                  place_of(req, topic_in->name, topic_in->topic_id, p->index), err,
+                                  clock_monotonic_ms());
         if (err == ERR_POLICY_VIOLATION && topic_is_mirrored(topic))
             p->error_message = SLICE("This topic is a mirror's copy. Write to its source, or "
                                      "promote it: millrace mirror promote");

@@ -21,7 +21,7 @@ from raw import api, groups, records
 from raw.streams_groups import Members, subtopology
 from target import Target
 
-NOT_LEADER, LOADING, NOT_ENOUGH_REPLICAS = 6, 14, 19
+UNKNOWN_TOPIC, NOT_LEADER, LOADING, NOT_ENOUGH_REPLICAS = 3, 6, 14, 19
 
 
 @pytest.fixture(scope="module")
@@ -143,6 +143,24 @@ def test_topics_settings_acls_and_quotas_follow_the_source(here, source):
     source.send("follow-a", ["again"])
     here.begin("follow")
     until(lambda: here.values("follow-a") == ["again"])
+
+
+def test_a_new_topic_waits_until_the_acls_are_copied(here, source):
+    source.create("guard-old")
+    here.begin("guard")
+    source.run("acl", "remove", "mirror", "--cluster", "--yes")
+    try:
+        here.await_sentence("guard", "its ACLs")
+        source.run("acl", "deny", "mallory", "read", "--topic", "guard-new")
+        source.create("guard-new")
+        source.run("topic", "grow", "guard-old", 2)
+        until(lambda: here.partitions("guard-old") == 2)  # so a round has seen the new topic
+        assert here.partitions("guard-new") == 0
+        here.await_sentence("guard", "New topics of the source wait")
+    finally:
+        source.run("acl", "allow", "mirror", *moves.RIGHTS[-1].split())
+    until(lambda: here.partitions("guard-new") == 1)
+    assert here.acls("mallory") == ["guard-new"]
 
 
 def test_offsets_stay_below_the_watermark_and_never_replace_those_committed_here(here, source):
@@ -289,6 +307,18 @@ def test_a_batch_does_not_overtake_a_first_one_that_the_promotion_has_refused(he
         until(lambda: send(0) == 0)
         assert send(1) == 0
     assert here.values("first") == ["old", "0", "1"]
+
+
+def test_a_refused_first_batch_holds_back_only_its_own_topic(here):
+    here.create("overtake-other")
+    with here.cluster.connect(here.cluster.leader("overtake-other")) as conn:
+        own = api.init_producer_id(conn).id
+
+        def send(topic, sequence):
+            batch = records.batch([b"x"], producer=(own, 0, sequence))
+            return api.produce(conn, topic, batch).error
+        assert send("overtake-absent", 0) == UNKNOWN_TOPIC
+        assert send("overtake-other", 5) == 0
 
 
 def test_verify_compares_a_compacted_topic_by_its_newest_records(here, source):
