@@ -10,6 +10,7 @@ import time
 import pytest
 
 import backups
+import metrics
 import moves
 from certificates import Authority
 from cluster_fixtures import clusters
@@ -314,8 +315,17 @@ def test_the_rate_is_limited_until_the_limit_is_lifted(here, source):
     until(lambda: offset(here, "rate", LAST) >= 2)
     assert offset(here, "rate", LAST) <= 2 + time.monotonic() - began
     assert until(lambda: here.status("rate")["topics"][0]["lag_ms"]) > 0
+
+    def lag():
+        found = metrics.scrape(here.cluster, here.cluster.leader("rate"))
+        return [metrics.value(found, f"millrace_mirror_lag_{unit}", mirror="rate", topic="rate")
+                for unit in ("records", "seconds")]
+    before, (behind, seconds), after = offset(here, "rate", LAST), lag(), offset(here, "rate", LAST)
+    assert before <= 100 - behind <= after < 100
+    assert 0 < seconds <= time.monotonic() - began
     here.mirror("set", "rate", "--rate", "")
     await_copy(here, "rate")
+    until(lambda: lag() == [0, 0], what="no lag")
 
 
 class Line:
