@@ -16,6 +16,7 @@ import txn
 from frameworks import Program
 from load import Load
 from millrace_cluster import until
+from raw import api
 from test_streams import Lines, counts
 
 KAFKA_NODES = int(os.environ.get("MILLRACE_KAFKA_NODES", "1"))
@@ -136,6 +137,29 @@ class Applications:
         assert counts(side) == {word: list(range(1, n + 1)) for word, n in words.items()}
 
 
+def kill_kafka_leader(kafka, cluster, apps):
+    """The copy goes on from the next leader, while the dead one is still away."""
+    def kafka_leader():
+        return kafka.admin.list_topics("numbers", 30).topics["numbers"].partitions[0].leader
+
+    def kafka_is_in_sync():
+        return all(len(partition.isrs) == len(partition.replicas)
+                   for topic in kafka.admin.list_topics(timeout=30).topics.values()
+                   for partition in topic.partitions.values())
+
+    node = until(lambda: max(kafka_leader(), 0))
+    kafka.cluster.kill(node)
+    until(lambda: kafka_leader() not in (node, -1), 60, "another leader at Kafka")
+    apps.await_work(kafka)
+    written = sum(ack.partition == 0 for ack in apps.loads[0].acks[:])
+    until(lambda: sum(ack.partition == 0 for ack in apps.loads[0].acks[:]) > written, 60)
+    end = max(ack.offset for ack in apps.loads[0].acks[:] if ack.partition == 0)
+    with cluster.connect(cluster.leader("numbers")) as conn:
+        until(lambda: api.list_offsets(conn, "numbers", -1).offset > end, 60, "the copy")
+    kafka.cluster.start(node)
+    until(kafka_is_in_sync, 120, "Kafka's replicas")
+
+
 def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make_cluster, tmp_path):
     here = moves.Target(make_cluster, tmp_path, kafka)
     cluster = here.cluster
@@ -165,6 +189,8 @@ def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make
         follow("Create a mirror")
         metadata_copy(kafka, tmp_path)
         follow("Copy the passwords")
+        if KAFKA_NODES >= 3:
+            kill_kafka_leader(kafka, cluster, apps)
         with controller_killed():
             apps.start_consumers(here)
             here.await_sentence("old", "java-readers waits to join here")
