@@ -96,8 +96,13 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .eligible = ids_contain(p->elr, p->elr_count, self)};
     const struct image_tier *head = p->tier;
     if (head != NULL)
-        out->tier = (struct partition_tier){head->version,    head->life,       head->start_offset,
-                                            head->end_offset, head->last_epoch, head->index};
+        out->tier = (struct partition_tier){.version = head->version,
+                                            .life = head->life,
+                                            .start_offset = head->start_offset,
+                                            .end_offset = head->end_offset,
+                                            .last_epoch = head->last_epoch,
+                                            .index = head->index};
+    out->tier.restored = image_tier_generation(img) > 0 && !image_tier_is_read_only(img);
     out->sure = by_logs && partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)
         out->replicas[i] = p->replicas[i];

@@ -50,6 +50,7 @@ struct partition_tier {
     int64_t start_offset, end_offset;
     int32_t last_epoch; /* of the record before end_offset; -1: not known */
     struct slice index; /* replication/tier/index.h */
+    bool restored;      /* the metadata is, so the store may have more than the head names */
 };
 
 /* The controller's decision about a partition, copied from the metadata image. */

@@ -17,10 +17,12 @@ bool partition_is_tiered(const struct partition *p)
     return p->config.log.tier.enabled;
 }
 
+/* Restored metadata may be from before the first upload. Until the leader has looked in the store,
+ * the records below the local start do not count as deleted. */
 static int64_t start_with(const struct partition *p, int64_t local_start)
 {
-    return partition_tier_has_records(p) ? p->tier.start_offset
-                                         : MAX(p->tier.start_offset, local_start);
+    bool in_store = partition_tier_has_records(p) || (p->tier.restored && partition_is_tiered(p));
+    return in_store ? p->tier.start_offset : MAX(p->tier.start_offset, local_start);
 }
 
 int64_t partition_start_offset(const struct partition *p)
@@ -55,6 +57,7 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
         buffer_append_slice(&index, head->index);
         p->tier.index = slice_of(index.data, index.size);
     }
+    p->tier.restored = head->restored;
     if (p->tier.version == 0)
         return ERR_NONE;
     /* What the store has was committed. After an unclean election, the leader goes on there. */

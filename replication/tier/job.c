@@ -176,8 +176,8 @@ int job_append(struct job *job, struct slice entries, int64_t end_offset)
         return -ESTALE;
     struct buffer all = {0}, epochs = {0};
     struct partition_tier next = {.start_offset = job->start_offset, .end_offset = end_offset};
-    if (entries.size > 0) /* adopted ones begin earlier */
-        next.start_offset = MIN(next.start_offset, tier_entry_at(entries, 0).base_offset);
+    if (job->head.start_offset >= job->head.end_offset) /* the store had no records so far */
+        next.start_offset = entries.size > 0 ? tier_entry_at(entries, 0).base_offset : end_offset;
     next.last_epoch = epochs_add(job, end_offset, &epochs);
     buffer_append_slice(&all, job->index.entries);
     buffer_append_slice(&all, entries);

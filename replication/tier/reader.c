@@ -266,6 +266,8 @@ enum error_code tier_list_offset(const struct tier_reader *reader, struct partit
     if (err != ERR_NONE || timestamp == -1 || timestamp == -4 ||
         partition_start_offset(p) >= log_start_offset(p->log))
         return err;
+    if (p->tier.restored && p->tier.end_offset < log_start_offset(p->log))
+        return ERR_OFFSET_NOT_AVAILABLE; /* the record may be in an object that is adopted soon */
     struct view v = view_of(reader, p);
     if (timestamp == -3 && (timestamp = newest_in_store(&v)) < MAX(out->timestamp, (int64_t)0))
         return ERR_NONE;

@@ -12,7 +12,8 @@ from moves import millrace
 from raw import api
 from tiers import EARLIEST_LOCAL, Tier, tier_settings
 
-INVALID_CONFIG = 40
+OFFSET_OUT_OF_RANGE, INVALID_CONFIG, OFFSET_NOT_AVAILABLE = 1, 40, 78
+EARLIEST = -2
 
 
 @pytest.fixture
@@ -66,7 +67,12 @@ def test_metadata_from_an_earlier_time_finds_the_later_objects(make_tier, tmp_pa
     tier.await_only_in_store(topic, before + 600)
     tier.nodes.stop(1)
     assert command(tier.nodes, "restore", tmp_path / "metadata").returncode == 0
-    tier.nodes.start(1)
+    with tier.store_gone():
+        tier.nodes.start(1)
+        assert tier.offset(topic, EARLIEST).offset == 0
+        assert tier.fetch(topic, 100, patient=False).error != OFFSET_OUT_OF_RANGE
+        with tier.nodes.connect(1) as conn:
+            assert api.list_offsets(conn, topic, 1).error == OFFSET_NOT_AVAILABLE
     until(lambda: tier.offset(topic, -5).offset == before + 599, what="all objects in the head")
     assert values_read(tier, topic) == values
 

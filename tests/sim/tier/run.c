@@ -93,7 +93,8 @@ struct partition_tier head_now(const struct world *w)
     const struct image_tier *t = w->metadata->img->topics[0]->partitions[0].tier;
     return t == NULL ? (struct partition_tier){0}
                      : (struct partition_tier){t->version,    t->life,       t->start_offset,
-                                               t->end_offset, t->last_epoch, t->index};
+                                               t->end_offset, t->last_epoch, t->index,
+                                               false};
 }
 
 enum error_code metadata_commit(struct world *w, const struct tier_commit *c)
