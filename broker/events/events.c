@@ -23,7 +23,7 @@ struct item {
     struct events_row row; /* its texts are in `bytes`. An image has only the time */
     struct image *img;
     int32_t controller;
-    bool alone; /* a broker changed in this image, so no later one replaces it */
+    bool alone; /* no later image replaces it: see replaces_last() */
     void (*fn)(void *arg, struct events_table *table);
     void *arg;
     uint8_t bytes[];
@@ -156,7 +156,8 @@ static bool same_brokers(const struct image *a, const struct image *b)
 }
 
 /* Needs the lock. A change of a broker is compared by itself: it is the reason for the changes of
- * partitions in the same image. */
+ * partitions in the same image. So is a new state of a mirrored topic: it may last only a moment,
+ * and the next one overwrites its reason. */
 static bool replaces_last(const struct events *e, const struct item *it)
 {
     if (e->last == NULL)
@@ -177,7 +178,7 @@ void events_published(struct events *e, struct image *img, int32_t controller)
     if (!e->stopped && (e->newest == NULL || e->newest->index < img->index)) {
         before = e->newest;
         e->newest = image_ref(img);
-        it->alone = !same_brokers(before, img);
+        it->alone = !same_brokers(before, img) || !events_same_mirror_states(before, img);
         dropped = replaces_last(e, it) ? e->last : NULL;
         if (dropped != NULL)
             list_remove(&dropped->link);

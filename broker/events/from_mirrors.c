@@ -20,6 +20,29 @@ static bool has_lost(const struct image_topic *was, const struct image_topic *is
     return false;
 }
 
+/* `was` may be NULL. */
+static bool is_same_state(const struct image_topic *was, const struct image_topic *is)
+{
+    return topic_mirror_state(was) == topic_mirror_state(is) &&
+           (is->mirror == NULL || was->mirror->attempt == is->mirror->attempt);
+}
+
+bool events_same_mirror_states(const struct image *before, const struct image *now)
+{
+    int count;
+    if (image_mirrors(now, &count) == NULL)
+        return true;
+    for (int32_t a = 0, b = 0; a < before->topics_count && b < now->topics_count;) {
+        const struct image_topic *was = before->topics[a], *is = now->topics[b];
+        int order = was == is ? 0 : slice_compare(was->name, is->name);
+        if (order == 0 && was != is && !is_same_state(was, is))
+            return false;
+        a += order <= 0;
+        b += order >= 0;
+    }
+    return true;
+}
+
 /* Returns NULL if nothing happened. */
 static const char *news_of(const struct image_topic *was, const struct image_topic *is)
 {
@@ -31,9 +54,8 @@ static const char *news_of(const struct image_topic *was, const struct image_top
                                                     [MIRROR_PROMOTED] = "got promoted",
                                                     [MIRROR_SEALED] = "stopped taking writes"};
     enum mirror_state before = topic_mirror_state(was), now = topic_mirror_state(is);
-    /* The time in between may have been too short to be seen. */
-    if (now == MIRROR_FOLLOWING && is->mirror->attempt != 0 && topic_is_mirrored(was) &&
-        (before == MIRROR_CLOSING || was->mirror->attempt != is->mirror->attempt))
+    /* Only an undone promotion leaves its number. No image may have shown its beginning. */
+    if (now == MIRROR_FOLLOWING && is->mirror->attempt != 0 && !is_same_state(was, is))
         return "went back to following, without a promotion";
     if (before != now)
         return NEWS[now];

@@ -7,6 +7,7 @@
 
 #include "broker/events/events.h"
 #include "broker/events/from_images.h"
+#include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"
 
 #define ROWS_MAX  1000
@@ -187,6 +188,80 @@ static void a_full_queue_skips_frequent_events_first_and_says_so(void **state)
     newest_says("config", "A??.");
 }
 
+static void mirror_one_topic(void)
+{
+    struct image_config id = {SLICE(MIRROR_CLUSTER_ID), SLICE("source")};
+    struct create_mirror mirror = {SLICE("old"), &id, 1};
+    struct mirror_topic topic = {
+        .mirror = SLICE("old"),
+        .create = {
+            .name = SLICE("t"), .topic_id = {{1}}, .partitions = 1, .replication_factor = 1}};
+    assert_int_equal(KIT_RUN(&k, create_mirror, &mirror), ERR_NONE);
+    assert_int_equal(KIT_RUN(&k, mirror_topic, &topic), ERR_NONE);
+}
+
+static void mirror_change(int8_t state, int64_t attempt, const char *reason)
+{
+    struct change_mirrored c = {.mirror = SLICE("old"),
+                                .from = MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_CLOSING),
+                                .state = state,
+                                .reason = slice_from_text(reason),
+                                .attempt = attempt,
+                                .topics = &(struct command_mirrored){.topic_id = {{1}}},
+                                .topics_count = 1};
+    assert_int_equal(KIT_RUN(&k, change_mirrored, &c), ERR_NONE);
+}
+
+static void an_undone_promotion_is_named_also_if_the_topic_is_new(void **state)
+{
+    (void)state;
+    struct image *before = metadata_image(k.m);
+    mirror_one_topic();
+    mirror_change(MIRROR_CLOSING, 7, "");
+    mirror_change(MIRROR_FOLLOWING, 7, "A transaction is open.");
+    record_since(before);
+    newest_says("mirror", "Mirror old: topic t went back to following, without a promotion, "
+                          "because a transaction is open.");
+}
+
+static void publish(struct events *e)
+{
+    struct image *img = metadata_image(k.m);
+    events_published(e, img, 1);
+    image_unref(img);
+}
+
+static void each_state_of_a_mirrored_topic_is_recorded_however_short(void **state)
+{
+    (void)state;
+    static const struct {
+        int8_t state;
+        int64_t attempt;
+        const char *reason, *details;
+    } STEPS[] = {
+        {MIRROR_CLOSING, 7, "", "topic t began a promotion"},
+        {MIRROR_FOLLOWING, 7, "why", "topic t went back to following, without a promotion"},
+        {MIRROR_CLOSING, 8, "", "topic t began a promotion"},
+        {MIRROR_PROMOTED, 8, "", "topic t got promoted"}};
+    struct events *e = events_new(1);
+    publish(e);
+    mirror_one_topic();
+    publish(e);
+    FOR_EACH (step, STEPS, ARRAY_COUNT(STEPS)) {
+        mirror_change(step->state, step->attempt, step->reason);
+        publish(e);
+    }
+    assert_int_equal(events_start(e, events_table_new(dir, ROWS_MAX, BYTES_MAX)), 0);
+    events_stop(e);
+    events_free(e);
+    assert_int_equal(find("mirror", "old", -1), 1 + ARRAY_COUNT(STEPS));
+    for (size_t i = 0; i < ARRAY_COUNT(STEPS); i++) {
+        const struct events_row *row = &rows.list.items[ARRAY_COUNT(STEPS) - 1 - i];
+        assert_true(slice_equals_text(row->details, STEPS[i].details));
+        assert_true(slice_equals_text(row->reason, STEPS[i].reason));
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -198,6 +273,8 @@ int main(void)
         TEST(a_damaged_file_is_begun_anew),
         TEST(rows_that_cannot_be_written_are_counted_and_later_ones_are_kept),
         TEST(a_full_queue_skips_frequent_events_first_and_says_so),
+        TEST(an_undone_promotion_is_named_also_if_the_topic_is_new),
+        TEST(each_state_of_a_mirrored_topic_is_recorded_however_short),
     };
     log_set_level(LOG_LEVEL_OFF);
     return cmocka_run_group_tests(tests, NULL, NULL);
