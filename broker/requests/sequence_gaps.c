@@ -41,23 +41,23 @@ enum error_code sequence_gaps_answer(struct sequence_gaps *g, enum error_code er
     return grace_lasts(g->change, now_ms) ? ERR_NOT_LEADER_OR_FOLLOWER : err;
 }
 
-static uint64_t bit_of(const struct batch_header *h, int32_t partition)
+static uint64_t bit_of(const struct batch_header *h, int32_t place)
 {
-    return UINT64_C(1) << ((uint64_t)h->producer_id * 31 + (uint64_t)partition) % 64;
+    return UINT64_C(1) << ((uint64_t)h->producer_id * 31 + (uint64_t)place) % 64;
 }
 
-void sequence_gaps_refused(struct sequence_gaps *g, const struct batch_header *h, int32_t partition,
+void sequence_gaps_refused(struct sequence_gaps *g, const struct batch_header *h, int32_t place,
                            enum error_code err, int64_t now_ms)
 {
     if (!batch_has_producer(h) || h->base_sequence != 0 || !error_is_retriable(err))
         return;
-    g->firsts = (grace_lasts(g->first, now_ms) ? g->firsts : 0) | bit_of(h, partition);
+    g->firsts = (grace_lasts(g->first, now_ms) ? g->firsts : 0) | bit_of(h, place);
     g->first = grace_begin(now_ms);
 }
 
 bool sequence_gaps_may_overtake(const struct sequence_gaps *g, const struct batch_header *h,
-                                int32_t partition, int64_t now_ms)
+                                int32_t place, int64_t now_ms)
 {
-    return batch_has_producer(h) && h->base_sequence != 0 &&
-           (g->firsts & bit_of(h, partition)) != 0 && grace_lasts(g->first, now_ms);
+    return batch_has_producer(h) && h->base_sequence != 0 && (g->firsts & bit_of(h, place)) != 0 &&
+           grace_lasts(g->first, now_ms);
 }

@@ -42,7 +42,7 @@ struct sequence_gaps {
     struct gap_grace refusal; /* since the last temporary refusal */
     struct gap_grace change;  /* since the first gap after a leader change */
     struct gap_grace first;   /* since the last refusal of a batch with sequence number 0 */
-    uint64_t firsts;          /* a bit for each of them, by a hash of producer and partition */
+    uint64_t firsts;          /* a bit for each of them, by a hash of producer and place */
     int64_t forget_ms;        /* from when on a gap after a leader change is a first one */
 };
 
@@ -52,9 +52,9 @@ void sequence_gaps_request(struct sequence_gaps *g);
  * producer has written nothing here under this leader. */
 enum error_code sequence_gaps_answer(struct sequence_gaps *g, enum error_code err,
                                      bool leader_changed, int64_t now_ms);
-/* Call it for each batch that is not appended. */
-void sequence_gaps_refused(struct sequence_gaps *g, const struct batch_header *h, int32_t partition,
+/* Call it for each batch that is not appended. `place` is a hash of its topic and partition. */
+void sequence_gaps_refused(struct sequence_gaps *g, const struct batch_header *h, int32_t place,
                            enum error_code err, int64_t now_ms);
 /* Returns true if the batch has to be refused unless the log knows its producer. */
 bool sequence_gaps_may_overtake(const struct sequence_gaps *g, const struct batch_header *h,
-                                int32_t partition, int64_t now_ms);
+                                int32_t place, int64_t now_ms);
