@@ -11,19 +11,10 @@
 #include "broker/config/properties.h"
 #include "broker/config/providers.h"
 #include "broker/net/tls.h"
+#include "proto/client/aliases.h"
 
 struct file {
     VEC(struct property) list;
-};
-
-/* librdkafka's names, and Java's. */
-static const char *const ALIASES[][2] = {
-    {"sasl.mechanisms", "sasl.mechanism"},
-    {"ssl.ca.location", "ssl.truststore.location"},
-    {"ssl.ca.pem", "ssl.truststore.certificates"},
-    {"ssl.certificate.location", "ssl.keystore.location"},
-    {"ssl.certificate.pem", "ssl.keystore.certificate.chain"},
-    {"ssl.key.pem", "ssl.keystore.key"},
 };
 
 static const enum config_key SSL_KEYS[] = {
@@ -33,20 +24,12 @@ static const enum config_key SSL_KEYS[] = {
     CONFIG_SSL_CIPHERS,  CONFIG_SSL_PROTOCOLS,
 };
 
-static const char *java_name(const char *key)
-{
-    FOR_EACH (alias, ALIASES, ARRAY_COUNT(ALIASES))
-        if (strcmp(key, (*alias)[0]) == 0)
-            return (*alias)[1];
-    return key;
-}
-
 /* The last value counts. NULL: there is none. */
 static const char *file_find(const void *file, const char *key)
 {
     const struct file *f = file;
     for (size_t i = f->list.count; i > 0; i--)
-        if (strcmp(java_name(f->list.items[i - 1].key), key) == 0)
+        if (strcmp(aliases_java_name(f->list.items[i - 1].key), key) == 0)
             return f->list.items[i - 1].value;
     return NULL;
 }

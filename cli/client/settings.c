@@ -9,21 +9,7 @@
 #include "broker/config/properties.h"
 #include "broker/config/providers.h"
 #include "cli/output/say.h"
-
-/* librdkafka's names, and Java's. */
-static const char *const ALIASES[][2] = {
-    {"metadata.broker.list", "bootstrap.servers"},
-    {"sasl.mechanisms", "sasl.mechanism"},
-    {"ssl.ca.location", "ssl.truststore.location"},
-    {"ssl.ca.pem", "ssl.truststore.certificates"},
-    {"ssl.certificate.location", "ssl.keystore.location"},
-    {"ssl.certificate.pem", "ssl.keystore.certificate.chain"},
-    {"ssl.key.pem", "ssl.keystore.key"},
-    {"compression.codec", "compression.type"},
-    {"request.required.acks", "acks"},
-    {"message.timeout.ms", "delivery.timeout.ms"},
-    {"queue.buffering.max.ms", "linger.ms"},
-};
+#include "proto/client/aliases.h"
 
 /* Settings whose value is one of some words, in any letter case. */
 static const char *const WORDS[][2] = {
@@ -50,10 +36,7 @@ static const char *name_of(const char *key)
 {
     if (strncmp(key, "topic.", 6) == 0) /* kcat's way to name a topic's property */
         key += 6;
-    for (size_t i = 0; i < ARRAY_COUNT(ALIASES); i++)
-        if (strcmp(key, ALIASES[i][0]) == 0)
-            return ALIASES[i][1];
-    return key;
+    return aliases_java_name(key);
 }
 
 bool setting_is_used(const char *key)
