@@ -73,8 +73,11 @@ static bool acl_see(struct errand *e, const struct acl *acl, struct map *there, 
     bool here = image_has_acl(e->img, acl);
     map_put(there, key, there);
     if (acl_wrong(acl) != NULL)
-        return errand_problem(e, "An ACL of " SLICE_FMT " is not valid here: %s.",
-                              SLICE_ARG(acl->principal), acl_wrong(acl));
+        return errand_problem(
+            e,
+            "An ACL of " SLICE_FMT
+            " is not valid here: %s. Remove it at the source, or add --without acls.",
+            SLICE_ARG(acl->principal), acl_wrong(acl));
     if (slice_equals_text(noted, "begun") || (slice_is_null(noted) && !here))
         vec_push(&new[acl->permission == ACL_ALLOW].list, *acl);
     else if (!here)
