@@ -19,7 +19,9 @@ from ports import port_block
 
 sys.path.append(str(pathlib.Path(__file__).parent / "kafka"))
 from kafka_cluster import KafkaCluster  # noqa: E402
+from old_kafka import OldKafka  # noqa: E402
 
+SOURCE = os.environ.get("MILLRACE_SOURCE", "millrace")  # or kafka, or kafka-3.0
 PASSWORD = "password-of-mirror"
 YEAR_MS = "31536000000"
 # Clients without a login may do everything, so that the tests can set things up.
@@ -48,8 +50,8 @@ class Side:
     def bootstrap(self):
         return self.cluster.bootstrap()
 
-    def run(self, *words, **options):
-        return millrace(self.bootstrap(), *words, **options)
+    def run(self, *words, node=None, **options):
+        return millrace(self.cluster.address(node) if node else self.bootstrap(), *words, **options)
 
     def create(self, topic, partitions=1, **settings):
         config = {key.replace("_", "."): str(value) for key, value in settings.items()}
@@ -70,6 +72,12 @@ class Side:
                          on_delivery=lambda err, _: err and errors.append(err.name()))
         assert made.flush(60) == 0
         return errors
+
+    def transactional(self, name):
+        made = Producer({"bootstrap.servers": self.bootstrap(), "transactional.id": name,
+                         "log_level": 0, "retry.backoff.ms": 20, "linger.ms": 0})
+        made.init_transactions(60)
+        return made
 
     def values(self, topic):
         return self.run("consume", topic, "-e").split()
@@ -111,12 +119,37 @@ class Side:
                          "*", AclOperation.READ, AclPermissionType.ALLOW)
         self.admin.create_acls([acl])[acl].result(30)
 
-    def set_password(self, user, password):
+    def set_password(self, user, password, mechanism=ScramMechanism.SCRAM_SHA_256):
         """None deletes the user."""
-        info = ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096)
+        info = ScramCredentialInfo(mechanism, 4096)
         change = (UserScramCredentialUpsertion(user, info, password.encode()) if password
-                  else UserScramCredentialDeletion(user, ScramMechanism.SCRAM_SHA_256))
+                  else UserScramCredentialDeletion(user, mechanism))
         self.admin.alter_user_scram_credentials([change])[user].result(30)
+
+    def status(self, name, *words, node=None):
+        text = self.run("mirror", "status", name, "--json", *words, status=None, node=node)
+        return json.loads(text) if text.startswith("{") else {"topics": [], "findings": []}
+
+    def states(self, name, node=None):
+        return {topic["topic"]: topic["state"] for topic in self.status(name, node=node)["topics"]}
+
+    def await_sentence(self, name, text):
+        until(lambda: any(text in it["sentence"] for it in self.status(name)["findings"]), 30, text)
+
+    def await_no_lag(self, name):
+        until(lambda: {it["lag"] for it in self.status(name)["topics"]} == {0}, 30, "no lag")
+
+    def delete_mirrors(self):
+        for line in self.run("mirror", "status", "--json", status=None).splitlines():
+            self.run("mirror", "delete", json.loads(line)["name"], "--force", "--yes")
+
+
+def begin(producer, topic, *values):
+    """Leaves a transaction open, with these records in partition 0."""
+    producer.begin_transaction()
+    for value in values:
+        producer.produce(topic, value, partition=0)
+    assert producer.flush(30) == 0
 
 
 class Source(Side):
@@ -132,8 +165,10 @@ class Source(Side):
 
 def start_kafka(folder, count=1, settings=None):
     first = port_block() // 10 * 10 + 10
-    kafka = KafkaCluster(folder, {
+    is_old = SOURCE == "kafka-3.0"
+    kafka = (OldKafka if is_old else KafkaCluster)(folder, {
         **GUARDED, "log.retention.ms": YEAR_MS, "default.replication.factor": count,
+        **({"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"} if is_old else {}),
         **(settings or {}),
         "more.listeners": f"SASL_PLAINTEXT://127.0.0.1:{first // 10}{{node}}",
         "listener.security.protocol.map":
@@ -180,16 +215,6 @@ class Target(Side):
         self.give_login(name)
         self.mirror("create", name, "--topics", f"{name}.*", "--groups", f"{name}.*", *words)
 
-    def status(self, name, *words):
-        text = self.mirror("status", name, "--json", *words, status=None)
-        return json.loads(text) if text.startswith("{") else {"topics": [], "findings": []}
-
-    def states(self, name):
-        return {topic["topic"]: topic["state"] for topic in self.status(name)["topics"]}
-
-    def await_sentence(self, name, text):
-        until(lambda: any(text in it["sentence"] for it in self.status(name)["findings"]), 30, text)
-
 
 def is_kafka_wanted():
-    return os.environ.get("MILLRACE_SOURCE") == "kafka"
+    return SOURCE.startswith("kafka")

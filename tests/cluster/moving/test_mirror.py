@@ -1,5 +1,5 @@
-"""The copy of records. The source is one Millrace node, or with MILLRACE_SOURCE=kafka an Apache
-Kafka. Each test has a mirror of its own."""
+"""The copy of records. The source is one Millrace node, or with MILLRACE_SOURCE an Apache Kafka.
+Each test has a mirror of its own."""
 import contextlib
 import json
 import socket
@@ -15,6 +15,7 @@ import moves
 from certificates import Authority
 from cluster_fixtures import clusters
 from millrace_cluster import until
+from moves import begin
 from raw import admin, api, records
 from raw.wire import Connection
 
@@ -48,8 +49,7 @@ def here(make, tmp_path_factory):
 @pytest.fixture
 def source(here):
     yield here.source
-    for line in here.run("mirror", "status", "--json", status=None).splitlines():
-        here.mirror("delete", json.loads(line)["name"], "--force", "--yes")
+    here.delete_mirrors()
 
 
 def leader(side, topic, partition=0):
@@ -95,26 +95,13 @@ def delete_below(side, topic, end):
         return api.delete_records(conn, topic, end)[1]
 
 
-def transactional(side, name):
-    made = moves.Producer({"bootstrap.servers": side.bootstrap(), "transactional.id": name,
-                           "log_level": 0, "retry.backoff.ms": 20})
-    made.init_transactions(60)
-    return made
-
-
-def begin(producer, topic, value):
-    producer.begin_transaction()
-    producer.produce(topic, value, partition=0)
-    assert producer.flush(30) == 0
-
-
 def test_batches_keep_their_bytes_while_leaders_here_die(here, source):
     source.create("same", 3, max_message_bytes=5000000)
     for index, codec in enumerate(("none", "zstd", "lz4")):
         source.send("same", range(500), index,
                     **{"compression.type": codec, "batch.num.messages": 50})
     write(source, "same", "large" * 500000)
-    producer = transactional(source, "same")
+    producer = source.transactional("same")
     for value, end in (("committed", producer.commit_transaction), ("aborted",
                                                                     producer.abort_transaction)):
         begin(producer, "same", value)
@@ -171,10 +158,10 @@ def twins(make):
     higher epoch. One topic is promoted, and one has failed over within a transaction."""
     source, here = moves.Side(make(1)), moves.Side(make(1))
     here.create("own")
-    here.tried = transactional(here, "tried")
+    here.tried = here.transactional("tried")
     for topic in "promoted", "failed":
         source.create(topic)
-        producer = transactional(source, "moved")
+        producer = source.transactional("moved")
         begin(producer, topic, "committed")
         producer.commit_transaction(60)
     begin(producer, "promoted", "again")
@@ -199,7 +186,7 @@ def test_an_abort_leaves_the_offsets_of_an_id_from_the_source_alone(twins):
         return json.loads(twins.run("transaction", "describe", name, "--json"))["producer"]
 
     imported = producer_id("moved")
-    moved = transactional(twins, "moved")
+    moved = twins.transactional("moved")
     for producer, group in (moved, "moved"), (twins.tried, "tried"):
         begin(producer, "own", group)
         send_offset(producer, group)
@@ -228,7 +215,7 @@ def test_the_log_start_follows_the_source_unless_records_are_kept_longer(here, s
     here.begin("start")
     here.begin("longer", "--keep-longer")
     for topic in ("longer", "start"):
-        until(lambda: offset(here, topic, LAST) == 5)
+        until(lambda: (offset(here, topic, FIRST), offset(here, topic, LAST)) == (2, 5))
         assert delete_below(source, topic, 5) == 0
         write(source, topic, "f")
         until(lambda: offset(here, topic, LAST) == 6)
@@ -240,7 +227,7 @@ def test_the_log_start_follows_the_source_unless_records_are_kept_longer(here, s
 def test_a_copy_that_the_source_has_passed_keeps_its_records_and_names_the_loss(here, source):
     source.create("lost")
     write(source, "lost", "kept")
-    producer = transactional(source, "lost")
+    producer = source.transactional("lost")
     begin(producer, "lost", "open")
     here.begin("lost")
     await_copy(here, "lost")
@@ -400,7 +387,7 @@ def test_what_the_source_sends_is_checked(here, source, far):
     far.line.spoil(spoiled, len(spoiled) - 2, b"?")
     here.run("mirror", "create", "checked", "--source", far.line.address, "--topics", "checked")
     here.await_sentence("checked", "damaged batch at or after offset")
-    assert here.values("checked") == ["good"]
+    until(lambda: here.values("checked") == ["good"])
 
     far.line.spoil(spoiled, 0, struct.pack(">q", 1 << 40))
     here.mirror("pause", "checked")
@@ -416,6 +403,10 @@ def test_what_the_source_sends_is_checked(here, source, far):
     here.run("mirror", "set", "checked", "--source", here.cluster.address(1), status=1)
     far.cluster.stop(1)
     here.await_sentence("checked", far.line.address)
+    own, far.line.port = far.line.port, here.cluster.port  # another cluster takes its address
+    here.await_sentence("checked", f"{far.line.address} belongs to cluster")
+    assert here.states("checked") == {"checked": "following"}
+    far.line.port = own
     far.cluster.start(1)
     write(far, "checked", "back")
     until(lambda: here.values("checked") == ["good", "after", "back"])

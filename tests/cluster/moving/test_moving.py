@@ -1,5 +1,6 @@
 """`millrace mirror`, command by command. The source is one Millrace node, or with
-MILLRACE_SOURCE=kafka an Apache Kafka. Each test has a mirror of its own."""
+MILLRACE_SOURCE an Apache Kafka. Each test has a mirror of its own."""
+import contextlib
 import itertools
 import json
 import signal
@@ -16,12 +17,13 @@ from cluster_fixtures import clusters
 from console_api import Api
 from messages import ask
 from millrace_cluster import SLOWER, until
-from moves import BINARY, YEAR_MS
+from moves import BINARY, YEAR_MS, begin
 from raw import api, groups, records
 from raw.streams_groups import Members, subtopology
 from target import Target
 
 UNKNOWN_TOPIC, NOT_LEADER, LOADING, NOT_ENOUGH_REPLICAS = 3, 6, 14, 19
+NEW_GROUPS = pytest.mark.skipif(moves.SOURCE == "kafka-3.0", reason="it has only classic groups")
 
 
 @pytest.fixture(scope="module")
@@ -43,27 +45,20 @@ def here(request, tmp_path_factory):
 @pytest.fixture
 def source(here):
     yield here.source
-    for line in here.run("mirror", "status", "--json", status=None).splitlines():
-        here.mirror("delete", json.loads(line)["name"], "--force", "--yes")
+    here.delete_mirrors()
 
 
-def transactional(side, name):
-    made = moves.Producer({"bootstrap.servers": side.bootstrap(), "transactional.id": name,
-                           "log_level": 0, "retry.backoff.ms": 20})
-    made.init_transactions(60)
-    return made
-
-
-def begin(producer, topic, *values):
-    producer.begin_transaction()
-    for value in values:
-        producer.produce(topic, value, partition=0)
-    assert producer.flush(30) == 0
-
-
-def background(here, *words):
-    return subprocess.Popen([BINARY, "mirror", *map(str, words), "-b", here.bootstrap()],
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+@contextlib.contextmanager
+def background(here, *words, node=None):
+    """Waits for the command at the end, or kills it if the test fails."""
+    address = here.cluster.address(node) if node else here.bootstrap()
+    with subprocess.Popen([BINARY, "mirror", *map(str, words), "-b", address], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        try:
+            yield process
+            process.said = process.communicate(timeout=120 * SLOWER)[0]
+        finally:
+            process.kill()
 
 
 def test_each_mistake_gets_one_message_and_changes_nothing(here, source):
@@ -159,8 +154,8 @@ def test_a_new_topic_waits_until_the_acls_are_copied(here, source):
         here.await_sentence("guard", "New topics of the source wait")
     finally:
         source.run("acl", "allow", "mirror", *moves.RIGHTS[-1].split())
-    until(lambda: here.partitions("guard-new") == 1)
-    assert here.acls("mallory") == ["guard-new"]
+    until(lambda: "guard-new" in here.states("guard", node=1))
+    assert "guard-new" in here.run("acl", "list", "mallory", node=1)
 
 
 def test_offsets_stay_below_the_watermark_and_never_replace_those_committed_here(here, source):
@@ -189,7 +184,7 @@ def test_offsets_stay_below_the_watermark_and_never_replace_those_committed_here
     assert here.committed("offsets-epoch", "offsets").offset == 1
 
 
-@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize("protocol", ["classic", pytest.param("consumer", marks=NEW_GROUPS)])
 def test_a_group_joins_here_only_after_it_has_left_the_source(here, source, protocol):
     name = f"rolling-{protocol}"
     source.create(name)
@@ -208,6 +203,7 @@ def test_a_group_joins_here_only_after_it_has_left_the_source(here, source, prot
     new.close()
 
 
+@NEW_GROUPS
 def test_a_streams_group_waits_while_it_has_members_at_the_source(here, source):
     def members(side):
         def call(**fields):
@@ -253,29 +249,31 @@ def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
     source.create("undone-a")
     source.create("undone-b")
     here.begin("undone")
-    producer = transactional(source, "undone-id")
+    producer = source.transactional("undone-id")
     begin(producer, "undone-b", "open")
+    here.await_no_lag("undone")  # or a leader that is not ready may be named first
     said = here.mirror("promote", "undone", "--yes", "--fence", "--timeout", 300, status=1)
     assert "A transaction is open at the source: topic undone-b, partition 0" in said
     assert set(here.states("undone").values()) == {"following"}
     assert here.send("undone-a", ["early"]) == ["POLICY_VIOLATION"]
     until(lambda: "without a promotion, because a transaction is open" in here.run("events"))
 
-    with background(here, "promote", "undone", "--yes", "--timeout", 60000 * SLOWER) as promoting:
+    controller = here.cluster.controller()
+    other = controller % 3 + 1  # it lives to tell the command that the promotion has begun
+    with background(here, "promote", "undone", "--yes", "--timeout", 60000 * SLOWER,
+                    node=other) as promoting:
         until(lambda: set(here.states("undone").values()) == {"closing"})
-        controller = here.cluster.controller()
         here.cluster.kill(controller)
         producer.commit_transaction(30)
-        said = promoting.communicate()[0]
-    assert promoting.returncode == 0, said
+    assert promoting.returncode == 0, promoting.said
     here.cluster.start(controller)
-    assert set(here.states("undone").values()) == {"promoted"}
+    assert set(here.states("undone", node=other).values()) == {"promoted"}
 
     def described(side):
         found = json.loads(side.run("transaction", "describe", "undone-id", "--json"))
         return found["producer"], found["epoch"]
     assert described(here) == described(source)
-    moved = transactional(here, "undone-id")
+    moved = here.transactional("undone-id")
     begin(moved, "undone-b", "here")
     moved.commit_transaction(30)
     until(lambda: here.values("undone-b") == ["open", "here"])
@@ -285,10 +283,11 @@ def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
 def test_a_batch_does_not_overtake_a_first_one_that_the_promotion_has_refused(here, source):
     source.create("first")
     here.begin("first")
-    producer = transactional(source, "first-id")
+    producer = source.transactional("first-id")
     begin(producer, "first", "old")
     numbers = itertools.count(1)
-    with here.cluster.connect(here.cluster.leader("first")) as conn, ThreadPoolExecutor() as pool:
+    leader = here.cluster.leader("first")
+    with here.cluster.connect(leader) as conn, ThreadPoolExecutor() as pool:
         own = api.init_producer_id(conn).id
 
         def send(sequence):
@@ -300,7 +299,8 @@ def test_a_batch_does_not_overtake_a_first_one_that_the_promotion_has_refused(he
             sent = pool.submit(send, 0)
             until(lambda: sent.done() or here.set("first", "segment.jitter.ms", str(next(numbers))))
             return sent.result() == NOT_ENOUGH_REPLICAS
-        with background(here, "promote", "first", "--yes", "--timeout", 60000 * SLOWER):
+        with background(here, "promote", "first", "--yes", "--timeout", 60000 * SLOWER,
+                        node=leader):
             until(is_refused)
             producer.commit_transaction(30)
         assert send(1) == NOT_LEADER
@@ -327,7 +327,7 @@ def test_verify_compares_a_compacted_topic_by_its_newest_records(here, source):
     source.send("keys", ["kept"], key="kept")
     source.send("keys", ["doomed"], key="doomed")
     source.send("keys", ["old", "new"], key="changed")
-    producer = transactional(source, "keys-id")
+    producer = source.transactional("keys-id")
     producer.begin_transaction()
     producer.produce("keys", "aborted", "kept")
     producer.flush(30)
@@ -386,7 +386,7 @@ def test_the_way_back_keeps_offsets_also_after_a_kill_within_transactions(here, 
     (tmp_path / "report").write_text(here.mirror("verify", "back", "--json"))
     assert " 0 B were compared" in here.mirror("verify", "back", "--after", tmp_path / "report")
     here.mirror("promote", "back", "--yes", "--keep-way-back")
-    one, two = transactional(here, "back-one"), transactional(here, "back-two")
+    one, two = here.transactional("back-one"), here.transactional("back-two")
     begin(one, "back", "a", "b")
     begin(two, "back", "aborted")
     here.send("back", ["plain"], **{"compression.type": "zstd"})

@@ -1,18 +1,21 @@
 """Two clusters of three nodes change sides, as docs/two-sites.md says."""
 import collections
-import itertools
-import json
+import contextlib
+import pathlib
+import subprocess
+import sys
 import threading
 
 import pytest
-from confluent_kafka import KafkaException, TopicPartition
 
 import manual
 import moves
 from cluster_fixtures import clusters
 from millrace_cluster import until
+from moves import begin
 from raw import api, records
 
+COUNTING = pathlib.Path(__file__).with_name("counting.py")
 SETTINGS = {"default.replication.factor": 3, "group.initial.rebalance.delay.ms": 0}
 
 
@@ -34,18 +37,14 @@ class Site(moves.Side):
             words += ["--topics", f"{name}.*", "--groups", f"{name}.*"]
         return self.run(*words)
 
-    def states(self, name):
-        status = json.loads(self.run("mirror", "status", name, "--json", status=None))
-        return {topic["state"] for topic in status["topics"]}
+    def kinds(self, name):
+        return set(self.states(name).values())
 
-    def producer(self, **config):
-        return moves.Producer({"bootstrap.servers": self.bootstrap(), "log_level": 0,
-                               "retry.backoff.ms": 20, "linger.ms": 0, **config})
-
-    def transactional(self, name):
-        made = self.producer(**{"transactional.id": name})
-        made.init_transactions(60)
-        return made
+    def commit_one(self, name, value):
+        """The transactional id is named like the topic."""
+        producer = self.transactional(name)
+        begin(producer, name, value)
+        producer.commit_transaction(60)
 
     def kill(self):
         for node in self.cluster.ids():
@@ -71,8 +70,7 @@ def sites(both):
     yield both
     for site in both:
         site.cluster.up_again()
-        for line in site.run("mirror", "status", "--json", status=None).splitlines():
-            site.run("mirror", "delete", json.loads(line)["name"], "--force", "--yes")
+        site.delete_mirrors()
 
 
 def await_values(site, topic, wanted):
@@ -89,34 +87,29 @@ def test_a_reversal_cuts_nothing_and_is_undone_while_a_transaction_is_open(sites
     west.follow(east, "turn")
     assert "still follows this one" in east.turn("failback", west, "turn", status=1)
     producer = east.transactional("turn")
-    producer.begin_transaction()
-    producer.produce("turn", "two")
-    assert producer.flush(30) == 0
+    begin(producer, "turn", "two")
     said = east.turn("reverse", west, "turn", "--timeout", 500, status=1)
     assert "takes writes again" in said and "transaction is open" in said
     assert "There are no mirrors" in east.run("mirror",
-                                              "status") and west.states("turn") == {"following"}
+                                              "status") and west.kinds("turn") == {"following"}
     assert east.send("turn", ["three"]) == []
 
     reversal = threading.Thread(target=east.turn, args=("reverse", west, "turn"))
     reversal.start()
-    until(lambda: west.states("turn") == {"closing"})
+    until(lambda: west.kinds("turn") == {"closing"})
     with east.cluster.connect(east.cluster.leader("turn")) as conn:
         assert api.produce(conn, "turn", records.batch([b"late"])).error == 19  # clients try again
     producer.produce("turn", "four")
     producer.commit_transaction(60)
     reversal.join()
-    assert east.states("turn") == {"following"} and "There are no mirrors" in west.run(
+    assert east.kinds("turn") == {"following"} and "There are no mirrors" in west.run(
         "mirror", "status")
     assert west.committed("turn-readers", "turn").offset == 1
     assert east.send("turn", ["refused"]) == ["POLICY_VIOLATION"]
 
     wanted = ["one", "two", "three", "four"]
     for name, active, other in (("five", west, east), ("six", east, west)):
-        producer = active.transactional("turn")
-        producer.begin_transaction()
-        producer.produce("turn", name)
-        producer.commit_transaction(60)
+        active.commit_one("turn", name)
         wanted.append(name)
         await_values(other, "turn", wanted)
         other.run("mirror", "verify", "turn")
@@ -127,10 +120,7 @@ def test_a_reversal_cuts_nothing_and_is_undone_while_a_transaction_is_open(sites
     for name, active in ("seven", west), ("eight", east):
         if active is east:
             east.run("mirror", "failover", "turn", "--yes")
-        producer = active.transactional("turn")
-        producer.begin_transaction()
-        producer.produce("turn", name)
-        producer.commit_transaction(30)
+        active.commit_one("turn", name)
         wanted.append(name)
         await_values(east, "turn", wanted)
 
@@ -140,9 +130,7 @@ def test_a_failover_aborts_what_is_open_and_the_failback_sets_the_rest_aside(sit
     east.create("over", 2)
     east.send("over", ["copied"])
     producer = east.transactional("over")
-    producer.begin_transaction()
-    producer.produce("over", "open", partition=0)
-    assert producer.flush(30) == 0
+    begin(producer, "over", "open")
     west.follow(east, "over")
     until(lambda: "open" in west.run("consume", "over", "-e", "-X",
                                      "isolation.level=read_uncommitted"))
@@ -170,47 +158,29 @@ def test_a_failover_aborts_what_is_open_and_the_failback_sets_the_rest_aside(sit
 
 
 def test_a_consistent_failover_tears_no_transaction_and_keeps_their_offsets(sites):
-    """Each transaction writes its number to every partition, and commits it as an offset."""
     east, west = sites
     names = ("whole-a", "whole-b", "whole-c")
     east.create("whole", 6)
     east.create("whole-in")
     east.send("whole-in", range(100000))
-    stopping = threading.Event()
-
-    def work(name):
-        producer, consumer = east.transactional(name), east.consumer(name)
-        group = consumer.consumer_group_metadata()
-        consumer.close()
-        try:
-            for number in itertools.takewhile(lambda _: not stopping.is_set(), itertools.count(1)):
-                producer.begin_transaction()
-                for index in range(6):
-                    producer.produce("whole", f"{name}:{number}", partition=index)
-                producer.send_offsets_to_transaction([TopicPartition("whole-in", 0, number)], group,
-                                                     3)
-                producer.commit_transaction(3)
-        except KafkaException:
-            pass
 
     def point():
         return west.run("cluster", "sql", "SELECT hex(value) FROM mirror_points")
 
-    workers = [threading.Thread(target=work, args=(name,), daemon=True) for name in names]
-    for worker in workers:
-        worker.start()
-    try:
-        until(lambda: all(east.committed(name, "whole-in").offset > 0 for name in names))
+    with contextlib.ExitStack() as stack:
+        for name in names:
+            worker = stack.enter_context(
+                subprocess.Popen([sys.executable, COUNTING, east.bootstrap(), name]))
+            stack.callback(worker.kill)
+        until(lambda: all(east.committed(name, "whole-in").offset > 0 for name in names), 60)
         west.as_written("Set up", "whole", east)
         until(lambda: "whole-a".encode().hex() in point().lower(), 30, "a consistent point")
         seen = east.committed(names[0], "whole-in").offset
         until(lambda: west.committed(names[0], "whole-in").offset > seen)
         east.kill()
-    finally:
-        stopping.set()
-        for worker in workers:
-            worker.join(10)  # a client of the lost site may wait for ever
     assert "goes back by" in west.run("mirror", "failover", "whole", "--consistent", "--yes")
+    for index in range(6):  # after this, each leader has committed its markers
+        assert west.send("whole", ["in-west"], index) == []
     found = collections.Counter(west.values("whole"))
     assert set(found.values()) == {6}
     for name in names:

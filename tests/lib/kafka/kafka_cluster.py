@@ -49,6 +49,8 @@ def class_path(pom=HERE / "pom.xml", name="kafka"):
 class KafkaCluster:
     """A cluster whose state is a folder: another process can open the same folder and go on."""
 
+    ARTIFACTS = HERE / "pom.xml", "kafka"
+
     def __init__(self, folder, settings=None, heap="256m"):
         self.folder = pathlib.Path(folder)
         self.heap = heap
@@ -142,22 +144,26 @@ class KafkaCluster:
     def _node_folder(self, node):
         return self.folder / f"node-{node}"
 
+    def _membership(self, node):
+        """The settings by which the node finds the others."""
+        quorum = {i: f"{self.host(i)}:{p}" for i, p in enumerate(self.state["quorum_ports"], 1)}
+        return {"process.roles": "broker,controller",
+                "node.id": node,
+                "listeners": f"PLAINTEXT://{self.address(node)},CONTROLLER://{quorum[node]}",
+                "controller.listener.names": "CONTROLLER",
+                "controller.quorum.voters": ",".join(f"{i}@{it}" for i, it in quorum.items())}
+
     def _format(self, count, port):
         first = port or port_block()  # outside the kernel's range of ephemeral ports
         ports = list(range(first, first + 2 * count))
         self.state = {"count": count, "client_ports": ports[:count], "quorum_ports": ports[count:],
-                      "class_path": class_path(), "plain_jvm": self.settings.pop("plain.jvm", None)}
-        voters = ",".join(f"{i}@{self.host(i)}:{p}" for i, p in enumerate(ports[count:], 1))
+                      "class_path": class_path(*self.ARTIFACTS),
+                      "plain_jvm": self.settings.pop("plain.jvm", None)}
         for node in range(1, count + 1):
             folder = self._node_folder(node)
             folder.mkdir(parents=True)
             settings = {
-                "process.roles": "broker,controller",
-                "node.id": node,
-                "listeners": f"PLAINTEXT://{self.host(node)}:{ports[node - 1]},"
-                             f"CONTROLLER://{self.host(node)}:{ports[count + node - 1]}",
-                "controller.listener.names": "CONTROLLER",
-                "controller.quorum.voters": voters,
+                **self._membership(node),
                 "log.dirs": folder / "data",
                 "offsets.topic.replication.factor": min(count, 3),
                 "offsets.topic.num.partitions": 3,
