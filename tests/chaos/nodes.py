@@ -39,6 +39,10 @@ class Nodes(Cluster):
     def everyone(self):
         return self.ids() + ([self.guest] if self.guest is not None else [])
 
+    def live(self):
+        """The guest counts, because it can be a coordinator. It is never the first."""
+        return [n for n in self.everyone() if n not in self.wanted_down]
+
     def up(self, count=None):
         for node in self.ids():
             self.spawn(node)
