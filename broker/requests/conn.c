@@ -234,12 +234,18 @@ static void limits_apply(struct conn *c, const struct image *img)
     conn_mute(c, wait_ms);
 }
 
-void conn_open(struct conns *all, struct net_thread *thread, unsigned turn,
-               const struct listener *listener, int fd, struct tls_conn *tls)
+void conn_open(const struct accepted *a)
 {
+    struct conns *all = a->conns;
+    const struct listener *listener = a->listener;
+    int fd = a->fd;
     struct conn *c = mem_zalloc(sizeof(*c));
-    *c = (struct conn){
-        .all = all, .thread = thread, .turn = turn, .listener = listener, .fd = fd, .refs = 1};
+    *c = (struct conn){.all = all,
+                       .thread = a->thread,
+                       .turn = a->turn,
+                       .listener = listener,
+                       .fd = fd,
+                       .refs = 1};
     c->number = atomic_fetch_add(&all->numbers, 1) + 1;
     list_init(&c->requests);
     int one = 1;
@@ -249,9 +255,9 @@ void conn_open(struct conns *all, struct net_thread *thread, unsigned turn,
     c->principal = principal_new(PRINCIPAL_ANONYMOUS, -1);
     c->stranger = listener_strangers(listener) != NULL;
     c->login = login_new(listener, config_number(all->parts.config, CONFIG_LOGIN_TIMEOUT_MS));
-    c->opened_us = clock_monotonic_us();
+    c->opened_us = a->at_us;
     c->last_active_ms = clock_monotonic_ms();
-    c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : tls;
+    c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : a->tls;
     c->ahead = (struct read_ahead){.tls = c->tls, .small = true};
     output_init(&c->output, c->tls);
     settle(c);

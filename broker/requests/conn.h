@@ -150,10 +150,21 @@ struct conn {
     bool member;         /* it has had a share session, which ends with it */
 };
 
-/* Takes over an accepted socket. `tls` is NULL if it is plain, or if the listener's handshake has
- * not begun. */
-void conn_open(struct conns *all, struct net_thread *thread, unsigned turn,
-               const struct listener *listener, int fd, struct tls_conn *tls) ON(NET);
+/* A socket on its way to its thread. */
+struct accepted {
+    struct conns *conns;
+    const struct listener *listener;
+    struct net_thread *thread;
+    unsigned turn;
+    int fd;
+    struct tls_conn *tls; /* NULL: it is plain, or the listener's handshake has not begun */
+    /* Decides which of a client's connections is the older one. A busy thread may open that one
+     * last. */
+    int64_t at_us;
+};
+
+/* Takes over the socket. */
+void conn_open(const struct accepted *a) ON(NET);
 /* Returns true if the other side may send what only nodes send, for the node `node_id`, -1: for
  * any. If the CONTROLLER port requires TLS, the connection must come there, with that node's
  * certificate. Otherwise it must come to that port or, without an authorizer, to the inter-broker

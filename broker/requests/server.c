@@ -58,15 +58,6 @@ struct server {
     struct event *idle_timers[NET_THREADS_MAX]; /* each is used by its thread only */
 };
 
-struct accepted {
-    struct conns *conns;
-    const struct listener *listener;
-    struct net_thread *thread;
-    unsigned turn;
-    int fd;
-    struct tls_conn *tls; /* NULL: it is plain, or the handshake has not begun */
-};
-
 const char *listener_name(const struct listener *l)
 {
     return l->name;
@@ -182,7 +173,7 @@ static void accepted_open(void *arg)
         free(a);
         return;
     }
-    conn_open(a->conns, a->thread, a->turn, a->listener, a->fd, a->tls);
+    conn_open(a);
     free(a);
 }
 
@@ -218,7 +209,7 @@ static void hand_over(struct listener *l, int fd, struct tls_conn *tls)
         atomic_fetch_add(&l->strangers.count, 1);
     struct accepted *a = mem_alloc(sizeof(*a));
     unsigned turn = atomic_fetch_add(&l->server->next_turn, 1);
-    *a = (struct accepted){conns, l, listener_thread(l, turn), turn, fd, tls};
+    *a = (struct accepted){conns, l, listener_thread(l, turn), turn, fd, tls, clock_monotonic_us()};
     net_call(a->thread, accepted_open, a);
 }
 

@@ -133,13 +133,14 @@ class Load:
 
 
 def may_be_late(name, response):
-    """Visitors may name the same producer. The node refuses the one with the older connection, and
-    closes that. Without partitions, a TxnOffsetCommit has no place for the error."""
+    """Visitors may name the same producer or member. The node refuses the one with the older
+    connection, and closes that. Without partitions, a commit has no place for the error."""
     if name == "EndTxn":
         return response["error_code"] == COORDINATOR_NOT_AVAILABLE
-    return name == "TxnOffsetCommit" and all(
-        partition["error_code"] == COORDINATOR_NOT_AVAILABLE
-        for topic in response["topics"] for partition in topic["partitions"])
+    if name not in ("OffsetCommit", "TxnOffsetCommit"):
+        return False
+    errors = [p["error_code"] for topic in response["topics"] for p in topic["partitions"]]
+    return not errors or COORDINATOR_NOT_AVAILABLE in errors
 
 
 # ---- what must hold afterwards
