@@ -11,7 +11,7 @@
 #include "proto/base/logging.h"
 
 /* A group's setting, the broker's key that groups without their own setting use, and the broker's
- * limits. A min of CONFIG_COUNT stands for 0. */
+ * limits. CONFIG_COUNT stands for no limit. */
 struct config_bounded {
     const char *name;
     enum config_key key, min, max;
@@ -44,6 +44,10 @@ static const struct config_bounded BOUNDED[] = {
      CONFIG_STREAMS_ASSIGNMENT_MIN_MS, CONFIG_STREAMS_ASSIGNMENT_MAX_MS},
     {"streams.num.standby.replicas", CONFIG_STREAMS_STANDBYS, CONFIG_COUNT,
      CONFIG_STREAMS_STANDBYS_MAX},
+    {"streams.num.warmup.replicas", CONFIG_STREAMS_WARMUPS, CONFIG_COUNT,
+     CONFIG_STREAMS_WARMUPS_MAX},
+    {"streams.task.offset.interval.ms", CONFIG_STREAMS_OFFSETS_MS, CONFIG_STREAMS_OFFSETS_MIN_MS,
+     CONFIG_COUNT},
 };
 
 /* A heartbeat interval, and the session timeout that it must be below. */
@@ -63,16 +67,23 @@ static const struct config_bounded *bounded_find(struct slice name)
 
 static int64_t within(const struct config *c, const struct config_bounded *b, int64_t value)
 {
-    int64_t min = b->min != CONFIG_COUNT ? config_number(c, b->min) : 0;
-    return MIN(MAX(value, min), config_number(c, b->max));
+    int64_t min = b->min != CONFIG_COUNT ? config_number(c, b->min) : INT64_MIN;
+    int64_t max = b->max != CONFIG_COUNT ? config_number(c, b->max) : INT64_MAX;
+    return MIN(MAX(value, min), max);
+}
+
+/* A minimum above its maximum lets nothing fit. */
+static bool fits(const struct config *c, const struct config_bounded *b, int64_t value)
+{
+    return (b->min == CONFIG_COUNT || value >= config_number(c, b->min)) &&
+           (b->max == CONFIG_COUNT || value <= config_number(c, b->max));
 }
 
 bool config_group_default_fits(const struct config *c, enum config_key key, int64_t value)
 {
     FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
         if (b->key == key)
-            return value <= config_number(c, b->max) &&
-                   (b->min == CONFIG_COUNT || value >= config_number(c, b->min));
+            return fits(c, b, value);
     return true;
 }
 
@@ -110,7 +121,8 @@ int config_check_groups(const struct config *c)
 static int64_t number_of(struct slice value)
 {
     char text[24] = "";
-    memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
+    if (value.size > 0)
+        memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
     return strtoll(text, NULL, 10);
 }
 
@@ -122,12 +134,10 @@ static enum error_code check_value(const struct config *c, struct slice name, st
         snprintf(reason, 200, "streams.assignor.name must be sticky, which is the only assignor");
         return ERR_INVALID_CONFIG;
     }
-    if (b == NULL)
-        return ERR_NONE;
     int64_t number = number_of(value);
-    bool small = b->min != CONFIG_COUNT && number < config_number(c, b->min);
-    if (!small && number <= config_number(c, b->max))
+    if (b == NULL || fits(c, b, number))
         return ERR_NONE;
+    bool small = b->min != CONFIG_COUNT && number < config_number(c, b->min);
     snprintf(reason, 200, "%s must be %s than or equal to %s", b->name, small ? "greater" : "less",
              config_name(small ? b->min : b->max));
     return ERR_INVALID_CONFIG;

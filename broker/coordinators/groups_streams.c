@@ -28,6 +28,8 @@ static struct consumer_event configure(struct streams_group *g, const struct kin
         .assignment_interval_ms = NUMBER("streams.assignment.interval.ms"),
         .initial_delay_ms = NUMBER("streams.initial.rebalance.delay.ms"),
         .standbys = NUMBER("streams.num.standby.replicas"),
+        .offsets_interval_ms = NUMBER("streams.task.offset.interval.ms"),
+        .recovery_lag = config_group_number(c, e->img, e->id, "streams.acceptable.recovery.lag"),
     };
 #undef NUMBER
     return (struct consumer_event){.img = e->img, .now_ms = e->now_ms};

@@ -2,9 +2,6 @@
 #include "coord/groups/streams_internal.h"
 
 #define STATUSES_MAX (STREAMS_MISSING_CLIENT_TAGS + 1)
-/* Kafka's values. Members report the offsets of their stores at this interval. */
-#define TASK_OFFSET_INTERVAL_MS 60000
-#define ACCEPTABLE_RECOVERY_LAG 10000
 
 void streams_answer_status(struct streams_heartbeat *beat, enum streams_status status,
                            struct slice detail)
@@ -198,8 +195,8 @@ void streams_answer(const struct streams_group *g, const struct streams_member *
     out->member_id = arena_copy(beat->arena, m->id);
     out->member_epoch = m->epoch;
     out->heartbeat_interval_ms = g->config.heartbeat_ms;
-    out->task_offset_interval_ms = TASK_OFFSET_INTERVAL_MS;
-    out->acceptable_recovery_lag = ACCEPTABLE_RECOVERY_LAG;
+    out->task_offset_interval_ms = g->config.offsets_interval_ms;
+    out->acceptable_recovery_lag = g->config.recovery_lag;
     if (tasks) {
         out->active_tasks = streams_tasks_list(g->topology, &m->assigned, TASK_ACTIVE, beat->arena,
                                                &out->active_tasks_count);

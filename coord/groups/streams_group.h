@@ -88,6 +88,8 @@ struct streams_config {
     int32_t assignment_interval_ms;
     int32_t initial_delay_ms;
     int32_t standbys;
+    int32_t offsets_interval_ms; /* this and the next are only told to the members */
+    int64_t recovery_lag;
 };
 
 struct streams_group {

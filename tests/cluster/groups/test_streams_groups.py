@@ -137,3 +137,18 @@ def test_the_feature_can_be_switched_off_and_on(shared):
     assert describe(shared, "off")["error_code"] == UNSUPPORTED_VERSION
     set_level(1)
     assert members.join("a")["error_code"] == 0
+
+
+def test_members_are_told_the_settings_of_their_group(shared):
+    def told():
+        answer = members.beat("a")
+        return answer["task_offset_interval_ms"], answer["acceptable_recovery_lag"]
+    members = members_of(shared, "told", [subtopology(0, [shared.create_topic("told-in")])])
+    members.join("a")
+    assert told() == (60000, 10000)
+    settings = {"streams.task.offset.interval.ms": 15000, "streams.num.warmup.replicas": 20,
+                "streams.acceptable.recovery.lag": 1 << 40,
+                "share.assignor.offload.enable": "false", "streams.assignor.offload.enable": "true"}
+    subprocess.run([BINARY, "config", "set", "group", "told", "-b", shared.bootstrap(),
+                    *(f"{key}={value}" for key, value in settings.items())], check=True)
+    until(lambda: told() == (15000, 1 << 40))

@@ -179,6 +179,8 @@ def test_bad_settings_are_refused_and_change_nothing(shared):
             ("share.auto.offset.reset", "by_duration:PT"), ("share.retry.backoff.ms", "-1"),
             ("share.delivery.delay.ms", "1h"), ("share.ordering", "keys"), ("share.paused", "1"),
             ("share.session.timeout.ms", "5000"), ("streams.assignor.name", "other"),
+            ("streams.num.warmup.replicas", "21"), ("streams.task.offset.interval.ms", "14999"),
+            ("streams.acceptable.recovery.lag", "-1"), ("share.assignor.offload.enable", "1"),
             ("errors.deadletterqueue.topic.name", "__mine"),
             ("errors.deadletterqueue.topic.name", "a b")]:
         assert change(queue, OF_GROUP, queue.group, key, value) == INVALID_CONFIG, key
