@@ -1,4 +1,5 @@
 /* Checks the fields of a StreamsGroupHeartbeat. The order and the sentences are Apache Kafka's. */
+#include "coord/groups/heartbeat_ids.h"
 #include "coord/groups/streams_group.h"
 
 static const char *join_check(const struct streams_group_heartbeat_request *in)
@@ -18,14 +19,10 @@ static const char *fields_check(const struct streams_group_heartbeat_request *in
 {
     int named = (in->active_tasks_count >= 0) + (in->standby_tasks_count >= 0) +
                 (in->warmup_tasks_count >= 0);
-    if (slice_is_blank(in->member_id))
-        return "MemberId can't be empty.";
-    if (slice_is_blank(in->group_id))
-        return "GroupId can't be empty.";
-    if (slice_is_blank(in->instance_id))
-        return "InstanceId can't be empty.";
-    if (slice_is_blank(in->rack_id))
-        return "RackId can't be empty.";
+    const char *blank =
+        heartbeat_ids_check(in->member_id, in->group_id, in->instance_id, in->rack_id);
+    if (blank != NULL)
+        return blank;
     if (in->member_epoch == 0)
         return join_check(in);
     if (in->member_epoch == CONSUMER_EPOCH_LEAVE_STATIC && slice_is_null(in->instance_id))

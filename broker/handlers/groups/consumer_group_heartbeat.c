@@ -6,6 +6,7 @@
 #include "broker/node.h"
 #include "broker/requests/access.h"
 #include "coord/groups/assignor.h"
+#include "coord/groups/heartbeat_ids.h"
 #include "proto/base/rng.h"
 
 #define VERSION_OWN_ID 1 /* the member creates its own id */
@@ -62,14 +63,10 @@ static const char *check(const struct request *req,
                          const struct consumer_group_heartbeat_request *in)
 {
     bool needs_id = req->header.api_version >= VERSION_OWN_ID || in->member_epoch != 0;
-    if (needs_id && slice_is_blank(in->member_id))
-        return "MemberId can't be empty.";
-    if (slice_is_blank(in->group_id))
-        return "GroupId can't be empty.";
-    if (slice_is_blank(in->instance_id))
-        return "InstanceId can't be empty.";
-    if (slice_is_blank(in->rack_id))
-        return "RackId can't be empty.";
+    const char *blank = heartbeat_ids_check(needs_id ? in->member_id : SLICE_NULL, in->group_id,
+                                            in->instance_id, in->rack_id);
+    if (blank != NULL)
+        return blank;
     if (in->member_epoch == 0)
         return check_join(in);
     if (in->member_epoch == CONSUMER_EPOCH_LEAVE_STATIC && slice_is_null(in->instance_id))

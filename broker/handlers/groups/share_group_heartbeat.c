@@ -3,6 +3,7 @@
 #include "broker/coordinators/groups_share.h"
 #include "broker/node.h"
 #include "broker/requests/access.h"
+#include "coord/groups/heartbeat_ids.h"
 #include "coord/image/topic_name.h"
 
 #define MEMBER_ID_MAX 36 /* a UUID as text */
@@ -49,14 +50,11 @@ static void replied(struct request *req, const struct group_reply *reply)
 /* Returns what is wrong with the request, or NULL. */
 static const char *check(const struct share_group_heartbeat_request *in)
 {
-    if (slice_is_blank(in->member_id))
-        return "MemberId can't be empty.";
+    const char *blank = heartbeat_ids_check(in->member_id, in->group_id, SLICE_NULL, in->rack_id);
+    if (blank != NULL)
+        return blank;
     if (in->member_id.size > MEMBER_ID_MAX)
         return "MemberId can't have more than 36 characters.";
-    if (slice_is_blank(in->group_id))
-        return "GroupId can't be empty.";
-    if (slice_is_blank(in->rack_id))
-        return "RackId can't be empty.";
     if (in->member_epoch == 0 && in->subscribed_topic_names_count <= 0)
         return "SubscribedTopicNames must be set in first request.";
     return in->member_epoch < CONSUMER_EPOCH_LEAVE ? "MemberEpoch is invalid." : NULL;
