@@ -285,6 +285,7 @@ static void batch_begin(struct letters *l, const struct letters_target *t)
     const struct homes_parts *parts = l->office->routes.parts;
     l->batch = (struct letters_batch){.terms = {.group = l->source.group,
                                                 .topic = buffer_slice(&l->topic),
+                                                .topic_id = l->source.topic_id,
                                                 .partition = l->source.partition,
                                                 .copy = t->copy,
                                                 .bytes_max = t->bytes_max,

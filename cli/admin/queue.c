@@ -1,14 +1,12 @@
 /* Shows share groups with their records, and pauses them. */
+#include "cli/admin/queue.h"
+
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 #include "proto/text/events_row.h"
 #include "proto/text/queue_sums.h"
-
-#define RESOURCE_GROUP 32
-
-enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
 /* A null name asks for all. */
 static int queues_read(struct cluster *c, struct slice name, struct describe_queues_response *out)
@@ -32,9 +30,10 @@ static int queues_read(struct cluster *c, struct slice name, struct describe_que
     return fits ? STATUS_DONE : say(STATUS_REFUSED, "cannot read the broker's answer");
 }
 
-static const char *state_of(const struct describe_queues_queue *q)
+int queue_check(struct cluster *c, struct slice group)
 {
-    return q->paused ? "Paused" : q->size > 0 ? "Stable" : "Empty";
+    struct describe_queues_response found;
+    return queues_read(c, group, &found);
 }
 
 /* --- JSON --- */
@@ -95,7 +94,7 @@ static void queue_json(const struct describe_queues_queue *q, const struct queue
     struct buffer b = {0};
     json_open(&b, '{');
     json_key_text(&b, "group", q->group);
-    json_key_text(&b, "state", slice_from_text(state_of(q)));
+    json_key_text(&b, "state", slice_from_text(queue_state(q)));
     json_key_number(&b, "members", q->size);
     figures_json(&b, rows, q->rows_count);
     if (details)
@@ -146,7 +145,7 @@ static void queue_print(struct cluster *c, const struct describe_queues_queue *q
     struct table t = {.heads = "TOPIC|>PARTITION|>START|>END|" FIGURES};
     struct table members = {.heads = "MEMBER|CLIENT|HOST|>PARTITIONS"};
     line_print(arena_printf(&c->arena, "queue " SLICE_FMT ": %s, %d member%s%s" SLICE_FMT,
-                            SLICE_ARG(q->group), state_of(q), q->size, q->size == 1 ? "" : "s",
+                            SLICE_ARG(q->group), queue_state(q), q->size, q->size == 1 ? "" : "s",
                             q->letters_topic.size > 0 ? ", dead letters go to " : "",
                             SLICE_ARG(q->letters_topic)));
     putchar('\n');
@@ -197,7 +196,7 @@ int run_queue_list(struct cluster *c, const struct args *a)
             queue_json(q, out.rows + q->first_row, false);
         } else {
             table_add_text(&t, q->group);
-            table_add(&t, "%s", state_of(q));
+            table_add(&t, "%s", queue_state(q));
             table_add_number(&t, q->size);
             figures_add(&t, out.rows + q->first_row, q->rows_count);
         }
@@ -227,19 +226,15 @@ int run_queue_describe(struct cluster *c, const struct args *a)
     return STATUS_DONE;
 }
 
-/* Any name can have settings, so a misspelled one is refused first. */
 int run_queue_pause(struct cluster *c, const struct args *a)
 {
     bool pause = strcmp(a->command->verb, "pause") == 0;
-    struct incremental_alter_configs_config config = {SLICE("share.paused"),
-                                                      pause ? OPERATION_SET : OPERATION_DELETE,
-                                                      pause ? SLICE("true") : SLICE_NULL};
+    struct incremental_alter_configs_config config = queue_pause_change(pause);
     struct incremental_alter_configs_resource group = {
         RESOURCE_GROUP, slice_from_text(a->words.items[0]), &config, 1};
     struct incremental_alter_configs_request in = {.resources = &group, .resources_count = 1};
     struct incremental_alter_configs_response out;
-    struct describe_queues_response found;
-    int status = queues_read(c, group.resource_name, &found);
+    int status = queue_check(c, group.resource_name);
     if (status == STATUS_DONE)
         status = cluster_ask(c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.responses_count == 1 && out.responses->error_code != ERR_NONE)

@@ -3,6 +3,7 @@
  * group again. Nothing is produced, so other groups see nothing.
  */
 #include "cli/admin/group.h"
+#include "cli/admin/queue.h"
 #include "cli/commands.h"
 #include "cli/records/reader.h"
 #include "proto/base/clock.h"
@@ -10,10 +11,9 @@
 #include "proto/base/map.h"
 #include "proto/text/letter_headers.h"
 
-#define RESOURCE_GROUP 32
-#define STEP_MAX       1000 /* letters between two commits */
-#define WAIT_MS        200
-#define PATIENCE_MS    30000
+#define STEP_MAX    1000 /* letters between two commits */
+#define WAIT_MS     200
+#define PATIENCE_MS 30000
 
 struct letter {
     int32_t partition; /* this and the next: of the letter */
@@ -97,7 +97,10 @@ static bool letter_take(void *arg, const struct shown *record)
     }
     l.source.topic.data = name;
     l.source.group = r->group;
-    int64_t key[] = {(int64_t)(uintptr_t)name, l.source.partition, l.source.offset};
+    struct {
+        struct uuid topic_id;
+        int64_t topic, partition, offset;
+    } key = {l.source.topic_id, (int64_t)(uintptr_t)name, l.source.partition, l.source.offset};
     l.repeated = map_put(&r->records, MAP_KEY(key), r) != NULL;
     vec_push(&r->letters, l);
     return (int64_t)r->records.count < r->count_max;
@@ -133,7 +136,8 @@ static int16_t leader_ask(struct redrive *r, const struct letter_source *source,
         return ERR_NETWORK_EXCEPTION;
     if (m.topics->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
         m.topics->error_code == ERR_INVALID_TOPIC_EXCEPTION ||
-        (m.topics->error_code == ERR_NONE && source->partition >= m.topics->partitions_count))
+        (m.topics->error_code == ERR_NONE && (!letter_source_is_in(source, m.topics->topic_id) ||
+                                              source->partition >= m.topics->partitions_count)))
         return ERR_GROUP_ID_NOT_FOUND;
     if (m.topics->error_code != ERR_NONE)
         return m.topics->error_code;
@@ -186,6 +190,8 @@ static int records_reopen(struct redrive *r, const struct letter_source *source,
 static int partition_compare(const struct letter *a, const struct letter *b)
 {
     int order = slice_compare(a->source.topic, b->source.topic);
+    if (order == 0)
+        order = memcmp(&a->source.topic_id, &b->source.topic_id, sizeof(struct uuid));
     return order != 0 ? order : a->source.partition - b->source.partition;
 }
 
@@ -264,6 +270,8 @@ static int redrive(struct redrive *r, const struct args *a)
         status = arg_number(a, "count", 1, INT64_MAX, &r->count_max);
     if (status == STATUS_DONE && cluster_version(r->c->first, API_REDRIVE_SHARES, 0) < 0)
         status = STATUS_REFUSED;
+    if (status == STATUS_DONE)
+        status = queue_check(r->c, r->group);
     if (status == STATUS_DONE && slice_is_null(r->topic))
         status = topic_find(r);
     if (status == STATUS_DONE)

@@ -19,17 +19,25 @@ static int64_t number_of(struct slice text, int64_t max)
 /* The last header of a name counts: the record may have been a dead letter itself. */
 bool letter_source_read(struct slice headers, struct letter_source *out)
 {
-    struct slice name, value;
+    struct slice name, value, id = SLICE_NULL;
     *out = (struct letter_source){.partition = -1, .offset = -1};
     while (record_header_next(&headers, &name, &value) == 1) {
         if (slice_equals_text(name, LETTER_GROUP))
             out->group = value;
         else if (slice_equals_text(name, LETTER_TOPIC))
-            out->topic = value;
+            out->topic = value, id = SLICE_NULL;
+        else if (slice_equals_text(name, LETTER_TOPIC_ID))
+            id = value;
         else if (slice_equals_text(name, LETTER_PARTITION))
             out->partition = (int32_t)number_of(value, INT32_MAX);
         else if (slice_equals_text(name, LETTER_OFFSET))
             out->offset = number_of(value, INT64_MAX);
     }
-    return out->group.size > 0 && out->topic.size > 0 && out->partition >= 0 && out->offset >= 0;
+    return out->group.size > 0 && out->topic.size > 0 && out->partition >= 0 && out->offset >= 0 &&
+           (slice_is_null(id) || uuid_from_text(id, &out->topic_id) == 0);
+}
+
+bool letter_source_is_in(const struct letter_source *source, struct uuid topic_id)
+{
+    return uuid_is_zero(source->topic_id) || uuid_equal(source->topic_id, topic_id);
 }

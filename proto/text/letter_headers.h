@@ -10,7 +10,8 @@
 #define LETTER_GROUP      "__dlq.errors.group"
 #define LETTER_DELIVERIES "__dlq.errors.delivery.count"
 #define LETTER_MESSAGE    "__dlq.errors.message"
-#define LETTER_NOT_COPIED "__dlq.errors.not.copied" /* Kafka lacks this one */
+#define LETTER_TOPIC_ID   "__dlq.errors.topic.id" /* Kafka lacks this one and the next */
+#define LETTER_NOT_COPIED "__dlq.errors.not.copied"
 
 /* A redrive commits how far it has read the letters. Its consumer group has the name of the share
  * group, and this. The offsets must not expire before the letters do. */
@@ -20,9 +21,12 @@
 /* The record that a letter is about. */
 struct letter_source {
     struct slice group, topic;
+    struct uuid topic_id; /* zero: the letter has none */
     int32_t partition;
     int64_t offset;
 };
 
 /* `headers` is as in struct record. Returns false if they are not those of a dead letter. */
 bool letter_source_read(struct slice headers, struct letter_source *out) MUST_CHECK;
+/* `topic_id` is that of the topic which has the source's name now. It may be a later one. */
+bool letter_source_is_in(const struct letter_source *source, struct uuid topic_id);

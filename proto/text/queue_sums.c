@@ -27,3 +27,15 @@ int64_t queue_age_ms(const struct queue_row *row, int64_t now_ms)
         return 0;
     return row->loaded && row->oldest_ms >= 0 ? MAX(now_ms - row->oldest_ms, 0) : -1;
 }
+
+const char *queue_state(const struct describe_queues_queue *q)
+{
+    return q->paused ? "Paused" : q->size > 0 ? "Stable" : "Empty";
+}
+
+struct incremental_alter_configs_config queue_pause_change(bool pause)
+{
+    enum { SET, DELETE };
+    return (struct incremental_alter_configs_config){SLICE("share.paused"), pause ? SET : DELETE,
+                                                     pause ? SLICE("true") : SLICE_NULL};
+}

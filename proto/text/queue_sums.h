@@ -1,4 +1,4 @@
-/* The figures of several share-partitions as one. */
+/* What the command line and the console both do with a queue, such as adding up its figures. */
 #pragma once
 
 #include "proto/messages.h"
@@ -8,3 +8,6 @@
 struct queue_row queue_sums(const struct queue_row *rows, int32_t count);
 /* The age of the oldest record that is available or held. 0: there is none. -1: it is not known. */
 int64_t queue_age_ms(const struct queue_row *row, int64_t now_ms);
+const char *queue_state(const struct describe_queues_queue *q);
+/* The change of a group's settings that pauses it, or resumes it. */
+struct incremental_alter_configs_config queue_pause_change(bool pause);

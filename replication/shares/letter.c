@@ -40,8 +40,11 @@ bool letter_add(struct batch_builder *batch, const struct letter_terms *terms,
 {
     struct record copied = record != NULL ? *record : (struct record){0};
     struct headers h = {.count = copied.headers_count};
+    char topic_id[UUID_TEXT_SIZE];
+    uuid_to_text(terms->topic_id, topic_id);
     buffer_append_slice(&h.bytes, copied.headers);
     header_add(&h, LETTER_TOPIC, terms->topic);
+    header_add(&h, LETTER_TOPIC_ID, slice_from_text(topic_id));
     number_add(&h, LETTER_PARTITION, terms->partition);
     number_add(&h, LETTER_OFFSET, offset);
     header_add(&h, LETTER_GROUP, terms->group);

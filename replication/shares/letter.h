@@ -7,7 +7,8 @@
 /* What the letters of one batch have in common. */
 struct letter_terms {
     struct slice group;
-    struct slice topic; /* this and the next: where the records are */
+    struct slice topic; /* this and the next two: where the records are */
+    struct uuid topic_id;
     int32_t partition;
     bool copy;         /* key, value and headers of the record */
     int32_t bytes_max; /* of the batch */

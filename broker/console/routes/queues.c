@@ -30,7 +30,7 @@ static void queue_open(struct buffer *b, const struct describe_queues_queue *q,
 {
     json_open(b, '{');
     json_key_text(b, "name", q->group);
-    put_word(b, "state", q->paused ? "Paused" : q->size > 0 ? "Stable" : "Empty");
+    put_word(b, "state", queue_state(q));
     json_key_number(b, "members", q->size);
     json_key_text(b, "dead_letters", q->letters_topic.size > 0 ? q->letters_topic : SLICE_NULL);
     put_open(b, "topics", '[');
@@ -99,9 +99,7 @@ void route_queue(struct call *c)
 void route_queue_pause(struct call *c)
 {
     bool pause = strcmp(c->route->method, "PUT") == 0;
-    struct incremental_alter_configs_config config = {SLICE("share.paused"),
-                                                      pause ? CONFIG_SET : CONFIG_DELETE,
-                                                      pause ? SLICE("true") : SLICE_NULL};
+    struct incremental_alter_configs_config config = queue_pause_change(pause);
     struct incremental_alter_configs_resource group = {RESOURCE_GROUP, argument_text(c, "group"),
                                                        &config, 1};
     struct incremental_alter_configs_request in = {.resources = &group, .resources_count = 1};

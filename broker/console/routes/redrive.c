@@ -80,7 +80,8 @@ static struct tally letters_redrive(struct hunt *h, struct slice group, bool dry
         *o = (struct origin){image_find_topic(c->img, source.topic), source.partition,
                              source.offset};
         t.letters++;
-        if (o->topic == NULL || image_find_partition(o->topic, source.partition) == NULL)
+        if (o->topic == NULL || !letter_source_is_in(&source, o->topic->id) ||
+            image_find_partition(o->topic, source.partition) == NULL)
             t.gone++;
         else
             count++;

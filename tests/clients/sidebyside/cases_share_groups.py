@@ -305,7 +305,8 @@ def share_dead_letters(side, version):
         answer = side.call(2, "Fetch", 12, max_wait_ms=100, min_bytes=1, topics=[{
             "topic": letters, "partitions": [
                 {"partition": 0, "fetch_offset": offset, "partition_max_bytes": 100000}]}])
-        return [[key, value, sorted((name.decode(), text.decode()) for name, text in headers)]
+        return [[key, value, sorted((name.decode(), text.decode()) for name, text in headers
+                                    if name != b"__dlq.errors.topic.id")]  # Kafka lacks it
                 for one in batches(answer["responses"][0]["partitions"][0]["records"])
                 for _, key, value, headers in one.records()]
 

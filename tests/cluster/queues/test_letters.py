@@ -2,6 +2,7 @@
 import os
 import subprocess
 import time
+from base64 import urlsafe_b64encode
 
 from commands import BINARY, set_topic
 from millrace_cluster import until
@@ -70,8 +71,9 @@ def test_letter_has_kafkas_headers_after_the_records_own(shared):
         member.answer(member.take(), RELEASE)
 
     def headers(offset, count, message):
-        ours = {"topic": b"copied", "partition": b"0", "offset": offset, "group": b"copied",
-                "delivery.count": count, "message": message}
+        ours = {"topic": b"copied", "topic.id": urlsafe_b64encode(queue.topic_id.bytes)[:22],
+                "partition": b"0", "offset": offset, "group": b"copied", "delivery.count": count,
+                "message": message}
         return [(b"trace", b"7"), *((f"__dlq.errors.{k}".encode(), v) for k, v in ours.items())]
     assert letters(queue, 2) == [
         (b"2", b"b", headers(b"1", b"1", REJECTED)),
@@ -86,7 +88,7 @@ def test_without_copies_a_letter_has_nothing_of_the_record(shared):
     reject_all(queue)
     found = letters(queue, 300)
     assert offsets_of(found) == list(range(300))
-    assert {(key, value, len(headers)) for key, value, headers in found} == {(None, None, 6)}
+    assert {(key, value, len(headers)) for key, value, headers in found} == {(None, None, 7)}
 
 
 def test_letters_wait_for_their_topic_also_under_a_new_leader(shared):
@@ -204,7 +206,6 @@ def test_redrive_reaches_one_group_once_and_at_its_rate(shared):
         millrace(shared, "queue", "redrive", "again", "--yes", "--from", "beginning")
         assert member.take().ranges == [(1, 10, 1)]
     assert other.start_and_lag() == (12, 0)
-    assert "has no errors.deadletterqueue" in millrace(shared, "queue", "redrive", "no", status=1)
 
 
 def test_cluster_may_create_the_topic(shared):

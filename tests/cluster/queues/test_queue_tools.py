@@ -76,10 +76,13 @@ def test_a_command_keeps_its_record_beyond_the_lock_and_can_reject(shared):
 def test_mistakes_are_named(shared):
     assert "no share group" in run(shared, "queue", "pause", "nobody", status=1)
     assert "no share group" in run(shared, "queue", "describe", "nobody", status=1)
+    assert "no share group" in run(shared, "queue", "redrive", "nobody", "--topic",
+                                   shared.create_topic("dlq.nobody"), status=1)
     assert "choose one" in run(shared, "queue", "consume", "g", "t", "--release", "--reject",
                                status=2)
     queue = Queue(shared, "mistaken")
     assert "millrace queue describe" in run(shared, "group", "describe", queue.group, status=1)
+    assert "has no errors.deadletterqueue" in run(shared, "queue", "redrive", queue.group, status=1)
     run(shared, "group", "delete", queue.group, "--yes")
     assert queue.group not in run(shared, "queue", "list", "--names").split()
 
@@ -155,3 +158,24 @@ def test_the_console_redrives_a_groups_own_letters_page_by_page(shared):
                             until=pages[-1]["until"]))
     assert [sum(page[key] for page in pages) for key in ("redriven", "gone")] == [4, 1]
     assert (described(queue)["available"], described(other)["available"]) == (4, 0)
+
+
+def test_a_letter_redrives_nothing_in_a_later_topic_of_the_same_name(shared):
+    shared.create_topic("dlq.reborn", errors_deadletterqueue_group_enable="true")
+    for kinds in (REJECT, REJECT), (ACCEPT, REJECT):
+        with shared.connect(1) as conn:
+            raw.delete_topics(conn, ["reborn"])
+        queue = Queue(shared, "reborn", errors_deadletterqueue_topic_name="dlq.reborn")
+        queue.produce(2)
+        with queue.member() as member:
+            member.take()
+            assert member.ack((0, 1, *kinds)) == 0
+        until(lambda: described(queue)["lag"] == 0, what="the letters")
+    said = run(shared, "queue", "redrive", "reborn", "--yes", status=1)
+    assert "redrove 1 records" in said and "2 records were left out" in said
+    with queue.member() as member:
+        got = member.take()
+        assert got.offsets == [1]
+        member.answer(got)
+    done = Api(shared).do("POST", "topics/dlq.reborn/redrive", group="reborn")
+    assert (done["redriven"], done["gone"]) == (1, 2)
