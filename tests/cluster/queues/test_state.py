@@ -1,10 +1,12 @@
 """The stored state of queues: its topic, and what it survives."""
+import contextlib
 import select
+import subprocess
 
 from backups import millrace, restore
-from commands import await_voters, command, elect_uncleanly, set_topic, voters
+from commands import BINARY, await_voters, command, elect_uncleanly, set_topic, voters
 from guarded import AUTHORIZER
-from millrace_cluster import until
+from millrace_cluster import Cluster, until
 from queue_member import ACCEPT, RELEASE, Queue
 from raw import api
 from raw.records import batch
@@ -199,3 +201,42 @@ def test_homes_follow_as_one_node_becomes_three_and_then_two(make_cluster):
     done = command(cluster, "drain", voter % 3 + 1, through=voter)
     assert done.returncode == 0, done.stderr
     assert {len(p.replicas) for p in cluster.seen_by(voter, HOMES).values()} == {2}
+
+
+@contextlib.contextmanager
+def running(cluster, node, command, *settings):
+    """Runs a node with a command of its own, on the cluster's ports."""
+    folder = cluster.dir / f"node-{node}"
+    folder.mkdir()
+    listeners = f"PLAINTEXT://{cluster.address(node)},CONTROLLER://{quorum_address(cluster, node)}"
+    words = [w for each in (f"listeners={listeners}", *settings) for w in ("--set", each)]
+    with open(folder / "log", "wb") as log, subprocess.Popen(
+            [BINARY, *command, *words], cwd=folder, stdout=log, stderr=log) as process:
+        try:
+            until(lambda: node in cluster.active(node), what=f"node {node}")
+            yield process
+        finally:
+            process.kill()
+
+
+def quorum_address(cluster, node):
+    return f"127.0.0.1:{cluster.port + 1000 + node - 1}"
+
+
+def test_queue_of_millrace_dev_goes_on_when_two_nodes_join(tmp_path):
+    cluster = Cluster(tmp_path)
+    first = quorum_address(cluster, 1)
+    with contextlib.ExitStack() as nodes:
+        nodes.enter_context(running(cluster, 1, ["dev"], f"controller.quorum.voters=1@{first}"))
+        queue = work(Queue(cluster, "grown", replicas=1))
+        with queue.member() as member:
+            held = member.take(1, exact=True)
+            for node in 2, 3:
+                nodes.enter_context(running(
+                    cluster, node, ["server", "/dev/null"], f"node.id={node}", "log.dirs=data",
+                    "process.roles=broker", f"controller.quorum.bootstrap.servers={first}"))
+            cluster.await_isr(HOMES, 3)
+            member.answer(held)
+        move(queue, [2, 3, 1])
+        with queue.member() as member:
+            assert member.take().ranges == [(5, 7, 1)]
