@@ -51,7 +51,7 @@ struct delivery {
     const struct share_fetch_partition_result *in;
     int32_t range; /* in acquired_records: the one that `next` is in, or before */
     int64_t next;  /* the offsets below it have their verdicts */
-    VEC(struct share_acknowledge_acknowledgement_batch) verdicts;
+    VEC(struct acknowledgement_batch) verdicts;
 };
 
 /* --- The group --- */
@@ -139,11 +139,10 @@ static bool session_ask(struct worker *w, struct session *s, int16_t api_key, co
 }
 
 static int16_t acknowledge(struct worker *w, const struct delivery *d,
-                           struct share_acknowledge_acknowledgement_batch *batches, size_t count)
+                           struct acknowledgement_batch *batches, size_t count)
 {
-    struct share_acknowledge_partition partition = {d->in->partition_index, batches,
-                                                    (int32_t)count};
-    struct share_acknowledge_topic topic = {d->topic_id, &partition, 1};
+    struct share_topic_partition partition = {d->in->partition_index, batches, (int32_t)count};
+    struct share_topic topic = {d->topic_id, &partition, 1};
     struct share_acknowledge_request in = {.group_id = w->member.group,
                                            .member_id = slice_from_text(w->member.id),
                                            .share_session_epoch = d->session->epoch,
@@ -165,15 +164,14 @@ static int16_t acknowledge(struct worker *w, const struct delivery *d,
 
 static int8_t TYPES[] = {GAP, ACCEPT, RELEASE, REJECT, RENEW};
 
-static struct share_acknowledge_acknowledgement_batch batch_of(int64_t first, int64_t last,
-                                                               int type)
+static struct acknowledgement_batch batch_of(int64_t first, int64_t last, int type)
 {
-    return (struct share_acknowledge_acknowledgement_batch){first, last, &TYPES[type], 1};
+    return (struct acknowledgement_batch){first, last, &TYPES[type], 1};
 }
 
 static void verdict_add(struct delivery *d, int64_t first, int64_t last, int type)
 {
-    struct share_acknowledge_acknowledgement_batch *before =
+    struct acknowledgement_batch *before =
         d->verdicts.count > 0 ? &d->verdicts.items[d->verdicts.count - 1] : NULL;
     if (before != NULL && before->last_offset + 1 == first && *before->acknowledge_types == type)
         before->last_offset = last;
@@ -200,8 +198,7 @@ static const struct share_fetch_acquired_record *gaps_add(struct delivery *d, in
 /* Runs the command. Meanwhile the member stays in its group, and renews the lock. */
 static int command_run(struct worker *w, const struct delivery *d, const struct shown *record)
 {
-    struct share_acknowledge_acknowledgement_batch renew =
-        batch_of(record->offset, record->offset, RENEW);
+    struct acknowledgement_batch renew = batch_of(record->offset, record->offset, RENEW);
     struct job job;
     int64_t renew_ms = clock_monotonic_ms() + w->lock_ms / 3;
     int rc = job_start(&job, w->command, record);
@@ -296,11 +293,12 @@ static void topics_fill(struct worker *w, struct session *s, struct share_fetch_
     const struct member *m = &w->member;
     struct arena *arena = &w->cluster->arena;
     uint32_t hash = 0;
-    in->topics = share_fetch_topic_array(arena, m->topics_count);
+    in->topics = share_fetch_share_topic_array(arena, m->topics_count);
     for (int32_t i = 0; i < m->topics_count; i++) {
-        struct share_fetch_topic *t = &in->topics[in->topics_count];
+        struct share_topic *t = &in->topics[in->topics_count];
         t->topic_id = m->ids[i];
-        t->partitions = share_fetch_partition_array(arena, (int32_t)w->reader.parts.count);
+        t->partitions =
+            share_fetch_share_topic_partition_array(arena, (int32_t)w->reader.parts.count);
         FOR_EACH (part, w->reader.parts.items, w->reader.parts.count)
             if (part->leader == s->node && slice_equal(part->topic, m->topics[i])) {
                 t->partitions[t->partitions_count++].partition_index = part->partition;

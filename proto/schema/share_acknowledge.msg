@@ -7,11 +7,11 @@ request
   member_id                    string                       nullable
   share_session_epoch          int32
   is_renew_ack                 bool                     2+
-  topics                       []topic
+  topics                       []share_topic                common
     topic_id                   uuid
-    partitions                 []partition
+    partitions                 []share_topic_partition      common
       partition_index          int32
-      acknowledgement_batches  []acknowledgement_batch
+      acknowledgement_batches  []acknowledgement_batch      common
         first_offset           int64
         last_offset            int64
         acknowledge_types      []int8
@@ -30,7 +30,7 @@ response
       current_leader           current_leader
         leader_id              int32
         leader_epoch           int32
-  node_endpoints               []node_endpoint
+  node_endpoints               []node_endpoint   common
     node_id                    int32
     host                       string
     port                       int32

@@ -13,11 +13,11 @@ request
   batch_size                   int32
   share_acquire_mode           int8                     2+  ignorable
   is_renew_ack                 bool                     2+
-  topics                       []topic
+  topics                       []share_topic                common
     topic_id                   uuid
-    partitions                 []partition
+    partitions                 []share_topic_partition      common
       partition_index          int32
-      acknowledgement_batches  []acknowledgement_batch
+      acknowledgement_batches  []acknowledgement_batch      common
         first_offset           int64
         last_offset            int64
         acknowledge_types      []int8
@@ -46,7 +46,7 @@ response
         first_offset             int64
         last_offset              int64
         delivery_count           int16
-  node_endpoints                 []node_endpoint
+  node_endpoints                 []node_endpoint     common
     node_id                      int32
     host                         string
     port                         int32

@@ -2,16 +2,6 @@
  * session. */
 #include "broker/handlers/shares/share_call.h"
 
-static void endpoints_fill(struct share_call *c, struct share_acknowledge_response *out)
-{
-    int32_t count;
-    const struct node_endpoint *found = leader_hints_endpoints(&c->hints, c->req, &count);
-    out->node_endpoints = arena_need(&c->req->arena, sizeof(*out->node_endpoints) * (size_t)count);
-    FOR_EACH (e, found, count)
-        out->node_endpoints[out->node_endpoints_count++] =
-            (struct share_acknowledge_node_endpoint){e->node_id, e->host, e->port, e->rack};
-}
-
 static void answer(struct request *req)
 {
     thread_assert(&NET);
@@ -34,7 +24,7 @@ static void answer(struct request *req)
             .current_leader = {leader.leader_id, leader.leader_epoch}};
         t->partitions_count++;
     }
-    endpoints_fill(c, out);
+    out->node_endpoints = leader_hints_endpoints(&c->hints, req, &out->node_endpoints_count);
     out->acquisition_lock_timeout_ms = share_call_lock_ms(c);
     request_reply(req);
 }
@@ -45,22 +35,11 @@ HANDLER(share_acknowledge)
     if (share_call_refuses(req, in->group_id, in->member_id, &out->error_message))
         return;
     struct share_call *c = req->state = arena_need(&req->arena, sizeof(*c));
-    int32_t count = 0;
-    FOR_EACH (t, in->topics, in->topics_count)
-        count += t->partitions_count;
-    share_call_init(c, req, count);
+    share_call_init(c, req, in->topics, in->topics_count);
     c->session.group = in->group_id;
     c->session.member = in->member_id;
     c->session.epoch = in->share_session_epoch;
     c->may_renew = in->is_renew_ack;
-    FOR_EACH (t, in->topics, in->topics_count)
-        FOR_EACH (p, t->partitions, t->partitions_count) {
-            struct share_ack *ack = share_call_name(c, t->topic_id, p->partition_index,
-                                                    p->acknowledgement_batches_count);
-            FOR_EACH (b, p->acknowledgement_batches, p->acknowledgement_batches_count)
-                *ack++ = (struct share_ack){b->first_offset, b->last_offset, b->acknowledge_types,
-                                            b->acknowledge_types_count};
-        }
     enum error_code err = in->share_session_epoch == SESSION_EPOCH_OPEN
                               ? ERR_INVALID_SHARE_SESSION_EPOCH
                               : share_call_begin(c);

@@ -32,22 +32,31 @@ bool share_call_refuses(struct request *req, struct slice group, struct slice me
     return true;
 }
 
-void share_call_init(struct share_call *c, struct request *req, int32_t named_max)
+static void name(struct share_call *c, struct uuid topic_id, const struct share_topic_partition *p)
 {
-    c->req = req;
-    c->named = arena_need(&req->arena, sizeof(*c->named) * (size_t)named_max);
-    c->session.connection = req->conn->number;
-    c->session.payer = conn_payer(req->conn);
+    int32_t count = p->acknowledgement_batches_count;
+    struct share_ack *ack = arena_need(&c->req->arena, sizeof(*ack) * (size_t)count);
+    c->named[c->named_count++] =
+        (struct share_named){{topic_id, p->partition_index}, ack, count, .call = c};
+    c->has_acks = c->has_acks || count > 0;
+    FOR_EACH (b, p->acknowledgement_batches, count)
+        *ack++ = (struct share_ack){b->first_offset, b->last_offset, b->acknowledge_types,
+                                    b->acknowledge_types_count};
 }
 
-struct share_ack *share_call_name(struct share_call *c, struct uuid topic_id, int32_t index,
-                                  int32_t acks_count)
+void share_call_init(struct share_call *c, struct request *req, const struct share_topic *topics,
+                     int32_t topics_count)
 {
-    struct share_ack *acks = arena_need(&c->req->arena, sizeof(*acks) * (size_t)acks_count);
-    c->named[c->named_count++] =
-        (struct share_named){{topic_id, index}, acks, acks_count, .call = c};
-    c->has_acks = c->has_acks || acks_count > 0;
-    return acks;
+    size_t count = 0;
+    FOR_EACH (t, topics, topics_count)
+        count += (size_t)t->partitions_count;
+    c->req = req;
+    c->named = arena_need(&req->arena, sizeof(*c->named) * count);
+    c->session.connection = req->conn->number;
+    c->session.payer = conn_payer(req->conn);
+    FOR_EACH (t, topics, topics_count)
+        FOR_EACH (p, t->partitions, t->partitions_count)
+            name(c, t->topic_id, p);
 }
 
 enum error_code share_call_begin(struct share_call *c)

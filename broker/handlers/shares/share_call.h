@@ -2,7 +2,7 @@
  * What ShareFetch and ShareAcknowledge have in common: the checks, the session, and the
  * acknowledgements. A member is told that one has succeeded only when it is stored.
  *
- *   share_call_refuses() -> share_call_name() and share_call_ack() ... -> share_call_begin()
+ *   share_call_refuses() -> share_call_init() -> share_call_begin()
  *       -> share_call_acknowledge() -> stored() -> share_call_hint() ...
  */
 #pragma once
@@ -43,11 +43,9 @@ bool share_call_refuses(struct request *req, struct slice group, struct slice me
 void share_call_fail(struct request *req, enum error_code err, const char *reason,
                      struct slice *message) ON(NET);
 
-/* `named_max` is the number of partitions in the request. */
-void share_call_init(struct share_call *c, struct request *req, int32_t named_max);
-/* Adds a partition, and returns the room for its acknowledgements. */
-struct share_ack *share_call_name(struct share_call *c, struct uuid topic_id, int32_t index,
-                                  int32_t acks_count);
+/* Takes the partitions that the request names, with their acknowledgements. */
+void share_call_init(struct share_call *c, struct request *req, const struct share_topic *topics,
+                     int32_t topics_count);
 /* Calls sessions_begin(). A fetch adds the named partitions to its session. */
 enum error_code share_call_begin(struct share_call *c) ON(NET) MUST_CHECK;
 /* Applies the acknowledgements. If the session was closed, it releases the member's other records.

@@ -69,16 +69,6 @@ static void parts_leave(const struct fetch_state *st)
         part_leave(p);
 }
 
-static void endpoints_fill(struct share_call *c, struct share_fetch_response *out)
-{
-    int32_t count;
-    const struct node_endpoint *found = leader_hints_endpoints(&c->hints, c->req, &count);
-    out->node_endpoints = arena_need(&c->req->arena, sizeof(*out->node_endpoints) * (size_t)count);
-    FOR_EACH (e, found, count)
-        out->node_endpoints[out->node_endpoints_count++] =
-            (struct share_fetch_node_endpoint){e->node_id, e->host, e->port, e->rack};
-}
-
 /* Adds `o` to the answer. It follows the one that was added before in memory. */
 static void result_add(struct share_call *c, struct session_partition id,
                        struct share_fetch_partition_result *o)
@@ -137,7 +127,7 @@ static void answer(struct request *req, struct fetch_state *st) ON(NET)
     if (st->timer != NULL)
         event_free(st->timer);
     results_fill(st);
-    endpoints_fill(&st->call, out);
+    out->node_endpoints = leader_hints_endpoints(&st->call.hints, req, &out->node_endpoints_count);
     out->acquisition_lock_timeout_ms = share_call_lock_ms(&st->call);
     request_reply(req);
 }
@@ -379,21 +369,10 @@ static void acknowledged(struct request *req)
     round_again(req, NULL);
 }
 
-static void partitions_read(struct share_call *c, struct request *req,
-                            const struct share_fetch_request *in)
+static void forgotten_read(struct share_call *c, struct request *req,
+                           const struct share_fetch_request *in)
 {
-    int32_t named = 0, count = 0;
-    FOR_EACH (t, in->topics, in->topics_count)
-        named += t->partitions_count;
-    share_call_init(c, req, named);
-    FOR_EACH (t, in->topics, in->topics_count)
-        FOR_EACH (p, t->partitions, t->partitions_count) {
-            struct share_ack *ack = share_call_name(c, t->topic_id, p->partition_index,
-                                                    p->acknowledgement_batches_count);
-            FOR_EACH (b, p->acknowledgement_batches, p->acknowledgement_batches_count)
-                *ack++ = (struct share_ack){b->first_offset, b->last_offset, b->acknowledge_types,
-                                            b->acknowledge_types_count};
-        }
+    int32_t count = 0;
     FOR_EACH (t, in->forgotten_topics_data, in->forgotten_topics_data_count)
         count += t->partitions_count;
     struct session_partition *forgotten =
@@ -437,7 +416,8 @@ HANDLER(share_fetch)
         return;
     struct fetch_state *st = req->state = arena_need(&req->arena, sizeof(*st));
     struct share_call *c = &st->call;
-    partitions_read(c, req, in);
+    share_call_init(c, req, in->topics, in->topics_count);
+    forgotten_read(c, req, in);
     c->session.group = in->group_id;
     c->session.member = in->member_id;
     c->session.epoch = in->share_session_epoch;
