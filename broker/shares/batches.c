@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "replication/shares/share_trim.h"
+
 #define SMALL_BATCH_BYTES 2048
 
 static void aborted_add(void *arg, int64_t producer_id, int64_t first_offset)
@@ -38,9 +40,9 @@ void batches_begin(struct batches *b, const struct partition_read *read)
         qsort(b->aborted.items, b->aborted.count, sizeof(*b->aborted.items), by_first_offset);
 }
 
-static int read_exactly(const struct batches *b, void *out, int64_t size, int64_t position)
+static int read_exactly(const struct file_range *range, void *out, int64_t size, int64_t position)
 {
-    struct fs_file file = {.fd = b->read->log.range.fd};
+    struct fs_file file = {.fd = range->fd};
     int64_t got = fs_real.read(fs_real.arg, file, out, (size_t)size, position);
     return got < 0 ? (int)got : got < size ? -EBADMSG : 0;
 }
@@ -76,7 +78,7 @@ int batches_next(struct batches *b, struct share_batch *batch)
         bool small = size_before > 0 && size_before < SMALL_BATCH_BYTES;
         b->window_position = b->position;
         b->window_size = MIN(left, small ? BATCHES_WINDOW_BYTES : BATCH_HEADER_SIZE);
-        int err = read_exactly(b, b->window, b->window_size, b->position);
+        int err = read_exactly(range, b->window, b->window_size, b->position);
         if (err != 0)
             return err;
     }
@@ -92,7 +94,8 @@ int batches_next(struct batches *b, struct share_batch *batch)
         (struct share_batch){.first_offset = h->base_offset,
                              .end_offset = batch_next_offset(h),
                              .size = (int32_t)batch_size(h),
-                             .skipped = aborted || batch_is_control(h) || h->records_count == 0};
+                             .skipped = aborted || batch_is_control(h) || h->records_count == 0,
+                             .compressed = batch_codec(h) != CODEC_NONE};
     return 1;
 }
 
@@ -100,7 +103,17 @@ int batches_load(const struct batches *b, struct buffer *bytes)
 {
     size_t size = (size_t)batch_size(&b->header);
     buffer_clear(bytes);
-    int err = read_exactly(b, buffer_reserve(bytes, size), (int64_t)size, b->position);
+    int err =
+        read_exactly(&b->read->log.range, buffer_reserve(bytes, size), (int64_t)size, b->position);
     bytes->size = err == 0 ? size : 0;
     return err != 0 ? err : batch_crc_matches(buffer_slice(bytes)) ? 0 : -EBADMSG;
+}
+
+bool batches_trim(const struct file_range *range, const struct share_take *take, struct buffer *out)
+{
+    uint8_t *bytes = mem_alloc((size_t)range->size);
+    bool trimmed = read_exactly(range, bytes, range->size, range->position) == 0 &&
+                   share_trim(take, slice_of(bytes, (size_t)range->size), out);
+    free(bytes);
+    return trimmed;
 }

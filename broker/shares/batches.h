@@ -37,3 +37,7 @@ void batches_begin(struct batches *b, const struct partition_read *read);
 int batches_next(struct batches *b, struct share_batch *batch) MUST_CHECK;
 /* Reads the current batch whole, and checks its checksum. 0 or -errno. */
 int batches_load(const struct batches *b, struct buffer *bytes) MUST_CHECK;
+
+/* Reads the range of a take, and calls share_trim(). */
+bool batches_trim(const struct file_range *range, const struct share_take *take,
+                  struct buffer *out) MUST_CHECK;

@@ -38,7 +38,7 @@ struct queue *queue_new(struct shares *s, const struct image_share *row, int32_t
     q->row.group = slice_of(name + prefix, row->group.size);
     mutex_init(&q->lock);
     list_init(&q->waits);
-    list_init(&q->line);
+    share_line_init(&q->line);
     return q;
 }
 
@@ -104,49 +104,28 @@ void queue_caller_wake(struct queue_caller *c)
         c->wake(c);
 }
 
-void queue_seat_join(struct queue *q, struct queue_seat *seat)
-{
-    if (!seat->seated)
-        list_push_back(&q->line, &seat->link);
-    seat->seated = true;
-}
-
-void queue_seat_come(struct queue *q, struct queue_seat *seat)
-{
-    q->called -= seat->called;
-    seat->called = false;
-}
-
-void queue_seat_leave(struct queue *q, struct queue_seat *seat)
-{
-    queue_seat_come(q, seat);
-    list_remove(&seat->link);
-    seat->seated = false;
-}
-
 void queue_leave(struct queue *q, struct queue_seat *seat)
 {
-    if (!seat->seated)
+    if (!seat->place.seated)
         return;
     mutex_lock(&q->lock);
-    bool called = seat->called;
-    queue_seat_leave(q, seat);
+    bool called = seat->place.called;
+    share_line_leave(&q->line, &seat->place);
     if (called)
         queue_settle(q);
     mutex_unlock(&q->lock);
 }
 
-static void call(struct queue *q, struct queue_seat *seat) HOLDS(q->lock)
+static void call(struct queue *q, struct share_seat *place) HOLDS(q->lock)
 {
-    q->called += !seat->called;
-    seat->called = true;
-    queue_caller_wake(seat->caller);
+    share_line_call(&q->line, place);
+    queue_caller_wake(CONTAINER_OF(place, struct queue_seat, place)->caller);
 }
 
 static void call_all(struct queue *q) HOLDS(q->lock)
 {
-    LIST_FOR_EACH (seat, &q->line, struct queue_seat, link)
-        call(q, seat);
+    LIST_FOR_EACH (place, &q->line.seats, struct share_seat, link)
+        call(q, place);
 }
 
 /* --- Updates --- */
@@ -226,11 +205,11 @@ static void serve_line(struct queue *q) HOLDS(q->lock)
 {
     struct share_look look;
     int64_t offset;
-    bool wanted = !list_is_empty(&q->line) && !atomic_load(&q->shares->draining) &&
-                  share_next(&q->sp, &offset);
+    bool wanted = !atomic_load(&q->shares->draining) && share_line_wants(&q->line, &q->sp, &offset);
     bool there = wanted && queue_log_has(q, offset);
-    if (there && q->called == 0)
-        call(q, CONTAINER_OF(q->line.next, struct queue_seat, link));
+    struct share_seat *next = there ? share_line_next(&q->line) : NULL;
+    if (next != NULL)
+        call(q, next);
     if (!q->watching && q->retry_ms == 0 &&
         ((wanted && !there) ||
          (share_look_wanted(&q->sp, &look) && !queue_log_has(q, look.first_offset))))

@@ -9,6 +9,7 @@
 #include "broker/shares/shares.h"
 #include "coord/image/image_shares.h"
 #include "replication/cold_reads.h"
+#include "replication/shares/share_line.h"
 #include "replication/shares/share_take.h"
 
 struct queue;
@@ -60,14 +61,10 @@ void queue_caller_begin(struct queue_caller *c);
 void queue_caller_park(struct queue_caller *c);
 void queue_caller_wake(struct queue_caller *c);
 
-/* A fetch's place in the line of one queue. The first in line is woken when there are records, and
- * the next one only after it has come, or has left. */
+/* A fetch's place in the line of one queue. */
 struct queue_seat {
     struct queue_caller *caller;
-    /* private */
-    struct list link;
-    bool called;
-    bool seated;
+    struct share_seat place; /* private */
 };
 
 /* Call it for each seat before its fetch ends. */
@@ -84,14 +81,16 @@ int64_t queue_bytes_ready(struct queue *q);
 struct queue_ask {
     struct share_wish wish;
     int32_t bytes_max;
-    bool at_least_one; /* the first batch is sent even if it is larger */
+    bool at_least_one;      /* the first batch is sent even if it is larger */
+    int32_t trim_bytes_max; /* that may be read to send only the acquired records */
     /* Gets what has to be loaded first (cold_reads.h). NULL: the read waits for the disk. */
     struct cold_reads **cold;
 };
 
 struct queue_got {
     struct share_take take;  /* the caller's, who may use it again; no records: nothing is set */
-    struct file_range range; /* the caller releases it */
+    struct file_range range; /* the caller releases it; empty if the records are in `trimmed` */
+    struct buffer trimmed;   /* the caller's, like `take` */
     /* Nothing will wake the caller, because this node may not serve at the moment. It looks again
      * soon, and in the end tells the member to look for the leader. */
     bool unsure;

@@ -76,8 +76,7 @@ struct queue {
     struct share_partition sp;
     struct charge charge;
     struct list waits; /* struct queue_wait, in the order of their numbers */
-    struct list line;  /* struct queue_seat */
-    int called;        /* seats that were woken and have not come yet */
+    struct share_line line;
     int64_t asked_ms;  /* the first fetch while there was no start; 0: none */
     int64_t asked_end; /* the log's end then; -1: not known */
     int64_t load_ms;
@@ -119,9 +118,6 @@ void queue_await_stored(struct queue *q, struct queue_wait *w) HOLDS(q->lock);
 /* Every change ends with this call. It sends the update, wakes a fetch, and arranges for the
  * queue's next step. */
 void queue_settle(struct queue *q) HOLDS(q->lock);
-void queue_seat_join(struct queue *q, struct queue_seat *seat) HOLDS(q->lock);
-void queue_seat_come(struct queue *q, struct queue_seat *seat) HOLDS(q->lock);
-void queue_seat_leave(struct queue *q, struct queue_seat *seat) HOLDS(q->lock);
 /* The log is left alone for a moment. */
 void queue_log_failed(struct queue *q, enum error_code err) HOLDS(q->lock);
 

@@ -5,6 +5,7 @@
 #include "broker/shares/queue_internal.h"
 #include "proto/base/clock.h"
 #include "replication/log/page_cache.h"
+#include "replication/shares/share_trim.h"
 #include "replication/upkeep/first_read.h"
 
 #define START_WAIT_MS  3000
@@ -90,7 +91,7 @@ bool queue_is_starting(struct queue *q, struct queue_seat *seat)
         return false;
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&q->lock);
-    queue_seat_come(q, seat);
+    share_line_come(&q->line, &seat->place);
     if (q->asked_ms == 0)
         q->asked_ms = now_ms;
     if (q->asked_end < 0 && q->phase != QUEUE_GONE)
@@ -98,7 +99,7 @@ bool queue_is_starting(struct queue *q, struct queue_seat *seat)
     bool starting = q->phase < QUEUE_LEAVING && !atomic_load(&q->start_stored) &&
                     now_ms - q->asked_ms < START_WAIT_MS;
     if (starting)
-        queue_seat_join(q, seat);
+        share_line_join(&q->line, &seat->place);
     queue_settle(q);
     mutex_unlock(&q->lock);
     return starting;
@@ -177,7 +178,6 @@ static void deliver(struct queue *q, struct taking *t, struct file_range *range,
     t->got->range.position += take->skipped_bytes;
     t->got->range.size = take->bytes;
     range->size = 0;
-    traffic_add(t->replica->traffic, TRAFFIC_BYTES_OUT, (uint64_t)take->bytes);
 }
 
 /* Reads once. Sets *again if another read may find records. */
@@ -255,22 +255,35 @@ static enum error_code take_locked(struct queue *q, struct taking *t) HOLDS(q->l
     return err;
 }
 
+static void trim(const struct taking *t)
+{
+    struct queue_got *got = t->got;
+    buffer_clear(&got->trimmed);
+    if (got->range.size <= t->ask->trim_bytes_max && share_trim_pays(&got->take) &&
+        batches_trim(&got->range, &got->take, &got->trimmed))
+        range_release(&got->range);
+    traffic_add(t->replica->traffic, TRAFFIC_BYTES_OUT,
+                (uint64_t)got->range.size + got->trimmed.size);
+}
+
 enum error_code queue_take(struct queue *q, struct queue_seat *seat, const struct queue_ask *ask,
                            struct queue_got *got)
 {
     struct taking t = {.replica = queue_replica(q), .ask = ask, .got = got};
     got->range.size = 0;
     mutex_lock(&q->lock);
-    queue_seat_come(q, seat);
+    share_line_come(&q->line, &seat->place);
     enum error_code err = take_locked(q, &t);
     if (got->range.size == 0)
         got->take.records = 0;
     if (err == ERR_NONE && got->take.records == 0 && !t.cold && ask->at_least_one)
-        queue_seat_join(q, seat);
+        share_line_join(&q->line, &seat->place);
     else
-        queue_seat_leave(q, seat);
+        share_line_leave(&q->line, &seat->place);
     queue_settle(q);
     mutex_unlock(&q->lock);
+    if (got->take.records > 0)
+        trim(&t);
     replica_unref(t.replica);
     got->unsure = is_about_role(err);
     return got->unsure ? ERR_NONE : err;

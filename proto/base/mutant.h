@@ -112,6 +112,8 @@ enum mutant {
     MUTANT_LOST_UPDATE_DROPPED = 135, /* an update without an answer is not sent again */
     MUTANT_HOME_ANSWERS_EARLY = 136,  /* a home answers before the update is committed */
     MUTANT_UPDATE_GAP_IGNORED = 137,  /* a home takes an update although it has lost earlier ones */
+    MUTANT_SHARE_CALL_LOST = 138,     /* a fetch that was called leaves, and no other is called */
+    MUTANT_SHARE_DUE_UNTIMED = 139,   /* no timer is set for a due time */
     MUTANT_TIER_COMMIT_OF_ANY_EPOCH = 140, /* a replaced leader commits its objects */
     MUTANT_TIER_LOCAL_GOES_FIRST = 141,    /* segments are deleted before their object counts */
     MUTANT_TIER_START_RAISED_LATE = 142,   /* objects are deleted before the start is raised */

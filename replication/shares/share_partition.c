@@ -313,7 +313,7 @@ int64_t share_next_tick_ms(const struct share_partition *sp, struct share_time t
 {
     struct span s;
     int64_t due_ms = sp->sleep_until_ms != 0 ? sp->sleep_until_ms : INT64_MAX;
-    if (ranges_first_due(&sp->ranges, &s))
+    if (ranges_first_due(&sp->ranges, &s) && !MUTANT(MUTANT_SHARE_DUE_UNTIMED))
         due_ms = MIN(due_ms, s.range.due_ms);
     int64_t next_ms = due_ms == INT64_MAX
                           ? INT64_MAX

@@ -16,6 +16,7 @@ struct share_batch {
     int64_t first_offset, end_offset;
     int32_t size;
     bool skipped; /* no member gets its records: a marker, an aborted batch, an empty one */
+    bool compressed;
 };
 
 struct share_wish {

@@ -70,7 +70,8 @@ target_compile_definitions(sim_compaction PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_compaction PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_compaction generated)
 
-add_executable(sim_shares cli.c journal.c shares/run.c shares/log.c shares/leader.c shares/member.c)
+add_executable(sim_shares cli.c journal.c shares/run.c shares/log.c shares/leader.c shares/line.c
+               shares/member.c)
 target_compile_definitions(sim_shares PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_shares PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_shares generated)
@@ -168,5 +169,6 @@ finds_mutants(sim_tier 140-44 141-1 142-1 143-1 144-44 145-20 146-11 147-1 148-1
 finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-225 109-1 110-2)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)
-finds_mutants(sim_shares 120-1 121-1 122-88 123-2 124-1 125-1 126-1 127-3 128-1 129-1)
+finds_mutants(sim_shares 120-1 121-1 122-88 123-2 124-1 125-1 126-1 127-3 128-1 129-1
+              138-1 139-1)
 finds_mutants(sim_homes 130-2 131-1 132-1 133-1 134-2 135-2 136-1 137-13)

@@ -4,7 +4,7 @@
  * When the acknowledgements are stored, the request goes through its session's partitions, round
  * after round, until it has records or its time is up. Each request begins at another partition.
  * Between rounds it has a seat in the line of each queue. Records are sent from the page cache, as
- * in Fetch, and a round does not wait for a disk.
+ * in Fetch, unless their batches are trimmed. A round does not wait for a disk.
  *
  * Some troubles usually pass within a moment: a queue that is not there yet, a lease that is being
  * renewed. They are reported only when the time is up. A client would ask again at once, or give up
@@ -24,7 +24,8 @@
 #define COMING_MS         1000 /* the longest wait beyond its time for a queue that is not there */
 #define NO_ROOM_MS        500  /* until a client without memory may ask again */
 #define PART_BYTES        384  /* about what a partition of the session takes in a request */
-#define LOADS_MAX         16   /* then pages leave as they come, and the round waits for them */
+#define TRIM_BYTES        (2 << 20) /* the most that one request reads to trim batches */
+#define LOADS_MAX         16 /* then pages leave as they come, and the round waits for them */
 
 /* A partition of the session. */
 struct part {
@@ -84,7 +85,8 @@ static void result_add(struct share_call *c, struct session_partition id,
         c, id, (enum error_code)(o->error_code != 0 ? o->error_code : o->acknowledge_error_code));
     o->partition_index = id.index;
     o->current_leader = (struct share_fetch_current_leader){leader.leader_id, leader.leader_epoch};
-    o->records.bytes = SLICE("");
+    if (o->records.bytes.size == 0)
+        o->records.bytes = SLICE("");
     t->partitions_count++;
 }
 
@@ -103,7 +105,7 @@ static void results_fill(struct fetch_state *st)
                         session_partition_compare(&c->view.partitions[i], &c->named[k].id) <= 0);
         struct session_partition id = fetched ? c->view.partitions[i] : c->named[k].id;
         *o = fetched ? st->parts[i++].result : (struct share_fetch_partition_result){0};
-        bool has_news = o->error_code != 0 || o->records.file != NULL ||
+        bool has_news = o->error_code != 0 || o->acquired_records_count > 0 ||
                         (fetched && c->session.epoch == SESSION_EPOCH_OPEN);
         for (; k < c->named_count && session_partition_compare(&id, &c->named[k].id) == 0; k++) {
             has_news = has_news || c->named[k].acks_count > 0;
@@ -164,8 +166,12 @@ static void records_fill(struct request *req, const struct queue_got *got,
                          struct share_fetch_partition_result *o)
 {
     const struct share_take *take = &got->take;
-    o->records.file = arena_need(&req->arena, sizeof(*o->records.file));
-    *o->records.file = got->range;
+    if (got->range.size > 0) {
+        o->records.file = arena_need(&req->arena, sizeof(*o->records.file));
+        *o->records.file = got->range;
+    } else {
+        o->records.bytes = arena_copy(&req->arena, buffer_slice(&got->trimmed));
+    }
     o->acquired_records =
         arena_need(&req->arena, sizeof(*o->acquired_records) * take->acquired.count);
     FOR_EACH (r, take->acquired.items, take->acquired.count)
@@ -187,6 +193,7 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
 {
     const struct share_fetch_request *in = req->in;
     int32_t most = bytes_most(req, st);
+    int32_t trim_bytes = TRIM_BYTES;
     struct queue_got got = {0};
     for (int32_t i = 0; i < st->parts_count; i++) {
         struct part *p = &st->parts[((int64_t)in->share_session_epoch + i) % st->parts_count];
@@ -200,6 +207,7 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
                                          .batch_size = in->batch_size},
                                 .bytes_max = most - round->bytes,
                                 .at_least_one = round->bytes == 0,
+                                .trim_bytes_max = trim_bytes,
                                 .cold = st->loads < LOADS_MAX ? &st->cold : NULL};
         enum error_code err = queue_take(p->queue, &p->seat, &ask, &got);
         p->result.error_code = (int16_t)(got.unsure ? ERR_NOT_LEADER_OR_FOLLOWER : err);
@@ -209,8 +217,10 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
             continue;
         records_fill(req, &got, &p->result);
         round->records += MIN(got.take.records, ask.wish.records_max);
-        round->bytes += got.range.size;
+        round->bytes += got.range.size + (int32_t)got.trimmed.size;
+        trim_bytes -= got.trimmed.size > 0 ? got.take.bytes : 0;
     }
+    buffer_deinit(&got.trimmed);
     share_take_deinit(&got.take);
 }
 

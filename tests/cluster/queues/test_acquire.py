@@ -188,6 +188,21 @@ def test_limits_of_a_fetch(make):
         assert waiting().ranges == [(12, 13, 1)]
 
 
+@pytest.mark.parametrize("codec", [0, 1])
+def test_few_records_of_a_large_batch_come_alone_unless_it_is_compressed(make, codec):
+    q = make()
+    values = [os.urandom(100) for _ in range(80)]
+    for half in values[:40], values[40:]:
+        q.produce(half, keys=half, headers=[(b"h", b"1")], codec=codec)
+    with q.member() as m:
+        assert m.take(39, exact=True).offsets == [*range(39)]
+        assert m.ack((0, 38, *[RELEASE if o in (0, 7) else ACCEPT for o in range(39)])) == 0
+        got = m.take(5, exact=True)
+        assert got.records == [(o, values[o], values[o], [(b"h", b"1")])
+                               for o in (0, 7, 39, 40, 41)]
+        assert [len(b.records()) for b in got.batches] == ([40, 40] if codec else [3, 2])
+
+
 def test_partitions_take_turns(shared):
     with shared.connect(1) as conn:
         spec = api.topic_spec("turns", -1, -1, assignments=[(0, [1]), (1, [1])])

@@ -71,6 +71,7 @@ void leader_settle(struct world *w)
         w->redriven = false;
     }
     members_tell(w);
+    line_serve(w);
     figures_check(w);
     w->tick_ms = share_next_tick_ms(&w->sp, world_time(w));
 }
@@ -120,6 +121,7 @@ void leader_crash(struct world *w)
     FOR_EACH (u, w->sent.items, w->sent.count)
         vec_deinit(&u->ranges);
     COUNT(w, crashes);
+    line_end(w);
     w->counters[COUNT_start_lost] += w->started && w->home_start < 0;
     w->counters[COUNT_ack_unanswered] += w->answers.count > 0;
     vec_clear(&w->sent);

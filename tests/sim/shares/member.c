@@ -99,7 +99,7 @@ static void batches_show(struct world *w, int64_t offset)
     for (const struct model_batch *b = first; b < end && left > 0; b++) {
         struct share_batch batch = {b->first_offset, b->end_offset,
                                     (int32_t)(b->end_offset - b->first_offset) * BYTES_A_RECORD,
-                                    b->skipped};
+                                    .skipped = b->skipped};
         if (!b->removed)
             left = share_take_batch(&w->sp, &w->take, &batch) ? left - 1 : 0;
     }
@@ -107,10 +107,11 @@ static void batches_show(struct world *w, int64_t offset)
     bytes_check(w, first);
 }
 
-void member_fetch(struct world *w, int member)
+bool member_fetch(struct world *w, int member)
 {
     struct share_wish wish = {.holder = (uint64_t)member};
     int64_t offset, held = 0;
+    w->take.records = 0;
     wish.records_max = 1 + (int32_t)draw(w, 30);
     wish.exact = draw(w, 2) == 0;
     wish.batch_size = (int32_t)draw(w, 10);
@@ -141,7 +142,7 @@ void member_fetch(struct world *w, int member)
             vec_push(&w->held[member], *r);
         }
     }
-    leader_settle(w);
+    return w->take.records > 0;
 }
 
 /* --- Answering --- */
@@ -227,6 +228,7 @@ void member_close(struct world *w, int member)
 {
     bool clean = draw(w, 2) == 0;
     say(w, "member %d %s", member, clean ? "closes" : "is lost");
+    line_leave(w, member);
     share_release_all(&w->sp, (uint64_t)member, clean, world_time(w));
     FOR_EACH (f, w->fates, w->log_end) {
         if (f->holder != member)

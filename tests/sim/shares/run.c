@@ -93,13 +93,18 @@ static void configure(struct world *w, bool paused)
 
 static void faults(struct world *w, const struct plan *p)
 {
-    if (happens(w, 14))
+    if (happens(w, 14)) {
         log_produce(w);
+        if (w->started)
+            leader_settle(w);
+    }
     if (happens(w, p->crash))
         leader_crash(w);
     leader_start(w);
     if (happens(w, p->close))
         member_close(w, 1 + (int)draw(w, MEMBERS));
+    if (happens(w, 10))
+        line_leave(w, 1 + (int)draw(w, MEMBERS));
     if (happens(w, p->compact))
         log_compact(w);
     if (happens(w, p->deletion))
@@ -119,11 +124,13 @@ static void step(struct world *w, const struct plan *p, bool calm)
     if (!calm)
         faults(w, p);
     if (w->now_ms >= w->tick_ms) {
+        int called = w->line.called;
         members_tick(w);
         leader_settle(w);
+        w->counters[COUNT_woken_by_timer] += w->line.called > called;
     }
     if (happens(w, 2))
-        member_fetch(w, member);
+        line_fetch(w, member);
     if (calm || happens(w, member)) /* some members are slow */
         member_answer(w, member, calm);
     if (happens(w, 2))
@@ -143,6 +150,7 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     w->counters = counters;
     w->failure = failure;
     w->rules = p.rules;
+    share_line_init(&w->line);
     w->home_start = w->first_start = -1;
     while (failure[0] == '\0' && w->now_ms < FAULTS_MS)
         step(w, &p, false);

@@ -3,10 +3,12 @@
  *   run.c      the plan, and what happens when
  *   log.c      the partition: batches, transactions, compaction
  *   leader.c   the real state, its home and its dead letters
+ *   line.c     fetches that wait for records
  *   member.c   fetches and acknowledgements, and what they may get
  */
 #pragma once
 
+#include "replication/shares/share_line.h"
 #include "replication/shares/share_look.h"
 #include "replication/shares/share_take.h"
 #include "tests/sim/cli.h"
@@ -33,7 +35,11 @@
     X(redriven)                                                                                    \
     X(crowded)                                                                                     \
     X(slept)                                                                                       \
-    X(look_void)
+    X(look_void)                                                                                   \
+    X(woken)                                                                                       \
+    X(woken_by_timer)                                                                              \
+    X(left_called)                                                                                 \
+    X(waited_at_crash)
 
 enum counter {
 #define X(name) COUNT_##name,
@@ -82,6 +88,12 @@ struct answer {
     int deliveries, redrives;
 };
 
+/* A member's fetch that has found nothing. */
+struct waiting {
+    struct share_seat seat;
+    int64_t number; /* in the order of their arrival */
+};
+
 struct world {
     struct rng rng;
     int64_t now_ms;
@@ -103,6 +115,9 @@ struct world {
     VEC(struct sent_update) sent;
     VEC(struct answer) answers;
     VEC(struct share_range) held[MEMBERS + 1]; /* as the members see it */
+    struct share_line line;
+    struct waiting waiting[MEMBERS + 1];
+    int64_t arrivals;
 
     struct ranges home;
     int64_t home_start;  /* -1: nothing is stored */
@@ -141,7 +156,17 @@ struct span leader_span(const struct world *w, int64_t offset);
 /* Stores the oldest update. */
 void home_store(struct world *w);
 
-void member_fetch(struct world *w, int member);
+/* The member fetches, unless its fetch waits and is not called. It waits if it gets nothing. */
+void line_fetch(struct world *w, int member);
+/* A waiting fetch ends: its time is up, or another partition has records. */
+void line_leave(struct world *w, int member);
+/* Calls the next fetch, if records can go out. */
+void line_serve(struct world *w);
+/* The leader is gone. */
+void line_end(struct world *w);
+
+/* Returns true if it got records. */
+bool member_fetch(struct world *w, int member);
 /* With `calm`, it accepts all. */
 void member_answer(struct world *w, int member, bool calm);
 void member_close(struct world *w, int member);

@@ -86,7 +86,8 @@ static int64_t take(struct queue *q, int32_t records_max)
     if (!share_next(&q->sp, &offset) || offset >= q->log_end)
         return -1;
     share_take_begin(&q->sp, &q->take, &(struct share_wish){MEMBER, records_max, true, 0}, offset);
-    (void)share_take_batch(&q->sp, &q->take, &(struct share_batch){0, q->log_end, 100, false});
+    (void)share_take_batch(&q->sp, &q->take,
+                           &(struct share_batch){.end_offset = q->log_end, .size = 100});
     share_take_end(&q->sp, &q->take, q->time);
     return offset;
 }
