@@ -96,12 +96,14 @@ static void see_transactional(struct cut *cut, const struct batch_header *h, int
 }
 
 /* The producers of a mirror's source are not those of the metadata, even with the same id. A
- * failover ends their open transactions in its own epoch. Returns false for any other batch. */
+ * failover ends their open transactions in its own epoch, before anything else is written. Their
+ * records may be before the log's first batch. Returns false for any other batch. */
 static bool see_mirrored(struct cut *cut, const struct batch_header *h)
 {
     void *of_source = &cut->unknown;
     bool ends =
-        batch_is_control(h) && map_find(&cut->unknown, MAP_KEY(h->producer_id)) == of_source;
+        batch_is_control(h) && (map_find(&cut->unknown, MAP_KEY(h->producer_id)) == of_source ||
+                                (!cut->has_own && batch_txn_start_ms(h) < 0));
     if (cut->log->own_epoch == 0 || (h->leader_epoch >= cut->log->own_epoch && !ends))
         return false;
     if (batch_is_control(h))
@@ -116,6 +118,7 @@ void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
     if (cut->seen_bytes == 0)
         cut->end_offset = h->base_offset;
     cut->seen_bytes += batch_size(h);
+    cut->has_own = cut->has_own || (h->leader_epoch >= cut->log->own_epoch && !batch_is_control(h));
     if (!cut->decided && batch_is_transactional(h) && !see_mirrored(cut, h))
         see_transactional(cut, h, written_ms);
     if (!cut->decided && cut->unknown.count == 0) {

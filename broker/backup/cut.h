@@ -20,6 +20,7 @@ struct cut {
     bool same_node;     /* the log and the metadata are from one backup */
     struct map unknown; /* producers with an open transaction that no coordinator would end */
     struct map ended;   /* producers whose ending transaction has its marker here already */
+    bool has_own;       /* of a former mirror: a batch came after the failover's markers */
     bool decided;
     int64_t seen_bytes;
     int64_t bytes, end_offset; /* what is kept of the batches so far */

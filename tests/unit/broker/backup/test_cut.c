@@ -13,6 +13,7 @@
 /* What else tells the age of a marker. */
 static struct witness {
     int64_t written_ms, end_before, updated_ms;
+    int32_t own_epoch; /* all batches have it */
 } witness = {.written_ms = TAKEN_MS + 1};
 
 /*
@@ -27,7 +28,7 @@ static struct witness {
 static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const char *batches)
 {
     struct backup_file metadata = {.taken_ms = TAKEN_MS, .next_producer_id = 2};
-    struct backup_log log = {.cleaned_offset = cleaned};
+    struct backup_log log = {.cleaned_offset = cleaned, .own_epoch = witness.own_epoch};
     struct cut cut = {
         .metadata = &metadata, .log = &log, .end_before = witness.end_before, .same_node = true};
     struct txn *t = txn_new(SLICE("t"));
@@ -44,6 +45,7 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
         int control = strchr("mMNsF", kind) != NULL ? BATCH_CONTROL : 0;
         struct batch_header h = {.base_offset = (int64_t)i / 3, .length = 88, .records_count = 1};
         h.attributes = (int16_t)(kind == 'p' ? 0 : BATCH_TRANSACTIONAL | control);
+        h.leader_epoch = witness.own_epoch;
         h.producer_id = strchr("nN", kind) != NULL ? 2 : 1;
         h.producer_epoch = (int16_t)(batches[i + 1] - '0');
         h.max_timestamp = strchr("mN", kind) != NULL ? TAKEN_MS - 1 : TAKEN_MS + 1;
@@ -130,6 +132,16 @@ static void older_marker_stays_if_any_witness_says_so(void **state)
     witness = usual;
 }
 
+static void marker_of_a_failover_stays_without_its_records(void **state)
+{
+    (void)state;
+    witness.own_epoch = 3;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "N1 M9 p0 r4 M5"), 5);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "N1 p0 r6 M7"), 2);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "s8 p0"), 0);
+    witness.own_epoch = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +151,7 @@ int main(void)
         cmocka_unit_test(decided_transaction_keeps_its_records_before_its_marker_is_written),
         cmocka_unit_test(compacted_records_stay),
         cmocka_unit_test(marker_that_names_its_transaction_needs_no_clock),
+        cmocka_unit_test(marker_of_a_failover_stays_without_its_records),
         cmocka_unit_test(older_marker_stays_if_any_witness_says_so),
         cmocka_unit_test(overlapping_transactions_do_not_pull_the_cut_into_compacted_records),
     };
