@@ -9,6 +9,7 @@
 
 #include "broker/backup/places.h"
 #include "broker/backup/rebuild.h"
+#include "coord/image/topic_name.h"
 #include "proto/base/time_text.h"
 #include "proto/text/progress.h"
 
@@ -227,7 +228,9 @@ static void print_summary(const struct coming *k)
     FOR_EACH (r, k->logs, k->file.logs.count) {
         bytes += r->bytes;
         tiered += r->log->tiered;
-        if (r->log->partition == 0 && !r->log->tiered)
+        if (r->log->partition == 0 && slice_equal(slice_from_text(r->log->topic), QUEUES_TOPIC))
+            printf("Queues come back without their state, and deliver finished records again.\n");
+        else if (r->log->partition == 0 && !r->log->tiered)
             printf("%s is not tiered, and comes back empty.\n", r->log->topic);
         else if (r->log->partition == 0 && r->left_out)
             printf("%s had stopped its uploads, and comes back with what the store has.\n",

@@ -297,7 +297,7 @@ def test_large_batches_and_a_queue_come_back_and_a_backup_can_be_rehearsed(make,
     assert status(cluster)["read_only"] and values_of(cluster, "t") == [values]
     assert not [key for key in store.keys() if "/generations/" in key or key.endswith(".log")]
     lose_everything(cluster)
-    restore(cluster, store)
+    assert "Queues come back without their state" in restore(cluster, store)
     cluster.start(1)
     assert values_of(cluster, "t") == [values]
     assert take(3) == values[:3]
