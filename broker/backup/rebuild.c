@@ -26,6 +26,7 @@ struct building {
     struct tier_place place;
     struct cut cut;
     int64_t next_offset;
+    int64_t dir_start; /* the folder has the records from here on already; 0: it does not exist */
     int64_t listed_at; /* the offset at which objects were last looked for; -1: never */
     int32_t epoch;     /* of the last batch */
     struct fs_file segment;
@@ -61,7 +62,8 @@ static int segment_open(struct building *b, int64_t base_offset)
 {
     char path[FS_PATH_MAX + 32];
     int err = segment_close(b);
-    if (err == 0 && b->r->bytes == 0 && (err = fs_real.make_dir(NULL, b->dir)) == 0)
+    if (err == 0 && b->r->bytes == 0 && b->dir_start == 0 &&
+        (err = fs_real.make_dir(NULL, b->dir)) == 0)
         err = partition_metadata_replace(&fs_real, b->dir, b->r->log->topic_id, 0);
     snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", b->dir, base_offset);
     b->segment_bytes = 0;
@@ -80,7 +82,8 @@ static int append(struct building *b, struct slice rest)
             continue;
         }
         bool is_first = b->r->bytes == 0; /* the log's start may lie inside it */
-        if ((h.base_offset < b->next_offset && !is_first) || h.leader_epoch < b->epoch)
+        if ((h.base_offset < b->next_offset && !is_first) || h.leader_epoch < b->epoch ||
+            (b->dir_start > 0 && h.base_offset >= b->dir_start))
             break;
         if (taken.size == 0 && (b->segment.fd < 0 || b->segment_bytes > SEGMENT_BYTES))
             err = segment_open(b, h.base_offset);
@@ -226,6 +229,20 @@ static int check_end(const struct building *b)
     return b->parts->skip_damaged ? 0 : -EBADMSG;
 }
 
+static struct building building_of(struct rebuild *r, const struct rebuild_parts *parts,
+                                   const struct backup_log *named, const char *dir)
+{
+    return (struct building){.r = r,
+                             .parts = parts,
+                             .dir = dir,
+                             .place = {parts->stored->prefix, r->log->topic_id, r->log->partition},
+                             .cut = {.metadata = parts->metadata, .log = named},
+                             .next_offset = MAX(r->log->end_offset, r->log->start_offset),
+                             .listed_at = -1,
+                             .epoch = -1,
+                             .segment = FS_FILE_NONE};
+}
+
 int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char *dir)
 {
     struct point_log *log = r->log;
@@ -233,16 +250,8 @@ int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char
         .topic_id = log->topic_id,
         .partition = log->partition,
         .own_epoch = backup_file_own_epoch(parts->metadata, log->topic_id, log->partition)};
-    int64_t from = MAX(log->end_offset, log->start_offset);
-    struct building b = {.r = r,
-                         .parts = parts,
-                         .dir = dir,
-                         .place = {parts->stored->prefix, log->topic_id, log->partition},
-                         .cut = {.metadata = parts->metadata, .log = &named},
-                         .next_offset = from,
-                         .listed_at = -1,
-                         .epoch = -1,
-                         .segment = FS_FILE_NONE};
+    struct building b = building_of(r, parts, &named, dir);
+    int64_t from = b.next_offset;
     int err = gather(&b);
     if (err == 0 && r->bytes == 0) /* a node takes a missing folder for a lost disk */
         err = place_report(segment_open(&b, b.next_offset), "write in", dir);
@@ -257,4 +266,28 @@ int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char
         err = log_copy_shorten(&fs_real, dir, b.cut.bytes);
     r->bytes = b.cut.bytes;
     return place_report(err == 0 ? fs_real.sync_dir(NULL, dir) : err, "write in", dir);
+}
+
+int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts, const char *dir)
+{
+    struct building b = building_of(r, parts, &(struct backup_log){0}, dir);
+    int err = place_report(log_copy_first_offset(&fs_real, dir, &b.dir_start), "read", dir);
+    if (err != 0 || b.dir_start <= b.next_offset || (err = objects_add(&b)) != 0)
+        return err;
+    /* Records before the store's first ones were deleted, before or after their upload. */
+    int64_t first = b.dir_start;
+    FOR_EACH (s, r->sources.items, r->sources.count)
+        first = MIN(first, s->piece.base_offset);
+    b.next_offset = MAX(b.next_offset, first);
+    r->needed_end = r->newest_end = b.dir_start;
+    err = gather(&b);
+    int closed = place_report(segment_close(&b), "write in", dir);
+    cut_deinit(&b.cut);
+    err = err != 0 ? err : closed != 0 ? closed : check_end(&b);
+    if (err != 0 || r->bytes == 0)
+        return err;
+    if (b.next_offset != b.dir_start) /* a node would take the gap for the log's end */
+        r->bytes = 0;
+    return place_report(log_copy_begin_at(&fs_real, dir, r->bytes > 0 ? 0 : b.dir_start),
+                        "write in", dir);
 }

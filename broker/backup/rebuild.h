@@ -1,5 +1,6 @@
 /* Builds the end of one log from the store: all that follows the head in a restore point. It comes
- * from pieces of tails, and from objects that are newer than the point. */
+ * from pieces of tails, and from objects that are newer than the point. The log of a backup may
+ * need such objects in front of it. */
 #pragma once
 
 #include "broker/backup/stored.h"
@@ -35,3 +36,7 @@ void rebuild_see(struct rebuild *r, const struct point_object *point,
 /* Writes the log's folder, durably. Prints why it fails.
  * -EBADMSG: records are missing or damaged. */
 int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char *dir) MUST_CHECK;
+
+/* For the log of a backup, in `dir`: adds the records that left the disk after the metadata was
+ * taken, so that the cut sees them, too. r->bytes is their size. Errors are as above. */
+int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts, const char *dir) MUST_CHECK;

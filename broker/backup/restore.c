@@ -10,6 +10,7 @@
 
 #include "broker/backup/cut.h"
 #include "broker/backup/places.h"
+#include "broker/backup/rebuild.h"
 #include "broker/backup/tally.h"
 #include "broker/backup/verify.h"
 #include "coord/database/point_file.h"
@@ -24,6 +25,9 @@ struct restoring {
     char joined_path[FS_PATH_MAX]; /* a copy of first_path joined with the others; "": none */
     int damages;
     struct tally tally;
+    struct stored stored;
+    struct point_file heads; /* of `first` */
+    struct map tiered;       /* struct piece_key -> its struct point_log */
 };
 
 /* --- Before anything is written --- */
@@ -90,6 +94,20 @@ static int check_files(const struct restoring *r, const struct config *c)
     else
         return 0;
     return -EINVAL;
+}
+
+/* The store is not asked yet. The metadata of older versions has no heads, and cannot be read. */
+static int read_heads(struct restoring *r, const struct config *c)
+{
+    if (!store_is_wanted(c) || point_file_read(r->first_path, false, &r->heads) != 0)
+        return 0;
+    FOR_EACH (log, r->heads.logs.items, r->heads.logs.count) {
+        struct piece_key key = {log->topic_id, log->partition};
+        if (log->tiered)
+            map_put(&r->tiered, MAP_KEY(key), log);
+    }
+    tier_prefix(slice_from_text(r->first.cluster_id), r->stored.prefix);
+    return r->tiered.count > 0 ? stored_open(&r->stored, c) : 0;
 }
 
 /* --- Which replicas may lead --- */
@@ -234,6 +252,34 @@ static int keep_beginning(const struct restoring *r, struct backup_log *log,
     return 0;
 }
 
+/* Records that left the disk after the metadata was taken may have later transactions. So they are
+ * fetched from the store, and the pass is repeated with them. */
+static int add_front(struct restoring *r, const struct backup_log *log, const char *dir,
+                     struct pass *p)
+{
+    struct piece_key key = {log->topic_id, log->partition};
+    struct rebuild front = {.log = map_find(&r->tiered, MAP_KEY(key))};
+    struct rebuild_parts parts = {.stored = &r->stored,
+                                  .point =
+                                      &(struct point_object){.generation = r->heads.generation},
+                                  .metadata = &r->first,
+                                  .skip_damaged = r->options->skip_damaged};
+    int err = front.log != NULL ? bear_damage(r, rebuild_front(&front, &parts, dir)) : 0;
+    vec_deinit(&front.sources);
+    if (err != 0 || front.bytes == 0)
+        return err;
+    struct log_copy again = {.fs = &fs_real,
+                             .from = dir,
+                             .topic_id = log->topic_id,
+                             .from_backup = true,
+                             .each = on_batch,
+                             .arg = p};
+    *p = pass_of(r, log);
+    err = log_copy(&again, &p->copied);
+    cut_deinit(&p->cut);
+    return place_report(err, "read", dir);
+}
+
 static int keep_or_refuse(const struct restoring *r, const struct backup_log *log)
 {
     if (r->options->uncut_compacted) {
@@ -268,6 +314,8 @@ static int restore_log(struct restoring *r, struct backup_log *log)
     cut_deinit(&p.cut);
     if (err == -EBADMSG && bear_damage(r, err) == 0)
         err = keep_beginning(r, log, &copy, &p);
+    if (err == 0 && !r->options->uncut)
+        err = add_front(r, log, to, &p);
     if (err != 0 || p.cut.bytes == p.copied.bytes || r->options->uncut)
         return err;
     progress_clear();
@@ -316,6 +364,8 @@ int restore_run(const struct config *c, const struct restore_options *options)
     if (err == 0)
         err = check_files(&r, c);
     if (err == 0)
+        err = read_heads(&r, c);
+    if (err == 0)
         err = places_take(&r.places);
     if (err == 0 && (options->with.count > 0 || options->read_only))
         err = join_others(&r);
@@ -327,6 +377,9 @@ int restore_run(const struct config *c, const struct restore_options *options)
         err = fill(&r, c);
     if (r.joined_path[0] != '\0')
         (void)unlink(r.joined_path);
+    map_deinit(&r.tiered);
+    point_file_deinit(&r.heads);
+    stored_close(&r.stored);
     backup_file_deinit(&r.own);
     backup_file_deinit(&r.first);
     places_deinit(&r.places);

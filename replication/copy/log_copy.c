@@ -459,3 +459,29 @@ int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes)
     listing_close(fs, &l);
     return err == 0 ? fs->sync_dir(fs->arg, dir) : err;
 }
+
+int log_copy_first_offset(const struct fs *fs, const char *dir, int64_t *offset)
+{
+    struct listing l = {0};
+    int err = fs->list(fs->arg, dir, listing_add, &l);
+    *offset = l.segments.count > 0 ? l.segments.items[0].base_offset : 0;
+    listing_close(fs, &l);
+    return err;
+}
+
+int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset)
+{
+    char path[FS_PATH_MAX];
+    struct listing l = {0};
+    snprintf(path, sizeof(path), "%s/" LOG_START_FILE, dir);
+    int err = fs->remove(fs->arg, path);
+    if (err == 0 || err == -ENOENT)
+        err = fs->list(fs->arg, dir, listing_add, &l);
+    FOR_EACH (seg, l.segments.items, l.segments.count) {
+        name_segment(dir, seg->base_offset, path);
+        if (err == 0 && seg->base_offset < offset)
+            err = fs->remove(fs->arg, path);
+    }
+    listing_close(fs, &l);
+    return err == 0 ? fs->sync_dir(fs->arg, dir) : err;
+}

@@ -54,3 +54,8 @@ int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
 
 /* Keeps the first `bytes` of the batches in a copy, durably. 0 or -errno. */
 int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes) MUST_CHECK;
+
+/* The base offset of a copy's first segment; 0 without one. 0 or -errno. */
+int log_copy_first_offset(const struct fs *fs, const char *dir, int64_t *offset) MUST_CHECK;
+/* Removes the segments that begin below `offset`, and the stored log start, durably. */
+int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset) MUST_CHECK;
