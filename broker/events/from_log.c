@@ -48,6 +48,8 @@ static const struct rule RULES[] = {
      .reason = "{reason}"},
     {"the store works again", "disk", "broker",
      .details = "the store of tiered topics works again"},
+    {"a copy of this cluster uses the same store", "disk", "broker",
+     .details = "a copy of this cluster uses its store, so neither deletes anything there"},
     {"could not read from the store", "disk", "broker", .details = "it cannot read {key}",
      .reason = "{reason}"},
     {"records are neither in the store nor on the leader's disk", "disk", "topic", "{topic}",

@@ -7,13 +7,25 @@
 
 #define KAFKA "kafka_server_brokertopicmetrics_remote"
 
-enum figure { LAG_BYTES, LAG_OBJECTS, LAG_SECONDS, SIZE, OBJECTS, FAILING, FIGURES };
+enum figure {
+    LAG_BYTES,
+    LAG_OBJECTS,
+    LAG_SECONDS,
+    DUE_BYTES,
+    DUE_OBJECTS,
+    SIZE,
+    OBJECTS,
+    FAILING,
+    FIGURES
+};
 
 static const struct metric_family TOPICS[FIGURES] = {
     [LAG_BYTES] = {KAFKA "copylagbytes", "gauge", "Bytes whose upload is due."},
     [LAG_OBJECTS] = {KAFKA "copylagsegments", "gauge", "Objects that these bytes will fill."},
     [LAG_SECONDS] = {"millrace_tier_lag_seconds", "gauge",
                      "How long the oldest record that is not uploaded has waited."},
+    [DUE_BYTES] = {KAFKA "deletelagbytes", "gauge", "Bytes whose deletion in the store is due."},
+    [DUE_OBJECTS] = {KAFKA "deletelagsegments", "gauge", "Objects whose deletion is due."},
     [SIZE] = {KAFKA "logsizebytes", "gauge", "Bytes of records in the store."},
     [OBJECTS] = {KAFKA "logmetadatacount", "gauge", "Objects with records in the store."},
     [FAILING] = {"millrace_tier_failing_partitions", "gauge",
@@ -39,6 +51,8 @@ static bool row_read(const struct metrics_parts *from, struct row *row)
         f[LAG_BYTES] += p.overdue ? p.lag_bytes : 0;
         f[LAG_OBJECTS] += p.overdue ? (p.lag_bytes + object_bytes - 1) / object_bytes : 0;
         f[LAG_SECONDS] = MAX(f[LAG_SECONDS], p.lag_ms / 1000);
+        f[DUE_BYTES] += p.undeleted_bytes;
+        f[DUE_OBJECTS] += p.undeleted_objects;
         f[SIZE] += head != NULL ? head->bytes : 0;
         f[OBJECTS] += head != NULL ? head->objects : 0;
         f[FAILING] += p.failing;

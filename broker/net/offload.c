@@ -20,17 +20,23 @@ struct offload {
     struct list queue; /* struct work.link */
     int unfinished;    /* in the queue, or running */
     bool stopped;
-    int count;
-    pthread_t threads[THREADS_MAX];
+    int count, count_max;
+    pthread_t threads[];
 };
 
-struct offload *offload_new(void)
+struct offload *offload_new_with(int threads_max)
 {
-    struct offload *o = mem_zalloc(sizeof(*o));
+    struct offload *o = mem_zalloc(sizeof(*o) + (size_t)threads_max * sizeof(pthread_t));
+    o->count_max = threads_max;
     mutex_init(&o->lock);
     pthread_cond_init(&o->more, NULL);
     list_init(&o->queue);
     return o;
+}
+
+struct offload *offload_new(void)
+{
+    return offload_new_with(THREADS_MAX);
 }
 
 static void work_loop(void *arg)
@@ -55,7 +61,7 @@ static void work_loop(void *arg)
 void offload_run(struct offload *o, void (*fn)(void *arg), void *arg)
 {
     mutex_lock(&o->lock);
-    if (!o->stopped && o->unfinished >= o->count && o->count < THREADS_MAX &&
+    if (!o->stopped && o->unfinished >= o->count && o->count < o->count_max &&
         thread_start(&o->threads[o->count], &BACKGROUND, "offload", work_loop, o) == 0)
         o->count++;
     bool queued = !o->stopped && o->count > 0;

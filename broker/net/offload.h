@@ -6,7 +6,8 @@
 
 struct offload;
 
-struct offload *offload_new(void);
+struct offload *offload_new(void); /* with up to 8 threads */
+struct offload *offload_new_with(int threads_max);
 /* Runs fn(arg) on a BACKGROUND thread. After offload_stop(), or if no thread can be started, it
  * runs in this call. Any thread. */
 void offload_run(struct offload *o, void (*fn)(void *arg), void *arg);

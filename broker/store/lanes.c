@@ -66,10 +66,17 @@ static void lanes_free(void *arg)
     lanes->free(lanes);
 }
 
+static int64_t lanes_ahead_ms(void *arg)
+{
+    return atomic_load(&((struct lanes *)arg)->ahead_ms);
+}
+
 void lanes_start(struct lanes *lanes, struct store_host *out)
 {
-    FOR_EACH (lane, lanes->threads, LANES)
-        *lane = offload_new();
-    *out = (struct store_host){
-        {lanes, begin_put, begin_get, begin_list, begin_delete}, lanes_stop, lanes_free};
+    for (int lane = 0; lane < LANES; lane++)
+        lanes->threads[lane] = offload_new_with(lane == LANE_AHEAD ? LANE_AHEAD_CALLS : LANE_CALLS);
+    *out = (struct store_host){{lanes, begin_put, begin_get, begin_list, begin_delete},
+                               lanes_stop,
+                               lanes_free,
+                               lanes_ahead_ms};
 }

@@ -8,6 +8,9 @@
 
 #include "broker/store/store_open.h"
 
+#define LANE_CALLS       8 /* at a time */
+#define LANE_AHEAD_CALLS 24
+
 enum lanes_call { LANES_PUT, LANES_GET, LANES_LIST, LANES_DELETE };
 enum lane { LANE_READ, LANE_AHEAD, LANE_REST, LANES };
 
@@ -17,6 +20,7 @@ struct lanes {
     int (*run)(struct lanes *lanes, enum lanes_call kind, struct store_call *call);
     void (*free)(struct lanes *lanes); /* after the last call */
     atomic_bool stopped;
+    _Atomic int64_t ahead_ms; /* of the store's clock, once it has refused ours */
     struct offload *threads[LANES];
 };
 

@@ -6,7 +6,7 @@
 #include "broker/store/lanes.h"
 #include "proto/base/thread.h"
 
-#define S3_TRANSFERS_MAX 24
+#define S3_TRANSFERS_MAX (2 * LANE_CALLS + LANE_AHEAD_CALLS)
 
 struct s3 {
     /* constant */
@@ -17,7 +17,6 @@ struct s3 {
     struct web *web;
     struct credentials *credentials;
 
-    _Atomic int64_t ahead_ms; /* of the store's clock, once it has refused ours */
     atomic_bool deletes_singly;
 
     struct mutex lock;

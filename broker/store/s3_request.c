@@ -147,7 +147,10 @@ static bool clock_adjusted(struct sending *x, const struct web_answer *a)
     int64_t ahead_ms = (int64_t)timegm(&tm) * 1000 - clock_wall_ms();
     if (llabs(ahead_ms - x->ahead_ms) < SKEW_MS)
         return false;
-    if (llabs(atomic_exchange(&x->s->ahead_ms, ahead_ms) - ahead_ms) >= SKEW_MS)
+    if (llabs(ahead_ms) < SKEW_MS) /* the clock was set */
+        ahead_ms = 0;
+    if (llabs(atomic_exchange(&x->s->lanes.ahead_ms, ahead_ms) - ahead_ms) >= SKEW_MS &&
+        ahead_ms != 0)
         LOG_WARN("this node's clock differs from the store's",
                  "store_ahead_s=%lld next=\"requests carry the store's time; set the clock\"",
                  (long long)(ahead_ms / 1000));
@@ -213,7 +216,7 @@ static int refused(struct sending *x, struct web_answer *a)
 static int attempt(struct sending *x, bool fresh)
 {
     struct s3_request *r = x->r;
-    x->ahead_ms = atomic_load(&x->s->ahead_ms);
+    x->ahead_ms = atomic_load(&x->s->lanes.ahead_ms);
     if (!credentials_get(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys, x->reason))
         return -EACCES;
     if (r->restart != NULL)

@@ -10,6 +10,8 @@ struct store_host {
      * waits for all of them. No call begins after it. */
     void (*stop)(void *arg);
     void (*free)(void *arg);
+    /* How far the store's clock is ahead, if it has refused this node's time; else 0. */
+    int64_t (*ahead_ms)(void *arg);
 };
 
 /* Whether the settings switch the tier on. */

@@ -1,5 +1,5 @@
-/* Makes sure that this broker uses the cluster's store, and deletes the objects of deleted
- * topics. */
+/* Makes sure that this broker uses the cluster's store, and that no copy of the cluster does.
+ * Deletes the objects of deleted topics. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -13,7 +13,9 @@
 #include "replication/tier/marks.h"
 #include "replication/tier/points.h"
 
-#define AGAIN_MS_MIN 1000 /* an upload may arrive after its topic's objects were deleted */
+#define AGAIN_MS_MIN       1000 /* an upload may arrive after its topic's objects were deleted */
+#define VERIFY_MS_MIN      60000
+#define VERIFIES_PER_DELAY 4 /* so that a copy is found before it deletes anything */
 
 struct chore {
     struct tiering *t;
@@ -42,6 +44,19 @@ static int check_unused(struct chore *c)
     return err;
 }
 
+/* Requests carry the store's time, so that a clock that goes wrong later stops no consumer. But a
+ * cluster does not begin with one. */
+static int check_clock(struct chore *c)
+{
+    long long ahead_s = c->t->host.ahead_ms(c->t->host.store.arg) / 1000;
+    if (ahead_s == 0)
+        return 0;
+    snprintf(c->outcome.reason, sizeof(c->outcome.reason),
+             "this node's clock is %lld s %s the store's: set it", llabs(ahead_s),
+             ahead_s > 0 ? "behind" : "ahead of");
+    return -ETIME;
+}
+
 static int propose_store(struct chore *c)
 {
     struct slice id = slice_from_text(c->t->own_id);
@@ -49,12 +64,39 @@ static int propose_store(struct chore *c)
     struct buffer command = {0};
     /* The mark comes first, because it creates a folder store. It is harmless in any store. */
     int err = tier_mark_store(&c->t->hands, &c->options, id, &c->outcome);
-    if (err != 0 || (err = check_unused(c)) != 0)
+    if (err != 0 || (err = check_clock(c)) != 0 || (err = check_unused(c)) != 0)
         return err;
     command_encode_alter_resource(
         &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
     (void)!tiering_submit(c->t, &command);
     return -ESTALE; /* the next image tells whose id counts */
+}
+
+static int count_commit(void *arg, int64_t number)
+{
+    struct tiering *t = arg;
+    char name[32];
+    snprintf(name, sizeof(name), TIER_COUNT "%d", t->parts.self->id);
+    if (tiering_set(t, name, number) != ERR_NONE)
+        return -ESTALE;
+    t->count = number;
+    return 0;
+}
+
+static int look_for_copy(struct chore *c)
+{
+    struct tiering *t = c->t;
+    int32_t id = t->parts.self->id;
+    struct tier_count count = {.store_id = image_tier_store(c->img),
+                               .node_id = id,
+                               .number = MAX(image_tier_count(c->img, id), t->count),
+                               .commit = count_commit,
+                               .arg = t};
+    int err = tier_count(&t->hands, &c->options, &count, &c->outcome);
+    if (count.is_copied)
+        LOG_ERROR("a copy of this cluster uses the same store",
+                  "next=\"neither deletes anything there; stop the copy, see docs/tiers.md\"");
+    return err;
 }
 
 static int verify(struct chore *c)
@@ -64,7 +106,9 @@ static int verify(struct chore *c)
     if (slice_is_null(id))
         return writes ? propose_store(c) : -ESTALE;
     int err = tier_check_store(&c->t->hands, &c->options, id, &c->outcome);
-    return err == 0 && writes ? tier_mark_generation(&c->t->hands, &c->options, &c->outcome) : err;
+    if (err == 0 && writes)
+        err = tier_mark_generation(&c->t->hands, &c->options, &c->outcome);
+    return err == 0 && writes ? look_for_copy(c) : err;
 }
 
 struct sought {
@@ -122,10 +166,16 @@ static void chore_run(void *arg)
         LOG_WARN("could not delete the objects of deleted topics", "reason=\"%s\"",
                  c->outcome.reason);
     bool soon = c->verifies || t->topics_again || (c->found > 0 && err == 0);
-    if (!c->outcome.store_failed)
+    if (!c->outcome.store_failed && !(c->verifies && t->verified)) {
         t->topics_ms = now_ms + (soon ? MAX(c->options.delete_delay_ms, (int64_t)AGAIN_MS_MIN)
                                       : c->options.sweep_ms);
-    t->topics_again = t->topics_again && c->outcome.store_failed;
+        t->topics_again = false;
+    }
+    if (c->verifies && err == 0)
+        t->verify_ms =
+            now_ms + MAX(c->options.delete_delay_ms / VERIFIES_PER_DELAY, (int64_t)VERIFY_MS_MIN);
+    else if (err == -ESTALE && !slice_is_null(image_tier_store(c->img)))
+        t->verify_ms = now_ms + AGAIN_MS_MIN;
     t->verified = t->verified || err == 0;
     if (err == -ESTALE)
         t->retry_ms = now_ms + AGAIN_MS_MIN;
@@ -162,10 +212,15 @@ void house_keep(struct tiering *t, const struct image *before, const struct imag
     note_lost(t, before, img, now_ms);
     bool named = !slice_is_null(image_tier_store(img));
     bool in_charge = img->slots[0].node_id == t->parts.self->id && !image_tier_is_read_only(img);
+    /* Only an image with this process's registration has all counts of the earlier ones. */
+    const struct image_broker *own = image_find_broker(img, t->parts.self->id);
+    if (named && (own == NULL || !uuid_equal(own->incarnation, t->parts.self->incarnation)))
+        return;
     mutex_lock(&t->lock);
-    bool verifies = !t->verified;
+    bool verifies = now_ms >= t->verify_ms;
+    bool sweeps = t->verified && in_charge && now_ms >= t->topics_ms;
     bool may = now_ms >= t->retry_ms || (named && t->failures == 0);
-    bool begins = !t->house_busy && may && (verifies || (in_charge && now_ms >= t->topics_ms));
+    bool begins = !t->house_busy && may && (verifies || sweeps);
     t->house_busy = t->house_busy || begins;
     mutex_unlock(&t->lock);
     if (!begins)

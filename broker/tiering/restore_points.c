@@ -8,7 +8,6 @@
 #include "broker/store/seal.h"
 #include "broker/tiering/tiering_internal.h"
 #include "coord/database/point_file.h"
-#include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -164,17 +163,6 @@ static int metadata_put(struct restore_points *p)
     return err;
 }
 
-static void metadata_announce(struct restore_points *p)
-{
-    char ms[24];
-    snprintf(ms, sizeof(ms), "%lld", (long long)p->object.written_ms);
-    struct command_config_op op = {SLICE(TIER_POINT_MS), CONFIG_SET, slice_from_text(ms)};
-    struct buffer command = {0};
-    command_encode_alter_resource(
-        &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
-    (void)!tiering_submit(p->t, &command);
-}
-
 /* The point before the new one stays, for a restore that has just begun. Those of earlier
  * generations stay for remote.storage.delete.delay.ms, for another try. */
 static int delete_outdated(struct restore_points *p, const struct point_objects *all)
@@ -228,7 +216,7 @@ static int metadata_go_on(struct restore_points *p)
         err = points_read_pieces(hands, p->options.prefix, &all, &reader, &p->outcome);
     bool covered = err == 0 && p->uncovered.count == 0;
     if (covered && (err = metadata_put(p)) == 0) {
-        metadata_announce(p);
+        (void)!tiering_set(p->t, TIER_POINT_MS, p->object.written_ms);
         err = delete_outdated(p, &all);
     } else if (err == 0 && clock_monotonic_ms() - p->taken_ms > p->interval_ms + PATIENCE_MS) {
         err = metadata_give_up(p);

@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
+#include "replication/tier/garbage.h"
 
 #define STORE_JOBS_MAX 4 /* half of the workers; retention must not wait behind them */
 
@@ -19,12 +20,14 @@ struct slot_key {
 
 struct slot {
     struct slot_key key;
-    struct tier_work work; /* belongs to the job while `busy` */
-    bool seen;             /* the scheduling thread only */
+    struct tier_work work;  /* belongs to the job while `busy` */
+    struct garbage garbage; /* the same */
+    bool seen;              /* the scheduling thread only */
     /* guarded by the lock */
     bool busy, leads, overdue;
     int64_t ran_ms;
     int64_t lag_bytes, lag_since_ms;
+    struct garbage_size undeleted;
     char *failure; /* of its last job; NULL: none */
 };
 
@@ -53,6 +56,8 @@ static void run_end(const struct run *run, const struct replica *r,
         free(slot->failure);
         slot->failure = failed ? mem_strdup(outcome->reason) : NULL;
     }
+    if (run->task == TIER_SWEEP)
+        slot->garbage.sweep_failed = failed;
     t->store_jobs -= in_store;
     slot->ran_ms = in_store ? clock_monotonic_ms() : slot->ran_ms;
     slot->busy = false;
@@ -103,9 +108,11 @@ static void ask(struct run run, struct slot_key key, bool store_works, struct ru
         return;
     mutex_lock(&r->lock);
     bool leads = r->partition != NULL && partition_role(r->partition) == PARTITION_LEADER;
-    if (r->partition != NULL)
+    if (r->partition != NULL) {
         run.task = tier_next_task(&slot->work, r->partition, &run.options, clock_monotonic_ms(),
                                   store_works);
+        garbage_see(&slot->garbage, &slot->work, r->partition);
+    }
     mutex_unlock(&r->lock);
     replica_unref(r);
     mutex_lock(&t->lock);
@@ -113,6 +120,7 @@ static void ask(struct run run, struct slot_key key, bool store_works, struct ru
     slot->overdue = slot->work.upload_due;
     slot->lag_bytes = slot->work.waiting_bytes;
     slot->lag_since_ms = slot->work.waiting_since_ms;
+    slot->undeleted = slot->garbage.due;
     run.ran_ms = slot->ran_ms;
     mutex_unlock(&t->lock);
     if (run.task != TIER_NOTHING)
@@ -216,6 +224,8 @@ bool tiering_partition(struct tiering *t, struct uuid topic_id, int32_t index,
         out->lag_bytes = slot->lag_bytes;
         out->lag_ms = slot->lag_bytes > 0 ? clock_monotonic_ms() - slot->lag_since_ms : 0;
         out->overdue = slot->overdue;
+        out->undeleted_bytes = slot->undeleted.bytes;
+        out->undeleted_objects = slot->undeleted.objects;
         out->failing = slot->failure != NULL;
         snprintf(out->reason, sizeof(out->reason), "%s", out->failing ? slot->failure : "");
     }

@@ -7,6 +7,7 @@
 #include "broker/net/offload.h"
 #include "broker/tiering/restore_points.h"
 #include "broker/tiering/tiering_internal.h"
+#include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
@@ -79,6 +80,17 @@ enum error_code tiering_submit(struct tiering *t, struct buffer *command)
     sem_destroy(&s.ended);
     buffer_deinit(command);
     return s.err;
+}
+
+enum error_code tiering_set(struct tiering *t, const char *name, int64_t number)
+{
+    char text[24];
+    snprintf(text, sizeof(text), "%lld", (long long)number);
+    struct command_config_op op = {slice_from_text(name), CONFIG_SET, slice_from_text(text)};
+    struct buffer command = {0};
+    command_encode_alter_resource(
+        &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
+    return tiering_submit(t, &command);
 }
 
 static enum error_code hands_commit(void *arg, const struct tier_change *c)

@@ -57,10 +57,11 @@ bool tiering_status(struct tiering *t, struct tiering_status *out);
 
 /* A partition that this broker leads, as of the last check. */
 struct tiering_partition {
-    int64_t lag_bytes; /* committed records that wait for their upload */
-    int64_t lag_ms;    /* since when */
-    bool overdue;      /* their upload is due */
-    bool failing;      /* its last job has failed, */
+    int64_t lag_bytes;                          /* committed records that wait for their upload */
+    int64_t lag_ms;                             /* since when */
+    bool overdue;                               /* their upload is due */
+    int64_t undeleted_bytes, undeleted_objects; /* their deletion in the store is due */
+    bool failing;                               /* its last job has failed, */
     char reason[STORE_REASON_SIZE];
 };
 

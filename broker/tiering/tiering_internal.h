@@ -38,6 +38,8 @@ struct tiering {
     /* house.c, guarded by lock */
     bool house_busy;
     bool verified;     /* the store is the cluster's, and knows this generation */
+    int64_t verify_ms; /* when that is checked again */
+    int64_t count;     /* the last one that this process has committed; belongs to the chore */
     int64_t topics_ms; /* when the objects of deleted topics are looked for */
     bool topics_again; /* a topic was deleted after that was set */
     VEC(struct lost_topic) lost;
@@ -47,6 +49,8 @@ struct tiering {
 struct tier_options tiering_options(struct tiering *t, const struct image *img);
 const char *tiering_log_dir(const struct tiering *t); /* the first one that works */
 enum error_code tiering_submit(struct tiering *t, struct buffer *command) MUST_CHECK;
+/* Commits a setting of TIER_RESOURCE. */
+enum error_code tiering_set(struct tiering *t, const char *name, int64_t number) MUST_CHECK;
 /* Notes how a job ended that needed the store. Returns true if its failure is to be logged. */
 bool tiering_note(struct tiering *t, const struct tier_outcome *outcome) HOLDS(t->lock);
 

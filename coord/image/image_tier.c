@@ -1,6 +1,7 @@
 /* The heads of tiered partitions, and the cluster's store. */
 #include "coord/image/image_tier.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "coord/image/image_internal.h"
@@ -66,6 +67,13 @@ int64_t image_tier_generation(const struct image *img)
 int64_t image_tier_point_ms(const struct image *img)
 {
     return number_of(img, TIER_POINT_MS);
+}
+
+int64_t image_tier_count(const struct image *img, int32_t node_id)
+{
+    char name[32];
+    snprintf(name, sizeof(name), TIER_COUNT "%d", node_id);
+    return number_of(img, name);
 }
 
 bool image_tier_is_read_only(const struct image *img)

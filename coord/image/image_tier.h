@@ -16,6 +16,8 @@
 #define TIER_GENERATION "generation"
 /* If it is set, this cluster neither writes to the store nor deletes there. */
 #define TIER_READ_ONLY "read.only"
+/* Followed by a node's id: see struct tier_count. */
+#define TIER_COUNT "count."
 /* When the newest restore point was taken, by the clock of its broker. Only people read it. */
 #define TIER_POINT_MS "restore.point.ms"
 
@@ -40,6 +42,7 @@ void image_tier_unref(struct image_tier *tier);
 struct slice image_tier_store(const struct image *img);
 int64_t image_tier_generation(const struct image *img);
 int64_t image_tier_point_ms(const struct image *img); /* 0: there is none */
+int64_t image_tier_count(const struct image *img, int32_t node_id);
 bool image_tier_is_read_only(const struct image *img);
 /* Whether the topic asks for the tier, and the cluster has a store. */
 bool image_topic_is_tiered(const struct image *img, const struct image_topic *topic);

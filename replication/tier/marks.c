@@ -57,6 +57,33 @@ int tier_mark_generation(const struct tier_hands *hands, const struct tier_optio
     return options->generation > 0 ? mark_put(hands, &call, outcome) : 0;
 }
 
+int tier_count(const struct tier_hands *hands, const struct tier_options *options,
+               struct tier_count *count, struct tier_outcome *outcome)
+{
+    struct store_call list = {0}, next = {0};
+    struct tier_options later = *options;
+    later.generation++;
+    int size =
+        snprintf(list.key, sizeof(list.key), "%scounts/" SLICE_FMT "/%" PRId64 "-%d/",
+                 options->prefix, SLICE_ARG(count->store_id), options->generation, count->node_id);
+    int err = job_call(hands, STORE_LIST, &list, outcome);
+    int64_t highest = count->number;
+    FOR_EACH (key, list.keys.items, list.keys.count)
+        highest = MAX(highest, (int64_t)strtoll(key->text + size, NULL, 10));
+    count->is_copied = highest > count->number;
+    if (err == 0 && count->is_copied)
+        err = tier_mark_generation(hands, &later, outcome);
+    snprintf(next.key, sizeof(next.key), "%.200s%" PRId64, list.key, highest + 1);
+    if (err == 0 && (err = count->commit(count->arg, highest + 1)) == 0)
+        err = mark_put(hands, &next, outcome);
+    if (err == 0 && list.keys.count > 0) { /* what stays goes next time */
+        buffer_clear(&list.more);
+        hands->call(hands->arg, STORE_DELETE, &list, 1);
+    }
+    store_call_deinit(&list);
+    return err;
+}
+
 int tier_delete(const struct tier_hands *hands, const struct tier_options *options,
                 struct store_call *call, struct tier_outcome *outcome)
 {
@@ -74,7 +101,9 @@ int tier_delete(const struct tier_hands *hands, const struct tier_options *optio
     if (err != 0 || newest <= options->generation)
         return err != 0 ? err : job_call(hands, STORE_DELETE, call, outcome);
     snprintf(outcome->reason, sizeof(outcome->reason),
-             "this cluster was restored elsewhere (generation %" PRId64 "), so it deletes nothing",
+             "this cluster was restored elsewhere, or copied (generation %" PRId64
+             "), so it deletes "
+             "nothing",
              newest);
     return -EPERM;
 }

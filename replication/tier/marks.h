@@ -3,6 +3,7 @@
  *
  *   CLUSTER/stores/ID      tells a broker that its settings name the store that the others use
  *   CLUSTER/generations/N  the cluster was restored; earlier generations must delete nothing
+ *   CLUSTER/counts/ID/GENERATION-NODE/N   the number that a broker has last put into the metadata
  *
  * These calls wait for the store. They return 0, or -errno with the reason in the outcome.
  */
@@ -18,6 +19,20 @@ int tier_check_store(const struct tier_hands *hands, const struct tier_options *
 /* Call it before this generation deletes anything. */
 int tier_mark_generation(const struct tier_hands *hands, const struct tier_options *options,
                          struct tier_outcome *outcome) MUST_CHECK;
+
+/* A broker counts, first in the metadata and then in the store. If the store has a higher number,
+ * the nodes' folders were copied, and the copy has the same generation. Each of the two would take
+ * the other's objects for garbage. */
+struct tier_count {
+    struct slice store_id;
+    int32_t node_id;
+    int64_t number; /* that the metadata has; the next one is written */
+    bool is_copied; /* the result: the next generation was marked, so neither deletes anything */
+    int (*commit)(void *arg, int64_t number);
+    void *arg;
+};
+int tier_count(const struct tier_hands *hands, const struct tier_options *options,
+               struct tier_count *count, struct tier_outcome *outcome) MUST_CHECK;
 
 /* Deletes the call's keys. -EPERM: there is a later generation, which may need them. */
 int tier_delete(const struct tier_hands *hands, const struct tier_options *options,

@@ -90,7 +90,7 @@ def test_tls_needs_an_authority_that_the_node_trusts(start, server, tmp_path):
                     remote_storage_ca_location=authority.file))
 
 
-def test_a_wrong_clock_is_named_and_made_up_for(start, tmp_path):
+def test_a_wrong_clock_refuses_the_first_topic_and_is_made_up_for_later(start, tmp_path):
     library = subprocess.run(["faketime", "-f", "+0", "printenv", "LD_PRELOAD"], check=True,
                              capture_output=True, text=True).stdout.strip()
     program = tmp_path / "millrace"
@@ -98,8 +98,13 @@ def test_a_wrong_clock_is_named_and_made_up_for(start, tmp_path):
                        f"FAKETIME_DONT_FAKE_MONOTONIC=1\nexec '{BINARY}' \"$@\"\n")
     program.chmod(0o755)
     node = start({"MILLRACE": program})
-    node.create_topic("t", replicas=1, remote_storage_enable="true")
-    assert re.search(r"clock differs from the store's.*store_ahead_s=172[78]\d\d", node.log(1))
+    assert re.search(r"clock is 172[78]\d\d s behind the store's", refusal_of(node))
+    node.stop(1)
+    node.start(1)
+    works(node)
+    node.stop(1)
+    node.start(1, env={"MILLRACE": str(program)})
+    assert Tier(node, None).fetch("t", 0).records
 
 
 def test_keys_come_from_the_environment_before_the_profile(start, tmp_path):

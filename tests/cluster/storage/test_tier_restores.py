@@ -2,6 +2,8 @@
 import shutil
 import time
 
+from confluent_kafka import Producer
+
 import pytest
 
 import backups
@@ -75,6 +77,72 @@ def test_metadata_from_an_earlier_time_finds_the_later_objects(make_tier, tmp_pa
             assert api.list_offsets(conn, topic, 1).error == OFFSET_NOT_AVAILABLE
     until(lambda: tier.offset(topic, -5).offset == before + 599, what="all objects in the head")
     assert values_read(tier, topic) == values
+
+
+def test_records_that_leave_the_disk_during_a_backup_are_cut_like_the_others(make_tier, tmp_path):
+    tier = make_tier(3)
+    nodes, folders = tier.nodes, {node: tmp_path / f"backup-{node}" for node in (1, 2, 3)}
+    topic = tier.create_topic("whole", partitions=3, replicas=1)
+    producer = Producer({"bootstrap.servers": nodes.bootstrap(), "transactional.id": "t"})
+    producer.init_transactions(60)
+
+    def send(value):
+        for partition in range(3):
+            producer.produce(topic, value, partition=partition)
+        assert producer.flush(30) == 0
+
+    def await_empty_disks(end):
+        until(lambda: all(tier.offset(topic, EARLIEST_LOCAL, p).offset == end for p in range(3)),
+              what="empty disks")
+
+    producer.begin_transaction()
+    send(b"before")
+    producer.commit_transaction(30)
+    await_empty_disks(2)
+    backups.millrace("backup", nodes, 1, folders[1])
+    producer.begin_transaction()
+    send(b"after")
+    producer.commit_transaction(30)
+    await_empty_disks(4)
+    producer = None
+    for node in 2, 3:
+        backups.millrace("backup", nodes, node, folders[node])
+    backups.restore(nodes, folders)
+    assert [m.value() for m in read_messages(nodes.bootstrap(), topic, 3)] == [b"before"] * 3
+
+
+def test_a_copy_of_a_nodes_folders_and_the_node_delete_nothing(make_tier, tmp_path):
+    tier = make_tier(1)
+    nodes, topic = tier.nodes, tier.create_topic("copied", replicas=1)
+    values = tier.fill(topic, 20)
+    tier.await_only_in_store(topic, 20)
+
+    def start_with(folder):
+        shutil.rmtree(nodes.data(1))
+        folder.rename(nodes.data(1))
+        nodes.start(1)
+
+    nodes.stop(1)
+    shutil.copytree(nodes.data(1), tmp_path / "copy")
+    nodes.start(1)
+    values += tier.fill(topic, 30)
+    tier.await_only_in_store(topic, 50)
+    assert "a copy of this cluster" not in nodes.log(1)
+    nodes.stop(1)
+    shutil.copytree(nodes.data(1), tmp_path / "real")
+    start_with(tmp_path / "copy")
+    with nodes.connect(1) as conn:
+        assert api.delete_topics(conn, [topic]) == {topic: 0}
+    until(lambda: "or copied" in nodes.log(1) or not list(tier.store.glob("**/*.log")))
+    assert "a copy of this cluster uses the same store" in nodes.log(1)
+    nodes.stop(1)
+    for folder in *tier.store.glob("*/generations"), *tier.store.glob("*/counts"):
+        shutil.rmtree(folder)
+    start_with(tmp_path / "real")
+    assert values_read(tier, topic) == values
+    with nodes.connect(1) as conn:
+        assert api.delete_records(conn, topic, 50) == (50, 0)
+    until(lambda: not tier.keys(topic), what="its objects gone")
 
 
 def test_a_leader_that_lacks_what_the_store_has_goes_on_after_it(make_tier):

@@ -100,6 +100,27 @@ def test_deleted_records_go_from_the_store_and_stay_deleted(tier):
     assert tier.ranges(topic)[0][0] <= 105
 
 
+def test_objects_that_cannot_be_deleted_show_as_a_lag(tier):
+    topic = tier.create_topic("undeleted")
+    tier.fill(topic, 60)
+    tier.await_only_in_store(topic, 60)
+    leader, names = tier.nodes.leader(topic), [key.name.split("-") for key in tier.keys(topic)]
+
+    def lag():
+        found = metrics.scrape(tier.nodes, leader)
+        return [metrics.value(found, f"{KAFKA}deletelag{unit}", topic=topic)
+                for unit in ("bytes", "segments")]
+
+    wanted = [sum(int(name[5], 16) for name in names), len(names)]
+    until(lambda: metrics.value(metrics.scrape(tier.nodes, leader), KAFKA + "logsizebytes",
+                                topic=topic) == wanted[0], what="the size")
+    with tier.store_gone():
+        with tier.nodes.connect(leader) as conn:
+            assert api.delete_records(conn, topic, 60) == (60, 0)
+        until(lambda: lag() == wanted, what="a lag")
+    until(lambda: lag() == [0, 0] and not tier.keys(topic), what="the deletion")
+
+
 def test_retention_counts_both_tiers(tier):
     sized = tier.create_topic("sized", retention_bytes="100000", local_retention_bytes="0")
     aged = tier.create_topic("aged")
