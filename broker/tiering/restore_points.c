@@ -243,10 +243,13 @@ static int round_run(struct restore_points *p, const struct image *img)
     return p->is_waiting ? metadata_go_on(p) : 0;
 }
 
-/* A replaced cluster writes nothing, until the newer generation's mark is taken back. */
+/* A replaced cluster writes nothing, until the newer generation's mark is taken back. That one may
+ * have deleted the tails by then, so the next ones do not build on them. */
 static int check_replaced(struct restore_points *p)
 {
     struct store_call none = {0};
+    tails_deinit(&p->tails);
+    p->tails = (struct tails){0};
     p->has_asked = true;
     return tier_delete(&p->t->hands, &p->options, &none, &p->outcome);
 }
