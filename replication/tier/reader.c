@@ -8,7 +8,8 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/chunk.h"
 
-#define STREAK_MAX 3 /* then 8 chunks are read ahead */
+#define AHEAD_FIRST 4 /* chunks. Each doubling costs a reader one wait for the store */
+#define STREAK_MAX  2
 
 /* One partition's records in the store. */
 struct view {
@@ -82,13 +83,13 @@ static int find_spot(const struct view *v, int64_t offset, int ahead, struct spo
 
 /* --- Records --- */
 
-/* Asks for the chunks after this one: 1, 2, 4 and 8 of them while a reader goes on in order. */
+/* Asks for the chunks after this one: 4, 8 and 16 of them while a reader goes on in order. */
 static void look_on(const struct view *v, struct tier_piece *piece)
 {
     int streak = atomic_load(&piece->streak), next = MIN(streak + 1, STREAK_MAX);
     int64_t offset = piece->chunk.end_offset;
     bool all = true;
-    for (int i = 0; i < 1 << streak && offset < v->local_start; i++) {
+    for (int i = 0; i < AHEAD_FIRST << streak && offset < v->local_start; i++) {
         struct spot spot;
         struct tier_piece *ahead = NULL;
         int err = find_spot(v, offset, next, &spot);
