@@ -4,7 +4,8 @@
  *   down --> reading the file --> ApiVersions --> SASL --> Metadata --> up
  *
  * Requests wait in their line until it is up. After any failure it is down again, because a client
- * (net/client.h) would otherwise connect again without logging in.
+ * (net/client.h) would otherwise connect again without logging in. A broker may limit how long a
+ * login is valid. After half of that time, the next request takes a new connection.
  */
 #include "broker/mirror/source.h"
 
@@ -16,6 +17,7 @@
 #include "broker/mirror/source_login.h"
 #include "broker/net/client.h"
 #include "broker/net/offload.h"
+#include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/client/sasl_client.h"
 #include "proto/client/versions.h"
@@ -39,6 +41,8 @@ struct line {
     struct client *client;      /* NULL: it is down */
     struct source_login *login; /* of the client */
     bool up, logs_in;
+    int sent;         /* requests that await their answer */
+    int64_t renew_ms; /* 0: the login does not expire */
     struct sasl_client sasl;
     struct api_versions_response versions; /* only api_keys, which are owned, and `feature` */
     struct api_versions_supported_feature feature;
@@ -183,6 +187,7 @@ static void line_close(struct line *l) ON(NET)
     l->client = NULL;
     l->login = NULL;
     l->up = l->logs_in = false;
+    l->renew_ms = 0;
     client_free(client);
     source_login_unref(login);
 }
@@ -251,6 +256,7 @@ static void call_answered(void *arg, int err, const void *response)
     struct call *c = arg;
     struct line *l = c->line;
     char why[SOURCE_WHY_MAX] = "";
+    l->sent--;
     if (err == -ECANCELED && !l->source->freed) /* another request's failure closed the line */
         err = -ECONNRESET;
     if (err != 0)
@@ -274,6 +280,7 @@ static void waiting_send(struct line *l) ON(NET)
         char why[SOURCE_WHY_MAX];
         c->version = versions_choose(&l->versions, r->api_key, r->version_max);
         if (c->version >= 0 && c->version >= r->version_min) {
+            l->sent++;
             client_send(l->client, r->api_key, c->version, r->message, r->timeout_ms, call_answered,
                         c);
             continue;
@@ -362,6 +369,8 @@ static void login_told(struct line *l, const void *response)
     struct buffer why = {0};
     memcpy(&answer, response, api_find(l->sasl.api_key)->response.struct_size);
     int rc = sasl_client_take(&l->sasl, &answer, &why);
+    if (rc == 0 && answer.authenticate.session_lifetime_ms > 0)
+        l->renew_ms = clock_monotonic_ms() + answer.authenticate.session_lifetime_ms / 2;
     if (rc > 0)
         login_ask(l);
     else if (rc == 0)
@@ -487,6 +496,8 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
         fail_down_lines(s, "the source's address must be host:port, or several with commas");
     for (size_t i = 0; i < s->lines.count && s->addresses_good && !s->freed; i++) {
         struct line *l = s->lines.items[i];
+        if (l->up && l->sent == 0 && l->renew_ms != 0 && l->renew_ms <= clock_monotonic_ms())
+            line_close(l);
         if (l->up)
             waiting_send(l);
         else if (l->client != NULL || list_is_empty(&l->waiting))
