@@ -18,7 +18,11 @@ if(NIGHTLY)
   add_test(NAME cluster_moving_from_kafka
            COMMAND env MILLRACE_SOURCE=kafka
                    ${CMAKE_SOURCE_DIR}/tests/cluster/run -q test_moving.py test_mirror.py)
+  add_test(NAME cluster_moving_from_kafka_3_0
+           COMMAND env MILLRACE_SOURCE=kafka-3.0
+                   ${CMAKE_SOURCE_DIR}/tests/cluster/run -q test_moving.py test_mirror.py)
   set_tests_properties(frameworks_long frameworks_move_three_nodes cluster_moving_from_kafka
+    cluster_moving_from_kafka_3_0
     PROPERTIES
     LABELS nightly
     PROCESSORS 2

@@ -259,7 +259,9 @@ def test_a_compacted_topic_is_copied_anew_if_tombstones_may_be_gone(here, source
         write(source, "compact", "0", keys=[b"tick"])
         return b"gone" not in dict(keys(source))
 
-    source.create("compact", cleanup_policy="compact", delete_retention_ms=100, segment_ms=100,
+    # Kafka 3.0 measures a tombstone's age by its segment's file, which each compaction renews.
+    kept_ms = 0 if moves.SOURCE == "kafka-3.0" else 100
+    source.create("compact", cleanup_policy="compact", delete_retention_ms=kept_ms, segment_ms=100,
                   min_cleanable_dirty_ratio=0)
     write(source, "compact", "1", "1", keys=[b"gone", b"stays"])
     here.begin("compact")
@@ -283,8 +285,7 @@ def test_a_topic_that_is_deleted_or_made_anew_at_the_source_stops_and_stays(here
         await_copy(here, topic)
     for topic in ("gone", "gone-again"):
         source.admin.delete_topics([topic])[topic].result(30)
-    until(lambda: source.partitions("gone-again") == 0)
-    source.create("gone-again")
+    until(lambda: "exists" not in source.run("topic", "create", "gone-again", status=None))
     write(source, "gone-again", "new")
     write(source, "gone-again", "newer")
     until(lambda: set(here.states("gone").values()) == {"stopped"})

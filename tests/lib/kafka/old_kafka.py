@@ -20,7 +20,8 @@ class OldKafka(KafkaCluster):
         return {"broker.id": node,
                 "listeners": f"PLAINTEXT://{self.address(node)}",
                 "zookeeper.connect": f"127.0.0.1:{self.state['quorum_ports'][0]}",
-                "zookeeper.connection.timeout.ms": 120000}
+                "zookeeper.connection.timeout.ms": 120000,
+                "transaction.state.log.min.isr": 1}
 
     def _format_storage(self):
         settings = self.folder / "zookeeper.properties"
