@@ -1,31 +1,11 @@
 /* The states of mirrored topics, and that the database gives each of them back. */
-#include <unistd.h>
-
-#include "../metadata/metadata_kit.h"
-#include "coord/database/database.h"
 #include "coord/image/image_mirrors.h"
 #include "proto/base/map.h"
+#include "stored_kit.h"
 
 #define ANY_STATE 0x7f
 
-struct node {
-    char dir[64];
-    struct database *database;
-    struct kit k;
-};
-
 static const struct uuid A = {{1}}, B = {{2}}, AT_SOURCE = {{9}};
-
-static enum error_code stored(struct node *n, enum error_code err)
-{
-    database_apply(n->database, n->k.index, &n->k.changes, kit_image(&n->k));
-    struct metadata *loaded = database_load(n->database);
-    assert_int_equal(metadata_digest(loaded), metadata_digest(n->k.m));
-    metadata_free(loaded);
-    return err;
-}
-
-#define RUN(n, name, ...) stored(n, KIT_RUN(&(n)->k, name, &(struct name){__VA_ARGS__}))
 
 static enum error_code create(struct node *n, const char *name, const char *cluster_id)
 {
@@ -69,31 +49,11 @@ static int32_t epoch(struct node *n)
 
 static int set_up(void **state)
 {
-    struct node *n = *state = calloc(1, sizeof(*n));
-    char path[128];
-    strcpy(n->dir, "mirrors-test-XXXXXX");
-    assert_non_null(mkdtemp(n->dir));
-    snprintf(path, sizeof(path), "%s/metadata.db", n->dir);
-    assert_int_equal(database_open(path, NULL, NULL, &n->database), 0);
-    kit_init(&n->k);
-    assert_int_equal(RUN(n, form_cluster, .cluster_id = SLICE("c"), .level = LEVEL_NOW), ERR_NONE);
-    assert_int_equal(stored(n, kit_register(&n->k, 1, 1, -1, NULL)), ERR_NONE);
-    assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
+    struct node *n = *state = node_new();
     assert_int_equal(create(n, "old", "source"), ERR_NONE);
     assert_int_equal(follow(n, "a", A, 1), ERR_NONE);
     assert_int_equal(follow(n, "b", B, 1), ERR_NONE);
     return 0;
-}
-
-static int tear_down(void **state)
-{
-    struct node *n = *state;
-    char command[128];
-    database_close(n->database);
-    kit_deinit(&n->k);
-    snprintf(command, sizeof(command), "rm -r %s", n->dir);
-    free(n);
-    return system(command);
 }
 
 static void the_epoch_stays_above_the_sources(void **state)

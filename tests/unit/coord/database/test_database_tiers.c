@@ -1,29 +1,9 @@
 /* Heads of tiered partitions: who may change them, and that the database gives them back. */
-#include <unistd.h>
-
-#include "../metadata/metadata_kit.h"
-#include "coord/database/database.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
-
-struct node {
-    char dir[64];
-    struct database *database;
-    struct kit k;
-};
+#include "stored_kit.h"
 
 static const struct uuid TOPIC = {{9}};
-
-static enum error_code stored(struct node *n, enum error_code err)
-{
-    database_apply(n->database, n->k.index, &n->k.changes, kit_image(&n->k));
-    struct metadata *loaded = database_load(n->database);
-    assert_int_equal(metadata_digest(loaded), metadata_digest(n->k.m));
-    metadata_free(loaded);
-    return err;
-}
-
-#define RUN(n, name, ...) stored(n, KIT_RUN(&(n)->k, name, &(struct name){__VA_ARGS__}))
 
 static enum error_code commit(struct node *n, int32_t epoch, int64_t version, int64_t start,
                               int64_t end)
@@ -44,33 +24,13 @@ static const struct image_tier *head(struct node *n)
 
 static int set_up(void **state)
 {
-    struct node *n = *state = calloc(1, sizeof(*n));
+    struct node *n = *state = node_new();
     struct command_config_op op = {SLICE(TIER_STORES), CONFIG_APPEND, SLICE("id")};
-    char path[128];
-    strcpy(n->dir, "tiers-test-XXXXXX");
-    assert_non_null(mkdtemp(n->dir));
-    snprintf(path, sizeof(path), "%s/metadata.db", n->dir);
-    assert_int_equal(database_open(path, NULL, NULL, &n->database), 0);
-    kit_init(&n->k);
-    assert_int_equal(RUN(n, form_cluster, .cluster_id = SLICE("c"), .level = LEVEL_NOW), ERR_NONE);
-    assert_int_equal(stored(n, kit_register(&n->k, 1, 1, -1, NULL)), ERR_NONE);
-    assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
     assert_int_equal(RUN(n, alter_resource, RESOURCE_TIER, TIER_RESOURCE, false, &op, 1), ERR_NONE);
     assert_int_equal(RUN(n, create_topic, .name = SLICE("t"), .topic_id = TOPIC, .partitions = 1,
                          .replication_factor = 1),
                      ERR_NONE);
     return 0;
-}
-
-static int tear_down(void **state)
-{
-    struct node *n = *state;
-    char command[128];
-    database_close(n->database);
-    kit_deinit(&n->k);
-    snprintf(command, sizeof(command), "rm -r %s", n->dir);
-    free(n);
-    return system(command);
 }
 
 static void a_commit_needs_the_leaders_epoch_and_the_heads_version(void **state)
