@@ -21,11 +21,14 @@ struct hosted {
     struct home_host *host;
     struct uuid topic_id;
     int32_t index, leader_epoch;
-    bool loading;        /* a BACKGROUND thread has the fields below */
+    bool loading;
     bool dropped;        /* it is freed when the load has ended */
-    enum error_code err; /* of the load */
+    enum error_code err; /* it has to be loaded again */
     int64_t began_ms;
+
+    /* a BACKGROUND thread's while it is loading */
     struct home home;
+    enum error_code load_err;
 };
 
 struct home_host {
@@ -72,6 +75,7 @@ static void loaded(void *arg)
 {
     struct hosted *h = arg;
     h->loading = false;
+    h->err = h->load_err;
     if (h->dropped) {
         hosted_free(h);
     } else if (h->err != ERR_NONE) {
@@ -120,7 +124,7 @@ static void load(void *arg)
 {
     struct hosted *h = arg;
     struct replica *r = replicas_find(h->host->parts->replicas, h->topic_id, h->index);
-    h->err = r != NULL ? replay(h, r) : ERR_NOT_LEADER_OR_FOLLOWER;
+    h->load_err = r != NULL ? replay(h, r) : ERR_NOT_LEADER_OR_FOLLOWER;
     replica_unref(r);
     net_call(h->host->thread, loaded, h);
 }
