@@ -57,10 +57,11 @@ def test_share_members_get_each_record_once_in_every_codec(bootstrap, target, me
 
 
 def test_share_released_records_come_again_up_to_the_limit(bootstrap, topic, member_of):
-    produce(bootstrap, topic, ANSWERS)
+    long = b"x" * 1000  # so the later deliveries come in a trimmed batch
+    produce(bootstrap, topic, [*ANSWERS, long])
     member = member_of(topic)
-    assert work([member], 5) == [(b"accept", 1), (b"reject", 1), (b"release", 1), (b"release", 2),
-                                 (b"release", 3)]
+    assert work([member], 6) == [(b"accept", 1), (b"reject", 1), (b"release", 1), (b"release", 2),
+                                 (b"release", 3), (long, 1)]
     produce(bootstrap, topic, [b"last"])
     assert work([member], 1) == [(b"last", 1)]
 
