@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -144,6 +145,7 @@ func pause(q queue, all []member) {
 
 func main() {
 	flag.Parse()
+	debug.SetGCPercent(800) // the load shares its cores with the servers
 	time.AfterFunc(3*time.Minute, func() { log.Fatal("the load takes more than three minutes") })
 	q := map[string]func() queue{"kafka": openShareGroup, "rabbitmq": openQuorumQueue}[*kind]()
 	all := q.join(*members)
