@@ -15,6 +15,7 @@
 #include "replication/log/fs.h"
 
 #define KEY_LETTERS     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./"
+#define WRITE_BYTES     (256 << 10) /* libcurl gives 16 KiB at most; larger writes cost less */
 #define TOKEN_SIZE      4096
 #define WHOLE_BYTES_MAX (4LL << 30) /* of an object whose size is not known, in a file */
 
@@ -52,12 +53,14 @@ struct download {
     struct fs_file file;
     size_t bytes_before;
     int64_t got;
+    struct buffer unwritten; /* the end of what it got for the file */
 };
 
 static void get_restart(void *arg)
 {
     struct download *d = arg;
     d->got = 0;
+    buffer_clear(&d->unwritten);
     d->call->bytes.size = d->bytes_before;
 }
 
@@ -67,6 +70,26 @@ static bool is_right_range(const struct store_call *call, const struct web_answe
     int size = snprintf(wanted, sizeof(wanted), "bytes %" PRId64 "-", call->position);
     return call->size < 0 ? a->status == 200
                           : a->status == 206 && strncmp(a->range, wanted, (size_t)size) == 0;
+}
+
+static int download_write(struct download *d)
+{
+    struct slice bytes = buffer_slice(&d->unwritten);
+    int err = fs_write_at(&fs_real, d->file, bytes.data, bytes.size, d->got - (int64_t)bytes.size);
+    buffer_clear(&d->unwritten);
+    return err;
+}
+
+static int download_add(struct download *d, struct slice piece)
+{
+    int err = 0;
+    for (size_t at = 0, size; err == 0 && at < piece.size; at += size) {
+        size = MIN(piece.size - at, WRITE_BYTES - d->unwritten.size);
+        buffer_append(&d->unwritten, piece.data + at, size);
+        d->got += (int64_t)size;
+        err = d->unwritten.size == WRITE_BYTES ? download_write(d) : 0;
+    }
+    return err;
 }
 
 static bool get_take(void *arg, struct web_answer *a, struct slice piece)
@@ -79,11 +102,10 @@ static bool get_take(void *arg, struct web_answer *a, struct slice piece)
     if (!is_right_range(call, a) || d->got + (int64_t)piece.size > most)
         return wrong(a, "the store sends other bytes than the range that was asked for") == 0;
     if (call->path != NULL)
-        a->local_err = fs_write_at(&fs_real, d->file, piece.data, piece.size, d->got);
-    else
-        buffer_append_slice(&call->bytes, piece);
+        return (a->local_err = download_add(d, piece)) == 0;
+    buffer_append_slice(&call->bytes, piece);
     d->got += (int64_t)piece.size;
-    return a->local_err == 0;
+    return true;
 }
 
 static int get_judge(void *arg, struct web_answer *a)
@@ -118,6 +140,9 @@ static int get(struct s3 *s, struct store_call *call)
         return err == -ENOENT ? -EIO : err;
     }
     err = call->size != 0 ? s3_send(s, &r, call->reason) : 0;
+    if (err == 0 && d.unwritten.size > 0 && (err = download_write(&d)) != 0)
+        snprintf(call->reason, sizeof(call->reason), "a local file: %s", strerror(-err));
+    buffer_deinit(&d.unwritten);
     if (call->path != NULL)
         fs_real.close(NULL, d.file);
     return err;
