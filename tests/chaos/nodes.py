@@ -39,9 +39,9 @@ class Nodes(Cluster):
     def everyone(self):
         return self.ids() + ([self.guest] if self.guest is not None else [])
 
-    def live(self):
-        """The guest counts, because it can be a coordinator. It is never the first."""
-        return [n for n in self.everyone() if n not in self.wanted_down]
+    def is_live(self, node):
+        """The guest can be a coordinator. live() leaves it out, as it may go at any moment."""
+        return node in self.everyone() and node not in self.wanted_down
 
     def up(self, count=None):
         for node in self.ids():

@@ -185,6 +185,9 @@ class Cluster:
     def live(self):
         return [n for n in self.ids() if n not in self.wanted_down]
 
+    def is_live(self, node):
+        return node in self.live()
+
     def seen_by(self, node, topic):
         """Returns the topic's partitions by number as this node reports them; {} if unknown."""
         return self.metadata(node, [topic]).topics[0].partitions
@@ -229,7 +232,7 @@ class Cluster:
         def look():
             with self.connect(self.live()[0], timeout_s=5) as conn:
                 found = groups.find_coordinator(conn, group)
-            return found if found.error == 0 and found.node in self.live() else None
+            return found if found.error == 0 and self.is_live(found.node) else None
         return until(look, what=f"a coordinator of {group}").node
 
     def create_topic(self, name, partitions=1, replicas=3, **configs):
