@@ -86,7 +86,7 @@ static int run(struct node *n, const char *announce)
     log_level_set(&n->config);
     descriptors_tell(&n->config);
     if (node_start(n) < 0)
-        return EXIT_FAILURE;
+        _exit(EXIT_FAILURE); /* exit() would destroy libuv's locks under the quorum's thread */
     /* A signal during the start ends it early. */
     if (sigtimedwait(&signals, NULL, &now) < 0) {
         tell_serving(announce);
