@@ -38,6 +38,7 @@ var (
 	topic      = flag.String("topic", "wide", "its name")
 	setting    = flag.String("setting", "", "KEY=VALUE for the topic")
 	partitions = flag.Int("partitions", 100, "of the topic")
+	replicas   = flag.Int("replicas", 3, "of each partition")
 	producers  = flag.Int("producers", 4, "clients, each with its own connections")
 	rate       = flag.Int("rate", 0, "records a second; 0: as many as possible")
 	warmUp     = flag.Duration("warm-up", time.Second, "of load that is not measured")
@@ -80,7 +81,8 @@ func producer() *kgo.Client {
 // Returns when each partition has taken a record.
 func topicCreate(c *kgo.Client) {
 	spec := kmsg.NewCreateTopicsRequestTopic()
-	spec.Topic, spec.NumPartitions, spec.ReplicationFactor = *topic, int32(*partitions), 3
+	spec.Topic, spec.NumPartitions = *topic, int32(*partitions)
+	spec.ReplicationFactor = int16(*replicas)
 	if key, text, found := strings.Cut(*setting, "="); found {
 		spec.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: key, Value: &text}}
 	}
