@@ -179,7 +179,7 @@ static int objects_add(struct building *b)
     int err = stored_list_entries(b->parts->stored, &b->place, b->next_offset, &found);
     b->listed_at = b->next_offset;
     FOR_EACH (e, found.list.items, found.list.count)
-        if (e->level == 0 && e->generation == b->parts->point->generation)
+        if (e->level == 0 && !e->compacted && e->generation == b->parts->point->generation)
             vec_push(&b->r->sources, source_of(e));
     vec_deinit(&found.list);
     return err;
@@ -272,6 +272,9 @@ int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts, const ch
 {
     struct building b = building_of(r, parts, &(struct backup_log){0}, dir);
     int err = place_report(log_copy_first_offset(&fs_real, dir, &b.dir_start), "read", dir);
+    /* Compaction in the store may have raised the log's start since. The head has the real one. */
+    if (err == 0 && b.dir_start <= b.next_offset && r->log->start_offset < r->log->end_offset)
+        return place_report(log_copy_begin_at(&fs_real, dir, 0), "write in", dir);
     if (err != 0 || b.dir_start <= b.next_offset || (err = objects_add(&b)) != 0)
         return err;
     /* Records before the store's first ones were deleted, before or after their upload. */

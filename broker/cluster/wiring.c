@@ -102,6 +102,7 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                             .end_offset = head->end_offset,
                                             .last_epoch = head->last_epoch,
                                             .index = head->index};
+    out->tier.generation = image_tier_generation(img);
     out->tier.restored = image_tier_generation(img) > 0 && !image_tier_is_read_only(img);
     out->sure = by_logs && partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)

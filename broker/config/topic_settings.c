@@ -152,8 +152,6 @@ static void tier_settings(const struct config *c, const struct image *img,
     tier->local_bytes = local_bytes == -2 ? out->retention_bytes : local_bytes;
     tier->lag_ms = lag_ms == -1 ? tier->local_ms : lag_ms;
     tier->lag_bytes = lag_bytes == -1 ? tier->local_bytes : lag_bytes;
-    /* A broker's default may ask for it. Tombstones would go, and their keys stay in the store. */
-    out->compact_enabled = false;
 }
 
 static void rules_settings(const struct config *c, const struct image *img,

@@ -75,26 +75,30 @@ static enum error_code check_switching_on(const struct check *k)
     return ERR_NONE;
 }
 
+static enum error_code check_switching_off(const struct check *k)
+{
+    struct config_node node = topic_config_node(k->config);
+    if (topic_config_list_has(k->img, &k->topic, "cleanup.policy", "compact", &node))
+        return refuse(k, "A compacted topic would lose the keys that only the store has. To switch "
+                         "tiered storage off all the same, set cleanup.policy=delete");
+    if (number(k, "remote.log.delete.on.disable", "") == 0)
+        return refuse(k, "Switching tiered storage off deletes what the store has: add "
+                         "remote.log.delete.on.disable=true. To keep it, set "
+                         "remote.log.copy.disable=true instead");
+    return ERR_NONE;
+}
+
 /* `before` is NULL for a new topic. */
 static enum error_code check(const struct check *k, const struct image_topic *before)
 {
-    struct config_node node = topic_config_node(k->config);
     bool was_asked =
         before != NULL && topic_config_is_true(image_topic_config(before, TIER_ENABLE));
     bool was_on = was_asked && image_topic_is_tiered(k->img, before);
     if (number(k, "remote.storage.enable", "") == 0)
-        return was_on && number(k, "remote.log.delete.on.disable", "") == 0
-                   ? refuse(k, "Switching tiered storage off deletes what the store has: add "
-                               "remote.log.delete.on.disable=true. To keep it, set "
-                               "remote.log.copy.disable=true instead")
-                   : ERR_NONE;
+        return was_on ? check_switching_off(k) : ERR_NONE;
     if (was_asked && !was_on)
         return ERR_NONE; /* an earlier version has stored it, and it has no effect */
     enum error_code err = was_on ? ERR_NONE : check_switching_on(k);
-    if (err == ERR_NONE &&
-        topic_config_list_has(k->img, &k->topic, "cleanup.policy", "compact", &node))
-        err = refuse(k, "A compacted topic cannot use tiered storage: cleanup.policy has to be "
-                        "delete or empty");
     if (err == ERR_NONE)
         err = check_limits(k, "ms");
     return err != ERR_NONE ? err : check_limits(k, "bytes");

@@ -99,23 +99,40 @@ static struct slot *slot_take(struct tiering *t, struct slot_key key)
     return busy ? NULL : slot;
 }
 
+/* Its replica is gone. NULL is allowed. */
+static void slot_rest(struct tiering *t, struct slot *slot)
+{
+    if (slot == NULL)
+        return;
+    tier_work_deinit(&slot->work);
+    mutex_lock(&t->lock);
+    t->compacting = t->compacting == slot ? NULL : t->compacting;
+    mutex_unlock(&t->lock);
+}
+
 static void ask(struct run run, struct slot_key key, bool store_works, struct runs *runs)
 {
     struct tiering *t = run.t;
     struct slot *slot = run.slot = slot_take(t, key);
     struct replica *r = slot ? replicas_find(t->parts.replicas, key.topic_id, key.index) : NULL;
-    if (r == NULL)
+    if (r == NULL) {
+        slot_rest(t, slot);
         return;
+    }
     mutex_lock(&r->lock);
     bool leads = r->partition != NULL && partition_role(r->partition) == PARTITION_LEADER;
     if (r->partition != NULL) {
         run.task = tier_next_task(&slot->work, r->partition, &run.options, clock_monotonic_ms(),
                                   store_works);
         garbage_see(&slot->garbage, &slot->work, r->partition);
+    } else {
+        tier_work_deinit(&slot->work);
     }
     mutex_unlock(&r->lock);
     replica_unref(r);
     mutex_lock(&t->lock);
+    if (t->compacting == slot && slot->work.round == NULL)
+        t->compacting = NULL;
     slot->leads = leads;
     slot->overdue = slot->work.upload_due;
     slot->lag_bytes = slot->work.waiting_bytes;
@@ -147,7 +164,11 @@ static void begin(const struct run *run)
 {
     struct tiering *t = run->t;
     mutex_lock(&t->lock);
-    bool begins = run->slot->busy = may_begin(t, run->task);
+    bool compacts = run->task == TIER_COMPACT;
+    bool begins = run->slot->busy =
+        may_begin(t, run->task) &&
+        (!compacts || t->compacting == NULL || t->compacting == run->slot);
+    t->compacting = begins && compacts ? run->slot : t->compacting;
     t->store_jobs += begins && run->task != TIER_RETENTION;
     mutex_unlock(&t->lock);
     if (!begins)
@@ -157,8 +178,10 @@ static void begin(const struct run *run)
     offload_run(t->workers, run_job, copy);
 }
 
-static void slot_free(struct slot *slot)
+static void slot_free(struct tiering *t, struct slot *slot)
 {
+    t->compacting = t->compacting == slot ? NULL : t->compacting;
+    tier_work_deinit(&slot->work);
     free(slot->failure);
     free(slot);
 }
@@ -174,7 +197,7 @@ static void forget_unseen(struct tiering *t)
         slot->seen = false;
     }
     FOR_EACH (key, gone.items, gone.count)
-        slot_free(map_remove(&t->slots, MAP_KEY(*key)));
+        slot_free(t, map_remove(&t->slots, MAP_KEY(*key)));
     mutex_unlock(&t->lock);
     vec_deinit(&gone);
 }
@@ -184,6 +207,7 @@ void schedule_jobs(struct tiering *t, const struct image *img)
     struct runs runs = {0};
     struct run run = {.t = t, .options = tiering_options(t, img)};
     mutex_lock(&t->lock);
+    run.options.may_read = t->verified;
     bool store_works = t->verified && !image_tier_is_read_only(img);
     mutex_unlock(&t->lock);
     FOR_EACH (topic, img->topics, img->topics_count) {
@@ -206,7 +230,7 @@ void schedule_jobs(struct tiering *t, const struct image *img)
 void schedule_deinit(struct tiering *t)
 {
     MAP_FOR_EACH (entry, &t->slots)
-        slot_free(entry->value);
+        slot_free(t, entry->value);
     map_deinit(&t->slots);
 }
 

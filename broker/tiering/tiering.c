@@ -131,9 +131,22 @@ void tiering_raise_start(struct quorum *quorum, struct replica *r, int64_t offse
     buffer_deinit(&command);
 }
 
+static struct tier_cleaner cleaner_of(const struct tiering *t, const struct image *img)
+{
+    const struct config *c = t->parts.config;
+    bool enabled = config_number(c, CONFIG_CLEANER) != 0;
+    return (struct tier_cleaner){
+        .map_bytes_max = enabled ? node_setting_number(c, img, CONFIG_CLEANER_BUFFER) : 0,
+        .backoff_ms = node_setting_number(c, img, CONFIG_CLEANER_BACKOFF_MS),
+        .bytes_per_second = MAX(node_setting_number(c, img, CONFIG_CLEANER_RATE), (int64_t)1),
+        .fs = &fs_real,
+        .path = t->compacted_path};
+}
+
 struct tier_options tiering_options(struct tiering *t, const struct image *img)
 {
     const struct config *c = t->parts.config;
+    const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
     bool limited = node_setting_number(c, img, CONFIG_TIER_COPY_RATE) < INT64_MAX;
     struct tier_options options = {.generation = image_tier_generation(img),
                                    .age = self_age(t->parts.self),
@@ -146,6 +159,8 @@ struct tier_options tiering_options(struct tiering *t, const struct image *img)
                                    .sweep_ms = config_number(c, CONFIG_TIER_SWEEP_MS),
                                    .fanout = TIER_FANOUT,
                                    .uploads_max = limited ? 1 : TIER_UPLOADS_MAX};
+    options.point = secret != NULL && *secret != '\0' ? image_tier_point_ms(img) : -1;
+    options.cleaner = cleaner_of(t, img);
     tier_prefix(img->cluster_id, options.prefix);
     return options;
 }
@@ -281,6 +296,7 @@ static struct tier_cache *cache_make(struct tiering *t)
 {
     char dir[FS_PATH_MAX];
     snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, tiering_log_dir(t));
+    snprintf(t->compacted_path, sizeof(t->compacted_path), "%s/compacted", dir);
     return tier_cache_new(&(struct tier_cache_parts){
         .store = &t->host.store,
         .fs = &fs_real,

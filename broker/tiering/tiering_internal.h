@@ -21,7 +21,8 @@ struct tiering {
     struct restore_points *points; /* NULL: none are written */
     pthread_t thread;
     struct rest rest;
-    char own_id[UUID_TEXT_SIZE]; /* which this broker proposes for the store */
+    char own_id[UUID_TEXT_SIZE];           /* which this broker proposes for the store */
+    char compacted_path[FS_PATH_MAX + 16]; /* of the object that compaction is making */
     atomic_bool stopping, woken;
 
     struct mutex lock;
@@ -29,7 +30,8 @@ struct tiering {
     bool has_prefix;
     struct map slots; /* of tiered partitions (schedule.c); only `thread` changes the table */
     int store_jobs;   /* running jobs that need the store */
-    int failures;     /* of the store, in a row */
+    const struct slot *compacting; /* it has this node's one round of compaction, or is NULL */
+    int failures;                  /* of the store, in a row */
     int64_t retry_ms, failing_since_ms, told_ms;
     char reason[STORE_REASON_SIZE];
     int64_t paid_us; /* uploads have used their rate up to this time */

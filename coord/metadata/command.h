@@ -255,7 +255,8 @@ struct report_logs {
 
 #define TIER_RAISE_START (-1) /* as version: only start_offset counts, on any version */
 
-/* A leader replaces the head of a tiered partition (image_tier.h). Its start and end never go back.
+/* A leader replaces the head of a tiered partition (image_tier.h). Its start and end never go back,
+ * but the end -1 empties it, like switching the tier off and on.
  *   ERR_FENCED_LEADER_EPOCH     the partition is in another leader epoch
  *   ERR_INVALID_UPDATE_VERSION  the head has changed since `version`; no head has version 0
  *   ERR_INVALID_CONFIG          the topic is not tiered */

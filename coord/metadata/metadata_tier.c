@@ -56,8 +56,10 @@ enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
     if (c->version != TIER_RAISE_START) {
         if (c->version != head.version)
             return ERR_INVALID_UPDATE_VERSION;
-        if (c->end_offset < head.end_offset || c->index.size > INDEX_BYTES_MAX)
+        bool anew = c->end_offset == -1;
+        if ((c->end_offset < head.end_offset && !anew) || c->index.size > INDEX_BYTES_MAX)
             return ERR_INVALID_REQUEST;
+        head.life = anew ? head.version + 1 : head.life;
         head.end_offset = c->end_offset;
         head.last_epoch = c->last_epoch;
         head.bytes = c->bytes;

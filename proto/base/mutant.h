@@ -123,4 +123,7 @@ enum mutant {
     MUTANT_TIER_SWEEPS_NEWER = 146,        /* a replaced leader deletes its successor's objects */
     MUTANT_TIER_CHUNKS_TRUSTED = 147,      /* what the store sends is not checked */
     MUTANT_TIER_FAILURE_SKIPS = 148,       /* a failing store gives "out of range" */
+    MUTANT_TIER_TOMBSTONE_EARLY = 149,     /* it goes although an older object was not cleaned */
+    MUTANT_TIER_REPLACED_GO_AT_ONCE = 170, /* replaced objects are deleted without the delay */
+    MUTANT_TIER_COPIES_MIXED = 171,        /* a purged log is uploaded after another one */
 };

@@ -80,7 +80,7 @@ double log_dirty_ratio(struct log *log, int64_t now_ms, int64_t high_watermark)
 {
     int64_t total = 0, dirty = 0, oldest_ms = INT64_MAX;
     if (log->failed || !log->config.compact_enabled || log->compaction != NULL ||
-        log->uncleanable || is_compared(log))
+        log->uncleanable || is_compared(log) || log->config.tier.enabled)
         return -1;
     size_t count = cleanable_count(log, now_ms, high_watermark);
     for (size_t i = 0; i < count; i++) {
@@ -441,7 +441,7 @@ enum error_code compaction_swap(struct compaction *c, struct log *log)
     struct compact_note note = {.base = c->cleaned->base_offset,
                                 .end = last->end_offset,
                                 .has_txns = c->cleaned->txns.entries.count > 0};
-    if (at < 0 || is_compared(log)) {
+    if (at < 0 || is_compared(log) || log->config.tier.enabled) {
         c->given_up = true;
         drop_cleaned(c);
         return ERR_NONE;

@@ -153,6 +153,8 @@ static enum error_code check_append(const struct partition *p, const struct batc
 {
     if (p->role != PARTITION_LEADER)
         return ERR_NOT_LEADER_OR_FOLLOWER;
+    if (partition_tier_is_unchecked(p))
+        return ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = mirror_check_append(p, header);
     if (err == ERR_NONE && acks == -1 && partition_is_under_min_isr(p))
         return ERR_NOT_ENOUGH_REPLICAS;
@@ -399,7 +401,9 @@ enum error_code partition_read(struct partition *p, int64_t offset, int32_t last
     out->diverging_epoch = -1;
     out->diverging_end_offset = -1;
 
-    if (offset >= out->log_start_offset && offset < log_start_offset(p->log))
+    /* A follower that catches up may still have a value whose tombstone has left the store. */
+    int64_t cleaned = upto == READ_TO_LOG_END ? 0 : partition_tier_compaction(p).cleaned_offset;
+    if (offset >= out->log_start_offset && offset < MAX(log_start_offset(p->log), cleaned))
         return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     /* The consumer was sent to this follower, or still takes it for the leader, but the follower
      * does not have this offset yet. After ERR_OFFSET_OUT_OF_RANGE, the consumer would reset its

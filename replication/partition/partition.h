@@ -51,6 +51,7 @@ struct partition_tier {
     int32_t last_epoch; /* of the record before end_offset; -1: not known */
     struct slice index; /* replication/tier/index.h */
     bool restored;      /* the metadata is, so the store may have more than the head names */
+    int64_t generation; /* of the metadata */
 };
 
 /* The controller's decision about a partition, copied from the metadata image. */

@@ -14,6 +14,7 @@ int partition_apply_retention(struct partition *p, struct age age)
     struct log_expiry what = {.producers = age.expires,
                               .records = age.expires &&
                                          (p->role == PARTITION_LEADER || partition_is_tiered(p))};
+    partition_tier_raise_start(p); /* a follower's watermark may have been too low for it */
     return log_retain(p->log, age.ms, MIN(partition_upkeep_end(p), tier_deletable_end(p)), what);
 }
 

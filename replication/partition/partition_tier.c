@@ -19,6 +19,33 @@ bool partition_is_tiered(const struct partition *p)
 
 /* Restored metadata may be from before the first upload. Until the leader has looked in the store,
  * the records below the local start do not count as deleted. */
+struct tier_compaction partition_tier_compaction(const struct partition *p)
+{
+    struct slice index = p->tier.index;
+    return tier_compaction_decode(&index);
+}
+
+bool partition_tier_is_first_copy(const struct partition *p)
+{
+    return p->tier.end_offset < partition_tier_compaction(p).first_end_offset;
+}
+
+bool partition_tier_is_unchecked(const struct partition *p)
+{
+    if (p->tier.generation == 0 || !partition_is_tiered(p) || !partition_tier_has_records(p))
+        return false;
+    struct tier_compaction c = partition_tier_compaction(p);
+    return c.generation < p->tier.generation &&
+           (p->config.log.compact_enabled || c.replaced_version > 0);
+}
+
+void partition_tier_raise_start(struct partition *p)
+{
+    int64_t start = MAX(p->tier.start_offset, partition_tier_compaction(p).cleaned_offset);
+    /* The start counts without the log's help. So a full disk must not keep the role from it. */
+    (void)!log_raise_start(p->log, MIN(start, p->high_watermark));
+}
+
 static int64_t start_with(const struct partition *p, int64_t local_start)
 {
     bool in_store = partition_tier_has_records(p) || (p->tier.restored && partition_is_tiered(p));
@@ -58,6 +85,7 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
         p->tier.index = slice_of(index.data, index.size);
     }
     p->tier.restored = head->restored;
+    p->tier.generation = head->generation;
     if (p->tier.version == 0)
         return ERR_NONE;
     /* What the store has was committed. After an unclean election, the leader goes on there. */
@@ -74,8 +102,7 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
         p->high_watermark = committed;
         fx->watermark_advanced = true;
     }
-    /* The start counts without the log's help. So a full disk must not keep the role from it. */
-    (void)!log_raise_start(p->log, MIN(p->tier.start_offset, p->high_watermark));
+    partition_tier_raise_start(p);
     return log_is_failed(p->log) ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
 }
 
@@ -83,7 +110,8 @@ int64_t tier_deletable_end(const struct partition *p)
 {
     if (!partition_is_tiered(p) || MUTANT(MUTANT_TIER_LOCAL_GOES_FIRST))
         return p->high_watermark;
-    return MIN(p->high_watermark, MAX(p->tier.end_offset, log_start_offset(p->log)));
+    int64_t stored_end = partition_tier_is_first_copy(p) ? 0 : p->tier.end_offset;
+    return MIN(p->high_watermark, MAX(stored_end, log_start_offset(p->log)));
 }
 
 /* --- A replica that copies only the tail --- */
@@ -95,12 +123,13 @@ bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *
     if (!partition_tier_has_records(p) || fetch->fetch_offset >= p->tier.end_offset)
         return false;
     log_epoch_end(p->log, fetch->last_fetched_epoch, &epoch, &end_offset);
-    return fetch->fetch_offset < log_start_offset(p->log) || epoch < 0; /* also an empty log */
+    return fetch->fetch_offset < log_start_offset(p->log) ||
+           (epoch < 0 && !partition_tier_is_first_copy(p)); /* also an empty log */
 }
 
 int64_t partition_tail(const struct partition *p, struct buffer *producers)
 {
-    if (!partition_tier_has_records(p) || p->log->doubted)
+    if (!partition_tier_has_records(p) || partition_tier_is_first_copy(p) || p->log->doubted)
         return -1;
     log_tail_producers(p->log, MUTANT(MUTANT_TIER_PRODUCERS_LOST) ? 0 : p->tier.end_offset,
                        producers);

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "replication/partition/partition.h"
+#include "replication/partition/tier_compaction.h"
 
 bool partition_tier_has_records(const struct partition *p);
 /* The log start that clients and other replicas are told. */
@@ -21,6 +22,15 @@ int64_t partition_stored_start_offset(const struct partition *p);
 /* Whether the metadata has the start. partition_delete_records() then only checks the offset, and
  * its caller has to commit it. */
 bool partition_is_tiered(const struct partition *p);
+
+struct tier_compaction partition_tier_compaction(const struct partition *p);
+/* Whether the objects may still be given up (../tier/first_copy.c). No replica relies on them. */
+bool partition_tier_is_first_copy(const struct partition *p);
+/* Whether the head is restored, and may be too old for a compacted partition (../tier/saved.c).
+ * Nothing is appended until the leader has looked in the store. */
+bool partition_tier_is_unchecked(const struct partition *p);
+/* Gives up the local records that are deleted, or compacted in the store. */
+void partition_tier_raise_start(struct partition *p);
 
 /* For a follower that got ERR_OFFSET_MOVED_TO_TIERED_STORAGE. Returns where it begins, and appends
  * the producers' state there. So a new replica does not need the store. */

@@ -38,7 +38,7 @@ static int list_all(struct job *job, int64_t local_start, int64_t high_watermark
         err = job_call(job->hands, STORE_LIST, &call, job->outcome);
         FOR_EACH (key, call.keys.items, call.keys.count) {
             struct tier_entry e;
-            if (tier_key_parse(&job->place, key->text, &e) && e.level == 0 &&
+            if (tier_key_parse(&job->place, key->text, &e) && e.level == 0 && !e.compacted &&
                 key->size == e.bytes + e.index_size && e.generation < job->options->generation &&
                 e.version >= job->head.life && e.base_offset >= job->head.end_offset &&
                 e.base_offset < local_start && e.end_offset <= high_watermark)

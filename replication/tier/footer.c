@@ -107,13 +107,26 @@ bool footer_is_valid(const struct tier_entry *entry, struct slice footer)
     return chunk.end_offset == entry->end_offset && chunk.end_position == entry->bytes;
 }
 
+int footer_aborted_count(struct slice footer)
+{
+    return (int)((footer.size - aborted_position(footer)) / ABORTED_SIZE);
+}
+
+struct aborted_txn footer_aborted_at(struct slice footer, int i)
+{
+    const uint8_t *at = footer.data + aborted_position(footer) + (size_t)i * ABORTED_SIZE;
+    return (struct aborted_txn){.producer_id = (int64_t)wire_load(at, 8),
+                                .first_offset = (int64_t)wire_load(at + 8, 8),
+                                .last_offset = (int64_t)wire_load(at + 16, 8)};
+}
+
 void footer_each_aborted(struct slice footer, int64_t offset, int64_t end_offset,
                          void (*each)(void *arg, int64_t producer_id, int64_t first_offset),
                          void *arg)
 {
-    for (size_t at = aborted_position(footer); at < footer.size; at += ABORTED_SIZE) {
-        int64_t first_offset = (int64_t)wire_load(footer.data + at + 8, 8);
-        if (first_offset < end_offset && (int64_t)wire_load(footer.data + at + 16, 8) >= offset)
-            each(arg, (int64_t)wire_load(footer.data + at, 8), first_offset);
+    for (int i = 0; i < footer_aborted_count(footer); i++) {
+        struct aborted_txn txn = footer_aborted_at(footer, i);
+        if (txn.first_offset < end_offset && txn.last_offset >= offset)
+            each(arg, txn.producer_id, txn.first_offset);
     }
 }

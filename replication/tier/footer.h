@@ -42,6 +42,8 @@ void footer_builder_deinit(struct footer_builder *b);
 bool footer_is_valid(const struct tier_entry *entry, struct slice footer);
 int footer_chunks_count(struct slice footer);
 struct tier_chunk footer_chunk_at(const struct tier_entry *entry, struct slice footer, int i);
+int footer_aborted_count(struct slice footer);
+struct aborted_txn footer_aborted_at(struct slice footer, int i);
 /* Calls `each` for the aborted transactions that may have records in [offset, end_offset). */
 void footer_each_aborted(struct slice footer, int64_t offset, int64_t end_offset,
                          void (*each)(void *arg, int64_t producer_id, int64_t first_offset),

@@ -8,8 +8,10 @@
 #include "proto/base/crc32c.h"
 #include "proto/wire.h"
 
-#define EPOCH_SIZE 12
-#define KEY_FIELDS 9
+#define EPOCH_SIZE    12
+#define KEY_FIELDS    9
+#define COMPACTED_BIT 0x40
+#define COMPACTED_END ".compacted.log"
 
 /* --- Keys --- */
 
@@ -40,7 +42,10 @@ void tier_entry_key(const struct tier_place *place, const struct tier_entry *e,
              "-%" PRIx32 "-%08" PRIx32 "%s",
              e->base_offset, e->end_offset, (uint64_t)e->generation, (uint32_t)e->epoch,
              (uint64_t)e->version, (uint64_t)e->bytes, (uint64_t)e->newest_ms,
-             (uint32_t)e->index_size, e->crc, e->level > 0 ? ".page" : ".log");
+             (uint32_t)e->index_size, e->crc,
+             e->level > 0   ? ".page"
+             : e->compacted ? COMPACTED_END
+                            : ".log");
 }
 
 bool tier_key_parse(const struct tier_place *place, const char *key, struct tier_entry *out)
@@ -65,7 +70,8 @@ bool tier_key_parse(const struct tier_place *place, const char *key, struct tier
                                .index_size = (int32_t)n[7],
                                .crc = (uint32_t)n[8],
                                .objects = 1,
-                               .level = strcmp(at, ".page") == 0};
+                               .level = strcmp(at, ".page") == 0,
+                               .compacted = strcmp(at, COMPACTED_END) == 0};
     tier_entry_key(place, out, again);
     return strcmp(key, again) == 0 && out->base_offset < out->end_offset;
 }
@@ -75,7 +81,14 @@ bool tier_entry_is(const struct tier_entry *a, const struct tier_entry *b)
     return a->base_offset == b->base_offset && a->end_offset == b->end_offset &&
            a->generation == b->generation && a->epoch == b->epoch && a->version == b->version &&
            a->bytes == b->bytes && a->newest_ms == b->newest_ms && a->index_size == b->index_size &&
-           a->crc == b->crc && (a->level > 0) == (b->level > 0);
+           a->crc == b->crc && (a->level > 0) == (b->level > 0) && a->compacted == b->compacted;
+}
+
+bool tier_entry_is_older(const struct tier_entry *a, const struct tier_entry *b)
+{
+    if (a->generation != b->generation)
+        return a->generation < b->generation;
+    return a->version != b->version ? a->version < b->version : a->bytes < b->bytes;
 }
 
 /* --- Entries --- */
@@ -109,6 +122,8 @@ struct tier_entry tier_entry_at(struct slice entries, int i)
     e.crc = wire_get_u32(&r);
     e.index_size = wire_get_i32(&r);
     e.level = wire_get_i8(&r);
+    e.compacted = e.level == COMPACTED_BIT;
+    e.level = e.compacted ? 0 : e.level;
     return e;
 }
 
@@ -126,7 +141,7 @@ void tier_entry_append(struct buffer *entries, const struct tier_entry *e)
     wire_put_i32(&w, e->epoch);
     wire_put_u32(&w, e->crc);
     wire_put_i32(&w, e->index_size);
-    wire_put_i8(&w, e->level);
+    wire_put_i8(&w, e->compacted ? COMPACTED_BIT : e->level);
     wire_writer_deinit(&w);
 }
 
@@ -200,6 +215,7 @@ struct tier_index tier_index_decode(struct slice bytes, int64_t start_offset)
     struct wire_reader r;
     if (bytes.size == 0)
         return index;
+    index.compaction = tier_compaction_decode(&bytes);
     wire_reader_init(&r, bytes, NULL);
     CHECK(wire_get_i8(&r) == TIER_FORMAT); /* another one needs a new metadata level */
     int64_t dropped_bytes = wire_get_i64(&r), dropped_objects = wire_get_i64(&r);
@@ -220,6 +236,7 @@ void tier_index_encode(const struct tier_index *index, struct buffer *out)
 {
     struct wire_writer w;
     size_t size = MIN(index->epochs.size, (size_t)TIER_EPOCHS_MAX * EPOCH_SIZE);
+    tier_compaction_encode(&index->compaction, out);
     wire_writer_init(&w, out);
     wire_put_i8(&w, TIER_FORMAT);
     wire_put_i64(&w, index->dropped_bytes);

@@ -6,14 +6,17 @@
  * When the head has 32 entries of one level, they are written into a page, and one entry of the
  * next level replaces them. So a head has fewer than 130 entries for a million objects, and no page
  * is ever written again. Records are deleted by raising the head's start, not by changing a page.
+ * Compaction writes new pages above each object that it replaces.
  *
- *   head   format int8, dropped bytes int64, dropped objects int64, epochs count int8,
+ *   head   maybe a struct tier_compaction, then
+ *          format int8, dropped bytes int64, dropped objects int64, epochs count int8,
  *          { epoch int32, start offset int64 }*, entry*
  *   page   format int8, entry*
- *   entry  the fields of struct tier_entry, big-endian
+ *   entry  the fields of struct tier_entry, big-endian; `compacted` is a bit of `level`
  */
 #pragma once
 
+#include "replication/partition/tier_compaction.h"
 #include "replication/tier/store.h"
 
 #define TIER_FORMAT      1
@@ -35,6 +38,8 @@ struct tier_entry {
     uint32_t crc;       /* of the object's footer, or of the page */
     int32_t index_size; /* the size of the same */
     int8_t level;       /* 0: an object */
+    /* An object that replaces others. It is right only together with the rest of its head. */
+    bool compacted;
 };
 
 /* Where a partition's objects are: PREFIX TOPIC-ID / PARTITION / */
@@ -52,6 +57,8 @@ void tier_entry_key(const struct tier_place *place, const struct tier_entry *ent
 bool tier_key_parse(const struct tier_place *place, const char *key, struct tier_entry *out);
 /* Whether both have the same key. */
 bool tier_entry_is(const struct tier_entry *a, const struct tier_entry *b);
+/* By generation, then version, then bytes. */
+bool tier_entry_is_older(const struct tier_entry *a, const struct tier_entry *b);
 
 /* --- Encoded entries, sorted by offset. Lost records may have left holes between them. --- */
 
@@ -77,6 +84,7 @@ struct tier_index {
     struct slice entries; /* those that end above the start */
     struct slice epochs;
     int64_t dropped_bytes, dropped_objects; /* what the first entry has below the start */
+    struct tier_compaction compaction;
 };
 
 /* The slices point into `bytes`. */

@@ -34,9 +34,14 @@ enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
 {
     bool enabled = p->config.log.tier.enabled;
     if (!work->begun)
-        *work = (struct tier_work){
-            .begun = true, .leader_epoch = -1, .awaited_version = -1, .oldest_at = -1};
+        *work = (struct tier_work){.begun = true,
+                                   .leader_epoch = -1,
+                                   .awaited_version = -1,
+                                   .oldest_at = -1,
+                                   .past_is_swept = true};
     floor_note(work, p, options->delete_delay_ms, now_ms);
+    sweep_note_past(work, p, options, now_ms);
+    bool compacts = compact_is_due(work, p, options, now_ms);
     work->upload_due = upload_is_due(work, p, options, now_ms) && enabled;
     if (p->role != PARTITION_LEADER)
         return TIER_NOTHING;
@@ -47,17 +52,30 @@ enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
     }
     if (work->awaited_version == p->tier.version && now_ms < work->awaited_until_ms)
         return TIER_NOTHING;
-    if (enabled && now_ms >= work->retention_ms)
+    if (partition_tier_is_unchecked(p))
+        return options->may_read && now_ms >= work->retry_ms ? TIER_CHECK : TIER_NOTHING;
+    if (enabled && (now_ms >= work->retention_ms || first_copy_is_broken(p)))
         return TIER_RETENTION;
     if (!store_works || now_ms < work->retry_ms)
         return TIER_NOTHING;
     struct tier_index index = tier_index_decode(p->tier.index, p->tier.start_offset);
-    bool sweeps = !floor_equal(work->swept, work->ripe) || now_ms >= work->search_ms;
+    bool sweeps = !floor_equal(work->swept, work->ripe) || now_ms >= work->search_ms ||
+                  (!work->past_is_swept && work->round == NULL);
     if (enabled && tier_index_full_run(&index, options->fanout) >= 0)
         return TIER_PAGE;
+    if (compacts && work->round != NULL && !work->has_compacted)
+        return TIER_COMPACT;
     if (work->upload_due && (!sweeps || work->has_swept)) /* neither may starve the other */
         return TIER_UPLOAD;
-    return sweeps ? TIER_SWEEP : TIER_NOTHING;
+    return sweeps ? TIER_SWEEP : compacts ? TIER_COMPACT : TIER_NOTHING;
+}
+
+void tier_work_deinit(struct tier_work *work)
+{
+    compact_drop(work);
+    buffer_deinit(&work->noted_past.index);
+    buffer_deinit(&work->ripe_past.index);
+    *work = (struct tier_work){0};
 }
 
 /* --- What jobs need --- */
@@ -74,6 +92,7 @@ int job_look(struct job *job)
     const struct partition *p = job_partition(job);
     if (p != NULL) {
         job->head = p->tier;
+        job->config = p->config.log;
         job->start_offset = partition_start_offset(p);
         buffer_clear(&job->bytes);
         buffer_append_slice(&job->bytes, p->tier.index);
@@ -121,6 +140,40 @@ int job_page(struct job *job, const struct tier_entry *page, struct slice *entri
     return err;
 }
 
+void job_forget_pages(struct job *job)
+{
+    FOR_EACH (page, job->pages, TIER_LEVELS)
+        buffer_deinit(page);
+    memset(job->page_entries, 0, sizeof(job->page_entries));
+}
+
+int job_object(struct job *job, int64_t offset, struct tier_entry *object)
+{
+    for (struct slice entries = job->index.entries;;) {
+        int i = tier_entries_find(entries, offset);
+        if (i == tier_entries_count(entries))
+            return -ESTALE;
+        *object = tier_entry_at(entries, i);
+        int err = object->level > 0 ? job_page(job, object, &entries) : 0;
+        if (err != 0 || object->level == 0)
+            return err;
+    }
+}
+
+int job_put_page(struct job *job, struct slice entries, struct tier_entry *page)
+{
+    struct buffer bytes = {0};
+    *page = tier_page_encode(entries, &bytes);
+    struct store_part part = {.bytes = bytes.data, .size = (int64_t)bytes.size};
+    struct store_call call = {.parts = &part, .parts_count = 1};
+    job_sign(job, page);
+    tier_entry_key(&job->place, page, call.key);
+    int err = job_call(job->hands, STORE_PUT, &call, job->outcome);
+    store_call_deinit(&call);
+    buffer_deinit(&bytes);
+    return err;
+}
+
 void job_sign(const struct job *job, struct tier_entry *entry)
 {
     entry->generation = job->options->generation;
@@ -131,7 +184,9 @@ void job_sign(const struct job *job, struct tier_entry *entry)
 int job_commit(struct job *job, const struct tier_index *index, const struct partition_tier *next)
 {
     struct buffer bytes = {0};
-    tier_index_encode(index, &bytes);
+    struct tier_index own = *index;
+    own.compaction.generation = job->options->generation;
+    tier_index_encode(&own, &bytes);
     struct tier_change change = {.topic_id = job->place.topic_id,
                                  .partition = job->place.partition,
                                  .leader_epoch = job->leader_epoch,
@@ -184,26 +239,23 @@ int job_append(struct job *job, struct slice entries, int64_t end_offset)
     struct tier_index index = job->index;
     index.entries = buffer_slice(&all);
     index.epochs = buffer_slice(&epochs);
+    if (job->index.entries.size == 0)
+        first_copy_begin(job, &index.compaction);
     err = job_commit(job, &index, &next);
     buffer_deinit(&all);
     buffer_deinit(&epochs);
     return err;
 }
 
-/* A page can only be committed on the version that its key names. sweep.c relies on that. */
 static int page_run(struct job *job)
 {
     int fanout = job->options->fanout, first = tier_index_full_run(&job->index, fanout);
     if (first < 0)
         return 0;
     struct slice all = job->index.entries;
-    struct buffer page = {0}, entries = {0};
-    struct tier_entry entry = tier_page_encode(tier_entries_part(all, first, fanout), &page);
-    struct store_part part = {.bytes = page.data, .size = (int64_t)page.size};
-    struct store_call call = {.parts = &part, .parts_count = 1};
-    job_sign(job, &entry);
-    tier_entry_key(&job->place, &entry, call.key);
-    int err = job_call(job->hands, STORE_PUT, &call, job->outcome);
+    struct buffer entries = {0};
+    struct tier_entry entry;
+    int err = job_put_page(job, tier_entries_part(all, first, fanout), &entry);
     buffer_append_slice(&entries, tier_entries_part(all, 0, first));
     tier_entry_append(&entries, &entry);
     buffer_append_slice(
@@ -212,9 +264,7 @@ static int page_run(struct job *job)
     index.entries = buffer_slice(&entries);
     if (err == 0)
         err = job_commit(job, &index, &job->head);
-    store_call_deinit(&call);
     buffer_deinit(&entries);
-    buffer_deinit(&page);
     return err;
 }
 
@@ -223,30 +273,49 @@ static int page_run(struct job *job)
 static int sweep_as_due(struct job *job, int64_t now_ms)
 {
     struct tier_work *work = job->work;
-    bool searches = now_ms >= work->search_ms;
+    bool searches = now_ms >= work->search_ms || !work->past_is_swept;
     int err = sweep_run(job, work->ripe, searches);
     /* Only a store that is down is worth another try soon. Uploads must not wait for the rest. */
     if (err != 0 && (job->outcome->store_failed || err == -ESTALE) && work->failures < 2)
         return err;
     work->swept = work->ripe;
+    work->past_is_swept = true;
     if (searches || err != 0)
         work->search_ms = job->hands->now_ms(job->hands->arg) + job->options->sweep_ms;
     return err;
+}
+
+static int retention_run(struct job *job, int64_t now_ms)
+{
+    int mended = first_copy_mend(job);
+    if (mended != 0)
+        return MIN(mended, 0);
+    job->work->retention_ms = now_ms + MIN(job->options->retention_check_ms, (int64_t)INT32_MAX);
+    return expire_run(job);
+}
+
+/* Each commit notes the generation, which ends the doubt. */
+static int check_run(struct job *job)
+{
+    int taken = saved_take(job);
+    return taken != 0 ? MIN(taken, 0) : job_commit(job, &job->index, &job->head);
 }
 
 static int task_run(struct job *job, enum tier_task task, int64_t now_ms)
 {
     switch (task) {
     case TIER_RETENTION:
-        job->work->retention_ms =
-            now_ms + MIN(job->options->retention_check_ms, (int64_t)INT32_MAX);
-        return expire_run(job);
+        return retention_run(job, now_ms);
     case TIER_PAGE:
         return page_run(job);
     case TIER_UPLOAD:
         return upload_run(job);
     case TIER_SWEEP:
         return sweep_as_due(job, now_ms);
+    case TIER_COMPACT:
+        return compact_run(job);
+    case TIER_CHECK:
+        return check_run(job);
     case TIER_NOTHING:
         break;
     }
@@ -268,11 +337,12 @@ struct tier_outcome tier_run(enum tier_task task, struct tier_work *work, struct
     if (outcome.err == 0)
         outcome.err = task_run(&job, task, hands->now_ms(hands->arg));
     buffer_deinit(&job.bytes);
-    FOR_EACH (page, job.pages, TIER_LEVELS)
-        buffer_deinit(page);
+    job_forget_pages(&job);
     if (outcome.err != 0 && outcome.reason[0] == '\0')
         snprintf(outcome.reason, sizeof(outcome.reason), "%s", strerror(-outcome.err));
-    if (task == TIER_RETENTION)
+    if (task != TIER_RETENTION)
+        work->has_compacted = task == TIER_COMPACT;
+    if (task == TIER_RETENTION || task == TIER_COMPACT) /* uploads do not wait for their failures */
         return outcome;
     int64_t now_ms = hands->now_ms(hands->arg);
     work->has_swept = task == TIER_SWEEP || (task == TIER_PAGE && work->has_swept);

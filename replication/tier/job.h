@@ -1,7 +1,7 @@
 /*
  * What the leader of a tiered partition does in the store: upload, write pages, apply retention,
- * delete garbage. A job is plain code that waits for the store and for its commit. It holds the
- * replica's lock only for moments. A partition has one job at a time.
+ * compact, delete garbage. A job is plain code that waits for the store and for its commit. It
+ * holds the replica's lock only for moments. A partition has one job at a time.
  *
  * A job may be cut short anywhere, and its leader may have been replaced long ago. README.md says
  * why that does no harm.
@@ -19,7 +19,8 @@ struct tier_change {
     int32_t partition;
     int32_t leader_epoch;
     int64_t version;
-    int64_t start_offset, end_offset;
+    int64_t start_offset;
+    int64_t end_offset; /* -1: the head is emptied, and begins a new life */
     int32_t last_epoch;
     int64_t bytes, objects;
     struct slice index;
@@ -36,6 +37,14 @@ struct tier_hands {
     int64_t (*now_ms)(void *arg); /* monotonic */
 };
 
+/* log.cleaner.* */
+struct tier_cleaner {
+    int64_t map_bytes_max; /* 0: nothing is compacted */
+    int64_t backoff_ms, bytes_per_second;
+    const struct fs *fs;
+    const char *path; /* of the object that is being made; a node has one round at a time */
+};
+
 struct tier_options {
     char prefix[TIER_PREFIX_SIZE];
     int64_t generation;
@@ -44,6 +53,9 @@ struct tier_options {
     int64_t upload_ms, retention_check_ms, delete_delay_ms, sweep_ms;
     int fanout;      /* TIER_FANOUT, except in tests */
     int uploads_max; /* objects of one job, up to TIER_UPLOADS_MAX */
+    int64_t point;   /* changes with each restore point; -1: none are written */
+    bool may_read;   /* the store is known to be the cluster's, even if it is not written to */
+    struct tier_cleaner cleaner;
 };
 
 #define TIER_UPLOADS_MAX 4
@@ -51,6 +63,20 @@ struct tier_options {
 /* What is deleted once it has been unreachable for delete_delay_ms. */
 struct tier_floor {
     int64_t start_offset, life;
+};
+
+/* A copy of an earlier head. What compaction had replaced by then may be deleted later. */
+struct tier_past {
+    int64_t version, replaced_version;
+    int64_t start_offset, end_offset;
+    struct buffer index;
+};
+
+/* No compaction is due while the head and the settings are these, until a time of struct age. */
+struct tier_calm {
+    int64_t version, until_ms;
+    int64_t min_lag_ms, max_lag_ms;
+    double ratio;
 };
 
 /* What a replica remembers between jobs. It is all zero at first, and losing it does no harm. */
@@ -70,12 +96,32 @@ struct tier_work {
     int64_t noted_ms;
     bool has_swept;    /* since the last upload */
     int64_t search_ms; /* when orphans are looked for next */
+    struct tier_past noted_past, ripe_past;
+    int64_t past_ms, past_point; /* when noted_past was taken; the last restore point seen */
+    int past_points;             /* how many there were since */
+    bool past_is_swept;
+    struct tier_round *round; /* of compaction; NULL: none runs */
+    struct tier_calm calm;
+    int64_t compact_ms; /* its next step is not before this */
+    int compact_failures;
+    bool has_compacted; /* in the last job that needed the store */
 };
 
-enum tier_task { TIER_NOTHING, TIER_RETENTION, TIER_PAGE, TIER_UPLOAD, TIER_SWEEP };
+/* Frees its memory, and makes it all zero. */
+void tier_work_deinit(struct tier_work *work);
+
+enum tier_task {
+    TIER_NOTHING,
+    TIER_RETENTION,
+    TIER_PAGE,
+    TIER_UPLOAD,
+    TIER_SWEEP,
+    TIER_COMPACT,
+    TIER_CHECK
+};
 
 /* Call it periodically for each replica of a topic that is or was tiered, under its lock, unless it
- * has a job. Without `store_works`, only retention is chosen. */
+ * has a job. Without `store_works`, nothing is chosen that writes there. */
 enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
                               const struct tier_options *options, int64_t now_ms, bool store_works);
 

@@ -18,6 +18,7 @@ struct job {
     struct tier_index index;
     struct buffer bytes;
     int64_t start_offset; /* partition_start_offset() */
+    struct log_config config;
     /* The page of each level that was read last. */
     struct tier_entry page_entries[TIER_LEVELS];
     struct buffer pages[TIER_LEVELS];
@@ -33,6 +34,11 @@ int job_call(const struct tier_hands *hands, enum store_op op, struct store_call
 int job_store_error(const struct store_call *call, struct tier_outcome *outcome);
 /* *entries is valid until another page of the same level is read. */
 int job_page(struct job *job, const struct tier_entry *page, struct slice *entries) MUST_CHECK;
+/* The first object that ends above `offset`. -ESTALE: there is none. */
+int job_object(struct job *job, int64_t offset, struct tier_entry *object) MUST_CHECK;
+/* The page can only be committed on the job's version. sweep.c relies on that. */
+int job_put_page(struct job *job, struct slice entries, struct tier_entry *page) MUST_CHECK;
+void job_forget_pages(struct job *job);
 /* Marks an entry as written by this job. */
 void job_sign(const struct job *job, struct tier_entry *entry);
 int job_commit(struct job *job, const struct tier_index *index,
@@ -45,9 +51,28 @@ bool upload_is_due(struct tier_work *work, struct partition *p, const struct tie
                    int64_t now_ms);
 int upload_run(struct job *job) MUST_CHECK;
 
+/* first_copy.c */
+void first_copy_begin(struct job *job, struct tier_compaction *compaction);
+bool first_copy_is_broken(const struct partition *p);
+int first_copy_mend(struct job *job) MUST_CHECK; /* 1: it has committed; 0: nothing was broken */
+
+/* compact.c. compact_is_due() also drops a round that cannot go on. */
+bool compact_is_due(struct tier_work *work, const struct partition *p,
+                    const struct tier_options *options, int64_t now_ms);
+int compact_run(struct job *job) MUST_CHECK;
+void compact_drop(struct tier_work *work);
+
+/* saved.c. The entry of a saved head has `gone_version` as its bytes. */
+struct tier_entry saved_encode(const struct job *job, int64_t gone_version, struct buffer *bytes);
+int saved_put(struct job *job, const struct tier_entry *saved, struct slice bytes) MUST_CHECK;
+bool saved_key_parse(const struct job *job, const char *key, struct tier_entry *out);
+int saved_take(struct job *job) MUST_CHECK; /* 1: it has committed; 0: there is none to take */
+
 /* adopt.c: the head ends below the local start. */
 int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark) MUST_CHECK;
 /* expire.c */
 int expire_run(struct job *job) MUST_CHECK;
 /* sweep.c */
+void sweep_note_past(struct tier_work *work, const struct partition *p,
+                     const struct tier_options *options, int64_t now_ms);
 int sweep_run(struct job *job, struct tier_floor floor, bool orphans_too) MUST_CHECK;

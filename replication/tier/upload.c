@@ -50,6 +50,9 @@ static struct plan plan_of(const struct tier_work *work, struct partition *p,
     if (c->copy_disabled || !c->enabled)
         plan.end = plan.from;
     plan.due_end = closed_end(p->log, plan.from, plan.end, options->age);
+    if (partition_tier_is_first_copy(p))
+        plan.due_end =
+            MAX(plan.due_end, MIN(plan.end, partition_tier_compaction(p).first_end_offset));
     if (c->lag_ms != 0 && c->lag_bytes != 0)
         plan.end = plan.due_end;
     if (work->waiting_bytes > 0 && now_ms - work->waiting_since_ms >= options->upload_ms)
@@ -268,6 +271,9 @@ int upload_run(struct job *job)
     mutex_unlock(&job->r->lock);
     if (!same)
         return -ESTALE;
+    int taken = hole ? saved_take(job) : 0;
+    if (taken != 0)
+        return MIN(taken, 0);
     if (hole)
         return adopt_run(job, plan.from, high_watermark);
     struct upload *u = mem_zalloc(sizeof(*u));

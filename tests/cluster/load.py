@@ -115,7 +115,7 @@ def read_messages(bootstrap, topic, partitions, timeout_s=60, reset="error", **s
     try:
         while len(ended) < partitions:
             assert time.monotonic() < deadline, f"read {len(found)} records, ends of {ended}"
-            for message in consumer.consume(1000, 0.5):
+            for message in consumer.consume(1000, 0.05):
                 if message.error() is None:
                     found.append(message)
                 elif message.error().code() == KafkaError._PARTITION_EOF:

@@ -81,7 +81,8 @@ target_compile_definitions(sim_homes PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_homes PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_homes generated)
 
-add_executable(sim_tier cli.c journal.c disk.c tier/run.c tier/node.c tier/store.c tier/check.c)
+add_executable(sim_tier cli.c journal.c disk.c tier/run.c tier/node.c tier/store.c tier/check.c
+               tier/keys.c)
 target_compile_definitions(sim_tier PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_tier PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_tier generated)
@@ -165,7 +166,8 @@ finds_mutants(sim 1-4 2-11 3-48 4-68 5-44 6-73 7-1 8-43 10-1 11-1 13-1 15-7 16-1
 finds_mutants(sim_files 41-53 43-53 50-11 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
-finds_mutants(sim_tier 140-44 141-1 142-1 143-1 144-44 145-20 146-11 147-1 148-1)
+finds_mutants(sim_tier 140-44 141-1 142-1 143-1 144-44 145-20 146-11 147-1 148-1 149-9
+              170-48 171-27)
 finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-225 109-1 110-2)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-30 25-4 45-1 46-6 47-1 62-26 63-8)

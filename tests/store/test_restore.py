@@ -4,6 +4,7 @@ import os
 import pytest
 
 import test_restore_points as base
+import test_tier_compaction as compaction
 
 
 class Bucket:
@@ -26,6 +27,10 @@ class Bucket:
 @pytest.fixture
 def store(server, request):
     return Bucket(server, request.node.name)
+
+
+def test_a_compacted_topic_comes_back(make_cluster, store):
+    compaction.comes_back_from_the_store(make_cluster, store)
 
 
 make = base.make

@@ -209,8 +209,6 @@ def test_uploads_wait_for_their_lag_and_for_copying_to_be_allowed(tier):
 
 
 @pytest.mark.parametrize("configs, words", [
-    ({"cleanup.policy": "compact"}, "compacted"),
-    ({"cleanup.policy": "compact,delete"}, "compacted"),
     ({"retention.ms": "5", "local.retention.ms": "6"}, "keeps more"),
     ({"retention.bytes": "5", "local.retention.bytes": "-1"}, "keeps more"),
     ({"local.retention.ms": "5", "remote.copy.lag.ms": "6"}, "remote.copy.lag.ms"),

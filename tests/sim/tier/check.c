@@ -24,8 +24,12 @@ static void batch_make(struct world *w, const struct partition *p, struct buffer
     b.header.producer_id = producer;
     b.header.producer_epoch = producer >= 0 ? 0 : -1;
     b.header.base_sequence = producer >= 0 ? w->sequence : -1;
-    for (int i = draw(w, 3); i >= 0; i--, w->sequence++)
-        batch_builder_append(&b, w->now_ms - i, SLICE_NULL, MAP_KEY(w->sequence), SLICE(""), 0);
+    for (int i = draw(w, 3); i >= 0; i--, w->sequence++) {
+        if (w->compacts)
+            keys_append(w, &b, w->now_ms - i);
+        else
+            batch_builder_append(&b, w->now_ms - i, SLICE_NULL, MAP_KEY(w->sequence), SLICE(""), 0);
+    }
     CHECK(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, out) == 0);
     batch_builder_deinit(&b);
 }
@@ -92,6 +96,8 @@ void truth_learn(struct world *w, int n)
             t.timestamp = t.header.max_timestamp - i;
             vec_push(&w->truth, t);
         }
+        if (w->compacts)
+            keys_learn(w, buffer_slice(&bytes), &t.header);
     }
     if (!disk_stopped(w->nodes[n].disk) && truth_end(w) < p->high_watermark)
         fail(w, "node %d leads, and lacks offset %lld", n, (long long)truth_end(w));
@@ -111,6 +117,7 @@ void truth_cut(struct world *w, int n)
     if (end < head_now(w).end_offset)
         fail(w, "node %d leads, and has other records than the store at %lld", n, (long long)end);
     w->truth.count = (size_t)MIN(end, truth_end(w));
+    keys_cut(w);
 }
 
 /* --- Reading --- */
@@ -163,14 +170,16 @@ static void check_batches(struct world *w, int n, struct slice rest, struct abor
     struct slice batch;
     struct batch_header h;
     while (node->reading < truth_end(w) && batch_next(&rest, &batch, &h) > 0) {
-        if (!is_true(w, batch, &h) || h.base_offset > node->reading ||
-            batch_last_offset(&h) < node->reading) {
+        if (w->compacts) {
+            (void)keys_check_batch(w, node->reading, batch, &h, NULL);
+        } else if (!is_true(w, batch, &h) || h.base_offset > node->reading ||
+                   batch_last_offset(&h) < node->reading) {
             if (node->reading >= w->local_only_until)
                 fail(w, "node %d has a wrong batch at %lld", n, (long long)node->reading);
             node->reading = h.base_offset;
             return;
         }
-        if (aborts != NULL)
+        if (aborts != NULL && h.records_count > 0 && h.base_offset < truth_end(w))
             check_isolation(w, aborts, &h);
         node->reading = batch_next_offset(&h);
     }
@@ -220,6 +229,10 @@ void check_read(struct world *w, int n)
         err = tier_read(&node->reader, p, &wish, &read);
     if (read.log.range.size > 0 && wish.offset < p->tier.start_offset)
         fail(w, "node %d serves the deleted offset %lld", n, (long long)wish.offset);
+    if (read.log.range.size > 0 && !remote &&
+        wish.offset < partition_tier_compaction(p).cleaned_offset)
+        fail(w, "node %d serves its own copy of the compacted offset %lld", n,
+             (long long)wish.offset);
     w->counters[REMOTE_READS] += read.log.tiered_end > 0;
     range_take(read.log.tiered_end > 0 ? &node->cache_fs : &node->fs, &read.log.range, &bytes);
     check_batches(w, n, buffer_slice(&bytes), read.log.tiered_end > 0 ? &aborts : NULL);
@@ -243,6 +256,10 @@ void check_time(struct world *w, int n)
     if (tier_list_offset(&node->reader, p, timestamp, READ_TO_HIGH_WATERMARK, &found) != ERR_NONE ||
         found.pending)
         return;
+    while (w->compacts && wanted != found.offset &&
+           (w->truth.items[wanted].timestamp < timestamp || keys_may_lack(w, wanted)))
+        if (++wanted == end)
+            return;
     w->counters[REMOTE_TIMES] += wanted < log_start_offset(p->log);
     if (found.offset != wanted || found.leader_epoch != w->truth.items[wanted].header.leader_epoch)
         fail(w, "node %d finds offset %lld by its time, not %lld", n, (long long)found.offset,
@@ -277,6 +294,7 @@ void check_retention(struct world *w, int n, int64_t start_offset)
         if (w->truth.items[at].header.base_offset == at)
             bytes += batch_size(&w->truth.items[at].header);
     int64_t age_ms = w->now_ms - w->truth.items[start_offset - 1].timestamp;
+    age_ms += w->compacts ? 2 : 0; /* the last records of its batch may be gone */
     if ((c->retention_ms < 0 || age_ms <= c->retention_ms) &&
         (c->retention_bytes < 0 || bytes < c->retention_bytes))
         fail(w, "retention raises the start to %lld too early", (long long)start_offset);
@@ -290,7 +308,9 @@ static size_t count_named(struct world *w, struct slice entries, int64_t start_o
     for (int i = tier_entries_find(entries, start_offset); i < tier_entries_count(entries); i++) {
         struct tier_entry e = tier_entry_at(entries, i);
         tier_entry_key(&place, &e, key);
-        const struct stored *object = store_find(w, key);
+        struct stored *object = store_find(w, key);
+        if (object != NULL)
+            object->named_ms = w->now_ms;
         if (object == NULL)
             fail(w, "the head names %s, which the store lacks", key);
         else if (e.level > 0)

@@ -1,6 +1,7 @@
 /* A replica. Errors are ignored where the disk has stopped: the main loop then crashes the node. */
 #include <errno.h>
 
+#include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_retention.h"
 #include "tests/sim/tier/world.h"
 
@@ -100,14 +101,43 @@ static void job_begin(struct world *w, struct node *node)
                                          .chunk_bytes = 200,
                                          .upload_ms = 1500,
                                          .retention_check_ms = 1500,
-                                         .delete_delay_ms = 500,
-                                         .sweep_ms = 4000,
+                                         .delete_delay_ms = DELETE_DELAY_MS,
+                                         .sweep_ms = w->compacts ? 10000 : 4000,
                                          .fanout = 3,
-                                         .uploads_max = 3};
+                                         .uploads_max = w->late_ms > 0 ? 1 : 3,
+                                         .point = w->point_ms > 0 ? w->now_ms / w->point_ms : -1,
+                                         .cleaner = {w->now_ms < 40000 ? w->map_bytes : 4000, 200,
+                                                     INT64_MAX, &node->fs, "/data/compacted"}};
+    if (w->compacts && node->id == w->wrong_node && !w->healing)
+        job->options.age = (struct age){w->now_ms + 3600000, false};
     job->task = tier_next_task(&node->work, node->r.partition, &job->options, w->now_ms, true);
     job->ended = false;
     if (job->task != TIER_NOTHING)
         CHECK(pthread_create(&job->thread, NULL, job_main, node) == 0);
+}
+
+static void cleaning_end(struct node *node)
+{
+    struct compact_stats stats;
+    if (node->compaction != NULL)
+        compaction_end(node->compaction, node->r.partition->log, &stats);
+    node->compaction = NULL;
+}
+
+/* One step of the cleaner of its own log. */
+static void clean(struct world *w, struct node *node)
+{
+    struct log *log = node->r.partition->log;
+    struct compact_options options = {.map_bytes_max = 4096, .map_load_max = 0.9};
+    int64_t end = MIN(node->r.partition->high_watermark, (int64_t)w->truth.count);
+    if (node->compaction == NULL && log_dirty_ratio(log, w->now_ms, end) >= 0) {
+        node->compaction = compaction_begin(log, &options, w->now_ms, end);
+        if (node->compaction != NULL && compaction_map(node->compaction) != 0)
+            cleaning_end(node);
+    } else if (node->compaction != NULL && (compaction_clean(node->compaction) <= 0 ||
+                                            compaction_swap(node->compaction, log) != ERR_NONE)) {
+        cleaning_end(node);
+    }
 }
 
 void node_work(struct world *w, int n)
@@ -117,6 +147,8 @@ void node_work(struct world *w, int n)
         job_begin(w, node);
     if (node->job.task != TIER_NOTHING && node->job.awaited == 0)
         job_resume(node);
+    if (w->late_ms > 0 && n % 2 == 1 && draw(w, 3) == 0) /* so the logs differ */
+        clean(w, node);
     if (draw(w, 10) != 0)
         return;
     (void)partition_apply_retention(node->r.partition, (struct age){w->now_ms, true});
@@ -136,18 +168,20 @@ void node_open(struct world *w, int n)
 {
     struct node *node = &w->nodes[n];
     struct log *log;
+    struct log_config config = w->config.log;
+    config.cleaned_offset = node->never_crashed ? 0 : node->cleaned_offset;
     node->fs = disk_fs(node->disk);
     node->broker_epoch++;
     expect(w, n, node->fs.make_dir(node->fs.arg, "/data"), "makes its folder");
-    expect(w, n,
-           log_open("/data/t-0", &node->fs, &w->config.log, TOPIC_ID, false, 0, w->now_ms, &log),
+    expect(w, n, log_open("/data/t-0", &node->fs, &config, TOPIC_ID, false, 0, w->now_ms, &log),
            "opens its log");
     if (log == NULL)
         return;
+    if (config.cleaned_offset > 0)
+        expect(w, n, log_restore(log, 0, config.cleaned_offset), "restores its offsets");
     node->r = (struct replica){.topic = SLICE("t"), .topic_id = TOPIC_ID};
     node->r.partition = partition_new(n, node->r.topic, TOPIC_ID, 0, &w->config, log, 0);
     mutex_init(&node->r.lock);
-    node->work = (struct tier_work){0};
     node->dying = false;
     node->frozen_until_ms = 0;
     CHECK(sem_init(&node->job.go, 0, 0) == 0 && sem_init(&node->job.back, 0, 0) == 0);
@@ -167,6 +201,9 @@ void node_close(struct world *w, int n)
     store_cancel(node);
     while (node->job.task != TIER_NOTHING)
         job_resume(node);
+    tier_work_deinit(&node->work);
+    cleaning_end(node);
+    node->cleaned_offset = log_cleaned_offset(node->r.partition->log);
     sem_destroy(&node->job.go);
     sem_destroy(&node->job.back);
     tier_cache_free(node->reader.cache);
@@ -211,7 +248,7 @@ void range_take(const struct fs *fs, const struct file_range *range, struct buff
 }
 
 static struct fetched serve(struct world *w, int n, const struct follower_fetch *f,
-                            struct buffer *bytes)
+                            struct buffer *bytes, struct log_purges *purges)
 {
     struct partition *p = w->nodes[n].r.partition;
     struct partition_effects fx = {0};
@@ -223,6 +260,7 @@ static struct fetched serve(struct world *w, int n, const struct follower_fetch 
                                 err == ERR_NONE ? FETCH_BYTES : -1, true, &read);
     range_take(&w->nodes[n].fs, &read.log.range, bytes);
     leader_react(w, n, &fx);
+    *purges = read.log.purges;
     return (struct fetched){.error_code = err != ERR_NONE ? err : unread,
                             .leader_epoch = f->leader_epoch,
                             .records = buffer_slice(bytes),
@@ -246,8 +284,11 @@ void node_fetch(struct world *w, int n)
     const struct node *leader = &w->nodes[partition_leader(p)];
     if (leader->r.partition == NULL || w->now_ms < leader->frozen_until_ms)
         return;
-    struct fetched answer = serve(w, leader->id, &f, &bytes);
-    enum error_code err = partition_fetched(p, &answer, w->now_ms, &fx);
+    struct log_purges purges;
+    struct fetched answer = serve(w, leader->id, &f, &bytes, &purges);
+    enum error_code err = purges_follow(p, &answer, purges, &fx);
+    if (err == ERR_NONE && !fx.cut)
+        err = partition_fetched(p, &answer, w->now_ms, &fx);
     buffer_deinit(&bytes);
     if (answer.error_code == ERR_NONE)
         expect(w, n, err, "appends what it fetched");

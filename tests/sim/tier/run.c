@@ -11,10 +11,10 @@
 #define END_MS          200000
 
 static const char *const names[COUNTERS] = {
-    "writes",        "elections",    "unclean",     "crashes",     "freezes",
-    "moves",         "switches",     "commits",     "fenced",      "late_puts",
-    "pages",         "expired",      "deleted",     "tails",       "remote_reads",
-    "remote_aborts", "remote_times", "read_errors", "simulated_ms"};
+    "writes",    "elections",       "unclean",      "crashes",       "freezes",      "moves",
+    "switches",  "commits",         "fenced",       "late_puts",     "pages",        "expired",
+    "deleted",   "tails",           "remote_reads", "remote_aborts", "remote_times", "read_errors",
+    "compacted", "tombstones_gone", "markers_gone", "copied_anew",   "simulated_ms"};
 
 void fail(struct world *w, const char *fmt, ...)
 {
@@ -35,6 +35,26 @@ void trace(const struct world *w, const char *fmt, ...)
 int draw(struct world *w, int below)
 {
     return (int)rng_below(&w->rng, (uint64_t)below);
+}
+
+static void plan_compaction(struct world *w, bool late)
+{
+    struct log_config *c = &w->config.log;
+    w->compacts = c->compact_enabled = true;
+    w->fault_ms *= late ? 1 : 2;
+    w->store_ms = 21 + w->store_ms / 8; /* so that several rounds run between the faults */
+    w->map_bytes = 500 << draw(w, 4);
+    w->late_ms = late ? 8000 + draw(w, 8000) : 0;
+    w->point_ms = w->away_ms == 1000 && !late && !w->switches ? 3000 : 0;
+    w->wrong_node = w->away_ms == 2000 ? 0 : -1;
+    c->tier.enabled = !late;
+    c->retention_bytes = -1;
+    c->retention_ms = late ? -1 : c->retention_ms;
+    c->delete_enabled = c->retention_ms >= 0;
+    c->delete_retention_ms = 200 << draw(w, 4);
+    c->min_compaction_lag_ms = draw(w, 3) == 0 ? 1500 : 0;
+    c->min_cleanable_dirty_ratio = draw(w, 3) * 0.25;
+    c->max_compaction_lag_ms = c->min_cleanable_dirty_ratio > 0 ? 4000 : INT64_MAX;
 }
 
 static void plan_draw(struct world *w, uint64_t seed)
@@ -58,6 +78,8 @@ static void plan_draw(struct world *w, uint64_t seed)
     c->tier = (struct log_tier_config){.enabled = true,
                                        .local_ms = draw(w, 2) == 0 ? 500 : 4000,
                                        .local_bytes = draw(w, 2) == 0 ? 0 : 3000};
+    if (seed % 3 == 0)
+        plan_compaction(w, kind == 2);
 }
 
 static void print_plan(uint64_t seed)
@@ -65,9 +87,10 @@ static void print_plan(uint64_t seed)
     struct world w = {0};
     plan_draw(&w, seed);
     printf("plan: fault_ms=%d away_ms=%d store_ms=%d unclean=%d switches=%d retention_ms=%lld "
-           "retention_bytes=%lld\n",
+           "retention_bytes=%lld compacts=%d late_ms=%lld map_bytes=%d\n",
            w.fault_ms, w.away_ms, w.store_ms, w.unclean, w.switches,
-           (long long)w.config.log.retention_ms, (long long)w.config.log.retention_bytes);
+           (long long)w.config.log.retention_ms, (long long)w.config.log.retention_bytes,
+           w.compacts, (long long)w.late_ms, w.map_bytes);
 }
 
 /* --- The metadata. Only the head goes through the real state machine. --- */
@@ -81,7 +104,8 @@ static void metadata_make(struct world *w)
 {
     struct image_topic *topic = image_topic_new(SLICE("t"), TOPIC_ID, 1);
     image_partition_init(&topic->partitions[0], (int32_t[]){0}, 1);
-    configs_put(&topic->configs, &topic->configs_count, TIER_ENABLE, SLICE("true"));
+    configs_put(&topic->configs, &topic->configs_count, TIER_ENABLE,
+                w->config.log.tier.enabled ? SLICE("true") : SLICE("false"));
     w->metadata = metadata_new();
     image_put_topic(w->metadata->img, topic);
     metadata_load_resource(w->metadata, RESOURCE_TIER, TIER_RESOURCE,
@@ -91,16 +115,18 @@ static void metadata_make(struct world *w)
 struct partition_tier head_now(const struct world *w)
 {
     const struct image_tier *t = w->metadata->img->topics[0]->partitions[0].tier;
-    return t == NULL ? (struct partition_tier){0}
-                     : (struct partition_tier){t->version,    t->life,       t->start_offset,
-                                               t->end_offset, t->last_epoch, t->index,
-                                               false};
+    return t == NULL
+               ? (struct partition_tier){0}
+               : (struct partition_tier){t->version,    t->life,  t->start_offset, t->end_offset,
+                                         t->last_epoch, t->index, false,           0};
 }
 
 enum error_code metadata_commit(struct world *w, const struct tier_commit *c)
 {
     struct changes changes = {0};
     topic_of(w)->partitions[0].leader_epoch = w->state.leader_epoch;
+    if (w->compacts)
+        check_named(w); /* notes what was named until now */
     enum error_code err =
         apply_tier_commit(&(struct apply){.m = w->metadata, .changes = &changes}, c);
     vec_deinit(&changes.list);
@@ -109,7 +135,10 @@ enum error_code metadata_commit(struct world *w, const struct tier_commit *c)
           error_name(err));
     w->counters[COMMITS] += err == ERR_NONE;
     w->counters[FENCED] += err == ERR_FENCED_LEADER_EPOCH;
+    w->counters[COPIED_ANEW] += err == ERR_NONE && c->end_offset < 0;
     check_named(w);
+    if (w->compacts && err == ERR_NONE)
+        keys_check_store(w, false);
     return err;
 }
 
@@ -121,7 +150,8 @@ static void switch_tier(struct world *w)
     trace(w, "the tier is switched %s", on ? "on" : "off");
     configs_put(&topic->configs, &topic->configs_count, TIER_ENABLE,
                 on ? SLICE("true") : SLICE_NULL);
-    w->local_only_until = on ? (int64_t)w->truth.count : INT64_MAX;
+    if (w->late_ms == 0)
+        w->local_only_until = on ? (int64_t)w->truth.count : INT64_MAX;
     if (!on)
         tier_switch_off(&(struct apply){.m = w->metadata, .changes = &changes}, TOPIC_ID);
     vec_deinit(&changes.list);
@@ -265,7 +295,8 @@ static void fault(struct world *w)
         w->nodes[n].frozen_until_ms = w->now_ms + draw(w, w->away_ms);
         w->counters[FREEZES]++;
         fence(w, n);
-    } else if (kind == 11 && n == w->state.leader && draw(w, 2) == 0) {
+    } else if (kind == 11 && n == w->state.leader &&
+               w->now_ms >= w->late_ms + 1000 * (w->late_ms > 0) && draw(w, 2) == 0) {
         delete_records(w, n);
     } else if (kind > 11 && in_isr(w, n) && n != w->state.leader) {
         elect(w, n);
@@ -308,6 +339,8 @@ static void step(struct world *w)
         if (!w->config.log.tier.enabled)
             switch_tier(w);
     }
+    if (w->late_ms > 0 && w->now_ms >= w->late_ms && !w->config.log.tier.enabled)
+        switch_tier(w);
     if (!w->healing && draw(w, w->fault_ms) < STEP_MS)
         fault(w);
     store_step(w);
@@ -330,11 +363,19 @@ static const char *unfinished(struct world *w)
     if (MAX(head_now(w).end_offset, log_start_offset(leader->log)) <
         log_last_stable_offset(leader->log, end))
         return "records were not uploaded";
+    struct partition_tier head = head_now(w);
+    if (w->compacts && head.start_offset < head.end_offset &&
+        tier_compaction_decode(&head.index).cleaned_offset < head.end_offset)
+        return "records were not compacted";
     for (int n = 0; n < NODES; n++)
         if (hosts(w, n) && w->nodes[n].reading < end && (!w->unclean || n == w->state.leader))
             return "a consumer has not read all";
-    return w->events.count > 0 || check_named(w) != w->objects.count ? "the store has garbage"
-                                                                     : NULL;
+    size_t saved = 0;
+    FOR_EACH (object, w->objects.items, w->objects.count)
+        saved += strstr(object->key, ".head") != NULL;
+    return w->events.count > 0 || saved > 1 || check_named(w) + saved != w->objects.count
+               ? "the store has garbage"
+               : NULL;
 }
 
 static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAILURE_SIZE])
@@ -352,6 +393,8 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
         step(&w);
     if (missing != NULL)
         fail(&w, "%s", missing);
+    if (w.compacts)
+        keys_check_store(&w, true);
     counters[SIMULATED_MS] += w.now_ms;
     for (int n = 0; n < NODES; n++) {
         if (w.nodes[n].r.partition != NULL)

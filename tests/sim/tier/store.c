@@ -34,7 +34,7 @@ static size_t position_of(const struct world *w, const char *key)
     return low;
 }
 
-const struct stored *store_find(const struct world *w, const char *key)
+struct stored *store_find(const struct world *w, const char *key)
 {
     size_t i = position_of(w, key);
     return i < w->objects.count && strcmp(w->objects.items[i].key, key) == 0 ? &w->objects.items[i]
@@ -113,6 +113,19 @@ void store_commit(struct node *node, const struct tier_change *c, enum error_cod
 
 /* --- Effects --- */
 
+static void check_unneeded(struct world *w, const struct stored *object)
+{
+    struct tier_entry e;
+    if (!w->compacts || object->named_ms == 0)
+        return;
+    if (w->now_ms - object->named_ms < DELETE_DELAY_MS)
+        fail(w, "%s is deleted while readers may need it", object->key);
+    CHECK(tier_key_parse(&(struct tier_place){PREFIX, TOPIC_ID, 0}, object->key, &e));
+    if (w->point_ms > 0 && e.end_offset > head_now(w).start_offset &&
+        w->now_ms / w->point_ms - object->named_ms / w->point_ms < 2)
+        fail(w, "%s is deleted while the newest restore point may name it", object->key);
+}
+
 static void take_effect(struct world *w, struct event *e)
 {
     e->has_effect = false;
@@ -136,6 +149,7 @@ static void take_effect(struct world *w, struct event *e)
         if (store_find(w, key->text) == NULL)
             continue;
         trace(w, "node %d has deleted %s", e->node->id, strrchr(key->text, '/'));
+        check_unneeded(w, &w->objects.items[i]);
         buffer_deinit(&w->objects.items[i].bytes);
         vec_remove(&w->objects, i);
         w->counters[DELETED]++;
@@ -164,6 +178,7 @@ static int answer_get(struct world *w, struct node *node, struct store_call *cal
 
 static void answer_list(const struct world *w, struct store_call *call)
 {
+    size_t most = w->compacts ? 5 * LIST_KEYS : LIST_KEYS; /* each step of a round leaves garbage */
     for (size_t i = position_of(w, call->key); i < w->objects.count; i++) {
         const struct stored *object = &w->objects.items[i];
         struct store_key key = {.size = (int64_t)object->bytes.size};
@@ -172,12 +187,12 @@ static void answer_list(const struct world *w, struct store_call *call)
             continue;
         memcpy(key.text, object->key, sizeof(key.text));
         vec_push(&call->keys, key);
-        if (call->keys.count == LIST_KEYS)
+        if (call->keys.count == most)
             break;
     }
     buffer_clear(&call->more);
-    if (call->keys.count == LIST_KEYS)
-        buffer_append_slice(&call->more, slice_from_text(call->keys.items[LIST_KEYS - 1].text));
+    if (call->keys.count == most)
+        buffer_append_slice(&call->more, slice_from_text(call->keys.items[most - 1].text));
 }
 
 static void answer(struct world *w, struct event *e, int err)

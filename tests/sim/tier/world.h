@@ -5,11 +5,13 @@
  *   node.c   a replica: its disk, its fetches, its jobs
  *   store.c  the store, and commits on their way to the metadata
  *   check.c  what producers write, what consumers must read, and what the store must have
+ *   keys.c   the same for a compacted partition
  */
 #pragma once
 
 #include "coord/image/image_tier.h"
 #include "coord/metadata/metadata_internal.h"
+#include "replication/log/compact.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job.h"
@@ -17,11 +19,13 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/disk.h"
 
-#define NODES     4
-#define PRODUCERS 2 /* with transactions */
-#define RARE      7 /* an idempotent producer that seldom writes */
-#define PREFIX    "cluster/"
-#define TOPIC_ID  ((struct uuid){{1}})
+#define NODES           4
+#define PRODUCERS       2 /* with transactions */
+#define RARE            7 /* an idempotent producer that seldom writes */
+#define KEYS            60
+#define PREFIX          "cluster/"
+#define DELETE_DELAY_MS 500
+#define TOPIC_ID        ((struct uuid){{1}})
 
 enum counter {
     WRITES,
@@ -42,6 +46,10 @@ enum counter {
     REMOTE_ABORTS,
     REMOTE_TIMES,
     READ_ERRORS,
+    COMPACTED,
+    TOMBSTONES_GONE,
+    MARKERS_GONE,
+    COPIED_ANEW,
     SIMULATED_MS,
     COUNTERS
 };
@@ -51,6 +59,10 @@ struct truth {
     struct batch_header header;
     int64_t timestamp;
     bool aborts; /* a marker that does */
+    /* if the partition is compacted */
+    int32_t key, value; /* -1: a tombstone */
+    bool may_lack, was_missed;
+    bool marker_lost; /* in an unclean election; the store may know the outcome all the same */
 };
 
 /* A job runs on a thread of its own, but only while the main thread waits for it. */
@@ -73,6 +85,8 @@ struct node {
     struct tier_reader reader;
     struct tier_work work;
     struct runner job;
+    struct compaction *compaction; /* of its own log, before the tier is on */
+    int64_t cleaned_offset;
     bool dying;
     bool never_crashed; /* since its disk was empty */
     int64_t broker_epoch, back_ms, frozen_until_ms;
@@ -82,6 +96,7 @@ struct node {
 struct stored {
     char key[STORE_KEY_SIZE];
     struct buffer bytes;
+    int64_t named_ms; /* when the head was last seen to name it; 0: never */
 };
 
 struct event;
@@ -91,7 +106,11 @@ struct world {
     int64_t now_ms;
     /* the plan */
     int fault_ms, away_ms, store_ms;
-    bool unclean, switches;
+    bool unclean, switches, compacts;
+    int64_t late_ms; /* until then the tier is off, and replicas compact their logs */
+    int map_bytes;
+    int point_ms;   /* between two restore points; 0: there are none */
+    int wrong_node; /* its clock is ahead until the faults end, and it knows; -1: none */
     struct partition_config config;
 
     bool healing;
@@ -136,8 +155,19 @@ void store_commit(struct node *node, const struct tier_change *change, enum erro
 void store_step(struct world *w);
 /* Cancels a node's calls and commits. They may still take effect. */
 void store_cancel(struct node *node);
-const struct stored *store_find(const struct world *w, const char *key);
+struct stored *store_find(const struct world *w, const char *key);
 void store_deinit(struct world *w);
+
+/* keys.c */
+void keys_append(struct world *w, struct batch_builder *b, int64_t timestamp);
+void keys_learn(struct world *w, struct slice batch, const struct batch_header *h);
+void keys_cut(struct world *w); /* after an unclean election */
+bool keys_may_lack(struct world *w, int64_t offset);
+/* Checks the offsets from `from` to the batch's end, which it returns. `present` may be NULL. */
+int64_t keys_check_batch(struct world *w, int64_t from, struct slice batch,
+                         const struct batch_header *h, bool *present);
+/* finally: all is compacted. */
+void keys_check_store(struct world *w, bool finally);
 
 /* check.c */
 void write_one(struct world *w, int n);

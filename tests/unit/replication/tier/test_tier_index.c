@@ -11,7 +11,8 @@ static const struct tier_place PLACE = {"cluster/", {{1}}, 7};
 
 static struct tier_entry object_at(int64_t offset)
 {
-    return (struct tier_entry){offset, offset + 10, 1000, 1, 5000 + offset, 2, 3, 4, 0xabc, 33, 0};
+    return (struct tier_entry){offset, offset + 10, 1000, 1, 5000 + offset, 2, 3,
+                               4,      0xabc,       33,   0, false};
 }
 
 /* Objects in the store outlive versions of this software. */
@@ -38,7 +39,7 @@ static void the_longest_key_fits(void **state)
     char id[200], prefix[TIER_PREFIX_SIZE], key[STORE_KEY_SIZE];
     struct tier_entry parsed,
         entry = {INT64_MAX - 1, INT64_MAX, INT64_MAX,  1,         INT64_MAX, INT64_MAX,
-                 INT64_MAX,     INT32_MAX, UINT32_MAX, INT32_MAX, 1};
+                 INT64_MAX,     INT32_MAX, UINT32_MAX, INT32_MAX, 0,         true};
     memset(id, '/', sizeof(id));
     tier_prefix(slice_of(id, sizeof(id)), prefix);
     assert_ptr_equal(strchr(prefix, '/'), prefix + strlen(prefix) - 1);
@@ -46,7 +47,7 @@ static void the_longest_key_fits(void **state)
     tier_entry_key(&place, &entry, key);
     assert_true(tier_key_parse(&place, key, &parsed));
     assert_true(tier_entry_is(&entry, &parsed));
-    assert_non_null(strstr(key, ".page"));
+    assert_non_null(strstr(key, ".compacted.log"));
 }
 
 static void the_head_of_many_objects_stays_small_and_counts_them_all(void **state)
@@ -87,8 +88,8 @@ static void a_raised_start_drops_entries_and_epochs_without_a_new_index(void **s
         tier_entry_append(&entries, &entry);
         tier_epochs_add(&epochs, 2 * i + 1, 10 * i);
     }
-    tier_index_encode(&(struct tier_index){buffer_slice(&entries), buffer_slice(&epochs), 0, 0},
-                      &head);
+    tier_index_encode(
+        &(struct tier_index){buffer_slice(&entries), buffer_slice(&epochs), 0, 0, {0}}, &head);
     struct tier_index index = tier_index_decode(buffer_slice(&head), 15);
     tier_index_size(&index, &bytes, &objects);
     assert_int_equal(objects, 2);
