@@ -1,7 +1,8 @@
 """counting.py BOOTSTRAP NAME: each transaction writes its number to six partitions, and commits it
 as an offset.
 
-It is a process, so that it can be killed with its site.
+It is a process, so that it can be killed with its site: without brokers, librdkafka's
+send_offsets_to_transaction() may not return, whatever its time limit is.
 """
 import itertools
 import sys
