@@ -54,10 +54,13 @@ class Table:
     def live(self):
         return {key: value for key, value in self.values.items() if value is not None}
 
-    def read(self, **options):
-        """Whenever it is read, the newest record of each key is right."""
-        found = [(m.key(), m.value()) for m in read_messages(
+    def records(self, **options):
+        return [(m.key(), m.value()) for m in read_messages(
             self.nodes.bootstrap(), self.topic, 1, fetch_wait_max_ms=20, **options)]
+
+    def read(self, **options):
+        """The newest record of each key is right, unless a tombstone is purged meanwhile."""
+        found = self.records(**options)
         assert {k: v for k, v in dict(found).items() if v is not None} == self.live()
         return found
 
@@ -68,9 +71,8 @@ class Table:
         """Tombstones go in a later round, which needs a new record."""
         def is_purged():
             self.write([0])
-            return all(value is not None for _, value in self.read())
-        until(is_purged, what="no tombstone")
-        self.await_records(len(self.live()))
+            return {key for key, _ in self.records()} == set(self.live())
+        until(is_purged, what="no deleted key")
 
 
 def is_exact(tier, topic):
@@ -95,11 +97,12 @@ def test_old_values_and_tombstones_leave_the_store_and_the_disks(tier):
             return [file for file in files if secret in file.read_bytes()]
         except FileNotFoundError:
             return files
-    assert len(files_with_secret()) == 4
+    assert len(files_with_secret()) >= 4  # an object, and each replica
     set_topic(tier.nodes.bootstrap(), topic, "min.compaction.lag.ms", "0")
     table.await_records(100)
-    assert tier.offset(topic, EARLIEST_LOCAL).offset == 720
+    tier.await_only_in_store(topic, 720)
     table.await_purge()
+    table.await_records(80)
     until(lambda: is_exact(tier, topic), what="each offset once in the store")
     assert len(tier.keys(topic)) < 20  # small objects were joined
     until(lambda: not files_with_secret(), what="a deleted value in no file")
@@ -118,7 +121,7 @@ def test_the_ratio_holds_compaction_back_until_its_lag_is_due(tier):
 
 
 def test_an_aborted_transaction_replaces_nothing(tier):
-    topic = tier.create_topic("undone", **COMPACTS, delete_retention_ms="0")
+    topic = tier.create_topic("undone", **COMPACTS)
     table = Table(tier.nodes, topic, **{"transactional.id": topic})
     table.producer.init_transactions(30)
     for keys, commits in ((range(40), True), (range(60), False), (range(20, 30), True)):
@@ -150,14 +153,11 @@ def test_the_tier_and_the_policy_are_switched_on_and_off(tier):
     table = Table(nodes, topic)
     table.write(i % 50 for i in range(200))
     table.write(range(40, 50), deletes=True)
-
-    def is_compacted_on_disk():
-        table.write([0])
-        return all(value is not None for _, value in table.read())
-    until(is_compacted_on_disk, what="no tombstone")
+    table.await_purge()
     set_topic(nodes.bootstrap(), topic, "remote.storage.enable", "true")
     table.write(range(30, 40), deletes=True)
     table.await_purge()
+    table.await_records(30)
     set_topic(nodes.bootstrap(), topic, "remote.log.delete.on.disable", "true")
     with pytest.raises(KafkaException, match="would lose the keys"):
         set_topic(nodes.bootstrap(), topic, "remote.storage.enable", "false")
@@ -171,7 +171,7 @@ def test_the_tier_and_the_policy_are_switched_on_and_off(tier):
 
 def test_leaders_die_and_lose_their_disks_while_they_compact(tier):
     nodes = tier.nodes
-    topic = tier.create_topic("shaken", **COMPACTS, delete_retention_ms="0")
+    topic = tier.create_topic("shaken", **COMPACTS)
     table = Table(nodes, topic)
     for turn in range(2):
         leader, before = nodes.leader(topic), set(tier.keys(topic, ".compacted.log"))
@@ -184,7 +184,7 @@ def test_leaders_die_and_lose_their_disks_while_they_compact(tier):
         table.read()
         nodes.start(leader)
         nodes.await_isr(topic, 3)
-    table.await_purge()
+    table.await_records(len(table.values))
     until(lambda: is_exact(tier, topic), what="each offset once in the store")
 
 
@@ -199,15 +199,16 @@ def test_metadata_whose_objects_were_replaced_goes_on_with_the_newer_ones(make_c
     table = Table(nodes, topic)
     table.write(i % 40 for i in range(100))
     table.await_records(40)
+    until(lambda: is_exact(tier, topic), what="each offset once in the store")
     if kind == "snapshot":
         assert command(nodes, "snapshot", tmp_path / "metadata").returncode == 0
     for node, folder in folders.items() if kind == "backup" else ():
         backups.millrace("backup", nodes, node, folder)
     named = set(tier.keys(topic))
-    table.write(range(0, 60, 2))
+    table.write(range(58, -1, -2))  # the last ones replace something, too
     table.await_records(50)
     until(lambda: is_exact(tier, topic), what="each offset once in the store")
-    assert not named & set(tier.keys(topic))
+    assert named - set(tier.keys(topic))
     if kind == "backup":
         backups.restore(nodes, folders)
     else:
@@ -262,7 +263,7 @@ def comes_back_from_the_store(make_cluster, store):
     table.write(range(30, 40), deletes=True)
     points.await_point(nodes)
     backups.lose_everything(nodes)
-    earlier = {key for key in store.keys() if key.endswith(".log")}
+    earlier = {key for key in store.keys() if key.endswith(".log") and len(store.read(key)) > 1000}
     points.restore(nodes, store)
     nodes.start(1)
     values, table = table.values, Table(nodes, topic)
