@@ -75,6 +75,14 @@ static void rebuild(struct map *m)
         slot_insert(m, m->entries[i].hash, (uint32_t)i);
 }
 
+static bool entry_has(const struct map_entry *entry, struct slice key)
+{
+    if (entry->key.data == NULL || entry->key.size != key.size)
+        return false;
+    bool is_short = key.size <= sizeof(entry->short_key);
+    return slice_equal(is_short ? slice_of(entry->short_key, key.size) : entry->key, key);
+}
+
 static struct map_entry *entry_find(const struct map *m, struct slice key, uint32_t hash)
 {
     if (m->slots_count == 0)
@@ -82,7 +90,7 @@ static struct map_entry *entry_find(const struct map *m, struct slice key, uint3
     size_t at = hash & (m->slots_count - 1);
     while (m->slots[at] != 0) {
         struct map_entry *entry = &m->entries[m->slots[at] - 1];
-        if (entry->hash == hash && entry->key.data != NULL && slice_equal(entry->key, key))
+        if (entry->hash == hash && entry_has(entry, key))
             return entry;
         at = (at + 1) & (m->slots_count - 1);
     }
@@ -111,8 +119,9 @@ void *map_put(struct map *m, struct slice key, void *value)
     if (key.size > 0)
         memcpy(copy, key.data, key.size);
     copy[key.size] = '\0';
-    m->entries[m->entries_count] =
-        (struct map_entry){.key = {copy, key.size}, .value = value, .hash = hash};
+    entry = &m->entries[m->entries_count];
+    *entry = (struct map_entry){.key = {copy, key.size}, .value = value, .hash = hash};
+    memcpy(entry->short_key, copy, MIN(key.size, sizeof(entry->short_key)));
     slot_insert(m, hash, (uint32_t)m->entries_count++);
     m->count++;
     return NULL;

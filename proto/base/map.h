@@ -13,6 +13,8 @@ struct map_entry {
     struct slice key; /* owned by the map; data == NULL: the entry was removed */
     void *value;
     uint32_t hash;
+    /* A copy of a short key, such as a partition's, so that a search need not load `key`. */
+    uint8_t short_key[20];
 };
 
 struct map {
