@@ -35,7 +35,8 @@ struct journal {
     struct ring ring;
     struct ring drained; /* the ring when the last drain began */
     int64_t filled_size; /* the file has disk blocks up to here */
-    struct buffer block; /* the next one */
+    struct buffer block; /* the next one; aligned, and so large that it never moves */
+    bool refuses_direct; /* the file system does not write past the page cache */
     struct commit commit;
     int64_t unsynced_number;        /* all blocks before this one are on disk */
     VEC(struct segment *) segments; /* for the next drain, with references */
@@ -45,9 +46,6 @@ struct journal {
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
 };
-
-/* With a larger buffer, the page cache would use larger units, which slow down small writes. */
-static const uint8_t ZEROS[16 << 10];
 
 static void file_path(const struct journal_place *place, char path[FS_PATH_MAX])
 {
@@ -78,6 +76,9 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     const struct fs *fs = place->fs;
     char path[FS_PATH_MAX];
     struct journal *j = mem_zalloc(sizeof(*j));
+    j->block.capacity = JOURNAL_BLOCK_BYTES_MAX;
+    j->block.data = aligned_alloc(FS_PAGE, j->block.capacity);
+    CHECK(j->block.data != NULL);
     j->place = *place;
     j->counts = counts;
     j->header = (struct journal_header){.id = new_id(), .first_number = 1};
@@ -220,31 +221,48 @@ static int grow(struct journal *j, int64_t end)
 }
 
 /* A sync takes twice as long if the file system must also store new disk blocks. So they are
- * allocated many at a time, by zeros. */
-static void fill(struct journal *j, int64_t end)
+ * allocated many at a time: zeros follow the block at `position`. */
+static void fill(struct journal *j, int64_t position)
 {
-    bool small = j->commit.bytes + (int64_t)j->block.size <= SMALL_UNITS * j->ring.unit;
-    if (end <= j->filled_size)
+    int64_t size = (int64_t)j->block.size, end = position + size;
+    if (end <= j->filled_size || j->commit.bytes + size > SMALL_UNITS * j->ring.unit)
         return;
-    j->filled_size = small ? MIN(end + FILL_UNITS * j->ring.unit, j->header.file_size) : end;
-    for (int64_t size; end < j->filled_size; end += size) {
-        size = MIN(j->filled_size - end, (int64_t)sizeof(ZEROS) - end % (int64_t)sizeof(ZEROS));
-        if (fs_write_at(j->place.fs, j->file, ZEROS, (size_t)size, end) != 0)
-            break; /* the block is written all the same */
+    size_t zeros = (size_t)MIN(FILL_UNITS * j->ring.unit, j->header.file_size - end);
+    memset(buffer_reserve(&j->block, zeros), 0, zeros);
+    j->block.size += zeros;
+}
+
+/* The page cache costs a small commit more than its write. A large one needs it: each of its blocks
+ * would wait for all that the disk has queued. */
+static int block_put(struct journal *j, int64_t position, bool alone)
+{
+    const struct fs *fs = j->place.fs;
+    if (alone && !j->refuses_direct) {
+        int err = fs->direct(fs->arg, j->file, true);
+        if (err == 0) {
+            err = fs_write_at(fs, j->file, j->block.data, j->block.size, position);
+            CHECK(fs->direct(fs->arg, j->file, false) == 0);
+        }
+        j->refuses_direct = err == -EINVAL;
+        if (!j->refuses_direct)
+            return err;
     }
+    return fs_write_at(fs, j->file, j->block.data, j->block.size, position);
 }
 
 /* Without a sync. An error is kept for the commit. */
-static void block_write(struct journal *j)
+static void block_write(struct journal *j, bool last)
 {
     struct journal_numbers n = {.own = j->ring.next_number, .commit = j->unsynced_number};
     journal_block_seal(&j->block, j->header.id, n, j->place.unit);
     int64_t size = (int64_t)j->block.size, position = ring_place(&j->ring, size);
     int err = position + size > j->header.file_size ? grow(j, position + size) : 0;
-    if (err == 0)
-        err = fs_write_at(j->place.fs, j->file, j->block.data, j->block.size, position);
     if (err == 0) {
-        fill(j, position + size);
+        fill(j, position);
+        err = block_put(j, position, last && j->commit.bytes == 0);
+    }
+    if (err == 0) {
+        j->filled_size = MAX(j->filled_size, position + (int64_t)j->block.size);
         ring_wrote(&j->ring, size);
         j->commit.bytes += size;
     }
@@ -257,7 +275,7 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
     if (flush->mark == 0 || journal_is_broken(j))
         return false;
     if ((int64_t)j->block.size >= BLOCK_UNITS * j->ring.unit)
-        block_write(j);
+        block_write(j, false);
     struct segment *seg = flush->segments[0];
     struct journal_entry entry = entry_of(flush);
     size_t size = j->block.size;
@@ -291,7 +309,7 @@ bool journal_commit_is_due(const struct journal *j)
 static void uncache(const struct journal *j)
 {
     int64_t from = MAX(j->ring.head - j->commit.bytes, j->ring.unit);
-    if (j->commit.bytes > SMALL_UNITS * j->ring.unit)
+    if (j->commit.bytes > (j->refuses_direct ? SMALL_UNITS : BLOCK_UNITS) * j->ring.unit)
         j->place.fs->uncache(j->place.fs->arg, j->file, from, j->ring.head - from);
 }
 
@@ -301,7 +319,7 @@ int journal_commit(struct journal *j, int64_t now_ms)
     if (j->commit.entries == 0)
         return 0;
     if (j->block.size > 0)
-        block_write(j);
+        block_write(j, true);
     int err = j->commit.error;
     if (err == 0 && !MUTANT(MUTANT_JOURNAL_UNSYNCED))
         err = fs_error_final(fs->sync(fs->arg, j->file));

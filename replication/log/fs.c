@@ -133,6 +133,12 @@ static void real_uncache(void *arg, struct fs_file file, int64_t position, int64
     (void)posix_fadvise(file.fd, position, size, POSIX_FADV_DONTNEED);
 }
 
+static int real_direct(void *arg, struct fs_file file, bool on)
+{
+    (void)arg;
+    return fcntl(file.fd, F_SETFL, on ? O_DIRECT : 0) == 0 ? 0 : -errno;
+}
+
 static int real_reserve(void *arg, struct fs_file file, int64_t size)
 {
     (void)arg;
@@ -255,6 +261,7 @@ const struct fs fs_real = {
     .read = real_read,
     .write = real_write,
     .uncache = real_uncache,
+    .direct = real_direct,
     .reserve = real_reserve,
     .truncate = real_truncate,
     .sync = real_sync,

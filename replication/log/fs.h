@@ -16,6 +16,7 @@
 #include "proto/base/check.h"
 
 #define FS_PATH_MAX  4096 /* size of a path with its final NUL */
+#define FS_PAGE      4096
 #define FS_FILE_NONE ((struct fs_file){-1})
 
 /* An open file. `fd` is a real descriptor, which sendfile takes, or a number of the simulator. */
@@ -44,6 +45,10 @@ struct fs {
                  int64_t position);
     /* Tells the page cache that these bytes will not be read again soon. */
     void (*uncache)(void *arg, struct fs_file file, int64_t position, int64_t size);
+    /* While this is on, writes pass the page cache by, and still need a sync. Their memory,
+     * position and size are multiples of FS_PAGE. After -EINVAL, from this or from a write, go
+     * without. */
+    int (*direct)(void *arg, struct fs_file file, bool on);
     /* Reserves disk blocks for [0, size). The file's size does not change. truncate() to that size
      * frees the blocks after it. */
     int (*reserve)(void *arg, struct fs_file file, int64_t size);

@@ -210,6 +210,14 @@ static void disk_uncache(void *arg, struct fs_file file, int64_t position, int64
     (void)size;
 }
 
+static int disk_direct(void *arg, struct fs_file file, bool on)
+{
+    (void)arg;
+    (void)file;
+    (void)on;
+    return -EINVAL;
+}
+
 static int disk_reserve(void *arg, struct fs_file file, int64_t size)
 {
     (void)arg;
@@ -366,6 +374,7 @@ struct fs disk_fs(struct disk *d)
                        .read = disk_read,
                        .write = disk_write,
                        .uncache = disk_uncache,
+                       .direct = disk_direct,
                        .reserve = disk_reserve,
                        .truncate = disk_truncate,
                        .sync = disk_sync,
