@@ -98,7 +98,9 @@ static int replicas_begin(struct node *n, char **dirs, int count,
         .mover = {.bytes_per_second = config_number(&n->config, CONFIG_MOVES_RATE)},
         .journal = {.bytes = config_number(&n->config, CONFIG_JOURNAL_BYTES),
                     .after_flushes =
-                        (int32_t)config_number(&n->config, CONFIG_JOURNAL_AFTER_FLUSHES)},
+                        (int32_t)config_number(&n->config, CONFIG_JOURNAL_AFTER_FLUSHES),
+                    .holding_rate =
+                        1 + 8 * config_number(&n->config, CONFIG_JOURNAL_AFTER_FLUSHES)},
         .callbacks = *callbacks,
     };
     options.callbacks.recovery_threads = on_recovery_threads;

@@ -29,6 +29,7 @@
  * sent or are dropped. */
 struct file_range {
     int fd;
+    const uint8_t *bytes; /* not NULL: they are here, and there is no file */
     int64_t position;
     int32_t size;
     void *owner;

@@ -34,7 +34,8 @@ static void read_release(const struct cold_read *c)
 
 static bool range_is_cached(const struct file_range *range)
 {
-    return range->size == 0 || page_cache_has(range->fd, range->position, range->size);
+    return range->size == 0 || range->bytes != NULL ||
+           page_cache_has(range->fd, range->position, range->size);
 }
 
 /* Takes over the read's files. */

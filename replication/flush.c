@@ -81,8 +81,9 @@ static void follower_flushed(const struct replica_entry *e, const struct partiti
 }
 
 /* Takes over the result of a sync. The replica's lock is held. Returns true if the next flush is
- * due. */
-static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error)
+ * due. With `holds`, the next appends may wait in memory. */
+static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error,
+                         bool holds)
 {
     struct partition *p = e->base.partition;
     struct partition_effects fx = {0};
@@ -97,6 +98,7 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
         replica_offline(e, sync_error < 0 ? strerror(-sync_error) : "flush");
         return false;
     }
+    log_hold_appends(partition_log(p), holds && !e->write_caching);
     if (partition_role(p) == PARTITION_LEADER) {
         partition_flushed(p, clock_monotonic_ms(), &fx);
         waiters_wake_low_watermark(e, partition_low_watermark(p));
@@ -135,10 +137,10 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush)
     return any ? log : NULL;
 }
 
-void flush_journaled(struct replica_entry *e, struct log_flush *flush)
+void flush_journaled(struct replica_entry *e, struct log_flush *flush, bool holds)
 {
     mutex_lock(&e->base.lock);
-    if (flush_finish(e, flush, 0))
+    if (flush_finish(e, flush, 0, holds))
         flush_queue(e);
     mutex_unlock(&e->base.lock);
 }
@@ -161,7 +163,7 @@ static bool flush_one(struct replica_entry *e)
     int rc = log_flush_sync(log, &flush);
     wakeups_hold();
     mutex_lock(&e->base.lock);
-    bool again = flush_finish(e, &flush, rc) && push(e);
+    bool again = flush_finish(e, &flush, rc, false) && push(e);
     mutex_unlock(&e->base.lock);
     wakeups_release();
     return again;

@@ -78,8 +78,9 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
         return ERR_KAFKA_STORAGE_ERROR;
     *better = better_of(p, in);
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;
-    err = partition_read(p, in->offset, in->last_fetched_epoch, in->upto, bytes_max,
-                         in->at_least_one, out);
+    struct log_read_limits limits = {
+        .bytes_max = bytes_max, .at_least_one = in->at_least_one, .memory_max = in->memory_max};
+    err = partition_read_within(p, in->offset, in->last_fetched_epoch, in->upto, limits, out);
     if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE && in->upto != READ_TO_LOG_END) {
         struct tier_wish wish = {in->offset,       in->upto,    bytes_max,
                                  in->at_least_one, in->aborted, in->arg};

@@ -37,8 +37,9 @@ struct replica_read {
     int64_t offset;
     int32_t last_fetched_epoch; /* -1: not given */
     enum partition_read_upto upto;
-    int32_t bytes_max; /* below 0: no records, only offsets */
-    bool at_least_one; /* the first batch is returned even if it is larger than bytes_max */
+    int32_t bytes_max;  /* below 0: no records, only offsets */
+    bool at_least_one;  /* the first batch is returned even if it is larger than bytes_max */
+    int32_t memory_max; /* as in struct log_read_limits */
     /* The brokers near the consumer. If one of them is better for it than this leader, no records
      * are read. NULL: this replica answers. */
     const int32_t *near;

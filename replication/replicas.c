@@ -13,6 +13,7 @@
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/journal/writer.h"
+#include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/moves.h"
 #include "replication/upkeep/remover.h"
@@ -433,6 +434,8 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
     } else {
         partition_configure(e->base.partition, config);
         e->write_caching = config->write_caching;
+        if (e->write_caching) /* what counts without a flush has to outlive the process */
+            (void)!log_write_held(partition_log(e->base.partition));
         err = partition_apply(e->base.partition, state, clock_monotonic_ms(), &fx);
         replica_effects(e, &fx);
         if (partition_role(e->base.partition) == PARTITION_LEADER)
@@ -489,6 +492,8 @@ enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t
     else if (r->partition != NULL && (!disk_is_full(r) || is_known(r, header)))
         err = check != NULL ? check(arg, r->partition) : ERR_NONE;
     if (err == ERR_NONE && r->partition != NULL) {
+        if (acks != -1) /* it is acknowledged before its flush, and has to outlive the process */
+            log_hold_appends(partition_log(r->partition), false);
         err = partition_append(r->partition, batch, size, header, acks, clock_wall_ms(), out, &fx);
         out->cuts = ENTRY(r)->cuts;
         replica_effects(ENTRY(r), &fx);

@@ -284,7 +284,7 @@ void flush_queue(struct replica_entry *e);
  * flush and returns its log; NULL: there is nothing to do. One of the others follows: the flush is
  * durable in the journal, or a flush thread has to do it. */
 struct log *flush_begin(struct replica_entry *e, struct log_flush *flush);
-void flush_journaled(struct replica_entry *e, struct log_flush *flush);
+void flush_journaled(struct replica_entry *e, struct log_flush *flush, bool holds);
 void flush_pass_on(struct replica_entry *e, struct log_flush *flush);
 /* Whether unsynced bytes are to be flushed now: always, or with write.caching as flush.messages and
  * flush.ms say. The replica's lock is held. */

@@ -16,7 +16,6 @@
 #include "replication/copy/checksums.h"
 #include "replication/copy/live_dir.h"
 #include "replication/copy/noted_ends.h"
-#include "replication/journal/replay.h"
 #include "replication/replicas.h"
 
 struct backup {
@@ -40,16 +39,6 @@ static int open_sources(struct backup *b, int32_t node_id)
                     owner.node_id, node_id);
             return -EINVAL;
         }
-        int more = journal_has_more(&fs_real, *dir);
-        if (more < 0 && err == 0)
-            b->failures += place_report(more, "read the journal in", *dir) != 0;
-        if (more > 0) {
-            fprintf(stderr,
-                    "millrace: some records of %s are only in its journal, as after a power cut; "
-                    "start the node first\n",
-                    *dir);
-            return -EAGAIN;
-        }
         vec_push(&b->sources, live_dir_new(*dir));
     }
     return (size_t)b->failures < b->sources.count ? 0 : -EIO;
@@ -70,6 +59,24 @@ static int take_metadata(struct backup *b, int32_t node_id)
             noted_ends_get(ends, slice_from_text(log->topic), log->partition, log->topic_id);
     noted_ends_free(ends);
     return err;
+}
+
+/* This comes after the metadata, so that no log is older than it. */
+static int read_journals(struct backup *b)
+{
+    for (size_t i = 0; i < b->sources.count; i++) {
+        const char *dir = b->places.log_dirs.items[i];
+        int err = access(dir, R_OK) == 0 ? live_dir_read_journal(b->sources.items[i], &fs_real) : 0;
+        if (err == -EFBIG) {
+            fprintf(stderr,
+                    "millrace: too many records of %s are only in its journal, as after a power "
+                    "cut; start the node first\n",
+                    dir);
+            return -EAGAIN;
+        }
+        b->failures += place_report(err, "read the journal in", dir) != 0;
+    }
+    return 0;
 }
 
 static const char *reason_of(int err)
@@ -188,6 +195,8 @@ int backup_run(const struct config *c, const char *dir, const char *earlier)
         printf("There is no backup in %s, so everything is copied.\n", earlier);
     if (err == 0)
         err = take_metadata(&b, node_id);
+    if (err == 0)
+        err = read_journals(&b);
     b.tally.file = &b.file;
     for (size_t i = 0; err == 0 && i < b.file.logs.count; i++)
         err = take_log(&b, &b.file.logs.items[i]);

@@ -229,6 +229,8 @@ static void journals_print(const struct metrics_parts *from, struct exposition *
                                 "Bytes of the journal that a start after a crash would replay."},
         [JOURNAL_FAILED] = {"millrace_journal_failed", "gauge",
                             "1 if a failed sync has ended the journal until the next start."},
+        [JOURNAL_HOLDING] = {"millrace_journal_holding", "gauge",
+                             "1 while small appends wait in memory for one larger write."},
     };
     for (int kind = 0; kind < JOURNAL_COUNTS; kind++) {
         const struct metric_family *f = &FAMILIES[kind];

@@ -152,8 +152,10 @@ static bool is_copied(const struct output *o, const struct file_range *file)
 /* Takes over the file, unless it returns false. */
 static bool add_file(struct output *o, const struct file_range *file)
 {
+    if (file->bytes != NULL && !add_bytes(o, file->bytes, (size_t)file->size))
+        return false;
     /* If the file cannot be read, sendfile finds the same error later. */
-    if (is_copied(o, file) && copy(o, file, 0, file->size)) {
+    if (file->bytes != NULL || (is_copied(o, file) && copy(o, file, 0, file->size))) {
         o->copied_bytes += (size_t)file->size;
         file->release(file->owner);
         return true;

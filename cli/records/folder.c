@@ -52,8 +52,8 @@ int folder_open(struct folder *f, const char *path)
     }
     closedir(dir);
     if (journaled)
-        (void)say(STATUS_DONE, "the node did not stop cleanly. If it lost power, the newest "
-                               "records may be only in its journal until it starts again");
+        (void)say(STATUS_DONE, "the node is running or did not stop cleanly, so the newest "
+                               "records may be only in its journal");
     if (f->segments.count == 0)
         return say(STATUS_USAGE, "%s has no segments. Name the folder of one partition", path);
     qsort(f->segments.items, f->segments.count, sizeof(int64_t), compare_offsets);

@@ -14,7 +14,7 @@ struct map_entry {
     void *value;
     uint32_t hash;
     /* A copy of a short key, such as a partition's, so that a search need not load `key`. */
-    uint8_t short_key[20];
+    uint8_t short_key[28];
 };
 
 struct map {

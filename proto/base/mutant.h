@@ -83,6 +83,7 @@ enum mutant {
     MUTANT_REPLAY_UNSYNCED = 95,      /* the journal is removed before its replay is on disk */
     MUTANT_JOURNAL_NOT_DRAINED = 96,  /* a stop removes the journal without syncing the segments */
     MUTANT_JOURNAL_DAMAGE_IGNORED = 97, /* the logs of a damaged journal look whole */
+    MUTANT_HELD_STAYS_UNWRITTEN = 98,   /* a drain syncs a segment without its held batches */
     MUTANT_MIRROR_EPOCH_STAYS = 100,  /* a mirror's leader epoch is not raised above the source's */
     MUTANT_MIRROR_SHARES_IDS = 101,   /* a mirror gives out the same producer ids as its source */
     MUTANT_MIRROR_NO_ABORT = 102,     /* a failover leaves the source's transactions open */

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "proto/base/clock.h"
+#include "replication/copy/journal_ends.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
 #include "replication/log/partition_metadata.h"
@@ -17,6 +18,7 @@
 
 struct live_dir {
     struct log_dir dir; /* only its path and its checkpoints */
+    struct journal_ends *ends;
     int64_t expires_ms; /* when the checkpoints are read again */
 };
 
@@ -30,7 +32,14 @@ struct live_dir *live_dir_new(const char *path)
 void live_dir_free(struct live_dir *d)
 {
     checkpoints_forget(&d->dir);
+    journal_ends_free(d->ends);
     free(d);
+}
+
+int live_dir_read_journal(struct live_dir *d, const struct fs *fs)
+{
+    journal_ends_free(d->ends);
+    return journal_ends_read(fs, d->dir.path, &d->ends);
 }
 
 static int refresh(struct live_dir *d, const struct fs *fs)
@@ -73,6 +82,8 @@ static int copy_checked(const struct log_copy *c, const struct checkpointed *sai
 int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const struct log_copy *c,
                   struct log_copied *out, int64_t *cleaned_offset)
 {
+    struct log_copy with_ends = *c;
+    with_ends.ends = d->ends;
     *out = (struct log_copied){0};
     for (int changes = 0, damages = 0;;) {
         int err = refresh(d, c->fs);
@@ -80,7 +91,7 @@ int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const s
             return err;
         struct checkpointed said = checkpoints_of(&d->dir, topic, index, c->topic_id);
         *cleaned_offset = said.cleaned_offset;
-        err = copy_checked(c, &said, out);
+        err = copy_checked(&with_ends, &said, out);
         bool again = (err == -EAGAIN && ++changes < CHANGES_MAX) ||
                      (err == -EBADMSG && ++damages < DAMAGES_MAX);
         if (!again)

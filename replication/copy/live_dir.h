@@ -10,6 +10,9 @@ struct live_dir;
 struct live_dir *live_dir_new(const char *path);
 void live_dir_free(struct live_dir *d);
 
+/* Reads what only the journal has now, for the copies that follow. As journal_ends_read(). */
+int live_dir_read_journal(struct live_dir *d, const struct fs *fs) MUST_CHECK;
+
 /* log_copy(), which is repeated while the node is in the way. The copy is compared with the node's
  * checkpoints: -EBADMSG if it lacks records that were on disk. *cleaned_offset is from these
  * checkpoints, so compaction may have come further. */

@@ -2,6 +2,7 @@
  * The node is not told of the copy. This is how each of its changes is dealt with:
  *
  *   append                 the last segment ends before the first batch that is not whole
+ *   a write that waits     its batches come from the journal
  *   retention, compaction  all segments are opened first, and open files keep their content
  *   truncation             records that replace others have a new leader epoch, so the newest epoch
  *                          must be the same before and after the copy
@@ -16,6 +17,7 @@
 
 #include "proto/base/crc32c.h"
 #include "replication/copy/checksums.h"
+#include "replication/copy/journal_ends.h"
 #include "replication/log/compact.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/partition_metadata.h"
@@ -150,6 +152,33 @@ static int read_chunk(const struct fs *fs, const struct held *seg, int64_t posit
     return (int)MIN(got, 0);
 }
 
+/* Copies the valid batches at the start of `bytes`, and moves *position behind them. Returns how
+ * many bytes they have, or -errno. */
+static int64_t put_batches(struct copying *k, struct slice bytes, struct fs_file target,
+                           int64_t *position, uint32_t *crc)
+{
+    size_t size = take_batches(k->c, bytes, k->out);
+    int err = size > 0 && k->c->to != NULL
+                  ? of_target(fs_write_at(k->c->fs, target, bytes.data, size, *position), k->out)
+                  : 0;
+    *crc = crc32c(*crc, bytes.data, size);
+    *position += (int64_t)size;
+    return err != 0 ? err : (int64_t)size;
+}
+
+static int copy_from_journal(struct copying *k, const struct held *seg, struct fs_file target,
+                             int64_t *position, uint32_t *crc)
+{
+    struct slice bytes;
+    int64_t done = k->c->ends != NULL;
+    while (done > 0) {
+        done = journal_ends_find(k->c->ends, k->c->from, seg->base_offset, *position, &bytes);
+        if (done == 0)
+            done = put_batches(k, bytes, target, position, crc);
+    }
+    return (int)done;
+}
+
 /* *whole is true if the file has nothing but batches. */
 static int copy_batches(struct copying *k, const struct held *seg, struct fs_file target,
                         bool *whole, uint32_t *crc)
@@ -164,16 +193,16 @@ static int copy_batches(struct copying *k, const struct held *seg, struct fs_fil
         if (err == 0 && batch_header_decode(buffer_slice(&chunk), &h) == 0 &&
             batch_size(&h) > CHUNK_BYTES && batch_size(&h) <= left)
             err = read_chunk(c->fs, seg, position, batch_size(&h), &chunk);
-        size_t size = take_batches(c, buffer_slice(&chunk), k->out);
-        if (size == 0)
+        int64_t size =
+            err != 0 ? err : put_batches(k, buffer_slice(&chunk), target, &position, crc);
+        err = (int)MIN(size, 0);
+        if (size <= 0)
             break;
-        *crc = crc32c(*crc, chunk.data, size);
-        if (c->to != NULL)
-            err = of_target(fs_write_at(c->fs, target, chunk.data, size, position), k->out);
-        position += (int64_t)size;
-        left -= (int64_t)size;
+        left -= size;
     }
     buffer_deinit(&chunk);
+    if (err == 0)
+        err = copy_from_journal(k, seg, target, &position, crc);
     k->out->bytes += position;
     *whole = left == 0;
     return err;

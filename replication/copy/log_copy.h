@@ -9,6 +9,8 @@
 #include "proto/records.h"
 #include "replication/log/fs.h"
 
+struct journal_ends;
+
 struct log_copy {
     const struct fs *fs; /* real files */
     const char *from;
@@ -17,8 +19,9 @@ struct log_copy {
     /* An earlier copy, or NULL. Closed segments that have not changed become hard links to it,
      * unless they are damaged there. */
     const char *earlier;
-    bool to_backup;   /* the copy gets checksums (checksums.h) */
-    bool from_backup; /* the files are compared with their checksums, if they have any */
+    struct journal_ends *ends; /* what the segments lack; may be NULL */
+    bool to_backup;            /* the copy gets checksums (checksums.h) */
+    bool from_backup;          /* the files are compared with their checksums, if they have any */
     /* Sees each batch that is copied, in order. May be NULL. */
     void (*each)(void *arg, const struct batch_header *h);
     void *arg;

@@ -8,7 +8,7 @@ static void drain_run(void *arg)
     struct drain *d = arg;
     for (size_t i; (i = atomic_fetch_add(&d->next, 1)) < d->segments.count;) {
         struct segment *seg = d->segments.items[i];
-        int none = 0, err = fs_error_final(file_cache_settle(seg->files, &seg->log));
+        int none = 0, err = fs_error_final(segment_settle(seg));
         atomic_compare_exchange_strong(&d->error, &none, err);
         if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
             rest_cut(d->waiting);

@@ -187,14 +187,21 @@ static int64_t size_with(const struct journal *j, const struct journal_entry *en
                      journal_entry_size(entry));
 }
 
-/* The batches come from the page cache. If the kernel has failed to write a page and dropped it,
- * they are wrong, and only a sync of the segment tells the error. */
+/* Batches that are not held come from the page cache. If the kernel has failed to write a page and
+ * dropped it, they are wrong, and only a sync of the segment tells the error. */
 static bool batches_read(const struct log_flush *flush, uint8_t *to, size_t size)
 {
-    const struct segment *seg = flush->segments[0];
+    struct segment *seg = flush->segments[0];
+    struct file_range held;
+    if (held_read(seg, flush->position, (int32_t)size, &held)) {
+        memcpy(to, held.bytes, size);
+        held.release(held.owner);
+        return true;
+    }
     struct slice rest = slice_of(to, size), batch;
     struct batch_header h;
-    if (seg->fs->read(seg->fs->arg, seg->log.file, to, size, flush->position) != (int64_t)size)
+    if (held_write(seg) != 0 ||
+        seg->fs->read(seg->fs->arg, seg->log.file, to, size, flush->position) != (int64_t)size)
         return false;
     while (batch_next(&rest, &batch, &h) > 0)
         if (!batch_crc_matches(batch))

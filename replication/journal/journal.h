@@ -37,6 +37,7 @@ enum journal_count {
     JOURNAL_SEGMENT_SYNCS, /* by drains */
     JOURNAL_USED_BYTES,    /* now */
     JOURNAL_FAILED,        /* 0 or 1 */
+    JOURNAL_HOLDING,       /* 0 or 1: appends may wait in memory */
     JOURNAL_COUNTS
 };
 

@@ -14,7 +14,6 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "proto/base/mutant.h"
-#include "replication/journal/format.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 
@@ -22,6 +21,8 @@ struct replay {
     const struct journal_place *place;
     /* Uses an entry that counts. Returns 0, or something else that ends the replay. */
     int (*use)(struct replay *r, struct segment *seg, const struct journal_entry *entry);
+    journal_visit *each; /* for what the segments lack */
+    void *arg;
     struct fs_file file;
     struct journal_header header;
     const char *damage; /* NULL: none */
@@ -112,7 +113,7 @@ static int entry_compare(struct replay *r, struct segment *seg, const struct jou
         return lacks == -ENOENT ? 0 : lacks;
     fs_folder_of(seg->path, dir);
     log_mark_path(dir, entry->mark, path);
-    return find_file(seg->fs, path) != -ENOENT;
+    return find_file(seg->fs, path) != -ENOENT ? r->each(r->arg, entry) : 0;
 }
 
 static int entries_use(struct replay *r, struct slice rest)
@@ -263,10 +264,10 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
     return err;
 }
 
-int journal_has_more(const struct fs *fs, const char *dir)
+int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each, void *arg)
 {
     struct journal_place place = {.fs = fs, .dir = dir, .unit = JOURNAL_UNIT};
-    struct replay r = {.place = &place, .use = entry_compare};
+    struct replay r = {.place = &place, .use = entry_compare, .each = each, .arg = arg};
     int found = file_use(&r, 0);
     drain_drop(&r.drain);
     return found == -ENOENT ? 0 : found;

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "replication/journal/format.h"
 #include "replication/journal/journal.h"
 
 /* Writes the entries into their segments, syncs these, and removes the journal. `noted_id` is the
@@ -12,6 +13,8 @@
  * After an -errno the journal is still there, and no log of the folder may be opened. */
 int journal_replay(const struct journal_place *place, int64_t noted_id) MUST_CHECK;
 
-/* Whether the folder has a journal with batches that its segments lack, as after a power cut. It
- * changes nothing. 1, 0 or -errno. */
-int journal_has_more(const struct fs *fs, const char *dir) MUST_CHECK;
+/* Calls `each` for the entries of the folder's journal whose batches the segments lack. It changes
+ * nothing, and the node may be running. Returns 0, the first other result of `each`, or -errno. */
+typedef int journal_visit(void *arg, const struct journal_entry *entry);
+int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each,
+                         void *arg) MUST_CHECK;

@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mutant.h"
+#include "replication/log/held.h"
 
 #define DEMAND_MS        4000
 #define ALONE_BYTES      (40 << 10) /* above this, a sync costs little beside the write */
@@ -66,6 +67,14 @@ bool ring_pays(int64_t bytes, int flushing)
 {
     int64_t bytes_max = MIN(ALONE_BYTES + (int64_t)flushing * BYTES_A_FLUSHING, FLUSH_BYTES_MAX);
     return bytes > 0 && bytes <= bytes_max;
+}
+
+bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,
+                int64_t journal_bytes)
+{
+    bool has_room =
+        free_bytes > 4 * journal_bytes + 2 * (int64_t)HELD_PIECES_MAX * HELD_PIECE_BYTES;
+    return wanted > 0 && has_room && entries_a_second * (held ? 4 : 1) >= wanted;
 }
 
 bool ring_is_demanded(struct ring_demand *d, int32_t wanted, int64_t now_ms)

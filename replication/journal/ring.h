@@ -41,6 +41,14 @@ int ring_drainers(const struct ring *r);
  * of the folder wait for the disk: the more there are, the longer a sync of its own would wait. */
 bool ring_pays(int64_t bytes, int flushing);
 
+#define RING_PACE_MS 500
+
+/* Whether appends wait in memory (log/held.h) after a time in which the journal took
+ * `entries_a_second`. It pays from `wanted` on. A write that comes later cannot be refused any
+ * more, so the disk must have much room. */
+bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,
+                int64_t journal_bytes);
+
 /* Counts the flushes of a folder that has no journal yet. */
 struct ring_demand {
     int64_t since_ms;

@@ -38,6 +38,9 @@ struct writer {
     VEC(struct taken) taken; /* the flushes of the next commit */
     bool draining;
     struct drain drain;
+    int64_t bytes;                   /* the journal's largest size */
+    bool holds;                      /* appends may wait in memory */
+    int64_t paced_ms, paced_entries; /* when that was decided, and the count of entries then */
 };
 
 static int note(void *dir, int64_t id)
@@ -78,7 +81,7 @@ static void commit(struct writer *w)
     wakeups_hold();
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
         if (err == 0)
-            flush_journaled(t->entry, &t->flush);
+            flush_journaled(t->entry, &t->flush, w->holds);
         else
             flush_pass_on(t->entry, &t->flush);
     wakeups_release();
@@ -146,7 +149,49 @@ static int64_t drains_keep(struct writer *w)
     return IDLE_MS;
 }
 
+/* --- Appends that wait in memory --- */
+
+static void write_held(void *arg, struct replica *r)
+{
+    struct log_dir *dir = arg;
+    int index = (int)(dir - dir->owner->dirs);
+    mutex_lock(&r->lock);
+    struct log *log =
+        r->partition != NULL && ENTRY(r)->log_dir == index ? partition_log(r->partition) : NULL;
+    if (log != NULL && fs_is_full(log_write_held(log))) {
+        reserve_give(dir->owner, index);
+        (void)!log_write_held(log); /* the drain meets an error that stays */
+    }
+    mutex_unlock(&r->lock);
+}
+
+/* Returns for how long there is nothing to decide. */
+static int64_t holding_keep(struct writer *w)
+{
+    const struct replicas *rs = w->dir->owner;
+    int64_t now_ms = clock_monotonic_ms(), passed_ms = now_ms - w->paced_ms;
+    if (passed_ms >= RING_PACE_MS) {
+        int64_t entries = atomic_load(&w->counts.of[JOURNAL_ENTRIES]);
+        bool held = w->holds;
+        w->holds = ring_holds(held, (entries - w->paced_entries) * 1000 / passed_ms,
+                              rs->options.journal.holding_rate,
+                              rs->fs->free_bytes(rs->fs->arg, w->dir->path), w->bytes);
+        w->paced_ms = now_ms;
+        w->paced_entries = entries;
+        atomic_store(&w->counts.of[JOURNAL_HOLDING], w->holds);
+        if (held && !w->holds)
+            replicas_each(w->dir->owner, write_held, w->dir);
+    }
+    return w->holds ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
+}
+
 /* --- The thread --- */
+
+static int64_t upkeep(struct writer *w)
+{
+    int64_t holding_ms = holding_keep(w), drains_ms = drains_keep(w);
+    return MIN(holding_ms, drains_ms);
+}
 
 /* After a failure, the next demand tries again. */
 static void open_journal(struct writer *w)
@@ -164,6 +209,8 @@ static void open_journal(struct writer *w)
         return;
     }
     LOG_INFO("journal begun", "dir=%s bytes=%" PRId64, place.dir, bytes);
+    w->bytes = bytes;
+    w->paced_ms = clock_monotonic_ms();
     mutex_lock(&w->lock);
     w->journal = j;
     mutex_unlock(&w->lock);
@@ -188,7 +235,7 @@ static void writer_run(void *arg)
         if (w->journal != NULL)
             commit(w);
         if (!stopping)
-            (void)rest_for(&w->rest, w->journal != NULL ? drains_keep(w) : IDLE_MS);
+            (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
     }
     if (w->draining) {
         (void)drain_help(&w->drain, RING_DRAINERS_MAX);

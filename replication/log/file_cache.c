@@ -62,6 +62,14 @@ static void close_file(struct file_cache *cache, struct cached_file *f) HOLDS(ca
     cache->open_count--;
 }
 
+static void note_error(struct cached_file *f, int err)
+{
+    if (f->sync_error == 0)
+        f->sync_error = err;
+    if (f->any_error == 0)
+        f->any_error = err;
+}
+
 /* Syncs a file without the lock. The file counts as in use meanwhile. */
 static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
 {
@@ -76,10 +84,7 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
     mutex_lock(&cache->lock);
     f->evicting = false;
     pthread_cond_broadcast(&cache->evicted);
-    if (err != 0 && f->sync_error == 0)
-        f->sync_error = err;
-    if (f->any_error == 0)
-        f->any_error = err;
+    note_error(f, err);
     if (--f->users == 0)
         list_push_front(f->dirty ? &cache->idle_dirty : &cache->idle, &f->link);
 }
@@ -235,6 +240,13 @@ int file_cache_settle(struct file_cache *cache, struct cached_file *f)
     int err = f->any_error;
     mutex_unlock(&cache->lock);
     return err;
+}
+
+void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err)
+{
+    mutex_lock(&cache->lock);
+    note_error(f, err);
+    mutex_unlock(&cache->lock);
 }
 
 int file_cache_error(struct file_cache *cache, const struct cached_file *f)

@@ -57,10 +57,12 @@ void file_cache_wrote(struct file_cache *cache, struct cached_file *f);
 /* Syncs a file in use. 0 or -errno, which may come from an earlier sync. */
 int file_cache_sync(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
 
-/* These two work with a file that need not be in use, or open, or have its name any more. */
+/* These work with a file that need not be in use, or open, or have its name any more. */
 
 /* Makes sure that all bytes written so far are on disk. 0, or -errno if any sync of the file has
  * ever failed. */
 int file_cache_settle(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
+/* Notes an error as if a sync had failed with it. */
+void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err);
 /* Returns that error, without a sync. */
 int file_cache_error(struct file_cache *cache, const struct cached_file *f) MUST_CHECK;

@@ -180,8 +180,10 @@ void log_close(struct log *log)
 {
     if (log == NULL)
         return;
-    FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count)
+    FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count) {
+        (void)!held_end(*seg); /* what was flushed is in the journal, too */
         segment_unref(*seg);
+    }
     FOR_EACH (deleted, log->deleted.items, (ptrdiff_t)log->deleted.count)
         segment_unref(deleted->segment);
     vec_deinit(&log->segments);

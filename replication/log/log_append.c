@@ -36,7 +36,10 @@ enum error_code log_roll(struct log *log, int64_t base_offset, int64_t now_ms)
     struct segment *active = log_active(log);
     if (active->size == 0 && active->base_offset == base_offset)
         return ERR_NONE;
-    int err = segment_store_indexes(active);
+    int err = held_end(active);
+    if (err != 0)
+        return log_disk_error(log, "append", err);
+    err = segment_store_indexes(active);
     if (err != 0)
         return log_disk_error(log, "store index", err);
 

@@ -57,12 +57,13 @@ bool log_flush_begin(struct log *log, struct log_flush *flush)
         bool settled = !atomic_load(&seg->sealed) || atomic_load(&seg->indexed);
         if (seg->end_offset <= log->flushed_end_offset && settled)
             continue;
-        int err = segment_pin(seg);
+        int err = segment_keep_open(seg);
         if (err != 0) {
             (void)log_disk_error(log, "open for flush", err);
             log_flush_drop(flush);
             return false;
         }
+        segment_ref(seg);
         flush->segments[flush->segments_count++] = seg;
         flush->end_offset = MAX(flush->end_offset, seg->end_offset);
         flush->position = seg->flushed_size;
@@ -153,6 +154,7 @@ static void forget_truncation(struct log *log)
 
 int64_t log_tell_recovery_point(struct log *log)
 {
+    (void)!held_write(log_active(log)); /* a backup compares the files with the checkpoint */
     log->truncation_told = true;
     return MIN(log->flushed_end_offset, log_end_offset(log));
 }

@@ -40,14 +40,25 @@ void log_join_journal(struct log *log, int64_t mark)
     atomic_store(&log_active(log)->named, false); /* the next flush syncs the folder */
 }
 
+void log_hold_appends(struct log *log, bool holds)
+{
+    log_active(log)->holds = holds && log_active(log)->journaled;
+}
+
+int log_write_held(struct log *log)
+{
+    log_hold_appends(log, false);
+    return held_end(log_active(log));
+}
+
 int log_sync_journaled(struct log *log)
 {
     FOR_EACH (item, log->segments.items, (ptrdiff_t)log->segments.count) {
         struct segment *seg = *item;
-        int err = seg->journaled ? file_cache_settle(seg->files, &seg->log) : 0;
+        int err = seg->journaled ? segment_settle(seg) : 0;
         if (err != 0)
             return fs_error_final(err);
-        seg->journaled = false;
+        seg->journaled = seg->holds = false;
     }
     return 0;
 }

@@ -24,6 +24,11 @@ bool log_may_journal(const struct log *log);
 /* Gives the log a mark, unless it has one. The next flush makes it durable, and none is running.
  * After an error the log is as before. */
 void log_join_journal(struct log *log, int64_t mark);
+/* Says whether small appends may wait in memory (held.h), because each is flushed at once. That
+ * lasts until the log leaves the journal, or has a new segment. */
+void log_hold_appends(struct log *log, bool holds);
+/* Ends that, and writes what waits. 0 or -errno; it then goes on waiting. */
+int log_write_held(struct log *log) MUST_CHECK;
 /* Syncs the segments whose records may be only in the journal. 0 or -errno, which is final. */
 int log_sync_journaled(struct log *log) MUST_CHECK;
 /* The same, and removes the mark durably. All entries of this log are void then. 0 or -errno. */

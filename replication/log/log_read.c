@@ -85,6 +85,28 @@ static int find_stop(struct log *log, struct segment *seg, int64_t start, int64_
     return 0;
 }
 
+/* If held batches cannot be written, the range ends before them. */
+static int take_range(struct segment *seg, int64_t start, int64_t stop, int32_t memory_max,
+                      struct file_range *out)
+{
+    if (stop - start <= memory_max && held_read(seg, start, (int32_t)(stop - start), out))
+        return 0;
+    int err = stop > held_unwritten_from(seg) ? held_write(seg) : 0;
+    if (err != 0)
+        stop = MIN(stop, held_unwritten_from(seg));
+    if (stop > start)
+        err = segment_keep_open(seg);
+    if (err != 0)
+        return err;
+    segment_ref(seg);
+    *out = (struct file_range){.fd = seg->log.file.fd,
+                               .position = start,
+                               .size = (int32_t)(stop - start),
+                               .owner = seg,
+                               .release = segment_unpin};
+    return 0;
+}
+
 enum error_code log_read(struct log *log, int64_t offset, const struct log_read_limits *limits,
                          struct log_read *out)
 {
@@ -113,7 +135,8 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     if (err == 0 && stop <= start)
         return ERR_NONE;
     if (err == 0)
-        err = segment_pin(seg);
+        err = take_range(seg, start, stop, offset == log->doubted_offset ? 0 : limits->memory_max,
+                         &out->range);
     if (err != 0)
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;
@@ -125,18 +148,25 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
         out->unread = true;
         log->doubted_offset = -1;
     }
-    out->range = (struct file_range){.fd = seg->log.file.fd,
-                                     .position = start,
-                                     .size = (int32_t)(stop - start),
-                                     .owner = seg,
-                                     .release = segment_unpin};
     return ERR_NONE;
+}
+
+static int64_t batches_end_offset(struct slice rest)
+{
+    struct slice batch;
+    struct batch_header h;
+    int64_t end_offset = -1;
+    while (batch_next(&rest, &batch, &h) > 0)
+        end_offset = batch_next_offset(&h);
+    return end_offset;
 }
 
 int64_t log_read_end_offset(const struct log_read *read)
 {
     if (read->tiered_end > 0)
         return read->tiered_end;
+    if (read->range.bytes != NULL)
+        return batches_end_offset(slice_of(read->range.bytes, (size_t)read->range.size));
     struct segment *seg = read->range.owner;
     struct batch_header next;
     int64_t end = read->range.position + read->range.size, position = end;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/mutant.h"
 
 static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex", ".summary"};
 
@@ -35,6 +36,7 @@ struct segment *segment_new_with(const struct fs *fs, const char *folder, int64_
     seg->files = fs->files != NULL ? file_cache_ref(fs->files) : file_cache_new(fs, 1);
     seg->log.file = FS_FILE_NONE;
     seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
+    mutex_init(&seg->lock);
     atomic_init(&seg->refs, 1);
     atomic_init(&seg->named, false);
     atomic_init(&seg->sealed, false);
@@ -78,6 +80,8 @@ void segment_unref(struct segment *seg)
 {
     if (seg == NULL || atomic_fetch_sub_explicit(&seg->refs, 1, memory_order_acq_rel) > 1)
         return;
+    held_drop(seg);
+    mutex_deinit(&seg->lock);
     file_cache_remove(seg->files, &seg->log);
     file_cache_unref(seg->files);
     index_deinit(&seg->offsets);
@@ -87,13 +91,26 @@ void segment_unref(struct segment *seg)
     free(seg);
 }
 
-int segment_acquire(struct segment *seg)
+int segment_keep_open(struct segment *seg)
 {
     char path[FS_PATH_MAX];
     if (file_cache_acquire_open(seg->files, &seg->log))
         return 0;
     segment_path(seg, ".log", path);
     return file_cache_acquire(seg->files, &seg->log, path);
+}
+
+int segment_acquire(struct segment *seg)
+{
+    int err = held_write(seg);
+    return err == 0 ? segment_keep_open(seg) : err;
+}
+
+/* For a change of the file, after which held batches would not fit it. */
+static int acquire_for_change(struct segment *seg)
+{
+    int err = held_end(seg);
+    return err == 0 ? segment_keep_open(seg) : err;
 }
 
 void segment_release(struct segment *seg)
@@ -152,19 +169,32 @@ int segment_create(struct segment *seg)
     return err;
 }
 
+/* Needs no write of held batches, so it also works on a full disk. */
+static int64_t header_read(struct segment *seg, int64_t position, uint8_t out[BATCH_HEADER_SIZE])
+{
+    struct file_range held;
+    if (held_read(seg, position, BATCH_HEADER_SIZE, &held)) {
+        memcpy(out, held.bytes, BATCH_HEADER_SIZE);
+        held.release(held.owner);
+        return BATCH_HEADER_SIZE;
+    }
+    int err = segment_keep_open(seg);
+    if (err != 0)
+        return err;
+    int64_t got = seg->fs->read(seg->fs->arg, seg->log.file, out, BATCH_HEADER_SIZE, position);
+    segment_release(seg);
+    return got;
+}
+
 static int header_at(struct segment *seg, int64_t position, int64_t size, struct batch_header *h)
 {
     uint8_t bytes[BATCH_HEADER_SIZE];
     if (position >= size)
         return 0;
-    int err = segment_acquire(seg);
-    if (err != 0)
-        return err;
-    int64_t got = seg->fs->read(seg->fs->arg, seg->log.file, bytes, sizeof(bytes), position);
-    segment_release(seg);
+    int64_t got = header_read(seg, position, bytes);
     if (got < 0)
         return (int)got;
-    err = batch_header_decode(slice_of(bytes, (size_t)got), h);
+    int err = batch_header_decode(slice_of(bytes, (size_t)got), h);
     if (err != 0)
         return err;
     /* Sums of offsets must not overflow. */
@@ -231,7 +261,9 @@ int segment_check_offsets(struct segment *seg, int64_t position, const struct ba
 int segment_write(struct segment *seg, const uint8_t *bytes, size_t size, int *cut_error)
 {
     *cut_error = 0;
-    int err = segment_acquire(seg);
+    if (seg->holds && held_append(seg, bytes, size))
+        return 0;
+    int err = acquire_for_change(seg);
     if (err != 0)
         return err;
     err = fs_write_at(seg->fs, seg->log.file, bytes, size, seg->size);
@@ -340,7 +372,7 @@ int segment_load_tail(struct segment *seg)
 
 int segment_cut(struct segment *seg, int64_t size)
 {
-    int err = segment_acquire(seg);
+    int err = acquire_for_change(seg);
     if (err != 0)
         return err;
     err = seg->fs->truncate(seg->fs->arg, seg->log.file, size);
@@ -393,7 +425,9 @@ int segment_sync(struct segment *seg)
 {
     /* If it is sealed during this sync, its last batches may need another one. */
     bool sealed = atomic_load(&seg->sealed);
-    int err = file_cache_sync(seg->files, &seg->log);
+    int err = held_end(seg);
+    if (err == 0)
+        err = file_cache_sync(seg->files, &seg->log);
     if (err == 0 && sealed) {
         err = segment_sync_indexes(seg);
         if (err == 0)
@@ -407,6 +441,14 @@ int segment_sync(struct segment *seg)
             atomic_store(&seg->named, true);
     }
     return err;
+}
+
+int segment_settle(struct segment *seg)
+{
+    int err = MUTANT(MUTANT_HELD_STAYS_UNWRITTEN) ? 0 : held_end(seg);
+    if (err != 0)
+        file_cache_fail(seg->files, &seg->log, fs_error_final(err));
+    return file_cache_settle(seg->files, &seg->log);
 }
 
 int segment_rename_deleted(struct segment *seg)

@@ -10,9 +10,11 @@
 
 #include <stdatomic.h>
 
+#include "proto/base/thread.h"
 #include "proto/records.h"
 #include "replication/log/file_cache.h"
 #include "replication/log/fs.h"
+#include "replication/log/held.h"
 #include "replication/log/index.h"
 #include "replication/log/txn_index.h"
 
@@ -42,12 +44,15 @@ struct segment {
     bool suspect;        /* something in its files was wrong; the scrubber reads it at once */
     bool unchecked;      /* recovery used headers whose checksum is unknown or wrong */
     bool journaled;      /* some of its batches may be durable only in the journal */
+    bool holds;          /* small appends may wait in memory (held.h) */
     int64_t drain;       /* the journal's drain that will sync it; only for the journal's thread */
     bool summarized;     /* it has a summary (summary.h), with these checksums; 0: unknown */
     uint32_t epochs_crc, snapshot_crc;
     /* It is not the last segment any more, so flushes sync its indexes as well. */
     atomic_bool sealed;
     atomic_bool indexed; /* its indexes are on disk and will not change */
+    struct mutex lock;   /* for the bytes of `held` */
+    struct held_piece *_Atomic held;
     struct index offsets;
     struct index times;
     struct txn_index txns;
@@ -65,8 +70,10 @@ void segment_folder_renamed(struct segment *seg, const char *folder);
 void segment_ref(struct segment *seg);
 void segment_unref(struct segment *seg); /* `seg` may be NULL */
 
-/* Opens the log file (seg->log.file) if necessary, and keeps it open until segment_release(). */
+/* Opens the log file (seg->log.file) if necessary, and keeps it open until segment_release(). It
+ * has all batches then; after segment_keep_open() it may lack those that are held. */
 int segment_acquire(struct segment *seg) MUST_CHECK;
+int segment_keep_open(struct segment *seg) MUST_CHECK;
 void segment_release(struct segment *seg);
 /* Acquires the file and takes a reference. segment_unpin() returns both, on any thread. */
 int segment_pin(struct segment *seg) MUST_CHECK;
@@ -151,6 +158,10 @@ bool segment_indexes_are_stored(const struct segment *seg);
 /* Syncs the log file, the indexes if the segment is sealed, and the folder if the name is new. The
  * segment is pinned. No lock. */
 int segment_sync(struct segment *seg) MUST_CHECK;
+
+/* Like file_cache_settle(), and held batches are written first. If that fails, so do all later
+ * syncs. Any thread, no lock. */
+int segment_settle(struct segment *seg) MUST_CHECK;
 
 /* Syncs only the indexes, which were stored before. Any thread, no lock. */
 int segment_sync_indexes(struct segment *seg) MUST_CHECK;

@@ -387,6 +387,14 @@ enum error_code partition_read(struct partition *p, int64_t offset, int32_t last
                                enum partition_read_upto upto, int32_t bytes_max, bool at_least_one,
                                struct partition_read *out)
 {
+    struct log_read_limits limits = {.bytes_max = bytes_max, .at_least_one = at_least_one};
+    return partition_read_within(p, offset, last_fetched_epoch, upto, limits, out);
+}
+
+enum error_code partition_read_within(struct partition *p, int64_t offset,
+                                      int32_t last_fetched_epoch, enum partition_read_upto upto,
+                                      struct log_read_limits limits, struct partition_read *out)
+{
     *out = (struct partition_read){.high_watermark = p->high_watermark,
                                    .last_stable_offset =
                                        log_last_stable_offset(p->log, p->high_watermark),
@@ -413,11 +421,10 @@ enum error_code partition_read(struct partition *p, int64_t offset, int32_t last
     if (is_out_of_range(p, last_fetched_epoch, offset))
         return ERR_OFFSET_OUT_OF_RANGE;
 
-    int64_t end_offset = read_end(p, upto);
-    if (offset >= end_offset || bytes_max < 0 || (bytes_max == 0 && !at_least_one))
+    limits.end_offset = read_end(p, upto);
+    if (offset >= limits.end_offset || limits.bytes_max < 0 ||
+        (limits.bytes_max == 0 && !limits.at_least_one))
         return ERR_NONE;
-    struct log_read_limits limits = {
-        .end_offset = end_offset, .bytes_max = bytes_max, .at_least_one = at_least_one};
     return log_read(p->log, offset, &limits, &out->log);
 }
 

@@ -226,6 +226,12 @@ enum error_code partition_read(struct partition *p, int64_t offset, int32_t last
                                enum partition_read_upto upto, int32_t bytes_max, bool at_least_one,
                                struct partition_read *out) MUST_CHECK;
 
+/* The same, with all limits of the log but limits.end_offset, which `upto` sets. */
+enum error_code partition_read_within(struct partition *p, int64_t offset,
+                                      int32_t last_fetched_epoch, enum partition_read_upto upto,
+                                      struct log_read_limits limits,
+                                      struct partition_read *out) MUST_CHECK;
+
 /* For ListOffsets. `timestamp` is >= 0, or one of Kafka's special values: -1 latest, -2 earliest,
  * -3 max timestamp, -4 earliest local, -5 latest tiered (there is none). A new leader does not know
  * the latest committed offset until its high watermark has reached the start of its epoch; until

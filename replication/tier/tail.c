@@ -102,7 +102,8 @@ static int copy_next(struct tails *t, const struct tier_hands *hands, struct rep
                      struct piece *piece, int64_t high_watermark)
 {
     struct log_read read = {0};
-    struct log_read_limits limits = {high_watermark, PIECE_BYTES, true};
+    struct log_read_limits limits = {
+        .end_offset = high_watermark, .bytes_max = PIECE_BYTES, .at_least_one = true};
     mutex_lock(&r->lock);
     struct partition *p = led(r, piece->leader_epoch);
     enum error_code refused = p != NULL ? log_read(p->log, piece->end_offset, &limits, &read)

@@ -144,8 +144,9 @@ static int read_range(struct job *job, const struct footer_builder *b, int64_t e
                       struct log_read *read)
 {
     int64_t bytes = footer_builder_bytes(b);
-    struct log_read_limits limits = {end, (int32_t)(job->options->object_bytes - bytes),
-                                     bytes == 0};
+    struct log_read_limits limits = {.end_offset = end,
+                                     .bytes_max = (int32_t)(job->options->object_bytes - bytes),
+                                     .at_least_one = bytes == 0};
     *read = (struct log_read){0};
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);

@@ -2,6 +2,7 @@
 can make up for what it loses."""
 import contextlib
 import re
+import struct
 import subprocess
 import time
 
@@ -48,22 +49,48 @@ def test_nothing_is_lost_while_the_journal_uses_its_room_again(tmp_path):
         check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
 
 
-def test_only_a_start_brings_the_records_back_and_the_tools_say_so(tmp_path):
+def holds(cluster):
+    return any(value for (name, _), value in scrape(cluster, 1).items()
+               if name == "millrace_journal_holding")
+
+
+def end_offset(folder):
+    """Of a log with one segment."""
+    data, at, end = next(folder.glob("*.log")).read_bytes(), 0, 0
+    while at < len(data):
+        base, size, last = struct.unpack_from(">qi11xi", data, at)
+        at, end = at + 12 + size, base + last + 1
+    return end
+
+
+def test_a_backup_has_the_records_that_only_the_journal_has(tmp_path):
     with single(tmp_path) as (cluster, disks, topic):
-        def tools_warn():
-            said = millrace("backup", cluster, 1, tmp_path / "refused", status=1)
-            assert "only in its journal" in said
+        promised = {}
+
+        def back_up(name):
+            promised[name] = list(load.acks)
+            millrace("backup", cluster, 1, tmp_path / name)
+
+        def dump_warns():
             done = subprocess.run([BINARY, "dump", cluster.data(1) / "wide-0"], text=True,
                                   capture_output=True, check=False)
             assert "only in its journal" in done.stderr
 
         with Load(cluster.bootstrap(), topic, PARTITIONS, rate=2000) as load:
-            until(lambda: counted(cluster, "entries") > 20 * PARTITIONS, 60, "entries")
-            millrace("backup", cluster, 1, tmp_path / "running")
+            until(lambda: holds(cluster), 60, "appends that wait in memory")
+            back_up("running")
+            until(lambda: holds(cluster), 60, "appends that wait in memory")
+            cluster.kill(1)
+            back_up("killed")
+            cluster.up_again()
             entries = counted(cluster, "entries")  # the backup's syncs may have stored the others
             until(lambda: counted(cluster, "entries") > entries + 5 * PARTITIONS, 60, "entries")
-            power_cycle(cluster, disks, again=tools_warn)
+            power_cycle(cluster, disks, again=dump_warns)
             load.await_acks(time.monotonic(), 60)
             load.finish()
         assert re.search(r"journal replayed .*entries=[1-9]", cluster.log(1))
         check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+        for name, acks in promised.items():
+            ends = {partition: end_offset(tmp_path / name / f"wide-{partition}")
+                    for partition in range(PARTITIONS)}
+            assert acks and all(ack.offset < ends[ack.partition] for ack in acks), name

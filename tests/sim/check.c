@@ -29,7 +29,8 @@ static bool read_bytes(struct sim *s, const struct replica *r, int64_t offset, i
                        struct buffer *bytes)
 {
     struct fs *fs = &s->nodes[r->node].fs;
-    struct log_read_limits limits = {end, 1 << 20, true};
+    struct log_read_limits limits = {
+        .end_offset = end, .bytes_max = 1 << 20, .at_least_one = true, .memory_max = 1 << 20};
     struct log_read read;
     bytes->size = 0;
     if (log_read(partition_log(r->partition), offset, &limits, &read) != ERR_NONE ||
@@ -38,7 +39,11 @@ static bool read_bytes(struct sim *s, const struct replica *r, int64_t offset, i
     size_t size = (size_t)read.range.size;
     struct fs_file file = {read.range.fd};
     uint8_t *to = buffer_reserve(bytes, size);
-    int64_t n = fs->read(fs->arg, file, to, size, read.range.position);
+    int64_t n = read.range.size;
+    if (read.range.bytes != NULL)
+        memcpy(to, read.range.bytes, size);
+    else
+        n = fs->read(fs->arg, file, to, size, read.range.position);
     bytes->size = n > 0 ? (size_t)n : 0;
     read.range.release(read.range.owner);
     return n > 0;

@@ -30,7 +30,11 @@ static void copy_range(struct node *node, const struct file_range *range, struct
         return;
     struct fs_file file = {range->fd};
     uint8_t *to = buffer_reserve(out, (size_t)range->size);
-    int64_t n = node->fs.read(node->fs.arg, file, to, (size_t)range->size, range->position);
+    int64_t n = range->size;
+    if (range->bytes != NULL)
+        memcpy(to, range->bytes, (size_t)n);
+    else
+        n = node->fs.read(node->fs.arg, file, to, (size_t)n, range->position);
     out->size += n > 0 ? (size_t)n : 0;
     range->release(range->owner);
 }
@@ -54,10 +58,13 @@ void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
     answer->id = m->id;
     answer->index = r->index;
     answer->incarnation = m->from_incarnation;
+    struct log_read_limits limits = {.bytes_max = s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES,
+                                     .at_least_one = true,
+                                     .memory_max = FETCH_BYTES};
     enum error_code err = partition_check_leader(p, m->fetch.leader_epoch);
     if (err == ERR_NONE)
-        err = partition_read(p, m->fetch.fetch_offset, m->fetch.last_fetched_epoch, READ_TO_LOG_END,
-                             s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES, true, &read);
+        err = partition_read_within(p, m->fetch.fetch_offset, m->fetch.last_fetched_epoch,
+                                    READ_TO_LOG_END, limits, &read);
     if (err == ERR_NONE) {
         copy_range(&s->nodes[r->node], &read.log.range, &answer->bytes);
         bool idle = is_idle(r, &m->fetch);

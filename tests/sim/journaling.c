@@ -46,6 +46,7 @@ int journaling_sync(struct sim *s, struct replica *r, struct log_flush *flush)
         journal_commit(j->journal, s->now_ms) != 0)
         return log_flush_sync(partition_log(r->partition), flush);
     s->seen.journaled++;
+    log_hold_appends(partition_log(r->partition), s->seed % 3 != 0 && !s->plan.write_caching);
     return 0;
 }
 

@@ -44,6 +44,7 @@
 #define LOADS_USUAL           4   /* an index, the first batch, the last one, and the records */
 #define LOADS_MAX             16  /* then pages leave as they come, and the round waits for them */
 #define PAUSE_MS_MAX          500 /* for a consumer whose request has no memory to wait in */
+#define MEMORY_BYTES_MAX      (256 << 10) /* of a round, from memory; they are copied into the answer */
 #define PUT_OFF_MS            5 /* until a follower's request looks again at what it has put off */
 
 struct fetch_state {
@@ -68,7 +69,7 @@ struct fetch_state {
 struct fetch_round {
     struct watcher *watcher; /* the session's, with a reference; NULL: there is none */
     int64_t bytes;
-    int32_t bytes_left;
+    int32_t bytes_left, memory_bytes;
     struct cold_reads *cold; /* NULL: there is nothing to load */
     int cold_count;          /* partitions that were put off for the disk */
     bool awaits_store;
@@ -157,6 +158,7 @@ static void read_fill(struct request *req, const struct partition_read *read,
     int64_t aborted = MAX(o->aborted_transactions_count, 0) * ABORTED_SIZE;
     round->failed = round->failed || read->log.tiered_end > 0; /* waiting would add nothing */
     round->bytes += file->size;
+    round->memory_bytes += file->bytes != NULL ? file->size : 0;
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
@@ -196,6 +198,7 @@ static struct replica_read read_wanted(const struct request *req, const struct f
         .upto = read_upto(req, st),
         .bytes_max = MIN(w->bytes_max, round->bytes_left),
         .at_least_one = round->bytes == 0,
+        .memory_max = MEMORY_BYTES_MAX - round->memory_bytes,
         .near = st->near.ids,
         .near_count = st->near.count,
         .aborted = in->isolation_level == 1 ? aborted_add : NULL,

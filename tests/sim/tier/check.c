@@ -72,7 +72,7 @@ static bool batch_at(struct world *w, int n, int64_t offset, struct buffer *byte
                      struct batch_header *h)
 {
     struct log_read read;
-    struct log_read_limits limits = {INT64_MAX, 1, true};
+    struct log_read_limits limits = {.end_offset = INT64_MAX, .bytes_max = 1, .at_least_one = true};
     buffer_clear(bytes);
     if (log_read(w->nodes[n].r.partition->log, offset, &limits, &read) != ERR_NONE)
         return false;

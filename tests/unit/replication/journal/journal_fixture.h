@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "replication/journal/format.h"
 #include "replication/journal/writer.h"
+#include "replication/log/log_journal.h"
 #include "replication/recovering.h"
 #include "replication/replicas_internal.h"
 #include "tests/unit/replication/fail_once.h"
@@ -213,6 +214,15 @@ static inline int64_t journaled(struct replicas *rs, struct replica *r)
     int64_t entries = counts->of[JOURNAL_ENTRIES], end = 0;
     AWAIT((end = acked(rs, r), counts->of[JOURNAL_ENTRIES] > entries));
     return end;
+}
+
+/* Lets the next append wait in memory, as in a busy folder. */
+static inline void hold_next(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    if (r->partition != NULL)
+        log_hold_appends(partition_log(r->partition), true);
+    mutex_unlock(&r->lock);
 }
 
 static inline struct log_report report_of(struct replicas *rs, int32_t index)

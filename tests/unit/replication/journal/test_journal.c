@@ -7,6 +7,18 @@
 
 #define PARTITIONS 20
 
+static int stop_at_first(void *arg, const struct journal_entry *entry)
+{
+    (void)arg, (void)entry;
+    return 1;
+}
+
+/* Whether the journal has batches that the segments lack. */
+static int has_more(const struct fs *fs, const char *dir)
+{
+    return journal_each_lacking(fs, dir, stop_at_first, NULL);
+}
+
 static void one_sync_makes_the_appends_of_all_partitions_durable(void **state)
 {
     (void)state;
@@ -29,13 +41,31 @@ static void one_sync_makes_the_appends_of_all_partitions_durable(void **state)
         AWAIT(watermark_of(leader(rs, i)) == ends[i]);
     assert_int_equal(gate_count(&gate.syncs), syncs + 2);
     assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_ENTRIES], entries + PARTITIONS);
-    assert_int_equal(journal_has_more(&fs_real, folders[0]), 0);
+    assert_int_equal(has_more(&fs_real, folders[0]), 0);
     lose_power(rs);
-    assert_int_equal(journal_has_more(&fs_real, folders[0]), 1);
+    assert_int_equal(has_more(&fs_real, folders[0]), 1);
     lose_power(start()); /* the replay is durable */
     rs = start();
     for (int i = 0; i < PARTITIONS; i++)
         assert_whole(rs, i, ends[i]);
+    replicas_close(rs);
+}
+
+static int refuse_direct(void *arg, struct fs_file file, bool on)
+{
+    (void)arg, (void)file, (void)on;
+    return -EINVAL;
+}
+
+static void a_file_system_without_direct_writes_gets_ordinary_ones(void **state)
+{
+    (void)state;
+    disk.fs.direct = refuse_direct;
+    struct replicas *rs = start();
+    int64_t end = journaled(rs, leader(rs, 0));
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, end);
     replicas_close(rs);
 }
 
@@ -440,8 +470,8 @@ static void a_log_that_changes_during_the_comparison_lacks_nothing(void **state)
     struct fs fs = fs_real;
     fs.open = open_beside_a_node;
     (void)three_blocks();
-    assert_int_equal(journal_has_more(&fs_real, folders[0]), 1);
-    assert_int_equal(journal_has_more(&fs, folders[0]), 0);
+    assert_int_equal(has_more(&fs_real, folders[0]), 1);
+    assert_int_equal(has_more(&fs, folders[0]), 0);
 }
 
 static void a_checkpoint_tells_of_a_lost_last_block(void **state)
@@ -461,6 +491,7 @@ static void a_checkpoint_tells_of_a_lost_last_block(void **state)
 static int64_t tried(struct replicas *rs, struct replica *r, int64_t before)
 {
     struct partition_append_result out;
+    hold_next(r);
     (void)produce_as(rs, r, -1, &out);
     for (bool flushing = true; flushing; usleep(50)) {
         mutex_lock(&r->lock);
@@ -519,6 +550,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         JOURNAL_TEST(one_sync_makes_the_appends_of_all_partitions_durable),
+        JOURNAL_TEST(a_file_system_without_direct_writes_gets_ordinary_ones),
         JOURNAL_TEST(a_quiet_folder_has_no_journal),
         JOURNAL_TEST(a_large_append_is_written_once),
         JOURNAL_TEST(a_full_journal_refuses_nobody_and_stays_in_its_bounds),

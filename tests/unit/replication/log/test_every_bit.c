@@ -115,7 +115,8 @@ static void add_aborted(void *arg, int64_t producer_id, int64_t first_offset)
 /* Reads as a broker does. Returns 0 if the read is refused. */
 static uint32_t read_one(struct log *log, int64_t offset)
 {
-    struct log_read_limits limits = {log_end_offset(log), 100, true};
+    struct log_read_limits limits = {
+        .end_offset = log_end_offset(log), .bytes_max = 100, .at_least_one = true};
     struct log_read read;
     uint8_t bytes[256];
     if (log_read(log, offset, &limits, &read) != ERR_NONE)

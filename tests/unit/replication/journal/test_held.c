@@ -1,0 +1,272 @@
+/* Small appends that wait in memory, with real threads, a killed process and power cuts. */
+#include "replication/copy/live_dir.h"
+#include "replication/journal/ring.h"
+#include "replication/log/log_internal.h"
+#include "replication/reads.h"
+#include "tests/unit/replication/journal/journal_fixture.h"
+
+/* How many bytes of the first partition its first file lacks. */
+static int64_t unwritten(struct replica *r)
+{
+    struct stat st;
+    mutex_lock(&r->lock);
+    assert_int_equal(stat(in_first("t-0/00000000000000000000.log"), &st), 0);
+    int64_t size = partition_log(r->partition)->segments.items[0]->size;
+    mutex_unlock(&r->lock);
+    return size - st.st_size;
+}
+
+/* Appends three records that stay in memory. Returns their end offset. */
+static int64_t three_held(struct replicas *rs, struct replica *r)
+{
+    int64_t end = journaled(rs, r);
+    for (int i = 0; i < 3; i++) {
+        hold_next(r);
+        end = acked(rs, r);
+    }
+    assert_true(unwritten(r) > 0);
+    return end;
+}
+
+static void a_busy_folder_holds_appends_and_a_quiet_one_writes_them(void **state)
+{
+    (void)state;
+    disk.options.journal.holding_rate = 1;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    AWAIT((acked(rs, r), unwritten(r) > 0));
+    AWAIT(unwritten(r) == 0);
+    replicas_close(rs);
+}
+
+static void only_a_busy_folder_with_much_room_holds_appends(void **state)
+{
+    (void)state;
+    int64_t gib = 1 << 30;
+    assert_true(ring_holds(false, 2000, 2000, 5 * gib, gib));
+    assert_false(ring_holds(false, 1999, 2000, 5 * gib, gib));
+    assert_true(ring_holds(true, 500, 2000, 5 * gib, gib));
+    assert_false(ring_holds(true, 499, 2000, 5 * gib, gib));
+    assert_false(ring_holds(true, 2000, 2000, 4 * gib, gib));
+    assert_false(ring_holds(true, 2000, 2000, -EIO, gib));
+    assert_false(ring_holds(true, 2000, 0, 5 * gib, gib));
+}
+
+static void they_outlive_the_process_and_the_power(void **state)
+{
+    (void)state;
+    for (int power = 0; power < 2; power++) {
+        struct replicas *rs = start();
+        int64_t end = three_held(rs, leader(rs, 0));
+        (power ? lose_power : die)(rs);
+        rs = start();
+        assert_whole(rs, 0, end);
+        replicas_close(rs);
+    }
+}
+
+static void a_drain_writes_them_before_their_entries_go(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    int64_t end = three_held(rs, leader(rs, 0));
+    writer_hurry(rs->dirs[0].writer);
+    AWAIT(writer_counts(rs, 0)->of[JOURNAL_USED_BYTES] == 0);
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, end);
+    replicas_close(rs);
+}
+
+static void a_drain_that_cannot_write_them_keeps_the_entries(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    int64_t end = three_held(rs, leader(rs, 0));
+    fail_once_at(0, -ENOSPC);
+    writer_hurry(rs->dirs[0].writer);
+    gate_await(&gate.failed_calls, 1);
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, end);
+    replicas_close(rs);
+}
+
+static struct log_read read_from(struct replica *r, int64_t offset, int32_t memory_max)
+{
+    struct replica_read in = {.current_leader_epoch = -1,
+                              .offset = offset,
+                              .last_fetched_epoch = -1,
+                              .upto = READ_TO_HIGH_WATERMARK,
+                              .bytes_max = 1 << 20,
+                              .memory_max = memory_max};
+    struct partition_read out;
+    int32_t better;
+    assert_int_equal(replica_read(r, &in, &out, &better), ERR_NONE);
+    return out.log;
+}
+
+static void a_reader_gets_the_same_bytes_from_memory_and_from_the_file(void **state)
+{
+    (void)state;
+    uint8_t bytes[HELD_PIECE_BYTES];
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    int64_t end = three_held(rs, r);
+    struct log_read memory = read_from(r, end - 2, HELD_PIECE_BYTES);
+    assert_non_null(memory.range.bytes);
+    assert_int_equal(log_read_end_offset(&memory), end);
+    assert_true(unwritten(r) > 0);
+    struct file_range file = read_from(r, end - 2, memory.range.size - 1).range;
+    assert_null(file.bytes);
+    assert_int_equal(
+        fs_real.read(NULL, (struct fs_file){file.fd}, bytes, sizeof(bytes), file.position),
+        memory.range.size);
+    file.release(file.owner);
+    file = read_from(r, 0, HELD_PIECE_BYTES).range; /* it begins before what is held */
+    assert_null(file.bytes);
+    file.release(file.owner);
+    replicas_close(rs);
+    assert_memory_equal(bytes, memory.range.bytes, memory.range.size);
+    memory.range.release(memory.range.owner);
+}
+
+static void a_full_disk_keeps_no_reader_from_them(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    int64_t end = three_held(rs, r), offset = 0;
+    fail_once_at(0, -ENOSPC);
+    for (int reads = 0; reads < 2; reads++) {
+        struct log_read read = read_from(r, offset, HELD_PIECE_BYTES);
+        offset = log_read_end_offset(&read);
+        read.range.release(read.range.owner);
+        assert_int_equal(offset, reads == 0 ? end - 3 : end);
+    }
+    assert_true(fail_once_end());
+    replicas_close(rs);
+}
+
+static void what_counts_without_a_flush_is_written_at_once(void **state)
+{
+    (void)state;
+    struct partition_append_result out;
+    struct partition_config config = config_alone();
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    three_held(rs, r);
+    hold_next(r);
+    assert_int_equal(produce_as(rs, r, 1, &out), ERR_NONE);
+    assert_int_equal(unwritten(r), 0);
+    three_held(rs, r);
+    hold_next(r);
+    config.write_caching = true;
+    leader_with(rs, 0, config);
+    assert_int_equal(unwritten(r), 0);
+    acked(rs, r);
+    assert_int_equal(unwritten(r), 0);
+    replicas_close(rs);
+}
+
+static void a_checkpoint_and_a_new_segment_write_them(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    three_held(rs, r);
+    assert_true(checkpoints_write(rs));
+    assert_int_equal(unwritten(r), 0);
+    int64_t end = three_held(rs, r);
+    mutex_lock(&r->lock);
+    assert_int_equal(log_roll(partition_log(r->partition), end, 0), ERR_NONE);
+    mutex_unlock(&r->lock);
+    assert_int_equal(unwritten(r), 0);
+    replicas_close(rs);
+}
+
+static void cut(struct replica *r, int64_t offset)
+{
+    mutex_lock(&r->lock);
+    assert_int_equal(log_truncate(partition_log(r->partition), offset, 0), ERR_NONE);
+    mutex_unlock(&r->lock);
+}
+
+static void a_truncation_keeps_those_before_it_and_no_others(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    int64_t end = three_held(rs, leader(rs, 0));
+    cut(leader(rs, 0), end - 1);
+    assert_int_equal(unwritten(leader(rs, 0)), 0);
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, end - 1);
+    replicas_close(rs);
+}
+
+/* Returns the end offset of a copy of the first partition, and frees `d`. */
+static int64_t copy_end(struct live_dir *d)
+{
+    char to[FS_PATH_MAX];
+    struct log_copied copied;
+    int64_t cleaned;
+    snprintf(to, sizeof(to), "%s/copy", test_folder);
+    struct log_copy copy = {.fs = &fs_real, .from = in_first("t-0"), .to = to, .topic_id = topic_t};
+    assert_int_equal(live_dir_copy(d, SLICE("t"), 0, &copy, &copied, &cleaned), 0);
+    live_dir_free(d);
+    copy = (struct log_copy){.fs = &fs_real, .from = to, .topic_id = topic_t};
+    assert_int_equal(log_copy(&copy, &copied), 0);
+    assert_int_equal(log_remove_folder(&fs_real, to), 0);
+    return copied.end_offset;
+}
+
+static struct live_dir *with_journal(void)
+{
+    struct live_dir *d = live_dir_new(folders[0]);
+    assert_int_equal(live_dir_read_journal(d, &fs_real), 0);
+    return d;
+}
+
+static void a_backup_gets_them_from_the_journal(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    int64_t end = three_held(rs, leader(rs, 0));
+    assert_int_equal(copy_end(live_dir_new(folders[0])), end - 3);
+    assert_int_equal(copy_end(with_journal()), end);
+    die(rs);
+    assert_int_equal(copy_end(with_journal()), end);
+    lose_power(NULL);
+    assert_int_equal(copy_end(with_journal()), end);
+}
+
+static void a_backup_undoes_no_truncation(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    int64_t end = three_held(rs, leader(rs, 0));
+    struct live_dir *d = with_journal();
+    cut(leader(rs, 0), end - 2);
+    assert_int_equal(copy_end(d), end - 2);
+    replicas_close(rs);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        JOURNAL_TEST(a_busy_folder_holds_appends_and_a_quiet_one_writes_them),
+        cmocka_unit_test(only_a_busy_folder_with_much_room_holds_appends),
+        JOURNAL_TEST(they_outlive_the_process_and_the_power),
+        JOURNAL_TEST(a_drain_writes_them_before_their_entries_go),
+        JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),
+        JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file),
+        JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them),
+        JOURNAL_TEST(what_counts_without_a_flush_is_written_at_once),
+        JOURNAL_TEST(a_checkpoint_and_a_new_segment_write_them),
+        JOURNAL_TEST(a_truncation_keeps_those_before_it_and_no_others),
+        JOURNAL_TEST(a_backup_gets_them_from_the_journal),
+        JOURNAL_TEST(a_backup_undoes_no_truncation),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
