@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -38,9 +39,10 @@ struct writer {
     VEC(struct taken) taken; /* the flushes of the next commit */
     bool draining;
     struct drain drain;
-    int64_t bytes;                   /* the journal's largest size */
-    bool holds;                      /* appends may wait in memory */
-    int64_t paced_ms, paced_entries; /* when that was decided, and the count of entries then */
+    int64_t bytes;                                /* the journal's largest size */
+    bool holds;                                   /* appends may wait in memory */
+    bool gathers;                                 /* it waits between commits */
+    int64_t paced_ms, paced_entries, paced_syncs; /* when both were decided, and the counts then */
 };
 
 static int note(void *dir, int64_t id)
@@ -149,7 +151,7 @@ static int64_t drains_keep(struct writer *w)
     return IDLE_MS;
 }
 
-/* --- Appends that wait in memory --- */
+/* --- A busy folder --- */
 
 static void write_held(void *arg, struct replica *r)
 {
@@ -166,31 +168,34 @@ static void write_held(void *arg, struct replica *r)
 }
 
 /* Returns for how long there is nothing to decide. */
-static int64_t holding_keep(struct writer *w)
+static int64_t pace_keep(struct writer *w)
 {
     const struct replicas *rs = w->dir->owner;
     int64_t now_ms = clock_monotonic_ms(), passed_ms = now_ms - w->paced_ms;
     if (passed_ms >= RING_PACE_MS) {
         int64_t entries = atomic_load(&w->counts.of[JOURNAL_ENTRIES]);
+        int64_t syncs = atomic_load(&w->counts.of[JOURNAL_SYNCS]);
+        int64_t rate = (entries - w->paced_entries) * 1000 / passed_ms;
         bool held = w->holds;
-        w->holds = ring_holds(held, (entries - w->paced_entries) * 1000 / passed_ms,
-                              rs->options.journal.holding_rate,
+        w->gathers = ring_gathers(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
+        w->holds = ring_holds(held, rate, rs->options.journal.holding_rate,
                               rs->fs->free_bytes(rs->fs->arg, w->dir->path), w->bytes);
         w->paced_ms = now_ms;
         w->paced_entries = entries;
+        w->paced_syncs = syncs;
         atomic_store(&w->counts.of[JOURNAL_HOLDING], w->holds);
         if (held && !w->holds)
             replicas_each(w->dir->owner, write_held, w->dir);
     }
-    return w->holds ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
+    return w->holds || w->gathers ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
 }
 
 /* --- The thread --- */
 
 static int64_t upkeep(struct writer *w)
 {
-    int64_t holding_ms = holding_keep(w), drains_ms = drains_keep(w);
-    return MIN(holding_ms, drains_ms);
+    int64_t pace_ms = pace_keep(w), drains_ms = drains_keep(w);
+    return MIN(pace_ms, drains_ms);
 }
 
 /* After a failure, the next demand tries again. */
@@ -230,10 +235,14 @@ static void writer_run(void *arg)
         mutex_unlock(&w->lock);
         if (demanded && w->journal == NULL)
             open_journal(w);
+        int64_t began_us = clock_monotonic_us();
+        bool any = !list_is_empty(&waiting);
         while ((link = list_pop_front(&waiting)) != NULL)
             add(w, CONTAINER_OF(link, struct replica_entry, flush_link));
         if (w->journal != NULL)
             commit(w);
+        if (any && w->gathers)
+            usleep((useconds_t)ring_gathering_us(clock_monotonic_us() - began_us));
         if (!stopping)
             (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
     }

@@ -10,7 +10,7 @@
 #define EPOCH_NONE       -1
 #define EPOCH_OPENS      0
 #define NOT_ASKED        INT64_MAX
-#define HOLD_MS          2 /* on most disks, the flush of few bytes takes less */
+#define HOLD_MS          5 /* on most disks few bytes are flushed sooner, also by a busy journal */
 
 struct followed {
     struct fetcher_key key;
