@@ -56,7 +56,9 @@ bool held_append(struct segment *seg, const uint8_t *bytes, size_t size)
     piece->size = (int32_t)size;
     piece->written = 0;
     memcpy(piece->bytes, bytes, size);
+    mutex_lock(&seg->lock); /* or held_end() could take it for the piece that it has written */
     atomic_store(&seg->held, piece);
+    mutex_unlock(&seg->lock);
     return true;
 }
 
