@@ -166,46 +166,45 @@ static int64_t put_batches(struct copying *k, struct slice bytes, struct fs_file
     return err != 0 ? err : (int64_t)size;
 }
 
-static int copy_from_journal(struct copying *k, const struct held *seg, struct fs_file target,
-                             int64_t *position, uint32_t *crc)
+/* These two copy the next batches, as put_batches(). `left` is what the file has from there on. */
+static int64_t next_of_file(struct copying *k, const struct held *seg, struct fs_file target,
+                            struct buffer *chunk, int64_t left, int64_t *position, uint32_t *crc)
 {
-    struct slice bytes;
-    int64_t done = k->c->ends != NULL;
-    while (done > 0) {
-        done = journal_ends_find(k->c->ends, k->c->from, seg->base_offset, *position, &bytes);
-        if (done == 0)
-            done = put_batches(k, bytes, target, position, crc);
-    }
-    return (int)done;
+    struct batch_header h;
+    int err = read_chunk(k->c->fs, seg, *position, MIN(left, CHUNK_BYTES), chunk);
+    if (err == 0 && batch_header_decode(buffer_slice(chunk), &h) == 0 &&
+        batch_size(&h) > CHUNK_BYTES && batch_size(&h) <= left)
+        err = read_chunk(k->c->fs, seg, *position, batch_size(&h), chunk);
+    return err != 0 ? err : put_batches(k, buffer_slice(chunk), target, position, crc);
 }
 
-/* *whole is true if the file has nothing but batches. */
+static int64_t next_of_journal(struct copying *k, const struct held *seg, struct fs_file target,
+                               int64_t *position, uint32_t *crc)
+{
+    struct slice bytes;
+    if (k->c->ends == NULL)
+        return 0;
+    int err = journal_ends_find(k->c->ends, k->c->from, seg->base_offset, *position, &bytes);
+    return err != 0 || bytes.size == 0 ? err : put_batches(k, bytes, target, position, crc);
+}
+
+/* *whole is true if there was nothing but batches. A power cut can leave holes, so the file may go
+ * on behind what the journal has. */
 static int copy_batches(struct copying *k, const struct held *seg, struct fs_file target,
                         bool *whole, uint32_t *crc)
 {
-    const struct log_copy *c = k->c;
     struct buffer chunk = {0};
-    struct batch_header h;
-    int64_t position = 0, left = MIN((int64_t)seg->status.st_size, k->bytes_max - k->out->bytes);
-    int err = 0;
-    while (err == 0 && left > 0) {
-        err = read_chunk(c->fs, seg, position, MIN(left, CHUNK_BYTES), &chunk);
-        if (err == 0 && batch_header_decode(buffer_slice(&chunk), &h) == 0 &&
-            batch_size(&h) > CHUNK_BYTES && batch_size(&h) <= left)
-            err = read_chunk(c->fs, seg, position, batch_size(&h), &chunk);
-        int64_t size =
-            err != 0 ? err : put_batches(k, buffer_slice(&chunk), target, &position, crc);
-        err = (int)MIN(size, 0);
-        if (size <= 0)
-            break;
-        left -= size;
+    int64_t position = 0, end = MIN((int64_t)seg->status.st_size, k->bytes_max - k->out->bytes);
+    int64_t done = 1;
+    while (done > 0) {
+        done = next_of_journal(k, seg, target, &position, crc);
+        if (done == 0 && position < end)
+            done = next_of_file(k, seg, target, &chunk, end - position, &position, crc);
     }
     buffer_deinit(&chunk);
-    if (err == 0)
-        err = copy_from_journal(k, seg, target, &position, crc);
     k->out->bytes += position;
-    *whole = left == 0;
-    return err;
+    *whole = position >= end;
+    return (int)done;
 }
 
 /* Copies the batches to a new file, if there is a target. */

@@ -252,6 +252,24 @@ static void a_backup_gets_them_from_the_journal(void **state)
     assert_int_equal(copy_end(with_journal()), end);
 }
 
+static void a_backup_goes_on_behind_a_hole(void **state)
+{
+    (void)state;
+    struct stat st;
+    struct fs_file file;
+    struct replicas *rs = start();
+    journaled(rs, leader(rs, 0));
+    journaled(rs, leader(rs, 0));
+    assert_int_equal(stat(in_first("t-0/00000000000000000000.log"), &st), 0);
+    int64_t end = three_held(rs, leader(rs, 0));
+    die(rs);
+    assert_int_equal(fs_real.open(NULL, in_first("t-0/00000000000000000000.log"), FS_WRITE, &file),
+                     0);
+    assert_int_equal(fs_write_at(&fs_real, file, (char[8]){0}, 8, st.st_size - 8), 0);
+    fs_real.close(NULL, file);
+    assert_int_equal(copy_end(with_journal()), end);
+}
+
 static void a_backup_undoes_no_truncation(void **state)
 {
     (void)state;
@@ -278,6 +296,7 @@ int main(void)
         JOURNAL_TEST(a_checkpoint_and_a_new_segment_write_them),
         JOURNAL_TEST(a_truncation_keeps_those_before_it_and_no_others),
         JOURNAL_TEST(a_backup_gets_them_from_the_journal),
+        JOURNAL_TEST(a_backup_goes_on_behind_a_hole),
         JOURNAL_TEST(a_backup_undoes_no_truncation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
