@@ -295,7 +295,7 @@ static void collect(struct replica_entry *e, struct collected *c)
     bool removed = e->removed;
     if (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN))
         removed = true;
-    if (e->base.partition != NULL && partition_log(e->base.partition)->truncation_noted) {
+    if (e->base.partition != NULL && log_has_truncation_note(partition_log(e->base.partition))) {
         atomic_fetch_add(&e->refs, 1);
         vec_push(&c->truncated, e);
     }

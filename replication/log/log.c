@@ -153,6 +153,11 @@ bool log_is_interrupted(const struct log *log)
     return log->interrupted;
 }
 
+bool log_has_truncation_note(const struct log *log)
+{
+    return log->truncation_noted;
+}
+
 bool log_met_full_disk(const struct log *log)
 {
     return fs_is_full(log->refused);

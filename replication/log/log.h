@@ -127,6 +127,8 @@ bool log_is_failed(const struct log *log);
 /* It has failed only because a shortage stopped a change half way. The disk works, so the log may
  * be opened again at once. */
 bool log_is_interrupted(const struct log *log);
+/* A truncation has begun that no checkpoint on disk knows yet. */
+bool log_has_truncation_note(const struct log *log);
 /* The last refused write met a full disk, and no write has succeeded since. */
 bool log_met_full_disk(const struct log *log);
 /* Compaction has found a damaged batch. It does not try again until the log is opened again. */

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "replication/journal/replay.h"
-#include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 #include "tests/sim/node.h"
 
@@ -110,7 +109,7 @@ void journaling_note(const struct sim *s, const struct node *node, int64_t flush
         known =
             known && log_size_bytes(log) > 0 && log_flushed_end_offset(log) <= log_end_offset(log);
         /* So may a truncation, which then has removed more than the log knows. */
-        known = known && !(log->failed && log->truncation_noted);
+        known = known && !(log_is_failed(log) && log_has_truncation_note(log));
         flushed[i] = known ? log_flushed_end_offset(log) : 0;
     }
 }
