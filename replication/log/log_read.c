@@ -107,6 +107,12 @@ static int take_range(struct segment *seg, int64_t start, int64_t stop, int32_t 
     return 0;
 }
 
+static bool is_unread(const struct segment *seg, int64_t start, int64_t stop)
+{
+    return start < seg->unread_size &&
+           (start < seg->read_from || MIN(stop, seg->unread_size) > seg->read_to);
+}
+
 enum error_code log_read(struct log *log, int64_t offset, const struct log_read_limits *limits,
                          struct log_read *out)
 {
@@ -134,20 +140,19 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     log->suspicion |= seg->suspect;
     if (err == 0 && stop <= start)
         return ERR_NONE;
-    if (err == 0)
-        err = take_range(seg, start, stop, offset == log->doubted_offset ? 0 : limits->memory_max,
-                         &out->range);
+    if (err != 0)
+        return log_read_error(log, "read", err);
+    bool unread = offset == log->doubted_offset || is_unread(seg, start, stop);
+    /* The reader checks such a range in its file. */
+    err = take_range(seg, start, stop, unread ? 0 : limits->memory_max, &out->range);
     if (err != 0)
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;
     out->truncations = log->truncations;
     out->purges = log_purges(log);
-    out->unread = start < seg->unread_size &&
-                  (start < seg->read_from || MIN(stop, seg->unread_size) > seg->read_to);
-    if (offset == log->doubted_offset) {
-        out->unread = true;
+    out->unread = unread;
+    if (offset == log->doubted_offset)
         log->doubted_offset = -1;
-    }
     return ERR_NONE;
 }
 

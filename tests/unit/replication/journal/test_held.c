@@ -1,8 +1,10 @@
 /* Small appends that wait in memory, with real threads, a killed process and power cuts. */
 #include "replication/copy/live_dir.h"
 #include "replication/journal/ring.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/reads.h"
+#include "replication/upkeep/first_read.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
 /* How many bytes of the first partition its first file lacks. */
@@ -159,6 +161,29 @@ static void a_full_disk_keeps_no_reader_from_them(void **state)
     replicas_close(rs);
 }
 
+static void a_read_that_must_be_checked_comes_from_the_file(void **state)
+{
+    (void)state;
+    fail_once.thread = pthread_self();
+    fail_once.alone = true;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    int64_t end = three_held(rs, r);
+    mutex_lock(&r->lock);
+    log_doubt_offset(partition_log(r->partition), end - 2);
+    mutex_unlock(&r->lock);
+    struct log_read read = read_from(r, end - 2, HELD_PIECE_BYTES);
+    fail_once_at(0, -ENOMEM);
+    assert_int_equal(first_read_check(r, &read), ERR_KAFKA_STORAGE_ERROR);
+    assert_true(fail_once_end());
+    read = read_from(r, end - 2, HELD_PIECE_BYTES);
+    assert_true(read.unread);
+    assert_null(read.range.bytes);
+    assert_int_equal(first_read_check(r, &read), ERR_NONE);
+    read.range.release(read.range.owner);
+    replicas_close(rs);
+}
+
 static void what_counts_without_a_flush_is_written_at_once(void **state)
 {
     (void)state;
@@ -292,6 +317,7 @@ int main(void)
         JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),
         JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file),
         JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them),
+        JOURNAL_TEST(a_read_that_must_be_checked_comes_from_the_file),
         JOURNAL_TEST(what_counts_without_a_flush_is_written_at_once),
         JOURNAL_TEST(a_checkpoint_and_a_new_segment_write_them),
         JOURNAL_TEST(a_truncation_keeps_those_before_it_and_no_others),
