@@ -44,7 +44,7 @@
 #define LOADS_USUAL           4   /* an index, the first batch, the last one, and the records */
 #define LOADS_MAX             16  /* then pages leave as they come, and the round waits for them */
 #define PAUSE_MS_MAX          500 /* for a consumer whose request has no memory to wait in */
-#define MEMORY_BYTES_MAX      (256 << 10) /* of a round, from memory; they are copied into the answer */
+#define MEMORY_BYTES_MAX      (256 << 10) /* of a round; they are copied into the answer */
 #define PUT_OFF_MS            5 /* until a follower's request looks again at what it has put off */
 
 struct fetch_state {
