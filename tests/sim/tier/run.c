@@ -8,7 +8,7 @@
 #define STEP_MS         20
 #define FAULTS_UNTIL_MS 20000
 #define WRITES_UNTIL_MS 22000
-#define END_MS          200000
+#define END_MS          300000
 
 static const char *const names[COUNTERS] = {
     "writes",    "elections",       "unclean",      "crashes",       "freezes",      "moves",
