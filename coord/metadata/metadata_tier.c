@@ -40,6 +40,20 @@ static void head_store(struct apply *a, struct uuid topic_id, int32_t index,
                   (struct change){.kind = CHANGE_TIER, .topic_id = topic_id, .partition = index});
 }
 
+/* A restored cluster may take the head of an earlier restore from the same backup, which has come
+ * to later epochs. Those of a partition's records must not go back. */
+static void epoch_pass(struct apply *a, const struct tier_commit *c)
+{
+    struct image_topic *topic = image_edit_topic(apply_image(a), c->topic_id);
+    struct image_partition *p = &topic->partitions[c->partition];
+    p->leader_epoch = c->last_epoch + 1;
+    p->partition_epoch++;
+    image_partition_drop_reports(p, -1);
+    apply_changed(a, (struct change){.kind = CHANGE_PARTITION,
+                                     .topic_id = c->topic_id,
+                                     .partition = c->partition});
+}
+
 enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
@@ -57,7 +71,8 @@ enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
         if (c->version != head.version)
             return ERR_INVALID_UPDATE_VERSION;
         bool anew = c->end_offset == -1;
-        if ((c->end_offset < head.end_offset && !anew) || c->index.size > INDEX_BYTES_MAX)
+        if ((c->end_offset < head.end_offset && !anew) || c->index.size > INDEX_BYTES_MAX ||
+            c->last_epoch == INT32_MAX)
             return ERR_INVALID_REQUEST;
         head.life = anew ? head.version + 1 : head.life;
         head.end_offset = c->end_offset;
@@ -68,6 +83,8 @@ enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
     }
     head.start_offset = MAX(head.start_offset, c->start_offset);
     head_store(a, c->topic_id, c->partition, &head);
+    if (c->version != TIER_RAISE_START && c->last_epoch > c->leader_epoch)
+        epoch_pass(a, c);
     return ERR_NONE;
 }
 

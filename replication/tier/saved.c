@@ -18,6 +18,7 @@
 
 #define ENDING      ".head"
 #define HEADER_SIZE 5
+#define OWN_EPOCHS  5000 /* half of what a restore adds to each leader epoch */
 
 static void saved_key(const struct job *job, const struct tier_entry *saved,
                       char key[STORE_KEY_SIZE])
@@ -96,13 +97,18 @@ static bool is_needed(const struct job *job, const struct tier_entry *saved)
             (saved->generation == own && saved->bytes > job->head.version));
 }
 
-/* It must not replace records that were written after the restore. */
+/* It must not replace records that were written after the restore. An earlier restore from the same
+ * backup has used the same epochs as this one. Its head fits only a log that has none of them. */
 static bool fits_log(struct job *job, int64_t end_offset, int32_t last_epoch)
 {
+    bool fits = false;
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    bool fits = p != NULL && last_epoch < job->leader_epoch &&
-                log_epoch_at(p->log, MIN(end_offset, log_end_offset(p->log)) - 1) <= last_epoch;
+    int64_t log_end = p != NULL ? log_end_offset(p->log) : 0;
+    if (p != NULL && last_epoch < job->leader_epoch)
+        fits = log_epoch_at(p->log, MIN(end_offset, log_end) - 1) <= last_epoch;
+    else if (p != NULL)
+        fits = log_epoch_at(p->log, log_end - 1) < job->leader_epoch - OWN_EPOCHS;
     mutex_unlock(&job->r->lock);
     return fits;
 }

@@ -1,6 +1,7 @@
 """Compacted topics in the store: each key keeps its newest value, and deleted keys stay deleted."""
 import random
 import shutil
+import time
 
 from confluent_kafka import KafkaException, Producer
 
@@ -219,6 +220,31 @@ def test_metadata_whose_objects_were_replaced_goes_on_with_the_newer_ones(make_c
     table.values = values
     table.write(range(50, 70))
     table.await_records(65)
+
+
+def test_a_backup_is_restored_again_after_its_first_restore_has_compacted(make_cluster, tmp_path):
+    tier = Tier(make_cluster(1, **tier_settings(tmp_path / "store") | CLEANER), tmp_path / "store")
+    nodes, topic = tier.nodes, tier.create_topic("again", replicas=1, **COMPACTS)
+    table = Table(nodes, topic)
+    table.write(i % 40 for i in range(100))
+    table.await_records(40)
+    backups.millrace("backup", nodes, 1, tmp_path / "backup")
+    epochs = []
+    for turn in range(3):  # the second finds a head of its own epoch, the third one of a later
+        backups.restore(nodes, {1: tmp_path / "backup"})
+        next_generation_s = int(time.time()) + 1
+        if turn == 1:
+            nodes.stop(1)
+            nodes.start(1)
+        values, table = table.values, Table(nodes, topic)
+        table.values = values
+        table.write(range(turn, 40, 3))
+        table.await_records(40)
+        epochs.append(nodes.partition(topic).epoch)
+        if turn < 2:
+            until(lambda: is_exact(tier, topic), what="each offset once in the store")
+            until(lambda due=next_generation_s: time.time() >= due, what="the next second")
+    assert epochs[2] > epochs[1]
 
 
 def test_what_is_compacted_during_a_backup_is_cut_like_the_rest(make_cluster, tmp_path):

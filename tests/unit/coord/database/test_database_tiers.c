@@ -63,6 +63,18 @@ static void the_start_never_goes_back_also_when_the_tier_is_switched_off(void **
     assert_int_equal(head(n)->index.size, 0);
 }
 
+static void the_leaders_epoch_passes_that_of_the_heads_records(void **state)
+{
+    struct node *n = *state;
+    enable(n, "true");
+    assert_int_equal(commit(n, 0, 0, 0, 10), ERR_NONE);
+    assert_int_equal(kit_partition(&n->k, "t", 0)->leader_epoch, 0);
+    assert_int_equal(RUN(n, tier_commit, TOPIC, 0, 0, 1, 0, 20, 7, 1000, 1, SLICE("index")),
+                     ERR_NONE);
+    assert_int_equal(kit_partition(&n->k, "t", 0)->leader_epoch, 8);
+    assert_int_equal(commit(n, 8, 2, 0, 30), ERR_NONE);
+}
+
 static int64_t generation_after_restore(struct node *n)
 {
     database_take_over(n->database, 1, false);
@@ -88,6 +100,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             the_start_never_goes_back_also_when_the_tier_is_switched_off, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_leaders_epoch_passes_that_of_the_heads_records, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(each_restore_begins_a_later_generation, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
