@@ -113,7 +113,18 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
     return err == ERR_NONE && (e->dirty || flush_is_due(e));
 }
 
-struct log *flush_begin(struct replica_entry *e, struct log_flush *flush)
+bool flush_write_held(struct replica_entry *e)
+{
+    struct log *log = partition_log(e->base.partition);
+    if (!fs_is_full(log_write_held(log)))
+        return true;
+    reserve_give(e->owner, e->log_dir);
+    return !fs_is_full(log_write_held(log));
+}
+
+/* A flush that `syncs` its segments waits for a later tick if held batches find no room. Within the
+ * sync, that error would take the replica offline. */
+static struct log *begin(struct replica_entry *e, struct log_flush *flush, bool syncs)
 {
     mutex_lock(&e->base.lock);
     struct partition *p = e->base.partition;
@@ -123,7 +134,7 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush)
     struct log *log = p != NULL ? partition_log(p) : NULL;
     if (log != NULL && !log_may_journal(log))
         writer_prepare(dir_of(e)->writer, log);
-    bool any = log != NULL && log_flush_begin(log, flush);
+    bool any = log != NULL && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
     if (!any) {
         /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
          * wait for the callback. */
@@ -135,6 +146,11 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush)
     }
     mutex_unlock(&e->base.lock);
     return any ? log : NULL;
+}
+
+struct log *flush_begin(struct replica_entry *e, struct log_flush *flush)
+{
+    return begin(e, flush, false);
 }
 
 void flush_journaled(struct replica_entry *e, struct log_flush *flush, bool holds)
@@ -157,7 +173,7 @@ void flush_pass_on(struct replica_entry *e, struct log_flush *flush)
 static bool flush_one(struct replica_entry *e)
 {
     struct log_flush flush = {0};
-    struct log *log = flush_begin(e, &flush);
+    struct log *log = begin(e, &flush, true);
     if (log == NULL)
         return false;
     int rc = log_flush_sync(log, &flush);

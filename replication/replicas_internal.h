@@ -286,6 +286,9 @@ void flush_queue(struct replica_entry *e);
 struct log *flush_begin(struct replica_entry *e, struct log_flush *flush);
 void flush_journaled(struct replica_entry *e, struct log_flush *flush, bool holds);
 void flush_pass_on(struct replica_entry *e, struct log_flush *flush);
+/* Writes the batches that wait in memory, if necessary with the reserve's room. Returns false if
+ * the disk is full all the same. The replica's lock is held. */
+bool flush_write_held(struct replica_entry *e);
 /* Whether unsynced bytes are to be flushed now: always, or with write.caching as flush.messages and
  * flush.ms say. The replica's lock is held. */
 bool flush_is_due(const struct replica_entry *e);

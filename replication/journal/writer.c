@@ -158,12 +158,8 @@ static void write_held(void *arg, struct replica *r)
     struct log_dir *dir = arg;
     int index = (int)(dir - dir->owner->dirs);
     mutex_lock(&r->lock);
-    struct log *log =
-        r->partition != NULL && ENTRY(r)->log_dir == index ? partition_log(r->partition) : NULL;
-    if (log != NULL && fs_is_full(log_write_held(log))) {
-        reserve_give(dir->owner, index);
-        (void)!log_write_held(log); /* the drain meets an error that stays */
-    }
+    if (r->partition != NULL && ENTRY(r)->log_dir == index)
+        (void)flush_write_held(ENTRY(r)); /* the drain meets an error that stays */
     mutex_unlock(&r->lock);
 }
 

@@ -161,6 +161,30 @@ static void a_full_disk_keeps_no_reader_from_them(void **state)
     replicas_close(rs);
 }
 
+static void a_flush_that_cannot_write_them_waits_for_room(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    three_held(rs, r);
+    hold_next(r);
+    mutex_lock(&r->lock);
+    atomic_store(&log_active(partition_log(r->partition))->named, false); /* no journal entry */
+    mutex_unlock(&r->lock);
+    fail_once_at(0, -ENOSPC);
+    atomic_store(&fail_once.lasting, true);
+    int64_t end = produce(rs, r);
+    AWAIT(atomic_load(&fail_once.failed) && atomic_load(&rs->dirs[0].flushing) == 0);
+    atomic_store(&fail_once.lasting, false);
+    assert_true(fail_once_end());
+    assert_true(replica_view(r).online);
+    AWAIT(watermark_of(r) == end);
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, end);
+    replicas_close(rs);
+}
+
 static void a_read_that_must_be_checked_comes_from_the_file(void **state)
 {
     (void)state;
@@ -317,6 +341,7 @@ int main(void)
         JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),
         JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file),
         JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them),
+        JOURNAL_TEST(a_flush_that_cannot_write_them_waits_for_room),
         JOURNAL_TEST(a_read_that_must_be_checked_comes_from_the_file),
         JOURNAL_TEST(what_counts_without_a_flush_is_written_at_once),
         JOURNAL_TEST(a_checkpoint_and_a_new_segment_write_them),
