@@ -25,7 +25,8 @@ IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/replaced", "cluster/scrub", "cluster/tiers", "power/power"),
          "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention", "cluster/chain",
-                  "cluster/succession", "cluster/tiers", "power/full", "power/power")}
+                  "cluster/succession", "cluster/tiers", "cluster/holding", "power/full",
+                  "power/power")}
 # Of ctest's four places on two cores. Three nodes under ThreadSanitizer and their load need all.
 PLACES = {"asan": 2, "tsan": 4}
 CTEST_NAMES = {"cluster": "cluster", "txn": "transactions", "power": "disk"}
