@@ -68,8 +68,9 @@ int saved_put(struct job *job, const struct tier_entry *saved, struct slice byte
 
 /* --- Taking --- */
 
-/* newest->version stays 0 if there is none. */
-static int find_newest(struct job *job, struct tier_entry *newest)
+/* newest->version stays 0 if there is none. *gone_version is the highest of the generation of the
+ * job's head: an earlier leader may have deleted more than the last one. */
+static int find_newest(struct job *job, struct tier_entry *newest, int64_t *gone_version)
 {
     struct store_call list = {0};
     struct tier_entry e;
@@ -78,23 +79,28 @@ static int find_newest(struct job *job, struct tier_entry *newest)
     do {
         vec_clear(&list.keys);
         err = job_call(job->hands, STORE_LIST, &list, job->outcome);
-        FOR_EACH (key, list.keys.items, list.keys.count)
-            if (saved_key_parse(job, key->text, &e) && tier_entry_is_older(newest, &e))
+        FOR_EACH (key, list.keys.items, list.keys.count) {
+            if (!saved_key_parse(job, key->text, &e))
+                continue;
+            if (tier_entry_is_older(newest, &e))
                 *newest = e;
+            if (e.generation == job->index.compaction.generation)
+                *gone_version = MAX(*gone_version, e.bytes);
+        }
     } while (err == 0 && list.more.size > 0);
     store_call_deinit(&list);
     return err;
 }
 
 /* Whether its leader may have deleted what the job's head names, or what follows that. */
-static bool is_needed(const struct job *job, const struct tier_entry *saved)
+static bool is_needed(const struct job *job, const struct tier_entry *saved, int64_t gone_version)
 {
     int64_t own = job->index.compaction.generation;
     return saved->generation < job->options->generation && saved->version >= job->head.life &&
            saved->end_offset >= job->head.end_offset &&
            saved->end_offset > job->head.start_offset &&
            (saved->generation > own ||
-            (saved->generation == own && saved->bytes > job->head.version));
+            (saved->generation == own && gone_version > job->head.version));
 }
 
 /* It must not replace records that were written after the restore. An earlier restore from the same
@@ -135,8 +141,9 @@ int saved_take(struct job *job)
 {
     struct tier_entry saved = {0};
     struct store_call call = {0};
-    int err = find_newest(job, &saved);
-    if (err != 0 || saved.version == 0 || !is_needed(job, &saved))
+    int64_t gone_version = 0;
+    int err = find_newest(job, &saved, &gone_version);
+    if (err != 0 || saved.version == 0 || !is_needed(job, &saved, gone_version))
         return err;
     saved_key(job, &saved, call.key);
     call.size = saved.index_size;

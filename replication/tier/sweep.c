@@ -85,13 +85,20 @@ static int is_dead(struct job *job, const struct tier_entry *key)
            (instead.compacted && tier_entry_is_older(key, &instead));
 }
 
+/* An earlier leader may have deleted more than this one, and only its saved head tells that. */
+static bool is_outdone(const struct tier_entry *key, const struct tier_entry *saved)
+{
+    return tier_entry_is_older(key, saved) &&
+           (key->generation < saved->generation || key->bytes <= saved->bytes);
+}
+
 /* Returns 1 for garbage, 0, or -errno. */
 static int judge(struct sweep *s, const char *text)
 {
     struct job *job = s->job, *past = &s->past;
     struct tier_entry key;
     if (saved_key_parse(job, text, &key))
-        return tier_entry_is_older(&key, &s->saved) ||
+        return is_outdone(&key, &s->saved) ||
                (key.generation <= job->options->generation && is_below(&key, s->floor));
     if (!tier_key_parse(&job->place, text, &key) || key.generation > job->options->generation)
         return 0;

@@ -189,6 +189,13 @@ def test_leaders_die_and_lose_their_disks_while_they_compact(tier):
     until(lambda: is_exact(tier, topic), what="each offset once in the store")
 
 
+def save_again(head, versions_later, gone_version):
+    """Copies a saved head, as a leader would have written it that has deleted more, or less."""
+    fields = head.name.split("-")
+    fields[4:6] = f"{int(fields[4], 16) + versions_later:x}", f"{gone_version:x}"
+    return shutil.copy(head, head.with_name("-".join(fields)))
+
+
 @pytest.mark.parametrize("kind", ["backup", "snapshot"])
 def test_metadata_whose_objects_were_replaced_goes_on_with_the_newer_ones(make_cluster, tmp_path,
                                                                           kind):
@@ -214,12 +221,29 @@ def test_metadata_whose_objects_were_replaced_goes_on_with_the_newer_ones(make_c
         backups.restore(nodes, folders)
     else:
         nodes.stop(1)
+        for head in list(tier.store.glob("**/*.head")):
+            save_again(head, 1, 1)  # a later leader had not deleted as much yet
         assert command(nodes, "restore", tmp_path / "metadata").returncode == 0
         nodes.start(1)
     values, table = table.values, Table(nodes, topic)
     table.values = values
     table.write(range(50, 70))
     table.await_records(65)
+
+
+def test_a_saved_head_stays_while_it_alone_tells_what_is_gone(tier):
+    topic = tier.create_topic("told", **COMPACTS)
+    table = Table(tier.nodes, topic)
+    table.write([1, 2, 1])
+    table.await_records(2)
+    until(lambda: is_exact(tier, topic) and len(tier.keys(topic, ".head")) == 1, what="one head")
+    head, = tier.keys(topic, ".head")
+    tells_more, tells_less = save_again(head, -1, 1_000_000), save_again(head, -1, 1)
+    until(lambda: not tells_less.exists(), what="a sweep")
+    table.write([2])
+    table.await_records(2)
+    until(lambda: is_exact(tier, topic), what="another sweep")
+    assert tells_more.exists()
 
 
 def test_a_backup_is_restored_again_after_its_first_restore_has_compacted(make_cluster, tmp_path):
