@@ -127,7 +127,7 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
     int count = kept.builder.header.records_count;
     if (err == 0 && count > 0 && horizon) {
         batch_builder_deinit(&kept.builder);
-        err = gather(f, h, body, f->now_ms + f->delete_retention_ms, &kept);
+        err = gather(f, h, body, log_time_after(f->now_ms, f->delete_retention_ms), &kept);
     }
     if (err == 0 && count > 0 && count == kept.read && !horizon)
         buffer_append_slice(out, batch);

@@ -196,6 +196,12 @@ void log_begin_life(struct log *log);
 /* Deletes the first segment. Its files are renamed now, and removed later. 0 or -errno. */
 int log_delete_first(struct log *log, int64_t now_ms) MUST_CHECK;
 
+/* Users write the largest number for a delay that never ends. */
+static inline int64_t log_time_after(int64_t now_ms, int64_t delay_ms)
+{
+    return now_ms > INT64_MAX - delay_ms ? INT64_MAX : now_ms + delay_ms;
+}
+
 #define LOG_START_FILE      "log-start-offset-checkpoint"
 #define LOG_TRUNCATION_FILE "truncation-checkpoint"
 #define LOG_EPOCHS_FILE     "leader-epoch-checkpoint"

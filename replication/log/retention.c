@@ -12,7 +12,7 @@ int log_delete_first(struct log *log, int64_t now_ms)
     if (err != 0)
         return err;
     vec_remove(&log->segments, 0);
-    struct log_deleted deleted = {seg, now_ms + log->config.file_delete_delay_ms};
+    struct log_deleted deleted = {seg, log_time_after(now_ms, log->config.file_delete_delay_ms)};
     vec_push(&log->deleted, deleted);
     return 0;
 }
@@ -120,7 +120,7 @@ void log_remove_deleted(struct log *log, int64_t now_ms)
         struct log_deleted *deleted = &log->deleted.items[i];
         /* The removal must not be delayed because the clock went back. */
         deleted->remove_at_ms =
-            MIN(deleted->remove_at_ms, now_ms + log->config.file_delete_delay_ms);
+            MIN(deleted->remove_at_ms, log_time_after(now_ms, log->config.file_delete_delay_ms));
         if (deleted->remove_at_ms > now_ms) {
             i++;
             continue;

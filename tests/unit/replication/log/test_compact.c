@@ -269,6 +269,32 @@ static void tombstones_stay_for_a_while(void **state)
     log_close(log);
 }
 
+static void the_longest_delays_do_not_wrap_around(void **state)
+{
+    (void)state;
+    struct log_config config = compacted();
+    config.delete_retention_ms = config.file_delete_delay_ms = INT64_MAX;
+    struct log *log = open_new(&config);
+    struct log_read_limits limits = {.end_offset = 1, .bytes_max = 1, .at_least_one = true};
+    struct log_read read;
+    struct batch_header h;
+    uint8_t head[BATCH_HEADER_SIZE];
+    append_key(log, 1, NULL);
+    roll_and_compact(log, 5000);
+    assert_int_equal(log_read(log, 0, &limits, &read), ERR_NONE);
+    assert_int_equal(fs_real.read(NULL, (struct fs_file){read.range.fd}, head, sizeof(head), 0),
+                     sizeof(head));
+    read.range.release(read.range.owner);
+    assert_int_equal(batch_header_decode(slice_of(head, sizeof(head)), &h), 0);
+    assert_true(batch_has_delete_horizon(&h));
+    assert_int_equal(h.base_timestamp, INT64_MAX);
+
+    assert_int_equal(log_delete_first(log, 5000), 0);
+    log_remove_deleted(log, 6000);
+    assert_int_equal(log->deleted.count, 1);
+    log_close(log);
+}
+
 static void the_map_is_bounded_and_rounds_go_on(void **state)
 {
     (void)state;
@@ -540,6 +566,7 @@ int main(void)
         LOG_TEST(a_segment_that_grows_by_compaction_loses_its_old_values_too),
         LOG_TEST(purges_are_remembered_and_a_lost_note_errs_on_the_safe_side),
         LOG_TEST(tombstones_stay_for_a_while),
+        LOG_TEST(the_longest_delays_do_not_wrap_around),
         LOG_TEST(the_map_is_bounded_and_rounds_go_on),
         LOG_TEST(a_truncation_gives_the_round_up),
         LOG_TEST(what_was_cut_off_under_a_round_is_no_damage),
