@@ -16,6 +16,7 @@ from targets import ROOT, build_dir, cpu_seconds
 RECORD_BYTES = 1024
 LINGER_S = 0.005  # as in wide/main.go
 BACKLOG_RECORDS = 500_000
+WARM_UP_S = 3  # new logs join the journal, and the producers' buffers fill
 
 Figures = dict[str, float]
 
@@ -114,11 +115,10 @@ def wide_command(system: Brokers, topic: str, **options: object) -> list[str]:
 def wide_run(system: Brokers, load: Wide, seconds: int, setting: str = "",
              restarts: bool = False) -> Figures:
     """With `restarts`, a node is killed under the load, and its next start is timed. At full speed
-    the times are three times as long: the producers' buffers take seconds to fill, and the page
-    cache and the journal would hide the disk."""
+    it lasts three times as long, or the page cache and the journal would hide the disk."""
     times = 1 if load.rate else 3
     command = wide_command(system, f"wide{time.monotonic_ns()}", **load._asdict(), setting=setting,
-                           duration=f"{times * seconds}s", **{"warm-up": f"{times}s"})
+                           duration=f"{times * seconds}s", **{"warm-up": f"{WARM_UP_S}s"})
     pids = system.pids()
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as p:
         assert p.stdout
