@@ -10,7 +10,7 @@
  *
  * A follower may send its next request while one is parked here. The parked request is then
  * answered at once, so that the records that the follower has written to its disk are acknowledged
- * without delay.
+ * without delay. Records of that answer are left out of the next one.
  *
  * A round does not wait for a disk (replication/cold_reads.h). A consumer's request runs again when
  * the missing pages are loaded. A follower's request goes on without those partitions, because
@@ -271,7 +271,7 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
     struct replica_read want = read_wanted(req, st, w, round);
     want.arg = &aborted;
     st->put_off[i] = replica_throttle_leader_waits(throttle, topic, w->partition, st->replica_id);
-    if (st->put_off[i])
+    if (st->put_off[i] || w->was_sent)
         want.bytes_max = -1;
     err = follower_note(req, st, r, w);
     if (err == ERR_OFFSET_OUT_OF_RANGE) { /* the follower needs the log's start, too */
@@ -540,10 +540,10 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
     bool watermarks = follower_wants_watermarks(req, st);
     for (int i = 0; i < st->plan.count; i++) {
         const struct fetch_want *w = &st->plan.wants[i];
-        if (st->put_off[i]) { /* its records would end the wait at once */
+        if (st->put_off[i])
             wait_ms = MIN(wait_ms, (int64_t)PUT_OFF_MS);
+        if (st->put_off[i] || w->was_sent) /* its records would end the wait at once */
             continue;
-        }
         struct replica *r = st->sources[i]; /* a round with an error is not parked */
         /* A consumer has seen everything below this watermark, and it was too little. A follower
          * has everything below its position. */

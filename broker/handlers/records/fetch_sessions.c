@@ -451,6 +451,8 @@ static void news_note(struct fetch_session *s, const struct fetch_plan *plan,
         struct slice key = key_of(&scratch, want->topic, want->topic_id, s->by_id, want->partition);
         struct remembered *r = map_find(&s->partitions, key);
         news[i].include = r == NULL || note(r, &news[i]);
+        if (r != NULL)
+            r->want.was_sent = s->follower && news[i].records;
         if (r != NULL && news[i].records)
             r->turn = ++s->turns;
         if (!news[i].include && news[i].watch != NULL) {

@@ -60,7 +60,10 @@ struct fetch_want {
     int64_t told_log_start_offset;
     bool was_known; /* within the session, there was a topic of this id */
     bool may_idle;  /* it is in a session, and this request does not name it */
-    int64_t turn;   /* partitions with smaller numbers are served first */
+    /* The last answer had its records, and this request of a follower does not name it. So the
+     * request left before they came, and the next one will name or forget the partition. */
+    bool was_sent;
+    int64_t turn; /* partitions with smaller numbers are served first */
 };
 
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_OPENS, FETCH_INCREMENTAL };

@@ -6,7 +6,10 @@ import signal
 import socket
 import time
 
+import pytest
+from load import Load
 from messages import ask
+from metrics import scrape, value
 from millrace_cluster import until
 from raw import api, records, wire
 
@@ -115,3 +118,26 @@ def test_a_follower_that_only_its_leader_throttles_catches_up(make_cluster):
             assert api.produce(conn, topic, records.batch([bytes(500_000)])).error == 0
     cluster.start(follower)
     cluster.await_isr(topic, 3)
+
+
+class Bulk(Load):
+    """After small answers, a follower would wait for its flush before it asks again."""
+
+    @staticmethod
+    def text(number):
+        return f"{number:020000}"
+
+
+def test_followers_get_each_record_once(make_cluster):
+    """A follower's second request leaves before the answer to its first one has come."""
+    cluster, partitions = make_cluster(3), 60
+    topic = cluster.create_topic("once", partitions)
+
+    def counted(name):
+        return sum(value(scrape(cluster, node), f"kafka_server_brokertopicmetrics_{name}_total")
+                   for node in cluster.ids())
+
+    with Bulk(cluster.bootstrap(), topic, partitions, rate=2000) as load:
+        until(lambda: len(load.acks) > 2000, 60, "acknowledgements")
+    assert not load.failures
+    assert counted("replicationbytesout") / counted("bytesin") == pytest.approx(2, abs=0.02)

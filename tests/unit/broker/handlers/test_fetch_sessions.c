@@ -250,6 +250,31 @@ static void follower_that_moved_on_is_told_again(void **state)
     }
 }
 
+static void follower_is_sent_records_once_unless_it_asks_again(void **state)
+{
+    (void)state;
+    for (int follower = 0; follower < 2; follower++) {
+        struct client c;
+        client_init(&c, cache_of(10));
+        c.follower = follower;
+        int32_t id = open_session(&c, "a0a1a2");
+        request(&c, id, 1, "", "");
+        assert_int_equal(begin(&c), ERR_NONE);
+        c.news[1].records = c.news[2].records = true;
+        assert_int_equal(end(&c), ERR_NONE);
+        for (int32_t epoch = 2; epoch <= 3; epoch++) {
+            request(&c, id, epoch, "a2", "");
+            assert_int_equal(begin(&c), ERR_NONE);
+            assert_string_equal(planned(&c), "a0a1a2");
+            assert_false(c.plan.wants[0].was_sent || c.plan.wants[2].was_sent);
+            assert_int_equal(c.plan.wants[1].was_sent, follower && epoch == 2);
+            assert_int_equal(end(&c), ERR_NONE);
+        }
+        client_deinit(&c);
+        fetch_sessions_free(c.cache);
+    }
+}
+
 static void session_that_forgets_all_is_gone(void **state)
 {
     (void)state;
@@ -432,6 +457,7 @@ int main(void)
         cmocka_unit_test(error_is_told_and_so_is_its_end),
         cmocka_unit_test(partitions_are_added_changed_and_forgotten),
         cmocka_unit_test(follower_that_moved_on_is_told_again),
+        cmocka_unit_test(follower_is_sent_records_once_unless_it_asks_again),
         cmocka_unit_test(session_that_forgets_all_is_gone),
         cmocka_unit_test(wrong_session_epoch_and_kind_of_name_are_refused),
         cmocka_unit_test(answer_to_a_request_that_was_overtaken_is_an_error),
