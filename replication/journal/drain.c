@@ -3,11 +3,21 @@
 
 #include "replication/log/segment.h"
 
+#define GROUP 32 /* segments whose bytes go to the disk together */
+
+static void write_back(const struct drain *d, size_t from)
+{
+    for (size_t i = from; i < MIN(from + GROUP, d->segments.count); i++)
+        file_cache_write_back(d->segments.items[i]->files, &d->segments.items[i]->log);
+}
+
 static void drain_run(void *arg)
 {
     struct drain *d = arg;
     for (size_t i; (i = atomic_fetch_add(&d->next, 1)) < d->segments.count;) {
         struct segment *seg = d->segments.items[i];
+        if (i % GROUP == 0 && atomic_load(&d->hurries))
+            write_back(d, i + GROUP);
         int none = 0, err = fs_error_final(segment_settle(seg));
         atomic_compare_exchange_strong(&d->error, &none, err);
         if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
@@ -18,6 +28,7 @@ static void drain_run(void *arg)
 bool drain_help(struct drain *d, int threads)
 {
     pthread_t thread;
+    atomic_store(&d->hurries, threads > 1);
     while (d->threads.count < (size_t)threads && atomic_load(&d->next) < d->segments.count &&
            thread_start(&thread, &FLUSH, "journal-drain", drain_run, d) == 0)
         vec_push(&d->threads, thread);

@@ -1,6 +1,7 @@
 /*
  * Syncs a set of segments, so that the journal need not keep their entries. A disk combines syncs
- * that come at the same time, so threads can be added.
+ * that come at the same time, so threads can be added. With several threads, the bytes of the next
+ * segments are also written ahead of their syncs. That is faster, but delays all other syncs.
  *
  * One thread at a time calls these functions.
  */
@@ -17,6 +18,7 @@ struct drain {
     VEC(pthread_t) threads;
     struct rest *waiting; /* is cut when the last segment is synced; may be NULL */
     atomic_size_t next, done;
+    atomic_bool hurries;
     atomic_int error; /* the first one */
 };
 

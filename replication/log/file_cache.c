@@ -231,6 +231,17 @@ int file_cache_sync(struct file_cache *cache, struct cached_file *f)
     return err;
 }
 
+void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    bool wanted = f->dirty && use_if_open(cache, f);
+    mutex_unlock(&cache->lock);
+    if (!wanted)
+        return;
+    cache->fs.write_back(cache->fs.arg, f->file);
+    file_cache_release(cache, f);
+}
+
 int file_cache_settle(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);

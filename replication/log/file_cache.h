@@ -59,6 +59,8 @@ int file_cache_sync(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
 
 /* These work with a file that need not be in use, or open, or have its name any more. */
 
+/* Starts to write its unsynced bytes to the disk, so that a later sync has less to wait for. */
+void file_cache_write_back(struct file_cache *cache, struct cached_file *f);
 /* Makes sure that all bytes written so far are on disk. 0, or -errno if any sync of the file has
  * ever failed. */
 int file_cache_settle(struct file_cache *cache, struct cached_file *f) MUST_CHECK;

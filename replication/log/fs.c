@@ -133,6 +133,12 @@ static void real_uncache(void *arg, struct fs_file file, int64_t position, int64
     (void)posix_fadvise(file.fd, position, size, POSIX_FADV_DONTNEED);
 }
 
+static void real_write_back(void *arg, struct fs_file file)
+{
+    (void)arg;
+    (void)sync_file_range(file.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+}
+
 static int real_direct(void *arg, struct fs_file file, bool on)
 {
     (void)arg;
@@ -261,6 +267,7 @@ const struct fs fs_real = {
     .read = real_read,
     .write = real_write,
     .uncache = real_uncache,
+    .write_back = real_write_back,
     .direct = real_direct,
     .reserve = real_reserve,
     .truncate = real_truncate,

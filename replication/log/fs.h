@@ -45,6 +45,9 @@ struct fs {
                  int64_t position);
     /* Tells the page cache that these bytes will not be read again soon. */
     void (*uncache)(void *arg, struct fs_file file, int64_t position, int64_t size);
+    /* Asks the disk to write what the page cache has. It makes nothing durable, and only a sync
+     * tells an error. */
+    void (*write_back)(void *arg, struct fs_file file);
     /* While this is on, writes pass the page cache by, and still need a sync. Their memory,
      * position and size are multiples of FS_PAGE. After -EINVAL, from this or from a write, go
      * without. */

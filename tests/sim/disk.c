@@ -210,6 +210,12 @@ static void disk_uncache(void *arg, struct fs_file file, int64_t position, int64
     (void)size;
 }
 
+static void disk_write_back(void *arg, struct fs_file file)
+{
+    (void)arg;
+    (void)file;
+}
+
 static int disk_direct(void *arg, struct fs_file file, bool on)
 {
     (void)arg;
@@ -374,6 +380,7 @@ struct fs disk_fs(struct disk *d)
                        .read = disk_read,
                        .write = disk_write,
                        .uncache = disk_uncache,
+                       .write_back = disk_write_back,
                        .direct = disk_direct,
                        .reserve = disk_reserve,
                        .truncate = disk_truncate,

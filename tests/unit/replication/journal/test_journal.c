@@ -251,6 +251,51 @@ static void a_move_there_and_back_is_not_undone(void **state)
     replicas_close(rs);
 }
 
+static atomic_int written_back, synced;
+
+static void count_write_back(void *arg, struct fs_file file)
+{
+    fs_real.write_back(arg, file);
+    written_back++;
+}
+
+static int count_sync(void *arg, struct fs_file file)
+{
+    synced++;
+    return fs_real.sync(arg, file);
+}
+
+/* So that the other thread cannot sync all segments first. */
+static int sync_after_a_write_back(void *arg, struct fs_file file)
+{
+    while (written_back == 0)
+        usleep(200);
+    return count_sync(arg, file);
+}
+
+static void only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all(void **state)
+{
+    (void)state;
+    enum { SEGMENTS = 70 };
+    for (int threads = 1; threads <= 2; threads++) {
+        struct fs fs = fs_real;
+        struct drain drain = {0};
+        fs.write_back = count_write_back;
+        fs.sync = threads > 1 ? sync_after_a_write_back : count_sync;
+        written_back = synced = 0;
+        for (int i = 0; i < SEGMENTS; i++) {
+            int cut_error;
+            struct segment *seg = segment_new(&fs, folders[threads - 1], i);
+            assert_int_equal(segment_create(seg), 0);
+            assert_int_equal(segment_write(seg, (const uint8_t *)"x", 1, &cut_error), 0);
+            vec_push(&drain.segments, seg);
+        }
+        assert_int_equal(drain_finish(&drain, threads), 0);
+        assert_int_equal(synced, SEGMENTS);
+        assert_int_equal(written_back > 0, threads > 1);
+    }
+}
+
 static int64_t cleaned_of(struct replica *r)
 {
     mutex_lock(&r->lock);
@@ -560,6 +605,7 @@ int main(void)
         JOURNAL_TEST(a_segment_that_is_set_aside_has_all_its_records),
         JOURNAL_TEST(a_new_log_of_the_same_name_gets_none_of_them),
         JOURNAL_TEST(a_move_there_and_back_is_not_undone),
+        JOURNAL_TEST(only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all),
         JOURNAL_TEST(a_compacted_segment_is_not_written_over),
         JOURNAL_TEST(a_failed_sync_of_a_segment_keeps_its_entries),
         JOURNAL_TEST(after_a_failed_sync_of_the_journal_the_segments_are_synced),
