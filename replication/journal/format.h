@@ -17,7 +17,7 @@
 #define JOURNAL_FILE            ".millrace-journal"
 #define JOURNAL_HEADER_SIZE     32
 #define JOURNAL_BLOCK_HEAD_SIZE 32
-#define JOURNAL_BLOCK_BYTES_MAX (2 << 20)
+#define JOURNAL_BLOCK_BYTES_MAX (10 << 20)
 
 struct journal_header {
     int64_t id;

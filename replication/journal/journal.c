@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
@@ -13,7 +14,8 @@
 #include "replication/journal/ring.h"
 #include "replication/log/segment.h"
 
-#define BLOCK_UNITS 256 /* a block ends with the entry that reaches this size */
+#define HUGE_PAGE   (2 << 20)
+#define FIRST_UNITS 256 /* the file's first size */
 #define FILL_UNITS  64  /* zeros ahead of the head */
 #define SMALL_UNITS 16  /* only such commits gain from the zeros */
 /* A sync waits several times for all that the disk has queued. Beside a drain, the journal keeps
@@ -77,8 +79,10 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     char path[FS_PATH_MAX];
     struct journal *j = mem_zalloc(sizeof(*j));
     j->block.capacity = JOURNAL_BLOCK_BYTES_MAX;
-    j->block.data = aligned_alloc(FS_PAGE, j->block.capacity);
+    j->block.data = aligned_alloc(HUGE_PAGE, j->block.capacity);
     CHECK(j->block.data != NULL);
+    /* A disk takes only so many separate pages in one write. */
+    (void)madvise(j->block.data, j->block.capacity, MADV_HUGEPAGE);
     j->place = *place;
     j->counts = counts;
     j->header = (struct journal_header){.id = new_id(), .first_number = 1};
@@ -215,7 +219,7 @@ static int grow(struct journal *j, int64_t end)
 {
     const struct fs *fs = j->place.fs;
     struct journal_header h = j->header;
-    h.file_size = MIN(MAX(2 * end, BLOCK_UNITS * j->ring.unit), j->ring.limit);
+    h.file_size = MIN(MAX(2 * end, FIRST_UNITS * j->ring.unit), j->ring.limit);
     int err = fs->truncate(fs->arg, j->file, h.file_size);
     if (err != 0)
         return err;
@@ -239,12 +243,11 @@ static void fill(struct journal *j, int64_t position)
     j->block.size += zeros;
 }
 
-/* The page cache costs a small commit more than its write. A large one needs it: each of its blocks
- * would wait for all that the disk has queued. */
-static int block_put(struct journal *j, int64_t position, bool alone)
+/* The page cache would cost more than the write. */
+static int block_put(struct journal *j, int64_t position)
 {
     const struct fs *fs = j->place.fs;
-    if (alone && !j->refuses_direct) {
+    if (!j->refuses_direct) {
         int err = fs->direct(fs->arg, j->file, true);
         if (err == 0) {
             err = fs_write_at(fs, j->file, j->block.data, j->block.size, position);
@@ -258,7 +261,7 @@ static int block_put(struct journal *j, int64_t position, bool alone)
 }
 
 /* Without a sync. An error is kept for the commit. */
-static void block_write(struct journal *j, bool last)
+static void block_write(struct journal *j)
 {
     struct journal_numbers n = {.own = j->ring.next_number, .commit = j->unsynced_number};
     journal_block_seal(&j->block, j->header.id, n, j->place.unit);
@@ -266,7 +269,7 @@ static void block_write(struct journal *j, bool last)
     int err = position + size > j->header.file_size ? grow(j, position + size) : 0;
     if (err == 0) {
         fill(j, position);
-        err = block_put(j, position, last && j->commit.bytes == 0);
+        err = block_put(j, position);
     }
     if (err == 0) {
         j->filled_size = MAX(j->filled_size, position + (int64_t)j->block.size);
@@ -281,8 +284,8 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
 {
     if (flush->mark == 0 || journal_is_broken(j))
         return false;
-    if ((int64_t)j->block.size >= BLOCK_UNITS * j->ring.unit)
-        block_write(j, false);
+    if ((int64_t)j->block.size >= ring_block_bytes(&j->ring))
+        block_write(j);
     struct segment *seg = flush->segments[0];
     struct journal_entry entry = entry_of(flush);
     size_t size = j->block.size;
@@ -316,7 +319,7 @@ bool journal_commit_is_due(const struct journal *j)
 static void uncache(const struct journal *j)
 {
     int64_t from = MAX(j->ring.head - j->commit.bytes, j->ring.unit);
-    if (j->commit.bytes > (j->refuses_direct ? SMALL_UNITS : BLOCK_UNITS) * j->ring.unit)
+    if (j->refuses_direct && j->commit.bytes > SMALL_UNITS * j->ring.unit)
         j->place.fs->uncache(j->place.fs->arg, j->file, from, j->ring.head - from);
 }
 
@@ -326,7 +329,7 @@ int journal_commit(struct journal *j, int64_t now_ms)
     if (j->commit.entries == 0)
         return 0;
     if (j->block.size > 0)
-        block_write(j, true);
+        block_write(j);
     int err = j->commit.error;
     if (err == 0 && !MUTANT(MUTANT_JOURNAL_UNSYNCED))
         err = fs_error_final(fs->sync(fs->arg, j->file));

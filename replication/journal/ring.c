@@ -5,6 +5,7 @@
 #include "proto/base/mutant.h"
 #include "replication/log/held.h"
 
+#define BLOCK_BYTES      (8 << 20)
 #define DEMAND_MS        4000
 #define ALONE_BYTES      (40 << 10) /* above this, a sync costs little beside the write */
 #define BYTES_A_FLUSHING (8 << 10)
@@ -32,6 +33,11 @@ int64_t ring_place(const struct ring *r, int64_t size)
     if (r->head + size <= r->limit)
         return r->head;
     return r->unit + size < r->tail || MUTANT(MUTANT_FULL_JOURNAL_WRAPS) ? r->unit : -1;
+}
+
+int64_t ring_block_bytes(const struct ring *r)
+{
+    return MIN(r->limit / 8, (int64_t)BLOCK_BYTES);
 }
 
 void ring_wrote(struct ring *r, int64_t size)

@@ -26,6 +26,9 @@ struct ring {
 void ring_init(struct ring *r, int64_t unit, int64_t limit);
 /* Returns the position for a block of `size` bytes, or -1 if there is no room. */
 int64_t ring_place(const struct ring *r, int64_t size);
+/* A block ends with the entry that reaches this size. Its write waits for all that the disk has
+ * queued, so a commit should have few. */
+int64_t ring_block_bytes(const struct ring *r);
 /* Notes that this block was written. */
 void ring_wrote(struct ring *r, int64_t size);
 /* Frees the blocks that were there when the ring was `then`. */
