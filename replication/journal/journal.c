@@ -16,6 +16,7 @@
 
 #define HUGE_PAGE   (2 << 20)
 #define FIRST_UNITS 256 /* the file's first size */
+#define TURN_UNITS  16  /* of entries, for each segment that is written behind */
 #define FILL_UNITS  64  /* zeros ahead of the head */
 #define SMALL_UNITS 16  /* only such commits gain from the zeros */
 /* A sync waits several times for all that the disk has queued. Beside a drain, the journal keeps
@@ -44,6 +45,8 @@ struct journal {
     VEC(struct segment *) segments; /* for the next drain, with references */
     int64_t drains;                 /* the number of the next drain */
     bool undrained;                 /* a commit was made since the last drain began */
+    size_t turn;                    /* counts the segments that were written behind */
+    int64_t turn_bytes;             /* of batches, since the last of them */
     _Atomic int64_t last_mark;
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
@@ -302,6 +305,7 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
         return false;
     }
     j->commit.entries++;
+    j->turn_bytes += (int64_t)entry.batches.size;
     if (seg->drain != j->drains) {
         seg->drain = j->drains;
         segment_ref(seg);
@@ -351,6 +355,15 @@ int journal_commit(struct journal *j, int64_t now_ms)
 }
 
 /* --- Drains --- */
+
+void journal_write_behind(struct journal *j)
+{
+    if (j->turn_bytes < TURN_UNITS * j->ring.unit || j->segments.count == 0)
+        return;
+    struct segment *seg = j->segments.items[j->turn++ % j->segments.count];
+    j->turn_bytes = 0;
+    file_cache_write_back(seg->files, &seg->log);
+}
 
 int64_t journal_drain_due_ms(const struct journal *j)
 {

@@ -72,6 +72,11 @@ bool journal_add(struct journal *j, const struct log_flush *flush) MUST_CHECK;
  * After an -errno they still need log_flush_sync(). */
 int journal_commit(struct journal *j, int64_t now_ms) MUST_CHECK;
 
+/* After a commit: may start to write one segment to the disk, each in its turn. Otherwise their
+ * bytes would pile up in the page cache, and the journal's syncs would wait for all of them when
+ * the kernel writes them at once. */
+void journal_write_behind(struct journal *j);
+
 /* As ring_drain_due_ms() and ring_drainers(). */
 int64_t journal_drain_due_ms(const struct journal *j);
 int journal_drainers(const struct journal *j);

@@ -90,6 +90,7 @@ static void commit(struct writer *w)
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
         replica_unref(&t->entry->base);
     vec_clear(&w->taken);
+    journal_write_behind(w->journal);
 }
 
 static void add(struct writer *w, struct replica_entry *e)
