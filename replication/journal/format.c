@@ -8,7 +8,8 @@
 #include "proto/base/crc32c.h"
 #include "proto/wire.h"
 
-#define VERSION         2
+#define VERSION         3
+#define VERSION_OLDEST  2 /* the same, with blocks of at most 2 MiB */
 #define CHECKSUM_SIZE   4
 #define ENTRY_HEAD_SIZE 29
 
@@ -33,7 +34,7 @@ int journal_header_decode(struct slice bytes, struct journal_header *h)
     if (bytes.size < JOURNAL_HEADER_SIZE ||
         wire_load(p, CHECKSUM_SIZE) != checksum(p, JOURNAL_HEADER_SIZE))
         return -EBADMSG;
-    if (wire_load(p + 4, 4) != VERSION)
+    if (wire_load(p + 4, 4) < VERSION_OLDEST || wire_load(p + 4, 4) > VERSION)
         return -EPROTO;
     *h = (struct journal_header){.id = (int64_t)wire_load(p + 8, 8),
                                  .first_number = (int64_t)wire_load(p + 16, 8),

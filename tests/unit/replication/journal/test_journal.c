@@ -459,7 +459,7 @@ static int64_t large_commit(struct replicas *rs, int partitions)
     gate_await(&gate.waiting, 1);
     build_batch(&bytes, (struct batch_spec){.records = 30, .value_size = 1000});
     assert_int_equal(batch_header_decode(buffer_slice(&bytes), &h), 0);
-    int64_t ends[64];
+    int64_t ends[300];
     for (int i = 0; i < partitions; i++) {
         assert_int_equal(replica_append(rs, leader(rs, i), bytes.data, bytes.size, &h, -1, &out),
                          ERR_NONE);
@@ -486,6 +486,23 @@ static void any_block_of_the_last_commit_may_be_torn(void **state)
     rs = start();
     assert_whole(rs, 0, first_end - 30);
     assert_whole(rs, 49, last_end);
+    replicas_close(rs);
+}
+
+static void a_block_of_the_largest_size_is_replayed(void **state)
+{
+    (void)state;
+    gate.of = JOURNAL_FILE;
+    disk.options.journal.bytes = 64 * JOURNAL_BYTES;
+    disk.options.open_files_max = 700;
+    struct replicas *rs = start();
+    (void)large_commit(rs, 300);
+    assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_REFUSALS], 0);
+    int64_t first_end = watermark_of(leader(rs, 0)), last_end = watermark_of(leader(rs, 299));
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, first_end);
+    assert_whole(rs, 299, last_end);
     replicas_close(rs);
 }
 
@@ -639,6 +656,7 @@ int main(void)
         JOURNAL_TEST(after_a_failed_sync_of_the_journal_the_segments_are_synced),
         JOURNAL_TEST(a_torn_last_block_is_no_damage),
         JOURNAL_TEST(any_block_of_the_last_commit_may_be_torn),
+        JOURNAL_TEST(a_block_of_the_largest_size_is_replayed),
         JOURNAL_TEST(a_damaged_block_before_it_is_reported),
         JOURNAL_TEST(a_damaged_header_is_reported_and_the_blocks_are_used),
         JOURNAL_TEST(a_journal_that_is_cut_short_is_reported),

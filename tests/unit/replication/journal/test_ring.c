@@ -126,6 +126,9 @@ static void a_later_version_is_not_taken_for_damage(void **state)
     assert_int_equal(journal_header_decode(slice_of(bytes, sizeof(bytes)), &h), -EBADMSG);
     wire_store(bytes, crc32c(0, bytes + 4, sizeof(bytes) - 4), 4);
     assert_int_equal(journal_header_decode(slice_of(bytes, sizeof(bytes)), &h), -EPROTO);
+    bytes[7] = 2;
+    wire_store(bytes, crc32c(0, bytes + 4, sizeof(bytes) - 4), 4);
+    assert_int_equal(journal_header_decode(slice_of(bytes, sizeof(bytes)), &h), 0);
 }
 
 static void only_blocks_of_the_newest_commit_may_be_missing(void **state)
