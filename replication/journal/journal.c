@@ -14,11 +14,11 @@
 #include "replication/journal/ring.h"
 #include "replication/log/segment.h"
 
-#define HUGE_PAGE   (2 << 20)
-#define FIRST_UNITS 256 /* the file's first size */
-#define TURN_UNITS  16  /* of entries, for each segment that is written behind */
-#define FILL_UNITS  64  /* zeros ahead of the head */
-#define SMALL_UNITS 16  /* only such commits gain from the zeros */
+#define HUGE_PAGE    (2 << 20)
+#define FIRST_UNITS  256 /* the file's first size */
+#define BEHIND_UNITS 16  /* a segment with fewer is not written behind */
+#define FILL_UNITS   64  /* zeros ahead of the head */
+#define SMALL_UNITS  16  /* only such commits gain from the zeros */
 /* A sync waits several times for all that the disk has queued. Beside a drain, the journal keeps
  * its share of the disk only with large commits. */
 #define COMMIT_UNITS 4096
@@ -45,8 +45,7 @@ struct journal {
     VEC(struct segment *) segments; /* for the next drain, with references */
     int64_t drains;                 /* the number of the next drain */
     bool undrained;                 /* a commit was made since the last drain began */
-    size_t turn;                    /* counts the segments that were written behind */
-    int64_t turn_bytes;             /* of batches, since the last of them */
+    struct segment *fullest;        /* of these, to be written behind next; NULL: none */
     _Atomic int64_t last_mark;
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
@@ -305,7 +304,9 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
         return false;
     }
     j->commit.entries++;
-    j->turn_bytes += (int64_t)entry.batches.size;
+    seg->piled_bytes += (int64_t)entry.batches.size;
+    if (j->fullest == NULL || seg->piled_bytes > j->fullest->piled_bytes)
+        j->fullest = seg;
     if (seg->drain != j->drains) {
         seg->drain = j->drains;
         segment_ref(seg);
@@ -358,10 +359,11 @@ int journal_commit(struct journal *j, int64_t now_ms)
 
 void journal_write_behind(struct journal *j)
 {
-    if (j->turn_bytes < TURN_UNITS * j->ring.unit || j->segments.count == 0)
+    struct segment *seg = j->fullest;
+    if (seg == NULL || seg->piled_bytes < BEHIND_UNITS * j->ring.unit)
         return;
-    struct segment *seg = j->segments.items[j->turn++ % j->segments.count];
-    j->turn_bytes = 0;
+    j->fullest = NULL;
+    seg->piled_bytes = 0;
     file_cache_write_back(seg->files, &seg->log);
 }
 
@@ -381,6 +383,7 @@ void journal_drain_begin(struct journal *j, struct drain *drain)
     FOR_EACH (seg, j->segments.items, (ptrdiff_t)j->segments.count)
         vec_push(&drain->segments, *seg);
     vec_deinit(&j->segments);
+    j->fullest = NULL;
     j->drains++;
     j->undrained = false;
 }

@@ -72,9 +72,9 @@ bool journal_add(struct journal *j, const struct log_flush *flush) MUST_CHECK;
  * After an -errno they still need log_flush_sync(). */
 int journal_commit(struct journal *j, int64_t now_ms) MUST_CHECK;
 
-/* After a commit: may start to write one segment to the disk, each in its turn. Otherwise their
- * bytes would pile up in the page cache, and the journal's syncs would wait for all of them when
- * the kernel writes them at once. */
+/* After a commit: may start to write the segment with the most new bytes to the disk. Otherwise
+ * they would pile up in the page cache, and the journal's syncs would wait for all of them when the
+ * kernel writes them at once. Under large commits it falls behind, and leaves them to the drain. */
 void journal_write_behind(struct journal *j);
 
 /* As ring_drain_due_ms() and ring_drainers(). */

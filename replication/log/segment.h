@@ -46,6 +46,7 @@ struct segment {
     bool journaled;      /* some of its batches may be durable only in the journal */
     bool holds;          /* small appends may wait in memory (held.h) */
     int64_t drain;       /* the journal's drain that will sync it; only for the journal's thread */
+    int64_t piled_bytes; /* journaled since it was last written behind; only for that thread */
     bool summarized;     /* it has a summary (summary.h), with these checksums; 0: unknown */
     uint32_t epochs_crc, snapshot_crc;
     /* It is not the last segment any more, so flushes sync its indexes as well. */

@@ -306,19 +306,21 @@ static void note_write_back(void *arg, struct fs_file file)
     count_write_back(arg, file);
 }
 
-static void segments_are_written_behind_in_turn(void **state)
+static void only_segments_with_many_new_bytes_are_written_behind(void **state)
 {
     (void)state;
+    struct stat st;
     written_back = 0;
     disk.fs.write_back = note_write_back;
     struct replicas *rs = start();
-    for (int i = 0; i < 2; i++)
+    for (int i = 0; i < 3; i++)
         journaled(rs, leader(rs, i));
     assert_int_equal(written_back, 0);
     for (int i = 0; i < 6; i++)
-        append_bytes(rs, leader(rs, i % 2), 25);
+        append_bytes(rs, leader(rs, 2), 25);
     AWAIT(written_back == 2);
-    assert_int_not_equal(behind[0], behind[1]);
+    assert_int_equal(stat(in_first("t-2/00000000000000000000.log"), &st), 0);
+    assert_true(behind[0] == st.st_ino && behind[1] == st.st_ino);
     assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_SEGMENT_SYNCS], 0);
     replicas_close(rs);
 }
@@ -649,7 +651,7 @@ int main(void)
         JOURNAL_TEST(a_segment_that_is_set_aside_has_all_its_records),
         JOURNAL_TEST(a_new_log_of_the_same_name_gets_none_of_them),
         JOURNAL_TEST(a_move_there_and_back_is_not_undone),
-        JOURNAL_TEST(segments_are_written_behind_in_turn),
+        JOURNAL_TEST(only_segments_with_many_new_bytes_are_written_behind),
         JOURNAL_TEST(only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all),
         JOURNAL_TEST(a_compacted_segment_is_not_written_over),
         JOURNAL_TEST(a_failed_sync_of_a_segment_keeps_its_entries),
