@@ -28,7 +28,8 @@ static void drain_run(void *arg)
 bool drain_help(struct drain *d, int threads)
 {
     pthread_t thread;
-    atomic_store(&d->hurries, threads > 1);
+    if (threads > 1)
+        atomic_store(&d->hurries, true);
     while (d->threads.count < (size_t)threads && atomic_load(&d->next) < d->segments.count &&
            thread_start(&thread, &FLUSH, "journal-drain", drain_run, d) == 0)
         vec_push(&d->threads, thread);

@@ -268,8 +268,8 @@ static int count_sync(void *arg, struct fs_file file)
 /* So that the other thread cannot sync all segments first. */
 static int sync_after_a_write_back(void *arg, struct fs_file file)
 {
-    while (written_back == 0)
-        usleep(200);
+    for (int64_t until_ms = clock_monotonic_ms() + WAIT_S * 1000; written_back == 0; usleep(200))
+        CHECK(clock_monotonic_ms() < until_ms);
     return count_sync(arg, file);
 }
 
