@@ -129,8 +129,10 @@ class Bulk(Load):
 
 
 def test_followers_get_each_record_once(make_cluster):
-    """A follower's second request leaves before the answer to its first one has come."""
-    cluster, partitions = make_cluster(3), 60
+    """A follower's second request leaves before the answer to its first one has come. If a record
+    were left out of both, the follower would wait longer than the test."""
+    cluster = make_cluster(3, replica_fetch_wait_max_ms=200_000, replica_lag_time_max_ms=300_000)
+    partitions = 60
     topic = cluster.create_topic("once", partitions)
 
     def counted(name):
@@ -138,6 +140,6 @@ def test_followers_get_each_record_once(make_cluster):
                    for node in cluster.ids())
 
     with Bulk(cluster.bootstrap(), topic, partitions, rate=2000) as load:
-        until(lambda: len(load.acks) > 2000, 60, "acknowledgements")
-    assert not load.failures
+        until(lambda: load.sent > 2000, 60, "records")
+    assert len(load.acks) == load.sent
     assert counted("replicationbytesout") / counted("bytesin") == pytest.approx(2, abs=0.02)
