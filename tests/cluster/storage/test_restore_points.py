@@ -201,8 +201,14 @@ def test_a_rehearsal_writes_nothing_and_a_replaced_cluster_deletes_nothing(make,
     await_point(old)
     first_tails = {key for key in store.keys() if key.endswith(".tail")}
     values += tier.fill("t", 55)  # objects now have all that those tails have
-    until(lambda: not first_tails & store.keys(), what="the deletion of outdated tails")
-    await_point(old)
+
+    def are_deleted():
+        """A tail that was made before those objects keeps the earlier ones until more follow."""
+        values.extend(tier.fill("t", 60))
+        await_point(old)
+        return not first_tails & store.keys()
+
+    until(are_deleted, what="the deletion of outdated tails")
     old.pause(1)
     new, before = elsewhere(make, 1), store.keys()
     assert "will never write" in restore(new, store, "--read-only")
