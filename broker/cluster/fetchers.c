@@ -21,11 +21,16 @@
 #define TIMEOUT_MORE_MS 5000
 #define HOLD_BYTES_MAX  (64 << 10) /* a larger answer belongs to a stream, which needs no hold */
 
+struct flushes {
+    VEC(struct fetcher_key) ended;
+};
+
 struct peer {
     struct fetchers *fetchers;
     struct net_thread *thread;
     int32_t node_id;
     struct peer_news *noted; /* the wiring's thread only; NULL: nothing */
+    struct flushes flushes;  /* guarded by the fetchers' lock; the NET thread has not seen them */
     /* NET thread only */
     struct client *client; /* NULL: the leader's address is not known yet */
     struct event *timer;
@@ -50,12 +55,11 @@ struct assignment {
     bool follows; /* false: this node stops following the partition */
 };
 
-/* New assignments for a peer, or the end of a flush. */
+/* New assignments for a peer. */
 struct peer_news {
     struct peer *peer;
     struct image *img; /* has the leader's address */
     VEC(struct assignment) partitions;
-    struct fetcher_key flushed;
 };
 
 static void poll_leader(struct peer *p) ON(NET);
@@ -345,29 +349,33 @@ static void repair_send(void *arg)
 
 /* --- News --- */
 
+/* One sync of a journal ends many flushes. One request tells of all. */
 static void flushed_run(void *arg)
 {
     thread_assert(&NET);
-    struct peer_news *news = arg;
-    struct peer *p = news->peer;
-    if (!p->stopped) {
-        fetcher_flushed(p->fetcher, &news->flushed);
-        /* One sync of a journal ends many flushes. One request tells of all, after their news. */
+    struct peer *p = arg;
+    mutex_lock(&p->fetchers->lock);
+    struct flushes taken = p->flushes;
+    p->flushes = (struct flushes){0};
+    mutex_unlock(&p->fetchers->lock);
+    for (size_t i = 0; i < taken.ended.count && !p->stopped; i++)
+        fetcher_flushed(p->fetcher, &taken.ended.items[i]);
+    vec_deinit(&taken.ended);
+    if (!p->stopped)
         event_active(p->timer, EV_TIMEOUT, 0);
-    }
-    free(news);
 }
 
 void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id, int32_t partition)
 {
+    struct fetcher_key key = {topic_id, partition, 0};
     mutex_lock(&fs->lock);
     for (size_t i = 0; i < fs->peers.count; i++) {
-        if (fs->peers.items[i]->node_id != leader)
+        struct peer *p = fs->peers.items[i];
+        if (p->node_id != leader)
             continue;
-        struct peer_news *news = mem_zalloc(sizeof(*news));
-        news->peer = fs->peers.items[i];
-        news->flushed = (struct fetcher_key){topic_id, partition, 0};
-        net_call(news->peer->thread, flushed_run, news);
+        vec_push(&p->flushes.ended, key);
+        if (p->flushes.ended.count == 1)
+            net_call(p->thread, flushed_run, p);
     }
     mutex_unlock(&fs->lock);
 }
