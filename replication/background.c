@@ -54,6 +54,7 @@ static void tick_one(struct replica *r, struct age age, bool checkpointed)
     int64_t now_ms = clock_monotonic_ms();
     bool removed = e->removed;
     if (r->partition != NULL) {
+        replica_note_places(e);
         partition_check_starts(r->partition, age);
         partition_tick(r->partition, now_ms, &fx);
         replica_effects(e, &fx);

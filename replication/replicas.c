@@ -18,6 +18,8 @@
 #include "replication/upkeep/moves.h"
 #include "replication/upkeep/remover.h"
 
+#define REPLICAS_CACHED 32 /* so few stay in the processor's cache */
+
 #define OPEN_FILES_MIN      64
 #define OPEN_FILES_FALLBACK 512
 
@@ -227,6 +229,8 @@ struct replica *replicas_find(struct replicas *rs, struct uuid topic_id, int32_t
     struct replica_key key = replica_key(topic_id, index);
     mutex_lock(&rs->lock);
     struct replica_entry *e = map_find(&rs->table, MAP_KEY(key));
+    if (e != NULL && rs->table.count > REPLICAS_CACHED)
+        replica_prefetch(e);
     if (e != NULL)
         atomic_fetch_add(&e->refs, 1);
     mutex_unlock(&rs->lock);

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "proto/base/map.h"
+#include "proto/base/prefetch.h"
 #include "proto/base/vec.h"
 #include "replication/log/file_cache.h"
 #include "replication/replicas.h"
@@ -81,6 +82,7 @@ struct replica_entry {
     /* It is kept while the replica is offline, so that the next start knows how much was on
      * disk. */
     struct checkpointed checkpointed;
+    struct places places; /* prefetch.c: as they were at the last tick */
 };
 
 enum checkpoint_file {
@@ -189,6 +191,12 @@ static inline struct replica_key replica_key(struct uuid topic_id, int32_t index
 #define FUTURE_FOLDER "-future" /* end of the folder name of a copy that moves here: moves.h */
 
 #define ENTRY(r) CONTAINER_OF(r, struct replica_entry, base)
+
+/* prefetch.c */
+/* Notes where the replica's parts are in memory. Its lock is held, and it has a partition. */
+void replica_note_places(struct replica_entry *e);
+/* Changes nothing but the speed of the work that follows. Needs no lock. */
+void replica_prefetch(const struct replica_entry *e);
 
 /* Does what the pure logic asked for. The replica's lock is held. */
 void replica_effects(struct replica_entry *e, const struct partition_effects *fx);

@@ -81,11 +81,14 @@ static void commit(struct writer *w)
     if (err != 0)
         dirs_suspect(w->dir->owner, (int)(w->dir - w->dir->owner->dirs), err);
     wakeups_hold();
-    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
+    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
+        if (t + 1 < w->taken.items + w->taken.count)
+            replica_prefetch(t[1].entry);
         if (err == 0)
             flush_journaled(t->entry, &t->flush, w->holds);
         else
             flush_pass_on(t->entry, &t->flush);
+    }
     wakeups_release();
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
         replica_unref(&t->entry->base);
@@ -234,8 +237,11 @@ static void writer_run(void *arg)
             open_journal(w);
         int64_t began_us = clock_monotonic_us();
         bool any = !list_is_empty(&waiting);
-        while ((link = list_pop_front(&waiting)) != NULL)
+        while ((link = list_pop_front(&waiting)) != NULL) {
+            if (!list_is_empty(&waiting))
+                replica_prefetch(CONTAINER_OF(waiting.next, struct replica_entry, flush_link));
             add(w, CONTAINER_OF(link, struct replica_entry, flush_link));
+        }
         if (w->journal != NULL)
             commit(w);
         if (any && w->gathers)

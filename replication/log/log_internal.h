@@ -43,8 +43,6 @@ struct log {
     VEC(int64_t) snapshots; /* offsets of the producer snapshots on disk, ascending */
     struct epochs epochs;
     struct producers producers;
-    /* A ring: the last batches of the active segment, without gaps. */
-    struct log_mark marks[LOG_MARKS];
     uint64_t marks_end; /* the next mark goes to marks_end % LOG_MARKS */
     uint64_t marks_begin;
     int64_t start_offset;
@@ -95,6 +93,9 @@ struct log {
     /* -errno of the last refused write that may succeed later; 0: a write has succeeded since. */
     int refused;
     struct buffer scratch;
+    /* A ring: the last batches of the active segment, without gaps. What precedes it is
+     * prefetched. */
+    struct log_mark marks[LOG_MARKS];
 };
 
 static inline struct segment *log_active(const struct log *log)

@@ -70,8 +70,8 @@ struct partition {
     /* leader only */
     struct partition_mirror mirror;
     int64_t epoch_start_offset;
-    struct follower followers[REPLICAS_MAX]; /* in the order of state.replicas */
     bool proposed;                           /* `proposal` is unsettled and in the maximal ISR */
+    struct follower followers[REPLICAS_MAX]; /* in the order of state.replicas */
     struct isr_proposal proposal;
     uint32_t proposals_sent;
     int refusals; /* of `proposal` */
