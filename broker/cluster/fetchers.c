@@ -129,7 +129,7 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
 /* --- The answer --- */
 
 static enum fetcher_outcome partition_answered(struct peer *p, const struct fetcher_key *key,
-                                               int32_t leader_epoch,
+                                               int32_t leader_epoch, bool few,
                                                const struct fetch_partition_result *r)
 {
     struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
@@ -162,11 +162,20 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
         return FETCHED_FAILED;
     }
     if (flush_pending)
-        return FETCHED_FLUSHING;
+        return few ? FETCHED_FEW : FETCHED_FLUSHING;
     return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
                    answer.error_code != ERR_NONE
                ? FETCHED_MOVED
                : FETCHED_NEWS;
+}
+
+static size_t records_bytes(const struct fetch_response *r)
+{
+    size_t bytes = 0;
+    FOR_EACH (t, r->responses, r->responses_count)
+        FOR_EACH (part, t->partitions, t->partitions_count)
+            bytes += part->records.bytes.size;
+    return bytes;
 }
 
 static void answered(void *arg, int err, const void *response)
@@ -185,19 +194,16 @@ static void answered(void *arg, int err, const void *response)
         suspects_note(p->fetchers->parts.suspects, p->node_id, now_ms);
     enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
     bool take = fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
-    size_t bytes = 0;
+    bool few = take && records_bytes(r) <= HOLD_BYTES_MAX;
     for (int i = 0; take && i < r->responses_count; i++)
         for (int k = 0; k < r->responses[i].partitions_count; k++) {
             const struct fetch_partition_result *part = &r->responses[i].partitions[k];
             struct fetcher_key key = {r->responses[i].topic_id, part->partition_index, 0};
             int32_t leader_epoch;
-            bytes += part->records.bytes.size;
             if (fetcher_takes(p->fetcher, number, &key, &leader_epoch))
-                fetcher_taken(p->fetcher, &key, partition_answered(p, &key, leader_epoch, part),
-                              now_ms);
+                fetcher_taken(p->fetcher, &key,
+                              partition_answered(p, &key, leader_epoch, few, part), now_ms);
         }
-    if (bytes <= HOLD_BYTES_MAX)
-        fetcher_hold(p->fetcher, now_ms);
     poll_leader(p);
 }
 

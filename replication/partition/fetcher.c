@@ -10,7 +10,7 @@
 #define EPOCH_NONE       -1
 #define EPOCH_OPENS      0
 #define NOT_ASKED        INT64_MAX
-#define HOLD_MS          5 /* on most disks few bytes are flushed sooner, also by a busy journal */
+#define HOLD_MS          20 /* few bytes are flushed sooner, also by a journal that pauses */
 
 struct followed {
     struct fetcher_key key;
@@ -23,6 +23,7 @@ struct followed {
     /* Number of the first request with `at`; NOT_ASKED: its position has changed since. */
     int64_t asked_in;
     int64_t resume_ms; /* it backs off until this time */
+    int64_t hold_ms;   /* until this time, the next request waits for its flush */
     struct fetcher_position at;
 };
 
@@ -32,7 +33,6 @@ struct fetcher {
     struct list changed;
     struct map left;   /* the keys of partitions that have left, and are still in the session */
     int64_t resume_ms; /* no request before this time, after one has failed */
-    int64_t hold_ms;   /* until this time, the next request waits for a running flush */
     int64_t last_number;
     /* Answers to requests with smaller numbers belong to an earlier session. */
     int64_t session_since;
@@ -226,17 +226,15 @@ static bool any_fetchable(const struct fetcher *f, int64_t now_ms)
     return false;
 }
 
-void fetcher_hold(struct fetcher *f, int64_t now_ms)
+static bool holds(const struct followed *p, int64_t now_ms)
 {
-    f->hold_ms = now_ms + HOLD_MS;
+    return p->flushing && p->hold_ms > now_ms;
 }
 
 static bool is_held(const struct fetcher *f, int64_t now_ms)
 {
-    if (f->hold_ms <= now_ms)
-        return false;
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
-        if (p->flushing)
+        if (holds(p, now_ms))
             return true;
     return false;
 }
@@ -284,8 +282,8 @@ int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms)
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         if (!p->flushing && p->resume_ms > now_ms)
             first = MIN(first, p->resume_ms);
-    if (is_held(f, now_ms))
-        first = MIN(first, f->hold_ms);
+        else if (holds(p, now_ms))
+            first = MIN(first, p->hold_ms);
     if (f->resume_ms > now_ms)
         first = f->resume_ms;
     return first == INT64_MAX ? -1 : first - now_ms;
@@ -331,7 +329,10 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
     struct followed *p = followed_find(f, key);
     if (p == NULL)
         return;
-    p->flushing = p->flushing || outcome == FETCHED_FLUSHING;
+    if (outcome == FETCHED_FLUSHING || outcome == FETCHED_FEW) {
+        p->flushing = true;
+        p->hold_ms = outcome == FETCHED_FEW ? now_ms + HOLD_MS : now_ms;
+    }
     if (outcome == FETCHED_FAILED)
         p->resume_ms = now_ms + f->backoff_ms;
     if (outcome != FETCHED_NEWS)

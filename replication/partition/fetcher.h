@@ -11,7 +11,7 @@
  *
  * At most two requests are sent and not answered. The first waits at the leader. The second brings
  * news, which ends the first one's wait (broker/handlers/records/fetch.c). So each partition is
- * acknowledged as soon as its own flush is done, and does not wait for others. fetcher_hold() is
+ * acknowledged as soon as its own flush is done, and does not wait for others. FETCHED_FEW is
  * the exception, for small answers.
  *
  * There are no threads, clocks or sockets here. The broker (broker/cluster/fetchers.c) and tests
@@ -73,10 +73,6 @@ void fetcher_leave(struct fetcher *f, const struct fetcher_key *key);
  * for now. fetcher_pause_ms() then tells when to try again. */
 bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *position_of, void *arg,
                   struct arena *arena, struct fetcher_request *out);
-/* Call this after an answer with few bytes. The next request then waits a moment for their flush,
- * and acknowledges them. Otherwise two requests would be sent, one before the flush and one after
- * it. */
-void fetcher_hold(struct fetcher *f, int64_t now_ms);
 /* Milliseconds until a back-off or a hold ends. -1: there is none, so only an answer or a flush can
  * change anything. */
 int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms);
@@ -95,7 +91,10 @@ enum fetcher_outcome {
     FETCHED_NEWS,     /* no records, only the leader's offsets */
     FETCHED_MOVED,    /* records that count already, or a truncation: the position is new */
     FETCHED_FLUSHING, /* records that are being flushed */
-    FETCHED_FAILED    /* an error: fetch it again after the back-off */
+    /* The same, from an answer with few bytes. The next request waits a moment for their flush, and
+     * acknowledges them. Otherwise two would be sent, one before the flush and one after it. */
+    FETCHED_FEW,
+    FETCHED_FAILED /* an error: fetch it again after the back-off */
 };
 
 /* Tells what the caller did with a partition of an answer. */
