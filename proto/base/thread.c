@@ -85,10 +85,8 @@ void rest_cut(struct rest *r)
     CHECK(sem_post(&r->woken) == 0);
 }
 
-bool rest_for(struct rest *r, int64_t ms)
+static bool rest_wait(struct rest *r, struct timespec until)
 {
-    int64_t until_ms = clock_monotonic_ms() + ms;
-    struct timespec until = {.tv_sec = until_ms / 1000, .tv_nsec = until_ms % 1000 * 1000000};
     int rc;
     while ((rc = sem_clockwait(&r->woken, CLOCK_MONOTONIC, &until)) != 0 && errno == EINTR)
         continue;
@@ -96,6 +94,17 @@ bool rest_for(struct rest *r, int64_t ms)
         return false;
     rest_cut(r); /* the next pause has to end as well */
     return true;
+}
+
+bool rest_for(struct rest *r, int64_t ms)
+{
+    int64_t until_ms = clock_monotonic_ms() + ms;
+    return rest_wait(r, (struct timespec){until_ms / 1000, until_ms % 1000 * 1000000});
+}
+
+bool rest_until(struct rest *r, int64_t until_us)
+{
+    return rest_wait(r, (struct timespec){until_us / 1000000, until_us % 1000000 * 1000});
 }
 
 void mutex_init(struct mutex *m)

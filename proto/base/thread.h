@@ -66,6 +66,8 @@ void rest_end(struct rest *r);
 void rest_cut(struct rest *r);
 /* Pauses for `ms`. Returns true if rest_end() was called. */
 bool rest_for(struct rest *r, int64_t ms);
+/* The same, until a time of clock_monotonic_us(). */
+bool rest_until(struct rest *r, int64_t until_us);
 
 /*
  * An inbox takes messages from any thread to the one thread that reads it. A message is embedded in

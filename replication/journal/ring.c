@@ -10,9 +10,6 @@
 #define ALONE_BYTES      (40 << 10) /* above this, a sync costs little beside the write */
 #define BYTES_A_FLUSHING (8 << 10)
 #define FLUSH_BYTES_MAX  (128 << 10)
-#define DENSE_ENTRIES    5000 /* a second; a few clients that wait for each answer make fewer */
-#define DENSE_WIDTH      3    /* entries of a commit */
-#define GATHERING_US     2400 /* at most, from one commit to the next */
 
 void ring_init(struct ring *r, int64_t unit, int64_t limit)
 {
@@ -84,16 +81,6 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
     bool has_room =
         free_bytes > 4 * journal_bytes + 2 * (int64_t)HELD_PIECES_MAX * HELD_PIECE_BYTES;
     return wanted > 0 && has_room && entries_a_second * (held ? 4 : 1) >= wanted;
-}
-
-bool ring_gathers(int64_t entries_a_second, int64_t syncs_a_second)
-{
-    return entries_a_second >= DENSE_ENTRIES && entries_a_second >= DENSE_WIDTH * syncs_a_second;
-}
-
-int64_t ring_gathering_us(int64_t commit_us)
-{
-    return MAX(MIN(3 * commit_us, GATHERING_US - commit_us), (int64_t)0);
 }
 
 bool ring_is_demanded(struct ring_demand *d, int32_t wanted, int64_t now_ms)

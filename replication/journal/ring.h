@@ -52,12 +52,6 @@ bool ring_pays(int64_t bytes, int flushing);
 bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,
                 int64_t journal_bytes);
 
-/* Whether the flushes came so densely that the journal should gather them between its commits. */
-bool ring_gathers(int64_t entries_a_second, int64_t syncs_a_second);
-/* For how long it then waits after a commit that took `commit_us`. Each sync costs the disk and the
- * CPU about the same, and so does the round of fetches that follows it. */
-int64_t ring_gathering_us(int64_t commit_us);
-
 /* Counts the flushes of a folder that has no journal yet. */
 struct ring_demand {
     int64_t since_ms;

@@ -3,11 +3,11 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
+#include "replication/journal/pause.h"
 #include "replication/journal/ring.h"
 #include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
@@ -24,19 +24,22 @@ struct taken {
 struct writer {
     struct log_dir *dir; /* constant */
     struct journal_counts counts;
-    struct rest rest;
+    struct rest rest, pausing; /* without work, and between commits */
     atomic_bool hurried;
 
     struct mutex lock; /* taken after a replica's lock, or alone */
     /* Guarded by lock. */
     struct journal *journal; /* NULL: not open yet; the thread sets it once */
     struct list queue;
+    uint64_t leaders; /* from which the queue has records (pause.h) */
+    uint64_t awaited; /* by the present pause */
     struct ring_demand demand;
     bool started, demanded, stopping;
     pthread_t thread;
 
     /* Only for the thread. */
     VEC(struct taken) taken; /* the flushes of the next commit */
+    struct pauses pauses;
     bool draining;
     struct drain drain;
     int64_t bytes;                                /* the journal's largest size */
@@ -177,7 +180,7 @@ static int64_t pace_keep(struct writer *w)
         int64_t syncs = atomic_load(&w->counts.of[JOURNAL_SYNCS]);
         int64_t rate = (entries - w->paced_entries) * 1000 / passed_ms;
         bool held = w->holds;
-        w->gathers = ring_gathers(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
+        w->gathers = pause_pays(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
         w->holds = ring_holds(held, rate, rs->options.journal.holding_rate,
                               rs->fs->free_bytes(rs->fs->arg, w->dir->path), w->bytes);
         w->paced_ms = now_ms;
@@ -221,6 +224,24 @@ static void open_journal(struct writer *w)
     mutex_unlock(&w->lock);
 }
 
+/* Returns true if the queue has what `awaited` waits for. Otherwise writer_take() will tell. */
+static bool is_answered(struct writer *w, uint64_t awaited)
+{
+    mutex_lock(&w->lock);
+    bool answered = pause_is_over(awaited, w->leaders);
+    w->awaited = answered ? 0 : awaited;
+    mutex_unlock(&w->lock);
+    return answered;
+}
+
+static void gather(struct writer *w, int64_t began_us, uint64_t leaders)
+{
+    int64_t now_us = clock_monotonic_us();
+    struct pause pause = pause_after(&w->pauses, now_us - began_us, leaders);
+    while (clock_monotonic_us() < now_us + pause.us && !is_answered(w, pause.awaited))
+        (void)rest_until(&w->pausing, now_us + pause.us);
+}
+
 static void writer_run(void *arg)
 {
     struct writer *w = arg;
@@ -229,6 +250,8 @@ static void writer_run(void *arg)
         list_init(&waiting);
         mutex_lock(&w->lock);
         list_splice(&waiting, &w->queue);
+        uint64_t leaders = w->leaders;
+        w->leaders = w->awaited = 0;
         bool demanded = w->demanded;
         w->demanded = false;
         stopping = w->stopping;
@@ -245,7 +268,7 @@ static void writer_run(void *arg)
         if (w->journal != NULL)
             commit(w);
         if (any && w->gathers)
-            usleep((useconds_t)ring_gathering_us(clock_monotonic_us() - began_us));
+            gather(w, began_us, leaders);
         if (!stopping)
             (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
     }
@@ -264,14 +287,22 @@ static bool is_open(const struct writer *w) HOLDS(w->lock)
 
 bool writer_take(struct writer *w, struct replica_entry *e)
 {
-    const struct log *log = partition_log(e->base.partition);
+    struct partition *p = e->base.partition;
+    const struct log *log = partition_log(p);
     if (w == NULL || !log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
         return false;
     mutex_lock(&w->lock);
     bool taken = is_open(w), first = list_is_empty(&w->queue);
     if (taken)
         list_push_back(&w->queue, &e->flush_link);
+    if (taken && partition_role(p) == PARTITION_FOLLOWER)
+        w->leaders |= pause_leader(partition_leader(p));
+    bool answered = pause_is_over(w->awaited, w->leaders);
+    if (answered)
+        w->awaited = 0;
     mutex_unlock(&w->lock);
+    if (answered)
+        wakeup(wake, &w->pausing);
     if (taken && first)
         wakeup(wake, &w->rest);
     return taken;
@@ -322,6 +353,7 @@ struct writer *writer_new(struct log_dir *dir)
     mutex_init(&w->lock);
     list_init(&w->queue);
     rest_init(&w->rest);
+    rest_init(&w->pausing);
     return w;
 }
 
@@ -359,6 +391,7 @@ void writer_free(struct writer *w)
     journal_free(w->journal);
     vec_deinit(&w->taken);
     rest_deinit(&w->rest);
+    rest_deinit(&w->pausing);
     mutex_deinit(&w->lock);
     free(w);
 }

@@ -54,17 +54,6 @@ static void only_a_busy_folder_with_much_room_holds_appends(void **state)
     assert_false(ring_holds(true, 2000, 0, 5 * gib, gib));
 }
 
-static void only_dense_flushes_are_gathered_and_never_for_long(void **state)
-{
-    (void)state;
-    assert_true(ring_gathers(10000, 1000));
-    assert_false(ring_gathers(10000, 9000)); /* one partition on a fast disk */
-    assert_false(ring_gathers(2000, 200));
-    assert_int_equal(ring_gathering_us(50), 150);
-    assert_int_equal(ring_gathering_us(1000), 1400);
-    assert_int_equal(ring_gathering_us(20000), 0);
-}
-
 static void they_outlive_the_process_and_the_power(void **state)
 {
     (void)state;
@@ -335,7 +324,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         JOURNAL_TEST(a_busy_folder_holds_appends_and_a_quiet_one_writes_them),
         cmocka_unit_test(only_a_busy_folder_with_much_room_holds_appends),
-        cmocka_unit_test(only_dense_flushes_are_gathered_and_never_for_long),
         JOURNAL_TEST(they_outlive_the_process_and_the_power),
         JOURNAL_TEST(a_drain_writes_them_before_their_entries_go),
         JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),

@@ -1,0 +1,33 @@
+/*
+ * How long the journal waits between two commits. Pure.
+ *
+ * Each sync costs the disk and the CPU about the same, and so does the round of fetches that
+ * follows it. So dense flushes are gathered. A follower asks its leaders again after a commit, and
+ * an answer that just misses the next one would wait for a whole round. So the pause ends when the
+ * leaders have answered that were in both of the last two commits.
+ *
+ * A set of leaders has the pause_leader() of each.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* What the last commits were like. It begins zeroed. */
+struct pauses {
+    int64_t usual_us;
+    uint64_t last; /* the leaders of the last one */
+};
+
+struct pause {
+    int64_t us;       /* at most */
+    uint64_t awaited; /* 0: it takes the whole time */
+};
+
+/* Whether the flushes came so densely that the journal should pause between its commits. */
+bool pause_pays(int64_t entries_a_second, int64_t syncs_a_second);
+/* Two nodes may share a bit. The first of them then answers for both. */
+uint64_t pause_leader(int32_t node_id);
+/* Returns the pause after a commit that took `commit_us`, and had records of these leaders. */
+struct pause pause_after(struct pauses *p, int64_t commit_us, uint64_t leaders);
+bool pause_is_over(uint64_t awaited, uint64_t answered);
