@@ -1,6 +1,10 @@
 /* See drain.h. */
 #include "replication/journal/drain.h"
 
+#include <unistd.h>
+
+#include "proto/base/clock.h"
+#include "replication/journal/pause.h"
 #include "replication/log/segment.h"
 
 #define GROUP 32 /* segments whose bytes go to the disk together */
@@ -11,18 +15,27 @@ static void write_back(const struct drain *d, size_t from)
         file_cache_write_back(d->segments.items[i]->files, &d->segments.items[i]->log);
 }
 
-static void drain_run(void *arg)
+static void drain_run(struct drain *d, bool may_pause)
 {
-    struct drain *d = arg;
+    int64_t sync_us = 0;
     for (size_t i; (i = atomic_fetch_add(&d->next, 1)) < d->segments.count;) {
         struct segment *seg = d->segments.items[i];
         if (i % GROUP == 0 && atomic_load(&d->hurries))
             write_back(d, i + GROUP);
+        if (may_pause && !atomic_load(&d->hurries))
+            usleep((useconds_t)pause_of_drain_us(sync_us));
+        int64_t began_us = clock_monotonic_us();
         int none = 0, err = fs_error_final(segment_settle(seg));
+        sync_us = clock_monotonic_us() - began_us;
         atomic_compare_exchange_strong(&d->error, &none, err);
         if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
             rest_cut(d->waiting);
     }
+}
+
+static void helper_run(void *drain)
+{
+    drain_run(drain, true);
 }
 
 bool drain_help(struct drain *d, int threads)
@@ -31,7 +44,7 @@ bool drain_help(struct drain *d, int threads)
     if (threads > 1)
         atomic_store(&d->hurries, true);
     while (d->threads.count < (size_t)threads && atomic_load(&d->next) < d->segments.count &&
-           thread_start(&thread, &FLUSH, "journal-drain", drain_run, d) == 0)
+           thread_start(&thread, &FLUSH, "journal-drain", helper_run, d) == 0)
         vec_push(&d->threads, thread);
     return d->threads.count > 0;
 }
@@ -44,7 +57,7 @@ bool drain_is_done(const struct drain *d)
 int drain_finish(struct drain *d, int threads)
 {
     (void)drain_help(d, threads);
-    drain_run(d);
+    drain_run(d, false);
     FOR_EACH (thread, d->threads.items, (ptrdiff_t)d->threads.count)
         pthread_join(*thread, NULL);
     vec_deinit(&d->threads);

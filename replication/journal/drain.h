@@ -1,7 +1,8 @@
 /*
  * Syncs a set of segments, so that the journal need not keep their entries. A disk combines syncs
  * that come at the same time, so threads can be added. With several threads, the bytes of the next
- * segments are also written ahead of their syncs. That is faster, but delays all other syncs.
+ * segments are also written ahead of their syncs. That is faster, but delays all other syncs. A
+ * single thread even pauses between its syncs.
  *
  * One thread at a time calls these functions.
  */

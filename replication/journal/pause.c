@@ -10,6 +10,8 @@
 /* The next commit begins at the latest so long after one whose leaders are awaited. */
 #define AWAITING_COMMITS 8
 #define AWAITING_US      8000
+#define DRAIN_SYNCS      4     /* a drain pauses for as long as so many of its syncs take, */
+#define DRAIN_US         20000 /* and at most so long */
 
 bool pause_pays(int64_t entries_a_second, int64_t syncs_a_second)
 {
@@ -36,4 +38,9 @@ struct pause pause_after(struct pauses *p, int64_t commit_us, uint64_t leaders)
             .us = MAX(MIN(PLAIN_COMMITS * commit_us, PLAIN_US - commit_us), (int64_t)0)};
     int64_t round_us = MIN(AWAITING_COMMITS * p->usual_us, (int64_t)AWAITING_US);
     return (struct pause){.us = MAX(round_us - commit_us, (int64_t)0), .awaited = steady};
+}
+
+int64_t pause_of_drain_us(int64_t sync_us)
+{
+    return MIN(DRAIN_SYNCS * sync_us, (int64_t)DRAIN_US);
 }

@@ -1,5 +1,5 @@
 /*
- * How long the journal waits between two commits. Pure.
+ * How long the journal waits between two commits, and a drain between two syncs. Pure.
  *
  * Each sync costs the disk and the CPU about the same, and so does the round of fetches that
  * follows it. So dense flushes are gathered. A follower asks its leaders again after a commit, and
@@ -31,3 +31,6 @@ uint64_t pause_leader(int32_t node_id);
 /* Returns the pause after a commit that took `commit_us`, and had records of these leaders. */
 struct pause pause_after(struct pauses *p, int64_t commit_us, uint64_t leaders);
 bool pause_is_over(uint64_t awaited, uint64_t answered);
+
+/* How long a drain that is in no hurry leaves the disk to the commits after a segment's sync. */
+int64_t pause_of_drain_us(int64_t sync_us);

@@ -69,6 +69,14 @@ static void a_silent_leader_costs_little_on_any_disk(void **state)
     assert_int_equal(usually(&p, 20000, two).us, 0);
 }
 
+static void a_drain_leaves_most_of_a_fast_disk_to_the_commits(void **state)
+{
+    (void)state;
+    assert_int_equal(pause_of_drain_us(0), 0);
+    assert_int_equal(pause_of_drain_us(500), 2000);
+    assert_int_equal(pause_of_drain_us(3000000), 20000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -77,6 +85,7 @@ int main(void)
         cmocka_unit_test(it_ends_when_all_steady_leaders_have_answered),
         cmocka_unit_test(a_leader_is_awaited_from_its_second_commit_to_its_first_miss),
         cmocka_unit_test(a_silent_leader_costs_little_on_any_disk),
+        cmocka_unit_test(a_drain_leaves_most_of_a_fast_disk_to_the_commits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
