@@ -285,16 +285,17 @@ static void poll_leader(struct peer *p)
     if (p->stopped || p->client == NULL)
         return;
     struct fetcher_request next;
+    int64_t now_ms = clock_monotonic_ms(); /* once, or a pause could end unseen in between */
     bool more = true;
     while (more) {
         struct arena arena;
         arena_init(&arena, 0);
-        more = fetcher_next(p->fetcher, clock_monotonic_ms(), position_of, p, &arena, &next);
+        more = fetcher_next(p->fetcher, now_ms, position_of, p, &arena, &next);
         if (more)
             request_send(p, &arena, &next);
         arena_deinit(&arena);
     }
-    int64_t pause_ms = fetcher_pause_ms(p->fetcher, clock_monotonic_ms());
+    int64_t pause_ms = fetcher_pause_ms(p->fetcher, now_ms);
     struct timeval after = {.tv_sec = pause_ms / 1000, .tv_usec = pause_ms % 1000 * 1000};
     if (pause_ms >= 0)
         event_add(p->timer, &after);
