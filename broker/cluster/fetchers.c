@@ -383,6 +383,8 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
         vec_push(&p->flushes.ended, key);
         if (p->flushes.ended.count == 1)
             net_call(p->thread, flushed_run, p);
+        else
+            net_wake(p->thread);
     }
     mutex_unlock(&fs->lock);
 }

@@ -221,6 +221,11 @@ static void wake(void *inbox)
 void net_post(struct net_thread *thread, struct inbox_message *message)
 {
     inbox_put(&thread->inbox, message);
+    net_wake(thread);
+}
+
+void net_wake(struct net_thread *thread)
+{
     if (thread == running)
         event_active(thread->inbox_event, EV_READ, 0); /* no system call */
     else

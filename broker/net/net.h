@@ -69,6 +69,8 @@ void net_assert(const struct net_thread *thread) TS_(assert_capability(NET));
 
 /* Runs `message` on that thread. May be called on any thread. */
 void net_post(struct net_thread *thread, struct inbox_message *message);
+/* Makes sure that the thread sees what was posted, though the sender may hold its wake-ups. */
+void net_wake(struct net_thread *thread);
 /* Runs fn(arg) on that thread. May be called on any thread. */
 void net_call(struct net_thread *thread, void (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on that thread and waits for its end. It must not be called on a network thread. */
