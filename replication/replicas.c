@@ -229,11 +229,14 @@ struct replica *replicas_find(struct replicas *rs, struct uuid topic_id, int32_t
     struct replica_key key = replica_key(topic_id, index);
     mutex_lock(&rs->lock);
     struct replica_entry *e = map_find(&rs->table, MAP_KEY(key));
-    if (e != NULL && rs->table.count > REPLICAS_CACHED)
-        replica_prefetch(e);
+    bool cold = e != NULL && rs->table.count > REPLICAS_CACHED;
+    if (cold)
+        place_prefetch(place_pack(&e->places, sizeof(e->places)));
     if (e != NULL)
         atomic_fetch_add(&e->refs, 1);
     mutex_unlock(&rs->lock);
+    if (cold)
+        replica_prefetch(e);
     return e ? &e->base : NULL;
 }
 
