@@ -22,8 +22,8 @@ static void drain_run(struct drain *d, bool may_pause)
         struct segment *seg = d->segments.items[i];
         if (i % GROUP == 0 && atomic_load(&d->hurries))
             write_back(d, i + GROUP);
-        if (may_pause && !atomic_load(&d->hurries))
-            usleep((useconds_t)pause_of_drain_us(sync_us));
+        if (may_pause && !atomic_load(&d->hurries) && !atomic_load(&d->awaited))
+            usleep((useconds_t)pause_of_drain_us(sync_us, d->segments.count));
         int64_t began_us = clock_monotonic_us();
         int none = 0, err = fs_error_final(segment_settle(seg));
         sync_us = clock_monotonic_us() - began_us;

@@ -20,7 +20,8 @@ struct drain {
     struct rest *waiting; /* is cut when the last segment is synced; may be NULL */
     atomic_size_t next, done;
     atomic_bool hurries;
-    atomic_int error; /* the first one */
+    atomic_bool awaited; /* somebody needs its end, so it does not pause; any thread sets it */
+    atomic_int error;    /* the first one */
 };
 
 /* Starts threads until `threads` of them work on it. Returns false if none could be started. */

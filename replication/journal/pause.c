@@ -10,8 +10,9 @@
 /* The next commit begins at the latest so long after one whose leaders are awaited. */
 #define AWAITING_COMMITS 8
 #define AWAITING_US      8000
-#define DRAIN_SYNCS      4     /* a drain pauses for as long as so many of its syncs take, */
-#define DRAIN_US         20000 /* and at most so long */
+#define DRAIN_SYNCS      4        /* a drain pauses for as long as so many of its syncs take, */
+#define DRAIN_US         20000    /* and at most so long */
+#define DRAIN_ALL_US     10000000 /* for all its pauses */
 
 bool pause_pays(int64_t entries_a_second, int64_t syncs_a_second)
 {
@@ -40,7 +41,7 @@ struct pause pause_after(struct pauses *p, int64_t commit_us, uint64_t leaders)
     return (struct pause){.us = MAX(round_us - commit_us, (int64_t)0), .awaited = steady};
 }
 
-int64_t pause_of_drain_us(int64_t sync_us)
+int64_t pause_of_drain_us(int64_t sync_us, size_t segments)
 {
-    return MIN(DRAIN_SYNCS * sync_us, (int64_t)DRAIN_US);
+    return MIN(DRAIN_SYNCS * sync_us, MIN(DRAIN_US, DRAIN_ALL_US / (int64_t)segments));
 }

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* What the last commits were like. It begins zeroed. */
@@ -32,5 +33,6 @@ uint64_t pause_leader(int32_t node_id);
 struct pause pause_after(struct pauses *p, int64_t commit_us, uint64_t leaders);
 bool pause_is_over(uint64_t awaited, uint64_t answered);
 
-/* How long a drain that is in no hurry leaves the disk to the commits after a segment's sync. */
-int64_t pause_of_drain_us(int64_t sync_us);
+/* How long a drain that is in no hurry leaves the disk to the commits after the sync of one of
+ * its segments. */
+int64_t pause_of_drain_us(int64_t sync_us, size_t segments);

@@ -151,8 +151,11 @@ static int64_t drains_keep(struct writer *w)
             return MIN(due_ms - now_ms, IDLE_MS);
         journal_drain_begin(w->journal, &w->drain);
         w->drain.waiting = &w->rest;
+        atomic_store(&w->drain.awaited, hurried || due_ms == INT64_MIN);
         w->draining = true;
     }
+    if (atomic_load(&w->hurried)) /* the next drain cannot begin before this one has ended */
+        atomic_store(&w->drain.awaited, true);
     if (!drain_help(&w->drain, journal_drainers(w->journal)))
         drain_end(w);
     return IDLE_MS;

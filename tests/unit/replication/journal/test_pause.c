@@ -72,9 +72,10 @@ static void a_silent_leader_costs_little_on_any_disk(void **state)
 static void a_drain_leaves_most_of_a_fast_disk_to_the_commits(void **state)
 {
     (void)state;
-    assert_int_equal(pause_of_drain_us(0), 0);
-    assert_int_equal(pause_of_drain_us(500), 2000);
-    assert_int_equal(pause_of_drain_us(3000000), 20000);
+    assert_int_equal(pause_of_drain_us(0, 100), 0);
+    assert_int_equal(pause_of_drain_us(500, 100), 2000);
+    assert_int_equal(pause_of_drain_us(3000000, 100), 20000);
+    assert_int_equal(pause_of_drain_us(5000, 10000), 1000); /* 10 s in all */
 }
 
 int main(void)
