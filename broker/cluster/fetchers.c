@@ -155,6 +155,7 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
     bool flush_pending;
     enum error_code err =
         replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
+    enum fetcher_outcome held = replica_is_gathered(replica) ? FETCHED_GATHERED : FETCHED_FEW;
     replica_unref(replica);
     if (err != ERR_NONE) {
         LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",
@@ -162,7 +163,7 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
         return FETCHED_FAILED;
     }
     if (flush_pending)
-        return few ? FETCHED_FEW : FETCHED_FLUSHING;
+        return few ? held : FETCHED_FLUSHING;
     return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
                    answer.error_code != ERR_NONE
                ? FETCHED_MOVED

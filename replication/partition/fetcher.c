@@ -10,7 +10,8 @@
 #define EPOCH_NONE       -1
 #define EPOCH_OPENS      0
 #define NOT_ASKED        INT64_MAX
-#define HOLD_MS          20 /* few bytes are flushed sooner, also by a journal that pauses */
+#define HOLD_MS          5  /* on most disks few bytes are flushed sooner */
+#define GATHERED_HOLD_MS 20 /* a pause of the journal, and the commits around it */
 
 struct followed {
     struct fetcher_key key;
@@ -329,9 +330,12 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
     struct followed *p = followed_find(f, key);
     if (p == NULL)
         return;
-    if (outcome == FETCHED_FLUSHING || outcome == FETCHED_FEW) {
+    int64_t hold_ms = outcome == FETCHED_GATHERED ? GATHERED_HOLD_MS
+                      : outcome == FETCHED_FEW    ? HOLD_MS
+                                                  : 0;
+    if (outcome == FETCHED_FLUSHING || hold_ms > 0) {
         p->flushing = true;
-        p->hold_ms = outcome == FETCHED_FEW ? now_ms + HOLD_MS : now_ms;
+        p->hold_ms = now_ms + hold_ms;
     }
     if (outcome == FETCHED_FAILED)
         p->resume_ms = now_ms + f->backoff_ms;

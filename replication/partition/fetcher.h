@@ -11,8 +11,8 @@
  *
  * At most two requests are sent and not answered. The first waits at the leader. The second brings
  * news, which ends the first one's wait (broker/handlers/records/fetch.c). So each partition is
- * acknowledged as soon as its own flush is done, and does not wait for others. FETCHED_FEW is
- * the exception, for small answers.
+ * acknowledged as soon as its own flush is done, and does not wait for others. Small answers are
+ * the exception.
  *
  * There are no threads, clocks or sockets here. The broker (broker/cluster/fetchers.c) and tests
  * run this same code.
@@ -94,7 +94,8 @@ enum fetcher_outcome {
     /* The same, from an answer with few bytes. The next request waits a moment for their flush, and
      * acknowledges them. Otherwise two would be sent, one before the flush and one after it. */
     FETCHED_FEW,
-    FETCHED_FAILED /* an error: fetch it again after the back-off */
+    FETCHED_GATHERED, /* as FETCHED_FEW, but the journal may pause before their flush */
+    FETCHED_FAILED    /* an error: fetch it again after the back-off */
 };
 
 /* Tells what the caller did with a partition of an answer. */
