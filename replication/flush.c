@@ -185,24 +185,48 @@ static bool flush_one(struct replica_entry *e)
     return again;
 }
 
+static void flush_run(void *arg);
+
+static int thread_add(struct replicas *rs) HOLDS(rs->flush_lock)
+{
+    char name[32];
+    pthread_t thread;
+    snprintf(name, sizeof(name), "flush-%zu", rs->flush_threads.count);
+    int rc = thread_start(&thread, &FLUSH, name, flush_run, rs);
+    if (rc == 0)
+        vec_push(&rs->flush_threads, thread);
+    return rc;
+}
+
+/* The last free thread starts another one, so that the next flush need not wait for this one. */
+static struct replica_entry *take(struct replicas *rs)
+{
+    mutex_lock(&rs->flush_lock);
+    struct list *link = list_pop_front(&rs->flush_queue);
+    int count = (int)rs->flush_threads.count;
+    if (link != NULL && atomic_fetch_add(&rs->flush_threads_busy, 1) + 1 == count &&
+        count < rs->options.flush_threads && !atomic_load(&rs->stopping))
+        (void)thread_add(rs); /* the next flush tries again */
+    mutex_unlock(&rs->flush_lock);
+    return link != NULL ? CONTAINER_OF(link, struct replica_entry, flush_link) : NULL;
+}
+
 static void flush_run(void *arg)
 {
     struct replicas *rs = arg;
     for (bool again = false;;) {
         while (!again && sem_wait(&rs->flush_work) != 0)
             CHECK(errno == EINTR);
-        mutex_lock(&rs->flush_lock);
-        struct list *link = list_pop_front(&rs->flush_queue);
-        mutex_unlock(&rs->flush_lock);
+        struct replica_entry *e = take(rs);
         again = false;
-        if (link == NULL) {
+        if (e == NULL) {
             if (atomic_load(&rs->stopping))
                 return;
             continue;
         }
-        struct replica_entry *e = CONTAINER_OF(link, struct replica_entry, flush_link);
         again = flush_one(e);
         replica_unref(&e->base);
+        atomic_fetch_sub(&rs->flush_threads_busy, 1);
     }
 }
 
@@ -211,27 +235,24 @@ int flush_start(struct replicas *rs)
     mutex_init(&rs->flush_lock);
     list_init(&rs->flush_queue);
     sem_init(&rs->flush_work, 0, 0);
-    int count = rs->options.flush_threads;
-    rs->flush_threads = mem_zalloc((size_t)count * sizeof(pthread_t));
-    for (int i = 0; i < count; i++) {
-        char name[32];
-        snprintf(name, sizeof(name), "flush-%d", i);
-        int rc = thread_start(&rs->flush_threads[i], &FLUSH, name, flush_run, rs);
-        if (rc < 0)
-            return rc;
-    }
-    return 0;
+    mutex_lock(&rs->flush_lock);
+    int rc = thread_add(rs);
+    mutex_unlock(&rs->flush_lock);
+    return rc;
 }
 
 void flush_stop(struct replicas *rs)
 {
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         writer_stop(dir->writer);
-    for (int i = 0; i < rs->options.flush_threads; i++)
+    mutex_lock(&rs->flush_lock);
+    size_t count = rs->flush_threads.count; /* a node that stops starts no more */
+    mutex_unlock(&rs->flush_lock);
+    for (size_t i = 0; i < count; i++)
         sem_post(&rs->flush_work);
-    for (int i = 0; i < rs->options.flush_threads; i++)
-        pthread_join(rs->flush_threads[i], NULL);
-    free(rs->flush_threads);
+    for (size_t i = 0; i < count; i++)
+        pthread_join(rs->flush_threads.items[i], NULL);
+    vec_deinit(&rs->flush_threads);
     sem_destroy(&rs->flush_work);
     mutex_deinit(&rs->flush_lock);
 }

@@ -63,7 +63,7 @@ struct replicas_options {
     struct uuid incarnation; /* id of this process, for the clean-shutdown markers */
     const char *const *log_dirs;
     int log_dirs_count;
-    int flush_threads;              /* num.flush.threads, default 4 */
+    int flush_threads;              /* num.flush.threads: at most so many */
     int recovery_threads;           /* num.recovery.threads.per.data.dir; 0: 2 */
     int64_t progress_ms;            /* interval of log lines during a long start; 0: 5000 */
     int64_t close_ms;               /* time for closing the logs cleanly; 0: 20000 */

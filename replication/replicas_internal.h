@@ -155,7 +155,8 @@ struct replicas {
     struct mutex flush_lock;
     struct list flush_queue; /* guarded by flush_lock */
     sem_t flush_work;
-    pthread_t *flush_threads;
+    VEC(pthread_t) flush_threads; /* guarded by flush_lock */
+    atomic_int flush_threads_busy;
 
     struct loading *loading;    /* NULL: loading is done */
     _Atomic bool load_canceled; /* no further log shall be opened */

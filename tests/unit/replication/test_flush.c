@@ -95,9 +95,39 @@ static void what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_appe
     replicas_close(rs);
 }
 
+static size_t threads_of(struct replicas *rs)
+{
+    mutex_lock(&rs->flush_lock);
+    size_t count = rs->flush_threads.count;
+    mutex_unlock(&rs->flush_lock);
+    return count;
+}
+
+static void threads_start_as_they_are_needed_up_to_their_limit(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    struct partition_config config = config_alone();
+    struct replica *all[3];
+    for (int i = 0; i < 3; i++)
+        all[i] = lead_alone(rs, i, &config);
+    assert_int_equal(threads_of(rs), 1);
+    gate_set(true);
+    for (int i = 0; i < 3; i++) {
+        produce(rs, all[i]);
+        replica_unref(all[i]);
+        gate_await(&gate.waiting, MIN(i + 1, 2));
+    }
+    gate_set(false);
+    gate_await(&gate.syncs, 3);
+    assert_int_equal(threads_of(rs), 2);
+    replicas_close(rs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        REPLICAS_TEST(threads_start_as_they_are_needed_up_to_their_limit),
         REPLICAS_TEST(a_busy_partition_holds_up_each_other_one_for_one_sync_at_most),
         REPLICAS_TEST(what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_append),
     };
