@@ -35,18 +35,11 @@ static bool push(struct replica_entry *e)
     if (e->dirty)
         return false;
     e->flushing = true;
-    atomic_fetch_add(&dir_of(e)->flushing, 1);
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
     if (e->base.partition != NULL && writer_take(dir_of(e)->writer, e))
         return false;
     push_for_threads(e);
     return true;
-}
-
-static void end_flushing(struct replica_entry *e)
-{
-    e->flushing = false;
-    atomic_fetch_sub(&dir_of(e)->flushing, 1);
 }
 
 static void wake_one(void *flush_work)
@@ -61,9 +54,11 @@ bool flush_is_due(const struct replica_entry *e)
         return false;
     if (log_start_is_behind(log))
         return true;
-    if (!e->write_caching)
-        return log_flushed_end_offset(log) < log_end_offset(log);
-    return log_flush_is_due(log, clock_monotonic_ms() - e->flushed_ms);
+    if (log_flushed_end_offset(log) >= log_end_offset(log))
+        return false;
+    int64_t waited_ms = clock_monotonic_ms() - e->flushed_ms;
+    return e->write_caching ? log_flush_is_due(log, waited_ms)
+                            : !partition_flush_can_wait(e->base.partition, waited_ms);
 }
 
 void flush_queue(struct replica_entry *e)
@@ -87,7 +82,7 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
 {
     struct partition *p = e->base.partition;
     struct partition_effects fx = {0};
-    end_flushing(e);
+    e->flushing = false;
     e->flushed_ms = clock_monotonic_ms();
     if (p == NULL) { /* the replica was removed meanwhile */
         log_flush_drop(flush);
@@ -138,7 +133,7 @@ static struct log *begin(struct replica_entry *e, struct log_flush *flush, bool 
     if (!any) {
         /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
          * wait for the callback. */
-        end_flushing(e);
+        e->flushing = false;
         if (log != NULL && (e->doomed || log_is_failed(log)))
             replica_offline(e, "flush");
         else if (log != NULL && partition_role(p) == PARTITION_FOLLOWER)

@@ -97,7 +97,6 @@ enum checkpoint_file {
 struct log_dir {
     struct replicas *owner; /* constant */
     struct writer *writer;  /* constant; NULL: journals are switched off */
-    atomic_int flushing;    /* its logs that wait for a flush thread or the journal */
     int64_t journal_id;     /* as meta.properties names it; 0: none. Guarded by owner->meta_lock */
     char *path;
     atomic_bool failed;   /* permanently; written while loading and by the background thread */
@@ -298,8 +297,8 @@ void flush_pass_on(struct replica_entry *e, struct log_flush *flush);
 /* Writes the batches that wait in memory, if necessary with the reserve's room. Returns false if
  * the disk is full all the same. The replica's lock is held. */
 bool flush_write_held(struct replica_entry *e);
-/* Whether unsynced bytes are to be flushed now: always, or with write.caching as flush.messages and
- * flush.ms say. The replica's lock is held. */
+/* Whether unsynced bytes are to be flushed now: unless partition_flush_can_wait(), or with
+ * write.caching as flush.messages and flush.ms say. The replica's lock is held. */
 bool flush_is_due(const struct replica_entry *e);
 
 /* dirs.c. An operation in this log folder failed with `err`. Any thread. */

@@ -5,11 +5,8 @@
 #include "proto/base/mutant.h"
 #include "replication/log/held.h"
 
-#define BLOCK_BYTES      (8 << 20)
-#define DEMAND_MS        4000
-#define ALONE_BYTES      (40 << 10) /* above this, a sync costs little beside the write */
-#define BYTES_A_FLUSHING (8 << 10)
-#define FLUSH_BYTES_MAX  (128 << 10)
+#define BLOCK_BYTES (8 << 20)
+#define DEMAND_MS   4000
 
 void ring_init(struct ring *r, int64_t unit, int64_t limit)
 {
@@ -69,10 +66,9 @@ int ring_drainers(const struct ring *r)
     return sixteenths < 8 ? 1 : MIN(4 << (sixteenths - 8), RING_DRAINERS_MAX);
 }
 
-bool ring_pays(int64_t bytes, int flushing)
+bool ring_pays(int64_t bytes)
 {
-    int64_t bytes_max = MIN(ALONE_BYTES + (int64_t)flushing * BYTES_A_FLUSHING, FLUSH_BYTES_MAX);
-    return bytes > 0 && bytes <= bytes_max;
+    return bytes > 0 && bytes <= RING_FLUSH_BYTES_MAX;
 }
 
 bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,

@@ -40,9 +40,10 @@ int64_t ring_drain_due_ms(const struct ring *r);
  * unless room gets short. */
 int ring_drainers(const struct ring *r);
 
-/* Whether it is cheaper to write a flush of `bytes` twice than to sync its segment. `flushing` logs
- * of the folder wait for the disk: the more there are, the longer a sync of its own would wait. */
-bool ring_pays(int64_t bytes, int flushing);
+#define RING_FLUSH_BYTES_MAX (40 << 10)
+
+/* Whether it is cheaper to write a flush of `bytes` twice than to sync its segment. */
+bool ring_pays(int64_t bytes);
 
 #define RING_PACE_MS 500
 

@@ -67,11 +67,6 @@ struct journal_place writer_place(struct log_dir *dir)
                                   .arg = dir};
 }
 
-static bool pays(const struct writer *w, int64_t bytes)
-{
-    return ring_pays(bytes, atomic_load(&w->dir->flushing) - 1);
-}
-
 static void wake(void *rest)
 {
     rest_cut(rest);
@@ -108,7 +103,7 @@ static void add(struct writer *w, struct replica_entry *e)
         return;
     }
     /* More may have been appended since it was queued. */
-    bool wanted = t.flush.mark != 0 && pays(w, t.flush.end_position - t.flush.position);
+    bool wanted = t.flush.mark != 0 && ring_pays(t.flush.end_position - t.flush.position);
     if (wanted && journal_add(w->journal, &t.flush)) {
         vec_push(&w->taken, t);
     } else {
@@ -312,7 +307,7 @@ bool writer_take(struct writer *w, struct replica_entry *e)
 {
     struct partition *p = e->base.partition;
     const struct log *log = partition_log(p);
-    if (w == NULL || !log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
+    if (w == NULL || !log_may_journal(log) || !ring_pays(log_unflushed_bytes(log)))
         return false;
     mutex_lock(&w->lock);
     bool taken = is_open(w), first = list_is_empty(&w->queue);
@@ -343,7 +338,7 @@ static void demand(struct writer *w) HOLDS(w->lock)
 
 void writer_prepare(struct writer *w, struct log *log)
 {
-    if (w == NULL || !pays(w, log_unflushed_bytes(log)))
+    if (w == NULL || !ring_pays(log_unflushed_bytes(log)))
         return;
     mutex_lock(&w->lock);
     if (w->journal == NULL)

@@ -251,7 +251,7 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
 /* A follower that asks for the same records again may have refused them. They are checked then. */
 static void note_repeat(struct partition *p, struct follower *f, int64_t offset, int64_t now_ms)
 {
-    if (offset != f->end_offset || offset >= f->fetch_leader_end) {
+    if (offset != f->end_offset || offset >= f->fetch_leader_end || f->pauses) {
         f->stuck_ms = now_ms;
     } else if (now_ms - f->stuck_ms >= FOLLOWER_STUCK_MS) {
         f->stuck_ms = now_ms;
@@ -310,6 +310,8 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         return ERR_OFFSET_OUT_OF_RANGE;
     }
     note_repeat(p, f, fetch->fetch_offset, now_ms);
+    fx->flush = fx->flush || f->pauses;
+    f->pauses = fetch->pauses;
     isr_note_fetch(p, f, fetch->fetch_offset, now_ms);
     isr_advance_watermark(p, now_ms, fx);
     isr_expand(p, f, now_ms, fx);

@@ -20,9 +20,11 @@
 /* An answer that tells a follower to truncate has arrived after this time, or never will. */
 #define FOLLOWER_CUT_MS 6000
 
-/* What the leader knows of a replica in the current leader epoch. */
 #define FOLLOWER_STUCK_MS 500
+/* The leader's flush waits at most so long for a follower that pauses. */
+#define FOLLOWER_PAUSE_MS 3000
 
+/* What the leader knows of a replica in the current leader epoch. */
 struct follower {
     int32_t node_id;
     int64_t broker_epoch;     /* -1: unknown */
@@ -37,6 +39,7 @@ struct follower {
     int64_t checked_start;    /* its log start when partition_check_starts() last looked */
     int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
     bool deleted_early;       /* what that found */
+    bool pauses;              /* as its last fetch said */
 };
 
 /* A copy that began with an empty log, and the leader's log at that time (partition_purges.h). */

@@ -5,6 +5,7 @@
 #define FETCH_BYTES_HEALING                                                                        \
     (8 * FETCH_BYTES) /* lets a lagging follower catch up with fast producers */
 #define FETCH_TIMEOUT_MS 150
+#define PAUSE_MS         40
 
 void fetch_send(struct sim *s, struct replica *r)
 {
@@ -16,6 +17,7 @@ void fetch_send(struct sim *s, struct replica *r)
     if (r->fetch_id[leader] != 0 && s->now_ms - r->fetch_sent_ms[leader] < FETCH_TIMEOUT_MS)
         return;
     f.log_start_offset = log_stored_start_offset(partition_log(r->partition));
+    f.pauses = s->seed % 4 == 3 && !s->healing && (s->now_ms / PAUSE_MS + r->node) % 4 == 0;
     struct message *m = message_new(MSG_FETCH, r->node, leader);
     m->index = r->index;
     m->fetch = f;
@@ -61,6 +63,8 @@ void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
     struct log_read_limits limits = {.bytes_max = s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES,
                                      .at_least_one = true,
                                      .memory_max = FETCH_BYTES};
+    if (m->fetch.pauses)
+        limits.bytes_max = -1;
     enum error_code err = partition_check_leader(p, m->fetch.leader_epoch);
     if (err == ERR_NONE)
         err = partition_read_within(p, m->fetch.fetch_offset, m->fetch.last_fetched_epoch,

@@ -36,7 +36,7 @@ static void flush_start(struct sim *s, struct replica *r)
 {
     const struct node *node = &s->nodes[r->node];
     bool ends = node->stopping && s->now_ms >= node->stop_by_ms; /* a stop flushes everything */
-    if (r->flushing || ends)
+    if (r->flushing || ends || (!node->stopping && partition_flush_can_wait(r->partition, 0)))
         return;
     journaling_prepare(s, r);
     struct message *m = message_new(MSG_FLUSH, r->node, r->node);
@@ -53,7 +53,7 @@ static void flush_start(struct sim *s, struct replica *r)
 void replica_react(struct sim *s, struct replica *r, const struct partition_effects *fx)
 {
     r->settled = false;
-    if (fx->appended)
+    if (fx->appended || fx->flush)
         flush_start(s, r);
     if (fx->propose)
         propose(s, r->node, &fx->proposal);

@@ -162,6 +162,12 @@ static void read_fill(struct request *req, const struct partition_read *read,
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
+/* Whether a follower only tells its position (replication/partition/fetcher.h). */
+static bool pauses(const struct fetch_state *st, const struct fetch_want *w)
+{
+    return st->replica_id >= 0 && w->bytes_max == 0;
+}
+
 static struct follower_fetch position_of(const struct fetch_state *st, const struct fetch_want *w)
 {
     return (struct follower_fetch){.replica = st->replica_id,
@@ -169,7 +175,8 @@ static struct follower_fetch position_of(const struct fetch_state *st, const str
                                    .leader_epoch = w->current_leader_epoch,
                                    .fetch_offset = w->fetch_offset,
                                    .last_fetched_epoch = w->last_fetched_epoch,
-                                   .log_start_offset = w->log_start_offset};
+                                   .log_start_offset = w->log_start_offset,
+                                   .pauses = pauses(st, w)};
 }
 
 static bool reads_any_role(const struct request *req, const struct fetch_state *st)
@@ -271,7 +278,7 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
     struct replica_read want = read_wanted(req, st, w, round);
     want.arg = &aborted;
     st->put_off[i] = replica_throttle_leader_waits(throttle, topic, w->partition, st->replica_id);
-    if (st->put_off[i] || w->was_sent)
+    if (st->put_off[i] || w->was_sent || pauses(st, w))
         want.bytes_max = -1;
     err = follower_note(req, st, r, w);
     if (err == ERR_OFFSET_OUT_OF_RANGE) { /* the follower needs the log's start, too */
@@ -542,8 +549,8 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
         const struct fetch_want *w = &st->plan.wants[i];
         if (st->put_off[i])
             wait_ms = MIN(wait_ms, (int64_t)PUT_OFF_MS);
-        if (st->put_off[i] || w->was_sent) /* its records would end the wait at once */
-            continue;
+        if (st->put_off[i] || w->was_sent || pauses(st, w))
+            continue;                       /* its records would end the wait at once */
         struct replica *r = st->sources[i]; /* a round with an error is not parked */
         /* A consumer has seen everything below this watermark, and it was too little. A follower
          * has everything below its position. */

@@ -60,6 +60,31 @@ def test_follower_keeps_its_session_when_news_and_its_next_request_meet(make_clu
     assert b"a" in first.partitions[0].records
 
 
+def test_a_follower_that_asks_for_no_bytes_gets_none_and_its_request_waits(make_cluster):
+    cluster = make_cluster(3)
+    topic = cluster.create_topic("pausing")
+    leader = cluster.leader(topic)
+    follower = next(n for n in cluster.ids() if n != leader)
+    cluster.stop(follower)  # this test acts as that follower
+    cluster.await_isr(topic, 2)
+    with cluster.connect(leader) as conn:
+        def fetched(**fields):
+            part, = api.fetch(conn, [(topic, 0, 0)], VERSION, max_wait_ms=200, **fields).partitions
+            assert part.error == 0
+            return part.records
+
+        def reads():
+            return value(scrape(cluster, leader),
+                         "kafka_server_brokertopicmetrics_totalfetchrequests_total")
+
+        assert api.produce(conn, topic, records.batch([b"value"])).error == 0
+        before = reads()
+        assert not fetched(replica=follower, partition_max_bytes=0)
+        assert 2 <= reads() - before < 50  # the record does not wake it again and again
+        assert b"value" in fetched(replica=follower, partition_max_bytes=1)
+        assert b"value" in fetched(partition_max_bytes=0)  # a consumer, as in Kafka
+
+
 def test_empty_replica_begins_where_its_leader_does(make_cluster):
     """The oldest records are deleted everywhere, and a node gets a new disk. The offset that it
     fetches no longer exists, so it must learn the leader's log start offset."""

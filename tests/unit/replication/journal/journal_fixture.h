@@ -216,6 +216,14 @@ static inline int64_t journaled(struct replicas *rs, struct replica *r)
     return end;
 }
 
+static inline bool is_flushing(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    bool flushing = ENTRY(r)->flushing;
+    mutex_unlock(&r->lock);
+    return flushing;
+}
+
 /* Lets the next append wait in memory, as in a busy folder. */
 static inline void hold_next(struct replica *r)
 {

@@ -163,7 +163,7 @@ static void a_flush_that_cannot_write_them_waits_for_room(void **state)
     fail_once_at(0, -ENOSPC);
     atomic_store(&fail_once.lasting, true);
     int64_t end = produce(rs, r);
-    AWAIT(atomic_load(&fail_once.failed) && atomic_load(&rs->dirs[0].flushing) == 0);
+    AWAIT(atomic_load(&fail_once.failed) && !is_flushing(r));
     atomic_store(&fail_once.lasting, false);
     assert_true(fail_once_end());
     assert_true(replica_view(r).online);

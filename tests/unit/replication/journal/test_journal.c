@@ -584,11 +584,7 @@ static int64_t tried(struct replicas *rs, struct replica *r, int64_t before)
     struct partition_append_result out;
     hold_next(r);
     (void)produce_as(rs, r, -1, &out);
-    for (bool flushing = true; flushing; usleep(50)) {
-        mutex_lock(&r->lock);
-        flushing = ENTRY(r)->flushing;
-        mutex_unlock(&r->lock);
-    }
+    AWAIT(!is_flushing(r));
     return MAX(watermark_of(r), before);
 }
 

@@ -64,14 +64,13 @@ static void a_drain_is_due_when_it_is_half_full_or_old(void **state)
     assert_int_equal(ring_drainers(&r), RING_DRAINERS_MAX);
 }
 
-static void larger_flushes_pay_when_many_logs_wait(void **state)
+static void only_small_flushes_pay(void **state)
 {
     (void)state;
-    assert_true(ring_pays(1024, 0));
-    assert_false(ring_pays(0, 0));
-    assert_false(ring_pays(64 << 10, 0));
-    assert_true(ring_pays(64 << 10, 100));
-    assert_false(ring_pays(1 << 20, 1000));
+    assert_true(ring_pays(1024));
+    assert_false(ring_pays(0));
+    assert_true(ring_pays(40 << 10));
+    assert_false(ring_pays((40 << 10) + 1));
 }
 
 static void only_flushes_in_a_short_time_demand_a_journal(void **state)
@@ -148,7 +147,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_block_never_takes_the_room_of_one_that_counts),
         cmocka_unit_test(a_drain_is_due_when_it_is_half_full_or_old),
-        cmocka_unit_test(larger_flushes_pay_when_many_logs_wait),
+        cmocka_unit_test(only_small_flushes_pay),
         cmocka_unit_test(only_flushes_in_a_short_time_demand_a_journal),
         cmocka_unit_test(no_bit_of_a_block_changes_unnoticed),
         cmocka_unit_test(a_later_version_is_not_taken_for_damage),
