@@ -12,6 +12,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
+#include "replication/journal/ring.h"
 #include "replication/purges.h"
 #include "replication/reads.h"
 #include "replication/upkeep/repair.h"
@@ -20,6 +21,8 @@
 #define BACKOFF_MS      50
 #define TIMEOUT_MORE_MS 5000
 #define HOLD_BYTES_MAX  (64 << 10) /* a larger answer belongs to a stream, which needs no hold */
+/* Below the journal's limit, so that an overloaded folder soon stops to write its bytes twice. */
+#define LARGE_BYTES (RING_FLUSH_BYTES_MAX / 2)
 
 struct flushes {
     VEC(struct fetcher_key) ended;
@@ -162,8 +165,10 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
                   key->index, p->node_id, error_name(err));
         return FETCHED_FAILED;
     }
+    if (flush_pending && few)
+        return held;
     if (flush_pending)
-        return few ? held : FETCHED_FLUSHING;
+        return answer.records.size > LARGE_BYTES ? FETCHED_LARGE : FETCHED_FLUSHING;
     return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
                    answer.error_code != ERR_NONE
                ? FETCHED_MOVED
@@ -241,7 +246,7 @@ static void asks_fill(const struct fetcher_request *next, int32_t bytes_max, str
         t->partitions[0].fetch_offset = ask->at.fetch_offset;
         t->partitions[0].last_fetched_epoch = ask->at.last_fetched_epoch;
         t->partitions[0].log_start_offset = ask->at.log_start_offset;
-        t->partitions[0].partition_max_bytes = bytes_max;
+        t->partitions[0].partition_max_bytes = ask->pauses ? 0 : bytes_max;
     }
 }
 

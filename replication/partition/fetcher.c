@@ -12,10 +12,18 @@
 #define NOT_ASKED        INT64_MAX
 #define HOLD_MS          5  /* on most disks few bytes are flushed sooner */
 #define GATHERED_HOLD_MS 20 /* a pause of the journal, and the commits around it */
+/* So many partitions have their turn at once as have ended one within PERIOD_MS. That keeps any
+ * disk busy, also if the leader is far away. */
+#define PERIOD_MS 100
+#define TURNS_MIN 16
+#define TURN_MS   1000 /* at most; the flush of a replica that goes offline never ends */
 
 struct followed {
     struct fetcher_key key;
     struct list link; /* in the fetcher's `changed`, while its position has to be looked at */
+    struct list line; /* in the fetcher's `line`, while it pauses */
+    bool told_pause;  /* a request of this session has told that */
+    bool large;       /* it is `flushing` after FETCHED_LARGE */
     bool flushing;    /* it has fetched records that are not on disk yet */
     /* It backs off because it had no position, maybe because of a flush that it does not know
      * of. */
@@ -24,7 +32,7 @@ struct followed {
     /* Number of the first request with `at`; NOT_ASKED: its position has changed since. */
     int64_t asked_in;
     int64_t resume_ms; /* it backs off until this time */
-    int64_t hold_ms;   /* until this time, the next request waits for its flush */
+    int64_t hold_ms; /* until this time, the next request waits for its flush; `large`: the line */
     struct fetcher_position at;
 };
 
@@ -42,6 +50,11 @@ struct fetcher {
     int32_t session_epoch; /* of the next request */
     bool opening;          /* a request that opens a session has no answer yet */
     bool refused;          /* the leader gave no session, so requests are sent without one */
+
+    struct list line;              /* the partitions that pause, the next one first */
+    int invited[REQUESTS_OUT_MAX]; /* turns that each request without an answer has begun */
+    int ended, ended_before;       /* large flushes, in the last two periods that had a line */
+    int64_t period;
 };
 
 struct fetcher *fetcher_new(int64_t backoff_ms)
@@ -49,6 +62,7 @@ struct fetcher *fetcher_new(int64_t backoff_ms)
     struct fetcher *f = mem_zalloc(sizeof(*f));
     f->backoff_ms = backoff_ms;
     list_init(&f->changed);
+    list_init(&f->line);
     return f;
 }
 
@@ -85,7 +99,7 @@ static void session_over(struct fetcher *f)
     map_deinit(&f->left);
     MAP_FOR_EACH (entry, &f->partitions) {
         struct followed *p = entry->value;
-        p->in_session = false;
+        p->in_session = p->told_pause = false;
         p->asked_in = NOT_ASKED;
         changed(f, p);
     }
@@ -102,6 +116,7 @@ void fetcher_follow(struct fetcher *f, const struct fetcher_key *key)
         map_put(&f->partitions, MAP_KEY(*key), p);
     }
     p->resume_ms = 0; /* there may be a new epoch, so try again at once */
+    p->told_pause = false;
     changed(f, p);
 }
 
@@ -113,9 +128,51 @@ void fetcher_leave(struct fetcher *f, const struct fetcher_key *key)
     if (p->in_session)
         map_put(&f->left, MAP_KEY(*key), f);
     list_remove(&p->link);
+    list_remove(&p->line);
     free(p);
     if (f->partitions.count == 0)
         session_over(f); /* the leader may drop a session that is not used */
+}
+
+/* --- Turns --- */
+
+static bool pauses(const struct followed *p)
+{
+    return list_is_linked(&p->line);
+}
+
+static bool has_turn(const struct followed *p, int64_t now_ms)
+{
+    return p->large && p->hold_ms > now_ms;
+}
+
+static void period_keep(struct fetcher *f, int64_t now_ms)
+{
+    int64_t period = now_ms / PERIOD_MS;
+    if (period == f->period)
+        return;
+    f->ended_before = f->ended;
+    f->ended = 0;
+    f->period = period;
+}
+
+/* Ends as many pauses as there are free turns, and returns their number. */
+static int line_invite(struct fetcher *f, int64_t now_ms)
+{
+    if (list_is_empty(&f->line))
+        return 0;
+    period_keep(f, now_ms);
+    int count = 0, turns = MAX(MAX(f->ended, f->ended_before), TURNS_MIN);
+    for (int i = 0; i < REQUESTS_OUT_MAX; i++)
+        turns -= f->invited[i];
+    LIST_FOR_EACH (p, &f->changed, struct followed, link)
+        turns -= has_turn(p, now_ms);
+    for (; count < turns && !list_is_empty(&f->line); count++) {
+        struct followed *p = CONTAINER_OF(list_pop_front(&f->line), struct followed, line);
+        p->asked_in = NOT_ASKED;
+        changed(f, p);
+    }
+    return count;
 }
 
 /* --- The request --- */
@@ -143,7 +200,7 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
     p->at = *at;
     p->in_session = true;
     p->asked_in = b->out->number;
-    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, *at};
+    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, *at, pauses(p)};
 }
 
 /* Asks for one partition, or leaves it out of this request. */
@@ -151,7 +208,10 @@ static void look(struct building *b, struct followed *p)
 {
     struct fetcher_position at;
     list_remove(&p->link);
-    if (p->flushing || p->resume_ms > b->now_ms) {
+    if (pauses(p) && p->told_pause) {
+        if (p->in_session)
+            list_push_back(&b->left_out, &p->link);
+    } else if (p->flushing || p->resume_ms > b->now_ms) {
         list_push_back(&b->left_out, &p->link);
     } else if (!b->position_of(b->arg, &p->key, &at)) {
         p->unready = true;
@@ -160,6 +220,9 @@ static void look(struct building *b, struct followed *p)
     } else {
         p->unready = false;
         ask(b, p, &at);
+        p->told_pause = pauses(p);
+        if (pauses(p)) /* the next request takes it out of the session */
+            changed(b->f, p);
     }
 }
 
@@ -221,7 +284,7 @@ static bool any_fetchable(const struct fetcher *f, int64_t now_ms)
 {
     MAP_FOR_EACH (entry, &f->partitions) {
         const struct followed *p = entry->value;
-        if (p->in_session && !p->flushing && p->resume_ms <= now_ms)
+        if (p->in_session && !p->flushing && !pauses(p) && p->resume_ms <= now_ms)
             return true;
     }
     return false;
@@ -229,7 +292,7 @@ static bool any_fetchable(const struct fetcher *f, int64_t now_ms)
 
 static bool holds(const struct followed *p, int64_t now_ms)
 {
-    return p->flushing && p->hold_ms > now_ms;
+    return p->flushing && !p->large && p->hold_ms > now_ms;
 }
 
 static bool is_held(const struct fetcher *f, int64_t now_ms)
@@ -247,7 +310,10 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
     if (f->out >= REQUESTS_OUT_MAX || f->opening || now_ms < f->resume_ms ||
         f->partitions.count == 0)
         return false;
-    if ((f->out > 0 && list_is_empty(&f->changed)) || is_held(f, now_ms))
+    if (is_held(f, now_ms))
+        return false;
+    int invited = line_invite(f, now_ms);
+    if (f->out > 0 && list_is_empty(&f->changed))
         return false;
     size_t count = candidates_count(f);
     out->asks = arena_need(arena, count * sizeof(*out->asks));
@@ -260,15 +326,17 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
     else
         look_at_all(&b);
     /* While one request waits at the leader, a second one is only sent if it asks for something. */
-    bool send = f->out > 0 ? out->asks_count > 0 : any_fetchable(f, now_ms);
+    bool send = out->asks_count > 0 || (f->out == 0 && any_fetchable(f, now_ms));
     left_out_keep(&b, send && session);
     if (!send)
         return false;
     left_forget(f, session, out);
     out->session_id = f->session_id;
     out->session_epoch = session ? f->session_epoch : f->refused ? EPOCH_NONE : EPOCH_OPENS;
-    /* The answer to the first request brings the session, so it must not wait. */
-    out->wait = session || f->refused;
+    /* The answer to the first request brings the session, so it must not wait. Nor may partitions
+     * without records keep their turns from others. */
+    out->wait = (session || f->refused) && (invited == 0 || list_is_empty(&f->line));
+    f->invited[out->number % REQUESTS_OUT_MAX] = invited;
     f->opening = out->session_epoch == EPOCH_OPENS;
     if (session)
         f->session_epoch = f->session_epoch == INT32_MAX ? 1 : f->session_epoch + 1;
@@ -283,7 +351,7 @@ int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms)
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         if (!p->flushing && p->resume_ms > now_ms)
             first = MIN(first, p->resume_ms);
-        else if (holds(p, now_ms))
+        else if (holds(p, now_ms) || (has_turn(p, now_ms) && !list_is_empty(&f->line)))
             first = MIN(first, p->hold_ms);
     if (f->resume_ms > now_ms)
         first = f->resume_ms;
@@ -296,6 +364,7 @@ bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, in
                       int64_t now_ms)
 {
     f->out--;
+    f->invited[number % REQUESTS_OUT_MAX] = 0;
     if (number < f->session_since)
         return false; /* the answer belongs to an earlier session, and may be outdated */
     bool opened = f->opening;
@@ -332,15 +401,19 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
         return;
     int64_t hold_ms = outcome == FETCHED_GATHERED ? GATHERED_HOLD_MS
                       : outcome == FETCHED_FEW    ? HOLD_MS
+                      : outcome == FETCHED_LARGE  ? TURN_MS
                                                   : 0;
     if (outcome == FETCHED_FLUSHING || hold_ms > 0) {
         p->flushing = true;
+        p->large = outcome == FETCHED_LARGE;
         p->hold_ms = now_ms + hold_ms;
     }
     if (outcome == FETCHED_FAILED)
         p->resume_ms = now_ms + f->backoff_ms;
-    if (outcome != FETCHED_NEWS)
+    if (outcome != FETCHED_NEWS) {
         p->asked_in = NOT_ASKED;
+        list_remove(&p->line);
+    }
     changed(f, p);
 }
 
@@ -349,7 +422,11 @@ void fetcher_flushed(struct fetcher *f, const struct fetcher_key *key)
     struct followed *p = followed_find(f, key);
     if (p == NULL || (!p->flushing && !p->unready))
         return;
-    p->flushing = false;
+    if (p->large) {
+        f->ended++;
+        list_push_back(&f->line, &p->line);
+    }
+    p->flushing = p->large = p->told_pause = false;
     if (p->unready)
         p->resume_ms = 0;
     changed(f, p);

@@ -7,7 +7,7 @@ import socket
 import time
 
 import pytest
-from load import Load
+from load import Load, check_history, read_all
 from messages import ask
 from metrics import scrape, value
 from millrace_cluster import until
@@ -150,7 +150,7 @@ class Bulk(Load):
 
     @staticmethod
     def text(number):
-        return f"{number:020000}"
+        return f"{number:20000}"
 
 
 def test_followers_get_each_record_once(make_cluster):
@@ -168,3 +168,19 @@ def test_followers_get_each_record_once(make_cluster):
         until(lambda: load.sent > 2000, 60, "records")
     assert len(load.acks) == load.sent
     assert counted("replicationbytesout") / counted("bytesin") == pytest.approx(2, abs=0.02)
+
+
+def test_partitions_that_take_turns_lose_nothing_when_their_leader_dies(make_cluster):
+    """Node 3 finds more backlogs than it has turns, and its one thread syncs each by itself."""
+    cluster = make_cluster(3, num_flush_threads=1, log_journal_bytes=0)
+    partitions = 120
+    topic = cluster.create_topic("turns", partitions, min_insync_replicas="2")
+    cluster.stop(3)
+    with Bulk(cluster.bootstrap(), topic, partitions, rate=300, linger_ms=1000) as load:
+        until(lambda: len(load.acks) > 4 * partitions, 60, "a backlog")
+        cluster.start(3)
+        load.await_acks(time.monotonic(), 60)
+        cluster.kill(1)
+        load.await_acks(time.monotonic(), 60)
+    assert len(load.acks) == load.sent
+    check_history(load.acks, read_all(cluster.bootstrap(), topic, partitions))
