@@ -10,7 +10,10 @@
 #include "replication/upkeep/first_read.h"
 
 #define AROUND_BYTES ((int64_t)64 << 10) /* of a miss; the search reads on nearby */
-#define WAITING_MS   10000
+/* Larger ranges are read one after the other, with the kernel's own read-ahead. All at once, they
+ * would fill the disk's queue, and the producers' syncs would wait behind them. */
+#define AHEAD_BYTES_MAX (128 << 10)
+#define WAITING_MS      10000
 
 struct cold_read {
     struct replica *r; /* with a reference */
@@ -97,7 +100,8 @@ static void read_load(struct cold_read *c)
     if (!range_is_cached(range) ||
         (c->miss.happened && !page_cache_has(c->miss.fd, c->miss.position, c->miss.size)))
         atomic_store(&ENTRY(c->r)->reads_wait_until_ms, clock_monotonic_ms() + WAITING_MS);
-    page_cache_ask(range->fd, range->position + range->size, range->size); /* for the next fetch */
+    if (range->size <= AHEAD_BYTES_MAX) /* for the next fetch */
+        page_cache_ask(range->fd, range->position + range->size, range->size);
     /* The log remembers the result. After damage the next read checks again, and gets the error. */
     if (c->read.unread && first_read_check(c->r, &c->read) != ERR_NONE)
         atomic_store(&ENTRY(c->r)->reads_wait_until_ms, clock_monotonic_ms() + WAITING_MS);
@@ -112,7 +116,8 @@ void cold_reads_load(struct cold_reads *cold)
     if (cold == NULL)
         return;
     FOR_EACH (c, cold->reads.items, (ptrdiff_t)cold->reads.count)
-        read_span(c, page_cache_ask); /* the disks work on all of them at once */
+        if (c->read.range.size <= AHEAD_BYTES_MAX)
+            read_span(c, page_cache_ask); /* the disks work on all of them at once */
     FOR_EACH (c, cold->reads.items, (ptrdiff_t)cold->reads.count)
         read_load(c);
     vec_deinit(&cold->reads);
