@@ -14,8 +14,11 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "proto/base/mutant.h"
+#include "replication/journal/gathered.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
+
+#define UNCACHE_BYTES (8 << 20) /* what was read would push records out of the page cache */
 
 struct replay {
     const struct journal_place *place;
@@ -30,6 +33,7 @@ struct replay {
     VEC(struct journal_numbers) numbers; /* of the blocks */
     struct map segments; /* mark and base offset -> its segment; the replay, if it is void */
     struct drain drain;  /* has the references */
+    struct gathered gathered;
     int64_t entries, bytes;
 };
 
@@ -72,19 +76,9 @@ static int segment_of(struct replay *r, const struct journal_entry *entry, struc
  * cache has bytes that the disk lacks. */
 static int entry_write(struct replay *r, struct segment *seg, const struct journal_entry *entry)
 {
-    int err = segment_acquire(seg);
-    if (err == 0) {
-        err = fs_write_at(seg->fs, seg->log.file, entry->batches.data, entry->batches.size,
-                          entry->position);
-        file_cache_wrote(seg->files, &seg->log);
-        segment_release(seg);
-    }
-    if (err != 0)
-        LOG_ERROR("cannot write an entry of the journal", "segment=%s reason=\"%s\"", seg->path,
-                  strerror(-err));
     r->entries++;
     r->bytes += (int64_t)entry->batches.size;
-    return err;
+    return gathered_add(&r->gathered, seg, entry);
 }
 
 /* Returns 1 if the segment lacks the batches, 0 or -errno. */
@@ -175,9 +169,11 @@ static int blocks_use(struct replay *r, int64_t noted_id)
     int err = end < 0 ? (int)end : header_load(r, noted_id);
     if (end < r->header.file_size)
         r->damage = "it is cut short";
-    for (int64_t at = unit, size; err == 0 && at < end && r->header.id != 0;) {
+    for (int64_t at = unit, cached = 0, size; err == 0 && at < end && r->header.id != 0;) {
         err = block_use(r, at, &size);
         at += MAX((size + unit - 1) / unit, 1) * unit;
+        for (; cached + UNCACHE_BYTES <= at; cached += UNCACHE_BYTES)
+            r->place->fs->uncache(r->place->fs->arg, r->file, cached, UNCACHE_BYTES);
     }
     if (r->damage == NULL &&
         !journal_is_whole(r->header.first_number, r->numbers.items, r->numbers.count))
@@ -195,6 +191,9 @@ static int file_use(struct replay *r, int64_t noted_id)
     if (err != 0)
         return err;
     err = blocks_use(r, noted_id);
+    if (err == 0)
+        err = gathered_write(&r->gathered);
+    gathered_deinit(&r->gathered);
     fs->close(fs->arg, r->file);
     buffer_deinit(&r->block);
     buffer_deinit(&r->compared);

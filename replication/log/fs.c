@@ -16,8 +16,6 @@
 #include "replication/log/file_cache.h"
 #include "replication/log/page_cache.h"
 
-#define PARTS_MAX 64 /* the most pieces that one write may have */
-
 bool fs_is_full(int err)
 {
     return err == -ENOSPC || err == -EDQUOT;
@@ -95,8 +93,8 @@ static int real_write(void *arg, struct fs_file file, const struct iovec *parts,
                       int64_t position)
 {
     (void)arg;
-    CHECK(count <= PARTS_MAX);
-    struct iovec left[PARTS_MAX];
+    CHECK(count <= FS_PARTS_MAX);
+    struct iovec left[FS_PARTS_MAX];
     memcpy(left, parts, (size_t)count * sizeof(*parts));
     int at = 0;
     while (at < count) {
