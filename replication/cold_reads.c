@@ -67,9 +67,7 @@ enum error_code cold_reads_try(struct cold_reads **cold, struct replica *r,
     page_cache_only_begin(&miss);
     enum error_code err = replica_read(r, in, out, better);
     page_cache_only_end();
-    /* A follower's session knows no watermark of a partition that comes back after its flush. */
-    bool uncommitted = err == ERR_NONE && in->offset >= out->high_watermark;
-    bool is_new = (terms.is_new || uncommitted) && !out->log.unread;
+    bool is_new = terms.is_new && !out->log.unread;
     if (!miss.happened && (err != ERR_NONE || is_new || range_is_cached(&out->log.range)))
         return err;
     note(cold, (struct cold_read){r, miss, out->log, terms.polls});
