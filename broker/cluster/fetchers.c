@@ -131,6 +131,14 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
 
 /* --- The answer --- */
 
+/* Of two answers in a row that the limit has cut, one has more than half of it. */
+static enum fetcher_outcome flushing_outcome(const struct peer *p, int64_t bytes)
+{
+    if (bytes > config_number(p->fetchers->parts.config, CONFIG_REPLICA_FETCH_BYTES) / 2)
+        return FETCHED_FULL;
+    return bytes > LARGE_BYTES ? FETCHED_LARGE : FETCHED_FLUSHING;
+}
+
 static enum fetcher_outcome partition_answered(struct peer *p, const struct fetcher_key *key,
                                                int32_t leader_epoch, bool few,
                                                const struct fetch_partition_result *r)
@@ -165,10 +173,8 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
                   key->index, p->node_id, error_name(err));
         return FETCHED_FAILED;
     }
-    if (flush_pending && few)
-        return held;
     if (flush_pending)
-        return answer.records.size > LARGE_BYTES ? FETCHED_LARGE : FETCHED_FLUSHING;
+        return few ? held : flushing_outcome(p, (int64_t)answer.records.size);
     return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
                    answer.error_code != ERR_NONE
                ? FETCHED_MOVED

@@ -17,6 +17,9 @@
 #define PERIOD_MS 100
 #define TURNS_MIN 16
 #define TURN_MS   1000 /* at most; the flush of a replica that goes offline never ends */
+/* A pause ends so long after that at the latest. A leader that stops waits 3 s for followers. */
+#define PAUSE_MS 1000
+#define FULL_MS  60000
 
 struct followed {
     struct fetcher_key key;
@@ -33,6 +36,7 @@ struct followed {
     int64_t asked_in;
     int64_t resume_ms; /* it backs off until this time */
     int64_t hold_ms; /* until this time, the next request waits for its flush; `large`: the line */
+    int64_t full_ms; /* it does not pause before this time */
     struct fetcher_position at;
 };
 
@@ -146,6 +150,14 @@ static bool has_turn(const struct followed *p, int64_t now_ms)
     return p->large && p->hold_ms > now_ms;
 }
 
+/* When the first of the line stops to wait for a free turn; INT64_MAX: the line is empty. */
+static int64_t line_due_ms(const struct fetcher *f)
+{
+    if (list_is_empty(&f->line))
+        return INT64_MAX;
+    return CONTAINER_OF(f->line.next, struct followed, line)->hold_ms + PAUSE_MS;
+}
+
 static void period_keep(struct fetcher *f, int64_t now_ms)
 {
     int64_t period = now_ms / PERIOD_MS;
@@ -156,7 +168,7 @@ static void period_keep(struct fetcher *f, int64_t now_ms)
     f->period = period;
 }
 
-/* Ends as many pauses as there are free turns, and returns their number. */
+/* Ends as many pauses as there are free turns, and those that are due. Returns their number. */
 static int line_invite(struct fetcher *f, int64_t now_ms)
 {
     if (list_is_empty(&f->line))
@@ -167,7 +179,7 @@ static int line_invite(struct fetcher *f, int64_t now_ms)
         turns -= f->invited[i];
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         turns -= has_turn(p, now_ms);
-    for (; count < turns && !list_is_empty(&f->line); count++) {
+    for (; (count < turns && !list_is_empty(&f->line)) || line_due_ms(f) <= now_ms; count++) {
         struct followed *p = CONTAINER_OF(list_pop_front(&f->line), struct followed, line);
         p->asked_in = NOT_ASKED;
         changed(f, p);
@@ -347,7 +359,7 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
 
 int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms)
 {
-    int64_t first = INT64_MAX;
+    int64_t first = line_due_ms(f) > now_ms ? line_due_ms(f) : INT64_MAX;
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         if (!p->flushing && p->resume_ms > now_ms)
             first = MIN(first, p->resume_ms);
@@ -399,6 +411,10 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
     struct followed *p = followed_find(f, key);
     if (p == NULL)
         return;
+    if (outcome == FETCHED_FULL)
+        p->full_ms = now_ms + FULL_MS;
+    if (outcome == FETCHED_FULL || (outcome == FETCHED_LARGE && now_ms < p->full_ms))
+        outcome = FETCHED_FLUSHING;
     int64_t hold_ms = outcome == FETCHED_GATHERED ? GATHERED_HOLD_MS
                       : outcome == FETCHED_FEW    ? HOLD_MS
                       : outcome == FETCHED_LARGE  ? TURN_MS

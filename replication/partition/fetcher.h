@@ -102,7 +102,10 @@ enum fetcher_outcome {
     FETCHED_FEW,
     FETCHED_GATHERED, /* as FETCHED_FEW, but the journal may pause before their flush */
     FETCHED_LARGE,    /* as FETCHED_FLUSHING, and its next records wait for their turn */
-    FETCHED_FAILED    /* an error: fetch it again after the back-off */
+    /* As FETCHED_FLUSHING, with nearly all that an answer can bring. With one answer for each turn
+     * it would fall behind, so it does not pause for some time. */
+    FETCHED_FULL,
+    FETCHED_FAILED /* an error: fetch it again after the back-off */
 };
 
 /* Tells what the caller did with a partition of an answer. */

@@ -183,6 +183,35 @@ static void a_small_flush_waits_for_no_turn(void **state)
     assert_int_equal(wanted_count(), 1);
 }
 
+static void a_partition_that_fills_its_answers_waits_for_no_turn(void **state)
+{
+    (void)state;
+    overload(10);
+    for (int i = 0; i < 2; i++) {
+        answer_all();
+        records(9, i == 0 ? FETCHED_FULL : FETCHED_LARGE);
+        flushed(9);
+        send_all();
+        assert_true(is_wanted(9));
+    }
+}
+
+static void a_pause_ends_before_a_leader_that_stops_gives_up(void **state)
+{
+    (void)state;
+    overload(10);
+    answer_all();
+    w.now_ms = 1500;
+    for (int i = 10; i < PARTITIONS; i++)
+        records(i, FETCHED_LARGE);
+    send_all();
+    assert_int_equal(wanted_count(), 0);
+    assert_int_equal(fetcher_pause_ms(w.f, w.now_ms), 500);
+    w.now_ms = 2000;
+    send_all();
+    assert_int_equal(wanted_count(), 10);
+}
+
 static void nothing_pauses_on_a_quick_disk(void **state)
 {
     (void)state;
@@ -276,6 +305,8 @@ int main(void)
         TURNS_TEST(a_flush_is_told_at_once_but_more_records_wait_for_the_disk),
         TURNS_TEST(a_partition_without_records_passes_its_turn_on),
         TURNS_TEST(a_small_flush_waits_for_no_turn),
+        TURNS_TEST(a_partition_that_fills_its_answers_waits_for_no_turn),
+        TURNS_TEST(a_pause_ends_before_a_leader_that_stops_gives_up),
         TURNS_TEST(nothing_pauses_on_a_quick_disk),
         TURNS_TEST(flushes_that_never_end_lose_their_turns),
         TURNS_TEST(a_new_session_and_a_new_epoch_hear_the_positions_again),
