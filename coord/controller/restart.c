@@ -65,6 +65,10 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
                   (image_broker_here(r->img, m->node_id) || node_only_votes(r->img, m->node_id));
     }
     int needed = MIN(voters / 2 + 1, voters - 1);
+    if (votes && voters <= 2)
+        buffer_printf(r->out, "pauses    quorum: %s, so all brokers pause until it is back\n",
+                      voters == 1 ? "this node is the only voter"
+                                  : "this node is one of only two voters");
     if (!votes || others >= needed)
         return true;
     buffer_printf(r->out, "wait      quorum: %d other voter%s up, %d needed\n", others,

@@ -62,7 +62,8 @@ static void the_quorum_keeps_its_majority(void **state)
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
     assert_false(may_stop(&k, 3, 2, "quorum: 1 other voter is up, 2 needed\n"));
     assert_true(may_stop(&k, 3, 3, "may stop")); /* it is down already */
-    assert_true(may_stop(&k, 1, 1, "may stop")); /* the only voter */
+    assert_true(may_stop(&k, 1, 1, "pauses    quorum: this node is the only voter"));
+    assert_true(may_stop(&k, 2, 1, "pauses    quorum: this node is one of only two voters"));
     assert_true(may_stop(&k, 1, 2, "may stop")); /* it does not vote */
     assert_false(may_stop(&k, 3, 9, "there is no node 9\n"));
     kit_deinit(&k);
