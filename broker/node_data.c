@@ -81,6 +81,7 @@ static int replicas_begin(struct node *n, char **dirs, int count,
     struct replicas_options options = {
         .node_id = n->self.id,
         .incarnation = n->self.incarnation,
+        .troubles = n->self.troubles,
         .log_dirs = (const char *const *)dirs,
         .log_dirs_count = count,
         .flush_threads = (int)config_number(&n->config, CONFIG_FLUSH_THREADS),
@@ -237,6 +238,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
     struct quorum_options options = {
         .node_id = n->self.id,
         .incarnation = n->self.incarnation,
+        .troubles = n->self.troubles,
         .dir = n->quorum_dir,
         .bind_address = address,
         .voters = voters,

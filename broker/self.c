@@ -9,6 +9,7 @@ void self_init(struct self *s, int32_t id)
 {
     s->id = id;
     s->incarnation = rng_system_uuid();
+    s->troubles = troubles_new(id, clock_monotonic_ms);
     atomic_store(&s->broker_epoch, -1);
     atomic_store(&s->fenced, true);
     mutex_init(&s->clock_lock);
@@ -17,6 +18,7 @@ void self_init(struct self *s, int32_t id)
 
 void self_deinit(struct self *s)
 {
+    troubles_free(s->troubles);
     mutex_deinit(&s->clock_lock);
 }
 

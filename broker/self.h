@@ -9,11 +9,13 @@
 
 #include "proto/base/slice.h"
 #include "proto/base/thread.h"
+#include "proto/base/troubles.h"
 #include "replication/node_clock.h"
 
 struct self {
-    int32_t id;              /* constant */
-    struct uuid incarnation; /* of this process; constant */
+    int32_t id;                /* constant */
+    struct uuid incarnation;   /* of this process; constant */
+    struct troubles *troubles; /* constant; any part may write to the table */
 
     _Atomic int64_t broker_epoch; /* -1: not registered yet */
     _Atomic bool fenced;

@@ -20,6 +20,7 @@
 
 struct replicas;
 struct tier_reader;
+struct troubles;
 
 struct replicas_callbacks {
     void *arg;
@@ -75,6 +76,7 @@ struct replicas_options {
     struct scrubber_options scrubber;
     struct mover_options mover;
     struct journal_options journal;
+    struct troubles *troubles; /* may be NULL */
     struct replicas_callbacks callbacks;
 };
 

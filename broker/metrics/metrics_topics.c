@@ -57,7 +57,7 @@ static const struct metric_family PARTITIONS[VALUES_COUNT] = {
     [LOG_END] = {"kafka_log_log_logendoffset", "gauge", "End offset of this broker's replica."},
 };
 
-enum trouble { UNDER_MIN_ISR, AT_MIN_ISR, UNDER_REPLICATED, TROUBLES_COUNT };
+enum shortage { UNDER_MIN_ISR, AT_MIN_ISR, UNDER_REPLICATED, TROUBLES_COUNT };
 
 static const struct metric_family TROUBLES[TROUBLES_COUNT] = {
     [UNDER_MIN_ISR] = {"kafka_cluster_partition_underminisr", "gauge",

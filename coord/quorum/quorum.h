@@ -107,7 +107,8 @@ struct quorum_options {
     /* The first users of a new cluster. */
     const struct image_user *users;
     int users_count;
-    bool plaintext; /* with callbacks.encrypt: nodes without TLS are allowed, too */
+    bool plaintext;            /* with callbacks.encrypt: nodes without TLS are allowed, too */
+    struct troubles *troubles; /* may be NULL */
     struct quorum_callbacks callbacks;
 };
 

@@ -1,0 +1,196 @@
+/* The table of a node's troubles. */
+#include "proto/base/troubles.h"
+
+#include "proto/base/logging.h"
+#include "proto/base/thread.h"
+#include "proto/base/utf8.h"
+
+struct entry {
+    struct trouble trouble;
+    int64_t noted_ms;
+    bool lasts;
+    bool stays; /* it need not be repeated */
+};
+
+struct troubles {
+    int32_t node_id;         /* constant */
+    int64_t (*now_ms)(void); /* constant */
+    _Atomic bool any;        /* there are entries */
+    struct mutex lock;
+    VEC(struct entry) entries; /* guarded by lock */
+};
+
+const char *trouble_kind_name(enum trouble_kind kind)
+{
+    static const char *const names[TROUBLE_KINDS] = {"folder",          "syncs",    "broker_port",
+                                                     "controller_port", "lookup",   "cluster",
+                                                     "fetch",           "heartbeat"};
+    return (unsigned)kind < TROUBLE_KINDS ? names[kind] : "other";
+}
+
+struct troubles *troubles_new(int32_t node_id, int64_t (*now_ms)(void))
+{
+    struct troubles *t = mem_zalloc(sizeof(*t));
+    t->node_id = node_id;
+    t->now_ms = now_ms;
+    mutex_init(&t->lock);
+    return t;
+}
+
+void troubles_free(struct troubles *t)
+{
+    if (t == NULL)
+        return;
+    vec_deinit(&t->entries);
+    mutex_deinit(&t->lock);
+    free(t);
+}
+
+/* Copies whole characters, and none that a terminal obeys. */
+static void text_keep(char *out, size_t size, struct slice text)
+{
+    size_t at = 0;
+    while (at < text.size) {
+        const uint8_t *p = text.data + at;
+        size_t bytes = utf8_size(p, text.size - at), step = MAX(bytes, (size_t)1);
+        if (at + step >= size)
+            break;
+        if (!utf8_is_plain(p, bytes))
+            memset(out + at, '?', step);
+        else
+            memcpy(out + at, p, step);
+        at += step;
+    }
+    out[at] = '\0';
+}
+
+static struct trouble trouble_of(enum trouble_kind kind, int32_t peer, struct slice where,
+                                 struct slice error)
+{
+    struct trouble trouble = {.kind = kind, .peer = peer};
+    text_keep(trouble.where, sizeof(trouble.where), where);
+    text_keep(trouble.error, sizeof(trouble.error), error);
+    return trouble;
+}
+
+static struct entry *entry_find(struct troubles *t, const struct trouble *subject) HOLDS(t->lock)
+{
+    FOR_EACH (e, t->entries.items, t->entries.count) {
+        if (e->trouble.kind == subject->kind && e->trouble.peer == subject->peer &&
+            (subject->peer >= 0 || strcmp(e->trouble.where, subject->where) == 0))
+            return e;
+    }
+    return NULL;
+}
+
+/* In a full table, a trouble of this node itself takes the place of one with a peer. */
+static struct entry *entry_add(struct troubles *t, const struct trouble *trouble) HOLDS(t->lock)
+{
+    for (size_t i = t->entries.count; i > 0 && t->entries.count == TROUBLES_MAX; i--) {
+        if (trouble->peer < 0 && t->entries.items[i - 1].trouble.peer >= 0)
+            vec_remove(&t->entries, i - 1);
+    }
+    if (t->entries.count == TROUBLES_MAX)
+        return NULL;
+    vec_push(&t->entries, ((struct entry){.trouble = *trouble}));
+    atomic_store(&t->any, true);
+    return &t->entries.items[t->entries.count - 1];
+}
+
+static void entry_remove(struct troubles *t, const struct entry *e, struct trouble_list *ended)
+    HOLDS(t->lock)
+{
+    if (e->lasts)
+        vec_push(&ended->all, e->trouble);
+    vec_remove(&t->entries, (size_t)(e - t->entries.items));
+    atomic_store(&t->any, t->entries.count > 0);
+}
+
+static void record(struct troubles *t, struct trouble trouble, bool stays)
+{
+    if (t == NULL)
+        return;
+    int64_t now_ms = t->now_ms();
+    bool begins = false;
+    trouble.node = t->node_id;
+    trouble.since_ms = now_ms;
+    mutex_lock(&t->lock);
+    struct entry *e = entry_find(t, &trouble);
+    if (e == NULL)
+        e = entry_add(t, &trouble);
+    if (e != NULL) {
+        trouble.since_ms = e->trouble.since_ms;
+        begins = !e->lasts && (stays || now_ms - trouble.since_ms >= TROUBLE_LASTS_MS);
+        *e = (struct entry){trouble, now_ms, e->lasts || begins, e->stays || stays};
+    }
+    mutex_unlock(&t->lock);
+    if (begins)
+        LOG_WARN("a trouble lasts", "kind=%s peer=%d where=\"%s\" error=\"%s\"",
+                 trouble_kind_name(trouble.kind), trouble.peer, trouble.where, trouble.error);
+}
+
+void troubles_note(struct troubles *t, enum trouble_kind kind, int32_t peer, const char *where,
+                   const char *error)
+{
+    record(t, trouble_of(kind, peer, slice_from_text(where), slice_from_text(error)), false);
+}
+
+void troubles_set(struct troubles *t, enum trouble_kind kind, int32_t peer, const char *where,
+                  const char *error)
+{
+    record(t, trouble_of(kind, peer, slice_from_text(where), slice_from_text(error)), true);
+}
+
+/* Logs them, and frees the list. */
+static void ended_tell(const struct troubles *t, struct trouble_list *ended, const char *reason)
+{
+    FOR_EACH (one, ended->all.items, ended->all.count)
+        LOG_INFO("a trouble ended", "kind=%s peer=%d where=\"%s\" lasted_ms=%lld reason=\"%s\"",
+                 trouble_kind_name(one->kind), one->peer, one->where,
+                 (long long)(t->now_ms() - one->since_ms), reason);
+    vec_deinit(&ended->all);
+}
+
+void troubles_clear(struct troubles *t, enum trouble_kind kind, int32_t peer, const char *where)
+{
+    if (t == NULL || !atomic_load(&t->any))
+        return;
+    struct trouble subject = trouble_of(kind, peer, slice_from_text(where), SLICE_NULL);
+    struct trouble_list ended = {0};
+    mutex_lock(&t->lock);
+    const struct entry *e = entry_find(t, &subject);
+    if (e != NULL)
+        entry_remove(t, e, &ended);
+    mutex_unlock(&t->lock);
+    ended_tell(t, &ended, "the error is gone");
+}
+
+void troubles_sweep(struct troubles *t, bool (*has_left)(const void *arg, int32_t peer),
+                    const void *arg)
+{
+    if (t == NULL || !atomic_load(&t->any))
+        return;
+    struct trouble_list ended = {0};
+    int64_t now_ms = t->now_ms();
+    mutex_lock(&t->lock);
+    for (size_t i = t->entries.count; i > 0; i--) {
+        const struct entry *e = &t->entries.items[i - 1];
+        if ((!e->stays && now_ms - e->noted_ms >= TROUBLE_FORGET_MS) ||
+            (e->trouble.peer >= 0 && has_left(arg, e->trouble.peer)))
+            entry_remove(t, e, &ended);
+    }
+    mutex_unlock(&t->lock);
+    ended_tell(t, &ended, "it is not tried any more");
+}
+
+void troubles_list(struct troubles *t, struct trouble_list *out)
+{
+    if (t == NULL || !atomic_load(&t->any))
+        return;
+    mutex_lock(&t->lock);
+    FOR_EACH (e, t->entries.items, t->entries.count) {
+        if (e->lasts)
+            vec_push(&out->all, e->trouble);
+    }
+    mutex_unlock(&t->lock);
+}
