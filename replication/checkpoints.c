@@ -329,9 +329,9 @@ static bool file_write(struct replicas *rs, struct log_dir *dir, enum checkpoint
     buffer_append_slice(&text, buffer_slice(&lines->text));
     buffer_append(&text, "", 1);
     bool changed = text.size != written->size || memcmp(text.data, written->data, text.size) != 0;
-    int rc = changed ? fs_write_text(rs->fs, path, (const char *)text.data) : 0;
+    int rc = changed ? fs_write_text(dir->fs, path, (const char *)text.data) : 0;
     if (rc < 0 && reserve_help(rs, (int)(dir - rs->dirs)))
-        rc = fs_write_text(rs->fs, path, (const char *)text.data);
+        rc = fs_write_text(dir->fs, path, (const char *)text.data);
     if (rc < 0)
         LOG_WARN("could not write a checkpoint, recovery will take longer", "file=%s error=\"%s\"",
                  path, strerror(-rc));

@@ -122,7 +122,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
         return fs_is_short(rc) ? ERR_REPLICA_NOT_AVAILABLE : ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = check_start(rs->fs, path, said);
     if (err == ERR_NONE)
-        err = log_open(path, rs->fs, &log_config, e->base.topic_id, clean, said->recovery_point,
+        err = log_open(path, dir->fs, &log_config, e->base.topic_id, clean, said->recovery_point,
                        clock_wall_ms(), &log);
     if (err != ERR_NONE)
         return err;

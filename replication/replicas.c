@@ -115,6 +115,8 @@ static bool is_known(const struct replica *r, const struct batch_header *header)
 
 static void replicas_free(struct replicas *rs)
 {
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        worker_deinit(&dir->prober);
     loading_free(rs->loading);
     MAP_FOR_EACH (entry, &rs->table)
         replica_unref(&((struct replica_entry *)entry->value)->base);
@@ -128,6 +130,8 @@ static void replicas_free(struct replicas *rs)
         vec_deinit(&rs->dirs[i].undeleted);
         checkpoints_deinit(&rs->dirs[i]);
     }
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        disk_deinit(&dir->disk);
     free(rs->dirs);
     file_cache_unref(rs->file_table.files);
     traffics_deinit(&rs->traffics);
@@ -172,6 +176,11 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     rs->file_table.files = file_cache_new(&rs->file_table, rs->options.open_files_max);
     if (fs->arg == NULL) /* these are the operating system's files */
         rs->file_table.arg = rs->file_table.files;
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+        disk_init(&dir->disk, rs->fs);
+        dir->fs = &dir->disk.fs;
+        worker_init(&dir->prober, "probe");
+    }
     bool usable;
     rs->loading = loading_new(rs, &usable);
     if (!usable) {
@@ -333,11 +342,14 @@ int replica_dir(const struct replica *r)
 
 /* --- From the metadata --- */
 
-/* Prefers a folder that is not cordoned, then the one with fewer replicas. */
+/* Prefers a folder that is not cordoned, then one that is not avoided, then the one
+ * with fewer replicas. */
 static bool dir_better(const struct log_dir *a, const struct log_dir *b)
 {
     if (a->cordoned != b->cordoned)
         return !a->cordoned;
+    if (a->avoided != b->avoided)
+        return !a->avoided;
     return a->replicas_count < b->replicas_count;
 }
 

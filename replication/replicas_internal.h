@@ -9,6 +9,8 @@
 #include "proto/base/map.h"
 #include "proto/base/prefetch.h"
 #include "proto/base/vec.h"
+#include "replication/disk/disk.h"
+#include "replication/disk/worker.h"
 #include "replication/log/file_cache.h"
 #include "replication/replicas.h"
 #include "replication/upkeep/repair.h"
@@ -99,6 +101,11 @@ struct log_dir {
     struct writer *writer;  /* constant; NULL: journals are switched off */
     int64_t journal_id;     /* as meta.properties names it; 0: none. Guarded by owner->meta_lock */
     char *path;
+    const struct fs *fs; /* constant: that of `disk` */
+    struct disk disk;
+    struct worker prober;
+    atomic_bool probing;
+    atomic_bool avoided;  /* replicas_folder_avoid() */
     atomic_bool failed;   /* permanently; written while loading and by the background thread */
     atomic_bool suspect;  /* an operation in it failed; the background thread will check it */
     atomic_bool full;     /* a write met a full disk; appends are refused until there is room */

@@ -58,7 +58,7 @@ struct journal_place writer_place(struct log_dir *dir)
 {
     int32_t simulated = dir->owner->options.journal.unit;
     int files = dir->owner->options.open_files_max / dir->owner->dirs_count;
-    return (struct journal_place){.fs = dir->owner->fs,
+    return (struct journal_place){.fs = dir->fs,
                                   .dir = dir->path,
                                   .unit = simulated > 0 ? simulated : JOURNAL_UNIT,
                                   .threads = simulated > 0 ? 0 : RING_DRAINERS_MAX,

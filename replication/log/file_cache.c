@@ -54,6 +54,17 @@ int file_cache_open_count(struct file_cache *cache)
     return count;
 }
 
+static const struct fs *fs_of(const struct file_cache *cache, const struct cached_file *f)
+{
+    return f->fs != NULL ? f->fs : &cache->fs;
+}
+
+static int sync_file(const struct file_cache *cache, const struct cached_file *f)
+{
+    const struct fs *fs = fs_of(cache, f);
+    return fs->sync(fs->arg, f->file);
+}
+
 static void close_file(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
 {
     list_remove(&f->link);
@@ -80,7 +91,7 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
         pthread_cond_wait(&cache->evicted, &cache->lock.m);
     f->dirty = false;
     mutex_unlock(&cache->lock);
-    int err = cache->fs.sync(cache->fs.arg, f->file);
+    int err = sync_file(cache, f);
     mutex_lock(&cache->lock);
     f->evicting = false;
     pthread_cond_broadcast(&cache->evicted);
@@ -221,7 +232,7 @@ int file_cache_sync(struct file_cache *cache, struct cached_file *f)
     int err = f->sync_error;
     mutex_unlock(&cache->lock);
     if (err == 0)
-        err = cache->fs.sync(cache->fs.arg, f->file);
+        err = sync_file(cache, f);
     mutex_lock(&cache->lock);
     f->syncs--;
     if (f->any_error == 0)

@@ -24,6 +24,7 @@ struct cached_file {
     /* In a list of idle files, which begins with the one not used for the longest time. */
     struct list link;
     struct fs_file file;
+    const struct fs *fs; /* the owner may set it at first; NULL: the table of the cache */
     int users;
     bool dirty;     /* written since the last sync began */
     bool evicting;  /* some thread syncs it alone, in order to close or to settle it */

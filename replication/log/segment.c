@@ -35,6 +35,7 @@ struct segment *segment_new_with(const struct fs *fs, const char *folder, int64_
     seg->base_offset = seg->end_offset = base_offset;
     seg->files = fs->files != NULL ? file_cache_ref(fs->files) : file_cache_new(fs, 1);
     seg->log.file = FS_FILE_NONE;
+    seg->log.fs = fs->files != NULL ? fs : NULL;
     seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
     mutex_init(&seg->lock);
     atomic_init(&seg->refs, 1);

@@ -162,6 +162,7 @@ static struct move *move_begin(struct replica_entry *e, int dir,
                                const struct partition_config *config, int64_t cleaned_offset)
 {
     struct replicas *rs = e->owner;
+    const struct fs *fs = rs->dirs[dir].fs;
     char path[FS_PATH_MAX];
     struct log_config log_config = config->log;
     struct log *log;
@@ -169,10 +170,9 @@ static struct move *move_begin(struct replica_entry *e, int dir,
     copy_folder(e, dir, path);
     /* If the copy was begun before a restart, all of it is checked again. */
     enum error_code err =
-        log_open(path, rs->fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
-    if (err == ERR_CORRUPT_MESSAGE && log_remove_folder(rs->fs, path) == 0)
-        err =
-            log_open(path, rs->fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
+        log_open(path, fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
+    if (err == ERR_CORRUPT_MESSAGE && log_remove_folder(fs, path) == 0)
+        err = log_open(path, fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
     if (err != ERR_NONE)
         return NULL;
     struct move *move = mem_zalloc(sizeof(*move));

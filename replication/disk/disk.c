@@ -1,0 +1,169 @@
+/* See disk.h. */
+#include "replication/disk/disk.h"
+
+#include "proto/base/clock.h"
+
+static struct meter_call *begin(struct disk *d)
+{
+    return meter_begin(&d->meter, clock_monotonic_us());
+}
+
+static int end(struct disk *d, struct meter_call *call, int err)
+{
+    meter_end(call);
+    if (err != 0 && fs_is_full(err))
+        atomic_store(&d->meter.full_us, clock_monotonic_us());
+    return err;
+}
+
+static int disk_sync(void *arg, struct fs_file file)
+{
+    struct disk *d = arg;
+    int64_t began_us = clock_monotonic_us();
+    struct meter_call *call = meter_begin(&d->meter, began_us);
+    int err = d->below->sync(d->below->arg, file);
+    if (err == 0)
+        meter_synced(&d->meter, began_us, clock_monotonic_us());
+    return end(d, call, err);
+}
+
+static int disk_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
+{
+    struct disk *d = arg;
+    struct meter_call *call = begin(d);
+    return end(d, call, d->below->open(d->below->arg, path, mode, file));
+}
+
+static int disk_write(void *arg, struct fs_file file, const struct iovec *parts, int count,
+                      int64_t position)
+{
+    struct disk *d = arg;
+    struct meter_call *call = begin(d);
+    return end(d, call, d->below->write(d->below->arg, file, parts, count, position));
+}
+
+static int disk_truncate(void *arg, struct fs_file file, int64_t size)
+{
+    struct disk *d = arg;
+    struct meter_call *call = begin(d);
+    return end(d, call, d->below->truncate(d->below->arg, file, size));
+}
+
+static int disk_rename(void *arg, const char *from, const char *to)
+{
+    struct disk *d = arg;
+    struct meter_call *call = begin(d);
+    return end(d, call, d->below->rename(d->below->arg, from, to));
+}
+
+static int disk_make_dir(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    struct meter_call *call = begin(d);
+    return end(d, call, d->below->make_dir(d->below->arg, path));
+}
+
+static int disk_sync_dir(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    struct meter_call *call = begin(d);
+    return end(d, call, d->below->sync_dir(d->below->arg, path));
+}
+
+static void disk_close(void *arg, struct fs_file file)
+{
+    struct disk *d = arg;
+    d->below->close(d->below->arg, file);
+}
+
+static int disk_remove(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    return d->below->remove(d->below->arg, path);
+}
+
+static int64_t disk_read(void *arg, struct fs_file file, void *out, size_t size, int64_t position)
+{
+    struct disk *d = arg;
+    return d->below->read(d->below->arg, file, out, size, position);
+}
+
+static void disk_uncache(void *arg, struct fs_file file, int64_t position, int64_t size)
+{
+    struct disk *d = arg;
+    d->below->uncache(d->below->arg, file, position, size);
+}
+
+static void disk_write_back(void *arg, struct fs_file file)
+{
+    struct disk *d = arg;
+    d->below->write_back(d->below->arg, file);
+}
+
+static int disk_direct(void *arg, struct fs_file file, bool on)
+{
+    struct disk *d = arg;
+    return d->below->direct(d->below->arg, file, on);
+}
+
+static int disk_reserve(void *arg, struct fs_file file, int64_t size)
+{
+    struct disk *d = arg;
+    return d->below->reserve(d->below->arg, file, size);
+}
+
+static int64_t disk_size(void *arg, struct fs_file file)
+{
+    struct disk *d = arg;
+    return d->below->size(d->below->arg, file);
+}
+
+static int disk_list(void *arg, const char *path, int (*each)(void *each_arg, const char *name),
+                     void *each_arg)
+{
+    struct disk *d = arg;
+    return d->below->list(d->below->arg, path, each, each_arg);
+}
+
+static int64_t disk_free_bytes(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    return d->below->free_bytes(d->below->arg, path);
+}
+
+static int64_t disk_written_ms(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    return d->below->written_ms(d->below->arg, path);
+}
+
+void disk_init(struct disk *d, const struct fs *below)
+{
+    d->fs = (struct fs){.arg = d,
+                        .files = below->files,
+                        .sync = disk_sync,
+                        .open = disk_open,
+                        .write = disk_write,
+                        .truncate = disk_truncate,
+                        .rename = disk_rename,
+                        .make_dir = disk_make_dir,
+                        .sync_dir = disk_sync_dir,
+                        .close = disk_close,
+                        .remove = disk_remove,
+                        .read = disk_read,
+                        .uncache = disk_uncache,
+                        .write_back = disk_write_back,
+                        .direct = disk_direct,
+                        .reserve = disk_reserve,
+                        .size = disk_size,
+                        .list = disk_list,
+                        .free_bytes = disk_free_bytes,
+                        .written_ms = disk_written_ms};
+    d->below = below;
+    meter_init(&d->meter, clock_monotonic_us());
+}
+
+void disk_deinit(struct disk *d)
+{
+    meter_deinit(&d->meter);
+}
