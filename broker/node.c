@@ -342,6 +342,7 @@ static int cluster_start(struct node *n)
         &(struct controller_host_parts){.config = &n->config,
                                         .quorum = n->quorum,
                                         .peers = n->peers,
+                                        .troubles = n->self.troubles,
                                         .thread = net_control_thread(&n->net)});
     struct wiring_parts wiring = {.config = &n->config,
                                   .self = &n->self,

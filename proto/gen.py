@@ -201,7 +201,8 @@ class Parser:
         if type_name in self.message.shared:
             field.struct = self.message.shared[type_name]
         elif type_name not in PRIMITIVES:
-            field.struct = self.struct_new(type_name, versions)
+            again = field.common and type_name in self.names
+            field.struct = self.struct_new(type_name + ("_result" if again else ""), versions)
             if field.common:
                 field.struct.type = type_name
         if field.is_pointer and field.tag is not None:

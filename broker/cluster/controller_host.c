@@ -6,6 +6,7 @@
 
 #include "broker/cluster/first_topics.h"
 #include "broker/cluster/sizes.h"
+#include "broker/cluster/trouble_reports.h"
 #include "coord/controller/clocks.h"
 #include "coord/controller/controller.h"
 #include "proto/base/clock.h"
@@ -233,10 +234,28 @@ static void compare_clocks(struct controller_host *h, const struct broker_hello_
     out->wall_ms = vote.wall_ms;
 }
 
+/* A node that only votes has no session. */
+static void voter_answer(struct controller_host *h, const struct broker_hello_request *in,
+                         struct arena *arena, struct broker_hello_response *out)
+{
+    struct image *img = quorum_image(h->parts.quorum);
+    if (img == NULL || !quorum_leads_surely(h->parts.quorum))
+        out->error_code = ERR_NOT_CONTROLLER;
+    else if (!slice_equal(in->votes_in, img->cluster_id))
+        out->error_code = ERR_INCONSISTENT_CLUSTER_ID;
+    else
+        trouble_reports_answer(h->parts.troubles, h->parts.config, in, arena, out);
+    image_unref(img);
+}
+
 void controller_host_answer(struct controller_host *h, const struct broker_hello_request *in,
                             uint64_t connection, struct arena *arena,
                             struct broker_hello_response *out)
 {
+    if (in->votes_in.size > 0) {
+        voter_answer(h, in, arena, out);
+        return;
+    }
     struct controller_hello hello = {
         .broker = {.node_id = in->node_id,
                    .incarnation = in->incarnation,
@@ -262,8 +281,10 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     struct controller_answer answer;
     struct quorum_status status;
     hear(h, &hello, &answer);
-    if (answer.error_code == ERR_NONE)
+    if (answer.error_code == ERR_NONE) {
         compare_clocks(h, in, out);
+        trouble_reports_answer(h->parts.troubles, h->parts.config, in, arena, out);
+    }
     quorum_status(h->parts.quorum, &status);
     out->error_code = (int16_t)answer.error_code;
     out->broker_epoch = answer.broker_epoch;

@@ -17,6 +17,7 @@ struct controller_host_parts {
     const struct config *config;
     struct quorum *quorum;
     struct peers *peers;
+    struct troubles *troubles;
     struct net_thread *thread; /* for the controller's timer and probes */
 };
 

@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/cluster/trouble_reports.h"
 #include "coord/controller/report.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
@@ -30,6 +31,7 @@ struct link {
     struct client *hello_client;
     struct client *forward_client; /* a batch does not wait behind a hello */
     char address[280];             /* the controller to which the clients are connected */
+    int32_t controller_id;         /* the node at that address */
     bool own;                      /* this node is the controller */
     struct event *timer;
     bool hello_out;
@@ -63,6 +65,8 @@ static bool point_to_leader(struct link *l)
         return false;
     if (strcmp(status.leader_address, l->address) == 0)
         return true;
+    troubles_clear(l->parts.self->troubles, TROUBLE_HELLO, l->controller_id, l->address);
+    l->controller_id = status.leader_id;
     snprintf(l->address, sizeof(l->address), "%s", status.leader_address);
     char host[QUORUM_ADDRESS_SIZE];
     int32_t port;
@@ -102,6 +106,25 @@ static void hello_accepted(struct link *l, const struct broker_hello_response *r
         rest_end(&l->shutdown);
 }
 
+/* Records why a hello failed, or takes the troubles of the cluster from its answer. */
+static void outcome_note(struct link *l, int err, const struct broker_hello_response *r)
+{
+    thread_assert(&NET);
+    struct troubles *t = l->parts.self->troubles;
+    /* A drained broker is refused, and so is a node that only votes by an older controller. */
+    int expected =
+        l->parts.listeners_count > 0 ? ERR_BROKER_ID_NOT_REGISTERED : ERR_INCONSISTENT_CLUSTER_ID;
+    if (err != 0)
+        troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address,
+                      err == -EPROTO ? client_reason(l->hello_client) : strerror(-err));
+    else if (r->error_code != ERR_NONE && r->error_code != expected)
+        troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address, error_name(r->error_code));
+    else
+        troubles_clear(t, TROUBLE_HELLO, l->controller_id, l->address);
+    if (err == 0 && r->error_code == ERR_NONE && !l->own)
+        trouble_reports_take(t, l->parts.config, r);
+}
+
 static void hello_answered(void *arg, int err, const void *response)
 {
     struct link *l = arg;
@@ -111,6 +134,7 @@ static void hello_answered(void *arg, int err, const void *response)
         hello_after(l, 0); /* the client was replaced, because there is another leader */
         return;
     }
+    outcome_note(l, err, r);
     int64_t retry_ms = l->want_shutdown ? RETRY_LEAVING_MS : RETRY_MS;
     l->resets = err == -ECONNRESET ? l->resets + 1 : 0;
     int64_t next_ms = l->resets == 1 ? 0 : l->resets < RESETS_MAX ? retry_ms : REFUSED_MS;
@@ -174,9 +198,8 @@ static void told(void *arg, enum error_code err, struct slice value)
 }
 
 /* This node is no broker. `millrace cluster status` must not take it for one that is down. */
-static void tell_that_it_votes(struct link *l)
+static void tell_that_it_votes(struct link *l, const struct image *img)
 {
-    struct image *img = quorum_image(l->parts.quorum);
     int32_t id = l->parts.self->id;
     bool known = img != NULL && !slice_is_null(image_broker_config(img, id, NODE_ONLY_VOTES));
     if (img != NULL && !known) {
@@ -190,17 +213,46 @@ static void tell_that_it_votes(struct link *l)
         quorum_submit(l->parts.quorum, buffer_slice(&command), TELL_MS, told, NULL);
         buffer_deinit(&command);
     }
-    if (!known)
-        hello_after(l, TELL_MS);
+}
+
+static void voter_answered(void *arg, int err, const void *response)
+{
+    struct link *l = arg;
+    l->hello_out = false;
+    if (err != -ECANCELED)
+        outcome_note(l, err, response);
+}
+
+/* The hello of a node that only votes has nothing but its troubles. */
+static void voter_hello(struct link *l) ON(NET)
+{
+    struct image *img = quorum_image(l->parts.quorum);
+    tell_that_it_votes(l, img);
+    if (img != NULL && img->cluster_id.size > 0 && point_to_leader(l) && !l->own && !l->hello_out) {
+        struct broker_hello_request in;
+        struct arena arena;
+        arena_init(&arena, 0);
+        broker_hello_request_init(&in);
+        in.node_id = l->parts.self->id;
+        in.cluster_id = SLICE("");
+        in.votes_in = img->cluster_id;
+        trouble_reports_send(l->parts.self->troubles, &arena, &in);
+        l->hello_out = true;
+        client_send(l->hello_client, KEY_BROKER_HELLO, 0, &in, FORWARD_TIMEOUT_MS, voter_answered,
+                    l);
+        arena_deinit(&arena);
+    }
     image_unref(img);
+    hello_after(l, TELL_MS);
 }
 
 static void hello(struct link *l)
 {
     if (l->stopped)
         return;
+    trouble_reports_review(l->parts.self, l->parts.config, l->parts.quorum);
     if (l->parts.listeners_count == 0) {
-        tell_that_it_votes(l);
+        voter_hello(l);
         return;
     }
     bool known = point_to_leader(l); /* this cancels a hello to a former leader */
@@ -241,6 +293,7 @@ static void hello(struct link *l)
     /* The node stopped before it learned its last broker epoch, but the data was closed cleanly. */
     if (former != NULL && replicas_closed_by(parts->replicas, former->incarnation))
         in.clean_epoch = former->epoch;
+    trouble_reports_send(parts->self->troubles, &arena, &in);
     l->hello_out = true;
     l->hello_sent_ms = clock_monotonic_ms();
     if (l->own)

@@ -12,12 +12,18 @@ struct entry {
     bool stays; /* it need not be repeated */
 };
 
+struct heard {
+    struct trouble trouble;
+    int64_t until_ms;
+};
+
 struct troubles {
     int32_t node_id;         /* constant */
     int64_t (*now_ms)(void); /* constant */
     _Atomic bool any;        /* there are entries */
     struct mutex lock;
     VEC(struct entry) entries; /* guarded by lock */
+    VEC(struct heard) heard;   /* guarded by lock; of other nodes */
 };
 
 const char *trouble_kind_name(enum trouble_kind kind)
@@ -42,6 +48,7 @@ void troubles_free(struct troubles *t)
     if (t == NULL)
         return;
     vec_deinit(&t->entries);
+    vec_deinit(&t->heard);
     mutex_deinit(&t->lock);
     free(t);
 }
@@ -64,8 +71,8 @@ static void text_keep(char *out, size_t size, struct slice text)
     out[at] = '\0';
 }
 
-static struct trouble trouble_of(enum trouble_kind kind, int32_t peer, struct slice where,
-                                 struct slice error)
+struct trouble trouble_of(enum trouble_kind kind, int32_t peer, struct slice where,
+                          struct slice error)
 {
     struct trouble trouble = {.kind = kind, .peer = peer};
     text_keep(trouble.where, sizeof(trouble.where), where);
@@ -153,7 +160,7 @@ static void ended_tell(const struct troubles *t, struct trouble_list *ended, con
 
 void troubles_clear(struct troubles *t, enum trouble_kind kind, int32_t peer, const char *where)
 {
-    if (t == NULL || !atomic_load(&t->any))
+    if (!troubles_any(t))
         return;
     struct trouble subject = trouble_of(kind, peer, slice_from_text(where), SLICE_NULL);
     struct trouble_list ended = {0};
@@ -168,7 +175,7 @@ void troubles_clear(struct troubles *t, enum trouble_kind kind, int32_t peer, co
 void troubles_sweep(struct troubles *t, bool (*has_left)(const void *arg, int32_t peer),
                     const void *arg)
 {
-    if (t == NULL || !atomic_load(&t->any))
+    if (!troubles_any(t))
         return;
     struct trouble_list ended = {0};
     int64_t now_ms = t->now_ms();
@@ -176,7 +183,8 @@ void troubles_sweep(struct troubles *t, bool (*has_left)(const void *arg, int32_
     for (size_t i = t->entries.count; i > 0; i--) {
         const struct entry *e = &t->entries.items[i - 1];
         if ((!e->stays && now_ms - e->noted_ms >= TROUBLE_FORGET_MS) ||
-            (e->trouble.peer >= 0 && has_left(arg, e->trouble.peer)))
+            (e->trouble.peer >= 0 && e->trouble.kind != TROUBLE_CLUSTER &&
+             has_left(arg, e->trouble.peer)))
             entry_remove(t, e, &ended);
     }
     mutex_unlock(&t->lock);
@@ -185,12 +193,64 @@ void troubles_sweep(struct troubles *t, bool (*has_left)(const void *arg, int32_
 
 void troubles_list(struct troubles *t, struct trouble_list *out)
 {
-    if (t == NULL || !atomic_load(&t->any))
+    if (!troubles_any(t))
         return;
     mutex_lock(&t->lock);
     FOR_EACH (e, t->entries.items, t->entries.count) {
         if (e->lasts)
             vec_push(&out->all, e->trouble);
+    }
+    mutex_unlock(&t->lock);
+}
+
+bool troubles_any(const struct troubles *t)
+{
+    return t != NULL && atomic_load(&t->any);
+}
+
+/* --- The troubles of other nodes --- */
+
+/* All nodes complain about one dead peer. That must not hide the folder of another node. */
+static void heard_add(struct troubles *t, const struct trouble *one, int64_t until_ms)
+    HOLDS(t->lock)
+{
+    for (size_t i = t->heard.count; i > 0 && t->heard.count == TROUBLES_MAX; i--) {
+        if (one->peer < 0 && t->heard.items[i - 1].trouble.peer >= 0)
+            vec_remove(&t->heard, i - 1);
+    }
+    if (t->heard.count < TROUBLES_MAX)
+        vec_push(&t->heard, ((struct heard){*one, until_ms}));
+}
+
+void troubles_hear(struct troubles *t, int32_t node, const struct trouble_list *list,
+                   int64_t valid_ms)
+{
+    if (t == NULL)
+        return;
+    int64_t now_ms = t->now_ms();
+    mutex_lock(&t->lock);
+    for (size_t i = t->heard.count; i > 0; i--) {
+        const struct heard *old = &t->heard.items[i - 1];
+        if (node < 0 || old->trouble.node == node || old->until_ms <= now_ms)
+            vec_remove(&t->heard, i - 1);
+    }
+    FOR_EACH (one, list->all.items, list->all.count) {
+        if (one->node != t->node_id && (node < 0 || one->node == node))
+            heard_add(t, one, now_ms + valid_ms);
+    }
+    mutex_unlock(&t->lock);
+}
+
+void troubles_list_all(struct troubles *t, struct trouble_list *out)
+{
+    if (t == NULL)
+        return;
+    int64_t now_ms = t->now_ms();
+    troubles_list(t, out);
+    mutex_lock(&t->lock);
+    FOR_EACH (one, t->heard.items, t->heard.count) {
+        if (one->until_ms > now_ms)
+            vec_push(&out->all, one->trouble);
     }
     mutex_unlock(&t->lock);
 }

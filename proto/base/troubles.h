@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/base/slice.h"
 #include "proto/base/vec.h"
 
 #define TROUBLES_MAX      64    /* subjects in a table */
@@ -62,11 +63,24 @@ void troubles_set(struct troubles *t, enum trouble_kind kind, int32_t peer, cons
 void troubles_clear(struct troubles *t, enum trouble_kind kind, int32_t peer, const char *where);
 
 /* Drops the failures that were not repeated, and the troubles with peers for which `has_left`
- * returns true. It is called under the table's lock. */
+ * returns true, except TROUBLE_CLUSTER. It is called under the table's lock. */
 void troubles_sweep(struct troubles *t, bool (*has_left)(const void *arg, int32_t peer),
                     const void *arg);
 /* Appends the lasting troubles, the oldest first. */
 void troubles_list(struct troubles *t, struct trouble_list *out);
 
+/* Whether there is anything to sweep. It takes no lock. */
+bool troubles_any(const struct troubles *t);
+
+/* Replaces what is known about another node, or with -1 about all others. It is forgotten after
+ * valid_ms. At most TROUBLES_MAX are kept, those without a peer first. */
+void troubles_hear(struct troubles *t, int32_t node, const struct trouble_list *list,
+                   int64_t valid_ms);
+/* Appends the lasting troubles of this node, and those that it heard. */
+void troubles_list_all(struct troubles *t, struct trouble_list *out);
+
+/* The texts are cut to size, and characters that a terminal obeys become question marks. */
+struct trouble trouble_of(enum trouble_kind kind, int32_t peer, struct slice where,
+                          struct slice error);
 /* A word such as "broker_port". */
 const char *trouble_kind_name(enum trouble_kind kind);

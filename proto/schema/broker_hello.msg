@@ -21,6 +21,16 @@ request
   former_epoch         int64       tag=1
   new_disk             bool        tag=2
   wall_ms              int64       tag=10 default=-1
+  troubles             []trouble_row  tag=20 common  # of this node (proto/base/troubles.h)
+    kind               int8
+    node               int32
+    peer               int32
+    age_ms             int64
+    where              string
+    error              string
+  # A node that only votes names its cluster here, and only exchanges troubles. Its cluster_id is
+  # empty, so that a controller which does not know this field registers no broker.
+  votes_in             string      tag=21
 
 response
   error_code       int16
@@ -31,3 +41,10 @@ response
   lease_ms         int32
   clocks           int32  tag=10 default=-1
   wall_ms          int64  tag=11
+  troubles         []trouble_row  tag=20 common  # of all nodes
+    kind           int8
+    node           int32
+    peer           int32
+    age_ms         int64
+    where          string
+    error          string

@@ -5,8 +5,20 @@ flexible 0+
 
 request
   restart_of  int32  tag=0 default=-1  # only whether this node may stop now
+  brief       bool   tag=10            # the text is not wanted
 
 response
-  well        bool
-  text        string
-  error_code  int16  tag=0
+  well           bool
+  text           string
+  error_code     int16        tag=0
+  node_id        int32        tag=10 default=-1  # of the node that answers
+  controller_id  int32        tag=11 default=-1
+  applied_index  int64        tag=12 default=-1
+  software       string       tag=13             # its version and system
+  causes         []cause_row  tag=14 common      # broker/why/causes.h
+    kind         string                          # of a trouble, or "demoted"
+    node         int32
+    peer         int32        default=-1
+    where        string
+    age_ms       int64        default=-1
+    text         string

@@ -46,7 +46,7 @@ static int end(void **state)
 static size_t shown(void)
 {
     vec_clear(&seen.all);
-    troubles_list(t, &seen);
+    troubles_list_all(t, &seen);
     return seen.all.count;
 }
 
@@ -111,6 +111,27 @@ static void a_full_table_has_room_for_a_folder(void **state)
     assert_string_equal(seen.all.items[TROUBLES_MAX - 1].where, "/a");
 }
 
+static void what_others_tell_is_replaced_bounded_and_forgotten(void **state)
+{
+    struct trouble one = {.kind = TROUBLE_FETCH, .node = 2, .peer = 9};
+    struct trouble_list told = {{&one, 1, 1}}, nothing = {0};
+    (void)state;
+    troubles_hear(t, 2, &told, 100);
+    troubles_hear(t, 2, &told, 100);
+    troubles_hear(t, 3, &told, 100); /* a node speaks only for itself */
+    assert_int_equal(shown(), 1);
+    troubles_hear(t, 2, &nothing, 100);
+    assert_int_equal(shown(), 0);
+    for (; one.node < 2 * TROUBLES_MAX; one.node++)
+        troubles_hear(t, one.node, &told, 100);
+    one.peer = -1;
+    troubles_hear(t, one.node, &told, 200);
+    assert_int_equal(shown(), TROUBLES_MAX);
+    time_ms += 100;
+    assert_int_equal(shown(), 1);
+    assert_int_equal(lines, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -119,6 +140,7 @@ int main(void)
         TEST(a_lasting_trouble_is_logged_once_and_has_the_last_error),
         TEST(failures_between_successes_are_not_told),
         TEST(nodes_that_left_and_old_failures_are_forgotten),
+        TEST(what_others_tell_is_replaced_bounded_and_forgotten),
         TEST(a_full_table_has_room_for_a_folder),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
