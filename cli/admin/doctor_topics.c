@@ -1,6 +1,8 @@
 /* Checks of topics. */
 #include "cli/admin/doctor.h"
 
+#include "proto/spread.h"
+
 #define RESOURCE_TOPIC 2
 
 /* Asks for min.insync.replicas of all topics, in the order of `m`. */
@@ -51,6 +53,31 @@ static int kind_of(const struct metadata_topic_result *topic, int minimum, int32
     return worst;
 }
 
+static void racks_check(struct doctor *d, const struct metadata_response *m)
+{
+    struct spread_brokers brokers = {0};
+    struct doctor_names names = {
+        .hint =
+            "If `millrace move list` shows no move, use `millrace move start` to separate them."};
+    FOR_EACH (b, m->brokers, m->brokers_count)
+        spread_add(&brokers, b->node_id, b->rack);
+    FOR_EACH (topic, m->topics, m->topics_count) {
+        bool lacks = false;
+        FOR_EACH (p, topic->partitions, topic->partitions_count)
+            lacks = lacks || (p->isr_nodes_count == p->replica_nodes_count && /* it does not move */
+                              spread_of(&brokers, p->replica_nodes, p->replica_nodes_count) ==
+                                  SPREAD_LACKS_RACKS);
+        if (lacks)
+            doctor_names_add(&names, topic->name);
+    }
+    doctor_names_tell(d, FINDING_BAD, "racks", &names,
+                      "replicas of a partition share a rack, although another rack has none");
+    if (brokers.rackless && brokers.racks > 1)
+        doctor_tell(d, FINDING_NOTE, "racks", "Set broker.rack on all brokers.",
+                    "only some brokers have a rack, so the racks of replicas were not checked");
+    vec_deinit(&brokers.list);
+}
+
 int doctor_topics(struct doctor *d, const struct metadata_response *m)
 {
     static const struct {
@@ -83,5 +110,6 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
                     m->topics_count);
     for (int i = 0; i < KINDS; i++)
         doctor_names_tell(d, TEXTS[i].finding, TEXTS[i].check, &names[i], TEXTS[i].what);
+    racks_check(d, m);
     return status;
 }
