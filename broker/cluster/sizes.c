@@ -7,8 +7,9 @@
 #include "proto/base/logging.h"
 #include "proto/messages.h"
 
-#define VERSION   4
-#define ANSWER_MS 5000
+#define VERSION         5
+#define ANSWER_MS       5000
+#define RESERVE_PERCENT 10 /* of a disk; `doctor` complains about less */
 
 struct sizes_survey {
     struct image *img;
@@ -21,7 +22,7 @@ static void finished(void *arg)
 {
     struct sizes_survey *s = arg;
     s->done(s->arg, &s->sizes);
-    vec_deinit(&s->sizes.list);
+    balance_sizes_deinit(&s->sizes);
     image_unref(s->img);
     free(s);
 }
@@ -38,6 +39,20 @@ static void topic_take(struct sizes_survey *s, int32_t node_id,
     }
 }
 
+/* The broker chooses the folder of a new replica, so the fullest one counts. */
+static struct balance_room room_of(int32_t node_id, const struct describe_log_dirs_response *r)
+{
+    int64_t used = 0, least = INT64_MAX;
+    FOR_EACH (dir, r->results, r->results_count) {
+        FOR_EACH (t, dir->topics, dir->topics_count)
+            FOR_EACH (p, t->partitions, t->partitions_count)
+                used += p->is_future_key ? 0 : p->partition_size;
+        if (dir->error_code == ERR_NONE && !dir->is_cordoned)
+            least = MIN(least, dir->usable_bytes - dir->total_bytes / 100 * RESERVE_PERCENT);
+    }
+    return (struct balance_room){node_id, used, least != INT64_MAX ? least : -1};
+}
+
 static void answered(void *arg, int32_t node_id, int err, const void *response)
 {
     struct sizes_survey *s = arg;
@@ -46,6 +61,8 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
         LOG_WARN("a broker did not tell how large its partitions are, balancing without that",
                  "broker=%d error=\"%s\"", node_id, strerror(-err));
     s->sizes.partial = s->sizes.partial || err != 0;
+    if (err == 0 && r->error_code == ERR_NONE)
+        vec_push(&s->sizes.rooms, room_of(node_id, r));
     for (int32_t i = 0; err == 0 && i < r->results_count; i++) {
         FOR_EACH (t, r->results[i].topics, r->results[i].topics_count)
             topic_take(s, node_id, t);

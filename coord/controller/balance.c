@@ -52,6 +52,12 @@ void balance_sizes_sort(struct balance_sizes *sizes)
         qsort(sizes->list.items, sizes->list.count, sizeof(*sizes->list.items), by_topic);
 }
 
+void balance_sizes_deinit(struct balance_sizes *sizes)
+{
+    vec_deinit(&sizes->list);
+    vec_deinit(&sizes->rooms);
+}
+
 size_t balance_sizes_find(const struct balance_sizes *sizes, struct uuid topic_id)
 {
     struct balance_size wanted = {.topic_id = topic_id};
@@ -91,9 +97,26 @@ static void sizes_take(struct balance *b, const struct balance_sizes *sizes)
     }
 }
 
-static int64_t size_of(const struct balance *b, int32_t topic, int32_t index)
+int64_t balance_size_of(const struct balance *b, int32_t topic, int32_t index)
 {
     return b->bytes != NULL ? b->of_topic[topic][index] : 0;
+}
+
+static const struct balance_room *room_find(const struct balance *b, int32_t node_id)
+{
+    for (size_t i = 0; b->sizes != NULL && i < b->sizes->rooms.count; i++)
+        if (b->sizes->rooms.items[i].node_id == node_id)
+            return &b->sizes->rooms.items[i];
+    return NULL;
+}
+
+bool balance_has_room(const struct balance *b, int32_t t, int32_t index, const struct load *to)
+{
+    const struct balance_room *room = room_find(b, to->node_id);
+    if (room == NULL || room_find(b, b->img->topics[t]->partitions[index].leader) == NULL)
+        return false;
+    int64_t promised = MAX(to->bytes - room->used_bytes, (int64_t)0);
+    return promised + balance_size_of(b, t, index) <= room->free_bytes;
 }
 
 void balance_deinit(struct balance *b)
@@ -120,7 +143,7 @@ static void count_partition(struct balance *b, int32_t t, int32_t index)
         bool has = will_have(p, l->node_id);
         l->replicas += has;
         l->leaders += preferred_of(p) == l->node_id;
-        l->bytes += has ? size_of(b, t, index) : 0;
+        l->bytes += has ? balance_size_of(b, t, index) : 0;
         l->waited = l->waited || (has && !stuck && !l->active);
         b->out->left_out = b->out->left_out || (has && stuck && !l->active && !l->drained);
         if (dead && ids_contain(p->adding, p->adding_count, l->node_id))
@@ -131,7 +154,7 @@ static void count_partition(struct balance *b, int32_t t, int32_t index)
 void balance_init(struct balance *b, const struct image *img, const struct balance_sizes *sizes,
                   const struct partition_set *stuck, struct balance_moves *out)
 {
-    *b = (struct balance){.img = img, .stuck = stuck, .out = out};
+    *b = (struct balance){.img = img, .sizes = sizes, .stuck = stuck, .out = out};
     if (sizes != NULL)
         sizes_take(b, sizes);
     FOR_EACH (broker, img->brokers, img->brokers_count) {
@@ -162,9 +185,7 @@ static const struct balance_move *move_of(const struct balance *b, struct slice 
     return NULL;
 }
 
-/* True when the partition can move now. Call this check last, because it also notes that the
- * partition should move. */
-static bool at_rest(struct balance *b, const struct image_topic *topic, int32_t index)
+bool balance_at_rest(struct balance *b, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
     if (balance_stuck(b, topic, index) != NULL) {
@@ -195,7 +216,7 @@ static bool can_move(struct balance *b, const struct image_topic *topic, int32_t
 {
     const struct image_partition *p = &topic->partitions[index];
     return will_have(p, from->node_id) && !will_have(p, to->node_id) &&
-           balance_rack_allows(b, p, from, to) && at_rest(b, topic, index);
+           balance_rack_allows(b, p, from, to) && balance_at_rest(b, topic, index);
 }
 
 /* Chooses the partition of this topic to move, or -1. One that also evens out the preferred
@@ -214,7 +235,7 @@ static int32_t choose_partition(struct balance *b, int32_t t, const struct load 
         if (!can_move(b, topic, i, from, to))
             continue;
         bool kind = (preferred_of(&topic->partitions[i]) == from->node_id) == want_leader;
-        int64_t off = llabs(size_of(b, t, i) - size);
+        int64_t off = llabs(balance_size_of(b, t, i) - size);
         if (found >= 0 && (found_kind > kind || (found_kind == kind && found_off <= off)))
             continue;
         found = i;
@@ -244,8 +265,8 @@ static int64_t excess(const struct balance *b, const struct image_topic *topic,
     return n;
 }
 
-static void move_add(struct balance *b, int32_t t, int32_t index, struct load *from,
-                     struct load *to)
+void balance_move_add(struct balance *b, int32_t t, int32_t index, struct load *from,
+                      struct load *to)
 {
     const struct image_topic *topic = b->img->topics[t];
     const struct image_partition *p = &topic->partitions[index];
@@ -254,7 +275,7 @@ static void move_add(struct balance *b, int32_t t, int32_t index, struct load *f
                              .from = from->node_id,
                              .to = to->node_id,
                              .replicas_count = p->replicas_count,
-                             .bytes = size_of(b, t, index)};
+                             .bytes = balance_size_of(b, t, index)};
     for (int i = 0; i < p->replicas_count; i++)
         m.replicas[i] = p->replicas[i] == from->node_id ? to->node_id : p->replicas[i];
     bool leader = preferred_of(p) == from->node_id;
@@ -284,7 +305,7 @@ static bool move_between(struct balance *b, struct load *from, struct load *to)
         best_excess = more;
     }
     if (best >= 0)
-        move_add(b, best, best_index, from, to);
+        balance_move_add(b, best, best_index, from, to);
     return best >= 0;
 }
 
@@ -327,7 +348,7 @@ static struct piece piece_find(struct balance *b, const struct load *from, const
     struct piece best = {.bytes = -1};
     for (int32_t t = 0; t < b->img->topics_count; t++) {
         for (int32_t i = 0; i < b->img->topics[t]->partitions_count; i++) {
-            int64_t size = size_of(b, t, i);
+            int64_t size = balance_size_of(b, t, i);
             if ((best.bytes < 0 || llabs(size - bytes) < llabs(best.bytes - bytes)) &&
                 can_move(b, b->img->topics[t], i, from, to))
                 best = (struct piece){t, i, size};
@@ -385,8 +406,8 @@ static bool exchange_one(struct balance *b)
         int64_t more = large.bytes - small.bytes;
         if (small.bytes < 0 || large.bytes < 0 || gap - llabs(gap - 2 * more) < least)
             continue;
-        move_add(b, large.topic, large.index, from, to);
-        move_add(b, small.topic, small.index, to, from);
+        balance_move_add(b, large.topic, large.index, from, to);
+        balance_move_add(b, small.topic, small.index, to, from);
         return true;
     }
     return false;
@@ -398,7 +419,7 @@ static bool lead_instead(struct balance *b, struct load *from, struct load *to)
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
             if (p->replicas[0] != from->node_id || !will_have(p, to->node_id) ||
-                !at_rest(b, *topic, i))
+                !balance_at_rest(b, *topic, i))
                 continue;
             struct balance_move m = {.topic = (*topic)->name,
                                      .partition = i,
@@ -446,6 +467,8 @@ bool balance_next(const struct image *img, const struct balance_sizes *sizes,
     struct balance b;
     balance_init(&b, img, sizes, stuck, out);
     bool all_there = complete(&b);
+    if (all_there)
+        balance_racks(&b, moves_max);
     bool go_on = all_there;
     while (go_on && b.copying < moves_max)
         go_on = move_one(&b);

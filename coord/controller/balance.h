@@ -2,6 +2,8 @@
  * Decides which replicas to move so that all active brokers have an equal load. Pure: a function of
  * the image and of the sizes of partitions.
  *
+ * Safety comes first (proto/spread.h): enough live copies, then separate racks, then equal shares.
+ *
  * One move takes a replica from a broker with many to a broker with few. The new replica has the
  * same place in the list, so a preferred leadership moves with it. A move never puts two replicas
  * on one rack if they were on different racks before.
@@ -13,6 +15,7 @@
  */
 #pragma once
 
+#include "coord/controller/absences.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
@@ -43,10 +46,19 @@ struct balance_size {
     int64_t bytes;
 };
 
+/* The disk space of a broker that answered. */
+struct balance_room {
+    int32_t node_id;
+    int64_t used_bytes; /* by the partitions that it reported */
+    int64_t free_bytes; /* that new replicas may take; negative: it takes none */
+};
+
 struct balance_sizes {
+    VEC(struct balance_room) rooms;
     VEC(struct balance_size) list;
     bool partial; /* a broker did not answer */
 };
+void balance_sizes_deinit(struct balance_sizes *sizes);
 /* Call it after all sizes were added, before balance_next(). */
 void balance_sizes_sort(struct balance_sizes *sizes);
 /* After sorting: the position where the sizes of this topic begin, or would begin. */
@@ -85,6 +97,9 @@ int32_t balance_uneven(const struct image *img, const struct balance_sizes *size
  *   "partly", and these make progress
  *                                    -> "false"
  *   "true", disks became uneven      -> "false", for the broker with the fewest bytes
+ *   its rack changed, or its replicas
+ *     were placed or rebuilt elsewhere
+ *     because it was down            -> "false"
  *   drained                          -> "false", because it may stay after all
  *   unregistered                     -> none, because it may come back as a new broker
  */
@@ -102,6 +117,8 @@ enum balance_state { BALANCE_GOES_ON, BALANCE_LEFT_OUT, BALANCE_EVEN };
 void balance_marks_find(const struct image *img, enum balance_state state,
                         struct balance_marks *out);
 
+/* True when a partition could be in more racks. */
+bool balance_lacks_racks(const struct image *img);
 /* The first active broker that has to be filled, or -1. */
 int32_t balance_wanted(const struct image *img);
 /* The first active broker that has its share except for partitions that were stuck, or -1. */
@@ -119,4 +136,9 @@ bool drain_goes_on(const struct image *img);
  * A current move is replaced when one of its replicas that would stay is drained, or when a new
  * replica receives no data. A broker that is no longer registered can have replicas, too. */
 void drain_next(const struct image *img, const struct partition_set *stuck, int moves_max,
+                struct balance_moves *out);
+/* Does the same for lost brokers (absences.h), but only where there is room. Partitions with one
+ * copy in sync come first. out->left_out says that a partition has no leader, or no place. */
+void drain_lost(const struct image *img, const struct absences *absences,
+                const struct balance_sizes *sizes, const struct partition_set *stuck, int moves_max,
                 struct balance_moves *out);

@@ -1,4 +1,4 @@
-/* What balance.c and drain.c share: the load of each broker. */
+/* What balancing and draining share: the load of each broker. */
 #pragma once
 
 #include "coord/controller/balance.h"
@@ -19,7 +19,8 @@ struct load {
 
 struct balance {
     const struct image *img;
-    VEC(struct load) loads; /* sorted by node id */
+    VEC(struct load) loads;            /* sorted by node id */
+    const struct balance_sizes *sizes; /* may be NULL */
     const struct partition_set *stuck;
     struct balance_moves *out;
     int copying;        /* partitions that are getting new replicas now */
@@ -40,5 +41,17 @@ bool balance_rack_allows(struct balance *b, const struct image_partition *p,
 /* NULL when the partition is not stuck. */
 const struct set_partition *balance_stuck(const struct balance *b, const struct image_topic *topic,
                                           int32_t index);
+/* True when the partition can move now. Call this check last, because it also notes that the
+ * partition should move. */
+bool balance_at_rest(struct balance *b, const struct image_topic *topic, int32_t index);
+/* In the next three, `t` is the topic's position in the image. */
+int64_t balance_size_of(const struct balance *b, int32_t t, int32_t index);
+/* Whether the partition fits beside all that `to` has and is getting. False if that broker or the
+ * leader did not report its sizes. */
+bool balance_has_room(const struct balance *b, int32_t t, int32_t index, const struct load *to);
+void balance_move_add(struct balance *b, int32_t t, int32_t index, struct load *from,
+                      struct load *to);
+/* Adds the moves that put a partition into more racks. */
+void balance_racks(struct balance *b, int moves_max);
 /* The broker that these settings belong to, or -1. */
 int32_t balance_broker_of(const struct image_resource *r);

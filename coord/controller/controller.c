@@ -60,6 +60,8 @@ struct controller {
     bool sizes_new;   /* the laggards were not updated with these sizes yet */
     struct laggards laggards;
     size_t laggards_told; /* number of stuck partitions at the last warning */
+    struct absences absences;
+    const char *hindrance; /* of rebuilding, as it was last logged; NULL: none */
 };
 
 void controller_effects_deinit(struct controller_effects *fx)
@@ -83,8 +85,9 @@ void controller_free(struct controller *c)
     if (c == NULL)
         return;
     vec_deinit(&c->sessions);
-    vec_deinit(&c->sizes.list);
+    balance_sizes_deinit(&c->sizes);
     laggards_deinit(&c->laggards);
+    absences_deinit(&c->absences);
     free(c);
 }
 
@@ -135,12 +138,32 @@ void controller_activate(struct controller *c, const struct image *img, int64_t 
     c->disks_ms = now_ms + c->options.disks_check_ms;
     c->uneven = 0;
     laggards_deinit(&c->laggards);
+    absences_deinit(&c->absences);
 }
 
 static struct buffer *command_add(struct controller_effects *fx)
 {
     vec_push(&fx->commands, (struct buffer){0});
     return &fx->commands.items[fx->commands.count - 1];
+}
+
+static void mark_propose(int32_t node_id, struct slice value, struct controller_effects *fx)
+{
+    char name[16];
+    snprintf(name, sizeof(name), "%d", node_id);
+    struct command_config_op op = {.name = BROKER_SETTLED,
+                                   .operation = slice_is_null(value) ? CONFIG_DELETE : CONFIG_SET,
+                                   .value = value};
+    struct alter_resource alter = {
+        .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
+    command_encode_alter_resource(command_add(fx), &alter);
+}
+
+/* Balancing begins as soon as this broker is active. */
+static void unsettle(const struct image *img, int32_t node_id, struct controller_effects *fx)
+{
+    if (!slice_equals_text(image_broker_config(img, node_id, BROKER_SETTLED), "false"))
+        mark_propose(node_id, SLICE("false"), fx);
 }
 
 /* True when the command should be proposed now. Then it also notes the time. */
@@ -292,6 +315,8 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
     broker.former_epoch = first ? 0 : broker.former_epoch;
     if (level_of(img) < LEVEL_LAST_KNOWN_LEADER)
         broker.new_disk = 0;
+    if (c->options.balance_enabled && b != NULL && !slice_equal(b->rack, broker.rack))
+        unsettle(img, b->node_id, fx);
     command_encode_register_broker(command_add(fx), &broker);
 }
 
@@ -474,16 +499,33 @@ static void drain(const struct controller *c, const struct image *img,
     moves_propose(&moves, "drain", fx);
 }
 
-static void mark_propose(int32_t node_id, struct slice value, struct controller_effects *fx)
+static void absences_follow(struct controller *c, const struct image *img, int64_t now_ms,
+                            struct controller_effects *fx)
 {
-    char name[16];
-    snprintf(name, sizeof(name), "%d", node_id);
-    struct command_config_op op = {.name = BROKER_SETTLED,
-                                   .operation = slice_is_null(value) ? CONFIG_DELETE : CONFIG_SET,
-                                   .value = value};
-    struct alter_resource alter = {
-        .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
-    command_encode_alter_resource(command_add(fx), &alter);
+    absences_look(&c->absences, img, c->options.rebuild_after_ms, now_ms);
+    if (c->absences.missed >= 0 && balance_lacks_racks(img))
+        unsettle(img, c->absences.missed, fx);
+}
+
+static void rebuild(struct controller *c, const struct image *img, bool sized,
+                    struct controller_effects *fx)
+{
+    const struct absences *a = &c->absences;
+    struct balance_moves moves = {0};
+    if (sized && a->lost.count > 0)
+        drain_lost(img, a, &c->sizes, &c->laggards.stuck, c->options.balance_moves_max, &moves);
+    for (size_t i = 0; moves.list.count > 0 && i < a->lost.count; i++)
+        unsettle(img, a->lost.items[i], fx); /* it is filled again if it returns */
+    moves_propose(&moves, "rebuild", fx);
+    const char *hindrance = a->too_many ? "too many brokers are down"
+                            : moves.left_out
+                                ? "a partition has no leader, or no other broker has room for it"
+                                : NULL;
+    if (hindrance != NULL && hindrance != c->hindrance)
+        LOG_WARN("could not rebuild the replicas of a broker that is down", "reason=\"%s\"",
+                 hindrance);
+    if (hindrance != NULL || a->lost.count == 0)
+        c->hindrance = hindrance;
 }
 
 static void marks_propose(struct controller *c, const struct image *img, enum balance_state state,
@@ -534,7 +576,7 @@ static void disks_check(struct controller *c, const struct image *img, int64_t n
 
 void controller_sizes(struct controller *c, int64_t now_ms, struct balance_sizes *sizes)
 {
-    vec_deinit(&c->sizes.list);
+    balance_sizes_deinit(&c->sizes);
     c->sizes = *sizes;
     *sizes = (struct balance_sizes){0};
     balance_sizes_sort(&c->sizes);
@@ -550,8 +592,8 @@ static bool sizes_known(struct controller *c, const struct image *img, int64_t n
 {
     bool balances =
         c->options.balance_enabled && (balance_wanted(img) >= 0 || now_ms >= c->disks_ms);
-    if (!balances && !drain_goes_on(img)) {
-        vec_deinit(&c->sizes.list);
+    if (!balances && c->absences.lost.count == 0 && !drain_goes_on(img)) {
+        balance_sizes_deinit(&c->sizes);
         c->sizes_ms = 0;
         return false;
     }
@@ -563,6 +605,7 @@ static bool sizes_known(struct controller *c, const struct image *img, int64_t n
 /* Updates the laggards. Logs once which partitions balancing or draining no longer waits for. */
 static void laggards_follow(struct controller *c, const struct image *img, int64_t now_ms)
 {
+    laggards_excuse_new_moves(&c->laggards, img);
     if (!c->sizes_new)
         return;
     c->sizes_new = false;
@@ -602,6 +645,23 @@ static void balance(struct controller *c, const struct image *img, bool sized, i
                  img->brokers_count);
         c->rebalance_ms = 0; /* elect the preferred leaders now */
     }
+}
+
+/* Only one of the three steps proposes moves at a time, because none sees those of the others. */
+static void replicas_move(struct controller *c, const struct image *img, int64_t now_ms,
+                          struct controller_effects *fx)
+{
+    bool enabled = c->options.balance_enabled;
+    if (enabled)
+        absences_follow(c, img, now_ms, fx);
+    bool sized = sizes_known(c, img, now_ms, fx);
+    laggards_follow(c, img, now_ms);
+    size_t before = fx->commands.count;
+    drain(c, img, fx);
+    if (enabled && fx->commands.count == before)
+        rebuild(c, img, sized, fx);
+    if (enabled)
+        balance(c, img, sized && fx->commands.count == before, now_ms, fx);
 }
 
 /* Logs why partitions have no leader and what would help. It does so again only when that has
@@ -647,11 +707,7 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
     if (now_ms >= c->balance_ms) {
         c->balance_ms = now_ms + c->options.balance_interval_ms;
         offline_tell(c, img);
-        bool sized = sizes_known(c, img, now_ms, fx);
-        laggards_follow(c, img, now_ms);
-        drain(c, img, fx);
-        if (c->options.balance_enabled)
-            balance(c, img, sized, now_ms, fx);
+        replicas_move(c, img, now_ms, fx);
     }
     if (c->options.rebalance_enabled && now_ms >= c->rebalance_ms) {
         c->rebalance_ms = now_ms + c->options.rebalance_interval_ms;

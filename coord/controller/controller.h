@@ -31,8 +31,9 @@ struct controller_options {
     int64_t rebalance_interval_ms; /* leader.imbalance.check.interval.seconds */
     bool balance_enabled;          /* auto.balance: fill new brokers, and keep disks even */
     int64_t balance_interval_ms;
-    int balance_moves_max;  /* most partitions that are copied at a time */
-    int64_t disks_check_ms; /* how often to check whether disks became uneven */
+    int balance_moves_max;    /* most partitions that are copied at a time */
+    int64_t disks_check_ms;   /* how often to check whether disks became uneven */
+    int64_t rebuild_after_ms; /* a broker that is down for so long is lost; 0: never */
 };
 
 /* The caller zeroes it and frees it with controller_effects_deinit(). Calls append to it. */

@@ -1,4 +1,4 @@
-/* Moves everything off the brokers that are being drained. */
+/* Moves everything off the brokers that are being drained, or are lost. */
 #include <stdio.h>
 
 #include "coord/controller/balance_internal.h"
@@ -62,6 +62,7 @@ enum error_code drain_check(const struct image *img, int32_t node_id, char reaso
 struct drain {
     struct balance b;
     VEC(int32_t) leaving; /* node ids, registered or not */
+    bool unasked;         /* they are lost, so no operator has checked that the others have room */
 };
 
 static void leaving_find(const struct image *img, struct drain *d)
@@ -76,15 +77,18 @@ static void leaving_find(const struct image *img, struct drain *d)
 
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a
  * replica come first, then those with the fewest replicas. */
-static struct load *drain_target(struct balance *b, const struct image_partition *p, int32_t id,
+static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
                                  const struct balance_move *m)
 {
+    struct balance *b = &d->b;
+    const struct image_partition *p = &b->img->topics[t]->partitions[m->partition];
     const struct load unknown = {.node_id = id}, *from = balance_load(b, id);
     struct load *best = NULL;
     from = from != NULL ? from : &unknown;
     FOR_EACH (l, b->loads.items, b->loads.count) {
         if (!l->takes || ids_contain(p->replicas, p->replicas_count, l->node_id) ||
-            ids_contain(m->replicas, m->replicas_count, l->node_id))
+            ids_contain(m->replicas, m->replicas_count, l->node_id) ||
+            (d->unasked && !balance_has_room(b, t, m->partition, l)))
             continue;
         bool better = best == NULL || l->replicas < best->replicas;
         if (best != NULL &&
@@ -115,8 +119,9 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
         bool goes = ids_contain(d->leaving.items, (int)d->leaving.count, id) ||
                     (dead && ids_contain(p->adding, p->adding_count, id) &&
                      !ids_contain(p->isr, p->isr_count, id));
-        struct load *to = goes ? drain_target(b, p, id, &m) : NULL;
-        if (goes && to == NULL && topic_holds_queues(topic)) {
+        struct load *to = goes ? drain_target(d, t, id, &m) : NULL;
+        b->out->left_out = b->out->left_out || (goes && to == NULL);
+        if (goes && to == NULL && !d->unasked && topic_holds_queues(topic)) {
             m.from = id;
             m.shrinks = true;
             continue;
@@ -125,6 +130,8 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
         if (to == NULL)
             continue;
         to->replicas++;
+        m.bytes = balance_size_of(b, t, index);
+        to->bytes += m.bytes;
         m.from = id;
         m.to = to->node_id;
     }
@@ -166,19 +173,44 @@ bool drain_goes_on(const struct image *img)
     return goes_on;
 }
 
+/* `endangered` chooses the partitions that are down to one of several copies, or all others. */
+static void drain_all(struct drain *d, int moves_max, bool endangered)
+{
+    const struct image *img = d->b.img;
+    for (int32_t t = 0; t < img->topics_count; t++) {
+        for (int32_t i = 0; i < img->topics[t]->partitions_count; i++) {
+            const struct image_partition *p = &img->topics[t]->partitions[i];
+            bool last_copy = p->leader >= 0 && p->isr_count == 1 && p->replicas_count > 1;
+            if (last_copy == endangered && concerns(d, p) &&
+                (d->b.copying < moves_max || p->adding_count > 0))
+                drain_partition(d, t, i);
+        }
+    }
+}
+
 void drain_next(const struct image *img, const struct partition_set *stuck, int moves_max,
                 struct balance_moves *out)
 {
     struct drain d = {0};
     leaving_find(img, &d);
     balance_init(&d.b, img, NULL, stuck, out);
-    for (int32_t t = 0; t < img->topics_count; t++) {
-        for (int32_t i = 0; i < img->topics[t]->partitions_count; i++) {
-            const struct image_partition *p = &img->topics[t]->partitions[i];
-            if (concerns(&d, p) && (d.b.copying < moves_max || p->adding_count > 0))
-                drain_partition(&d, t, i);
-        }
-    }
+    drain_all(&d, moves_max, true);
+    drain_all(&d, moves_max, false);
+    balance_deinit(&d.b);
+    vec_deinit(&d.leaving);
+}
+
+void drain_lost(const struct image *img, const struct absences *absences,
+                const struct balance_sizes *sizes, const struct partition_set *stuck, int moves_max,
+                struct balance_moves *out)
+{
+    struct drain d = {.unasked = true};
+    FOR_EACH (id, absences->lost.items, absences->lost.count)
+        vec_push(&d.leaving, *id);
+    balance_init(&d.b, img, sizes, stuck, out);
+    out->left_out = false; /* a partition that is stuck without its lost replica moves here */
+    drain_all(&d, moves_max, true);
+    drain_all(&d, moves_max, false);
     balance_deinit(&d.b);
     vec_deinit(&d.leaving);
 }

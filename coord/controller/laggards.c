@@ -96,3 +96,18 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
     laggards_deinit(l);
     *l = next;
 }
+
+void laggards_excuse_new_moves(struct laggards *l, const struct image *img)
+{
+    size_t kept = 0;
+    FOR_EACH (stuck, l->stuck.items, l->stuck.count) {
+        const struct image_topic *topic = image_find_topic_by_id(img, stuck->topic);
+        const struct image_partition *p = topic ? image_find_partition(topic, stuck->index) : NULL;
+        struct laggard key = {.topic_id = stuck->topic, .partition = stuck->index};
+        const struct laggard *seen =
+            bsearch(&key, l->list.items, l->list.count, sizeof(key), by_partition);
+        if (p == NULL || p->adding_count == 0 || p->adding[0] == seen->to)
+            l->stuck.items[kept++] = *stuck;
+    }
+    l->stuck.count = kept;
+}

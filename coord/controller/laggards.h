@@ -35,3 +35,6 @@ void laggards_deinit(struct laggards *l);
 /* Call it whenever there are new sizes. A partition is stuck after patience_ms without progress. */
 void laggards_look(struct laggards *l, const struct image *img, const struct balance_sizes *sizes,
                    int64_t patience_ms, int64_t now_ms);
+/* Call it before `stuck` is used. A move that began after the last look is not stuck, even if its
+ * partition was. */
+void laggards_excuse_new_moves(struct laggards *l, const struct image *img);

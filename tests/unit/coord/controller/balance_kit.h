@@ -140,6 +140,8 @@ static inline int look_sized(struct kit *k, struct controller *c, int64_t now_ms
     struct balance_sizes copy = {.partial = sizes->partial};
     FOR_EACH (one, sizes->list.items, sizes->list.count)
         vec_push(&copy.list, *one);
+    FOR_EACH (room, sizes->rooms.items, sizes->rooms.count)
+        vec_push(&copy.rooms, *room);
     controller_sizes(c, now_ms, &copy);
     return count + look_sized(k, c, now_ms, sizes);
 }

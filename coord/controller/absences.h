@@ -1,0 +1,36 @@
+/*
+ * Brokers that are down, and what the cluster does about their replicas. Pure.
+ *
+ * A broker is lost when this controller has seen it down for a set time. Its replicas are then
+ * rebuilt on others. Nothing of that is stored: a broker that returns is no longer lost, and a new
+ * controller waits the whole time again. Moves that have begun finish in both cases.
+ *
+ * Many brokers that are down together have a common cause, such as a zone without power. They will
+ * return with their data, and copying it all could fill the others. So none of them is lost.
+ */
+#pragma once
+
+#include "coord/image/image.h"
+#include "proto/base/vec.h"
+
+struct absence {
+    int32_t node_id;
+    int64_t epoch; /* of its registration */
+    int64_t since_ms;
+};
+
+/* A zeroed struct is valid: no broker is down. */
+struct absences {
+    VEC(struct absence) list;
+    int64_t partitions; /* of the cluster at the last look */
+    bool looked;
+    /* The results of the last look. */
+    VEC(int32_t) lost; /* those that still have replicas */
+    bool too_many;     /* a broker would be lost if fewer were down */
+    int32_t missed;    /* a broker whose whole rack was down when partitions were created, or -1 */
+};
+
+void absences_deinit(struct absences *a);
+/* lost_after_ms 0: no broker is ever lost. */
+void absences_look(struct absences *a, const struct image *img, int64_t lost_after_ms,
+                   int64_t now_ms);

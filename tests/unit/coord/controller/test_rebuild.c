@@ -1,0 +1,209 @@
+/* The cluster restores its safety: the copies of a lost broker, and separate racks. */
+#include "balance_kit.h"
+
+#include "coord/image/level.h"
+
+#define LOST_MS 1800000
+
+struct world {
+    struct kit k;
+    struct controller *c;
+    struct balance_sizes sizes;
+    int64_t now_ms;
+};
+
+/* `racks` has a letter for each broker; "-" is no rack. Each has 100 GB of free space. */
+static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
+{
+    struct world *w = mem_zalloc(sizeof(*w));
+    kit_init(&w->k);
+    kit_level(&w->k, LEVEL_NOW);
+    for (int32_t id = 1; racks[id - 1] != '\0'; id++) {
+        char rack[] = {racks[id - 1], '\0'};
+        join(&w->k, id, rack[0] != '-' ? rack : NULL);
+        set_broker(&w->k, id, BROKER_SETTLED, SLICE("true"));
+        vec_push(&w->sizes.rooms, ((struct balance_room){id, 0, 100 * GB}));
+    }
+    w->now_ms = 1000000;
+    w->c = controller_new(&(struct controller_options){.session_timeout_ms = INT64_C(1) << 40,
+                                                       .balance_enabled = true,
+                                                       .balance_interval_ms = 1000,
+                                                       .disks_check_ms = DISKS_CHECK_MS,
+                                                       .balance_moves_max = MOVES_MAX,
+                                                       .rebuild_after_ms = rebuild_after_ms});
+    controller_activate(w->c, kit_image(&w->k), w->now_ms);
+    return w;
+}
+
+static int world_free(void **state)
+{
+    struct world *w = *state;
+    controller_free(w->c);
+    balance_sizes_deinit(&w->sizes);
+    kit_deinit(&w->k);
+    free(w);
+    return 0;
+}
+
+static int tick(struct world *w)
+{
+    w->now_ms += 1000;
+    return look_sized(&w->k, w->c, w->now_ms, &w->sizes);
+}
+
+/* Lets time pass, in which moves finish. Returns the number of commands. */
+static int pass(struct world *w, int64_t ms)
+{
+    int commands = 0;
+    for (; ms > 0; ms -= 1000) {
+        commands += tick(w);
+        finish_moves(&w->k);
+    }
+    return commands;
+}
+
+static int64_t held(struct world *w, int32_t id)
+{
+    return replicas_at(kit_image(&w->k), id, false);
+}
+
+/* There are 24 partitions, and broker 1 is down. */
+static struct world *one_down(const char *racks, int64_t rebuild_after_ms)
+{
+    struct world *w = world_new(racks, rebuild_after_ms);
+    assert_int_equal(kit_topic(&w->k, "a", 24, 3), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    return w;
+}
+
+static void lost_broker_is_emptied_after_the_time_and_filled_on_return(void **state)
+{
+    struct world *w = *state = one_down("----", LOST_MS);
+    assert_int_equal(pass(w, LOST_MS), 0);
+    pass(w, 10000);
+    assert_int_equal(held(w, 1), 0);
+    assert_int_equal(held(w, 2) + held(w, 3) + held(w, 4), 72);
+    assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
+    pass(w, 20000);
+    assert_in_range(held(w, 1), 17, 19);
+}
+
+static void new_moves_of_partitions_that_were_stuck_count_and_stay(void **state)
+{
+    struct world *w = *state = one_down("------------", LOST_MS);
+    pass(w, LOST_MS);
+    assert_int_equal(tick(w), MOVES_MAX + 1); /* and the broker's mark */
+    assert_int_equal(tick(w), 0);
+}
+
+static void return_and_new_controller_each_begin_the_wait_again(void **state)
+{
+    struct world *w = *state = one_down("----", LOST_MS);
+    pass(w, LOST_MS / 2);
+    assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
+    pass(w, 1000);
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    assert_int_equal(pass(w, LOST_MS), 0);
+    controller_activate(w->c, kit_image(&w->k), w->now_ms);
+    assert_int_equal(pass(w, LOST_MS), 0);
+    assert_true(tick(w) > 0);
+}
+
+static void broker_that_loads_its_logs_is_not_lost(void **state)
+{
+    struct world *w = *state = one_down("----", LOST_MS);
+    assert_int_equal(kit_register(&w->k, 1, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(pass(w, 2 * LOST_MS), 0);
+}
+
+static void rebuilding_can_be_switched_off(void **state)
+{
+    struct world *w = *state = one_down("----", 0);
+    assert_int_equal(pass(w, 2 * LOST_MS), 0);
+}
+
+static void one_of_many_that_are_down_is_not_rebuilt(void **state)
+{
+    struct world *w = *state = one_down("abcabc", LOST_MS);
+    assert_int_equal(KIT_FENCE(&w->k, 4), ERR_NONE);
+    assert_int_equal(pass(w, 2 * LOST_MS), 0);
+    assert_int_equal(KIT_UNFENCE(&w->k, 4), ERR_NONE);
+    pass(w, 10000);
+    assert_int_equal(held(w, 4), 24); /* the rest of its rack */
+}
+
+static void only_what_fits_is_rebuilt(void **state)
+{
+    struct world *w = *state = world_new("----", 5000);
+    static const char *const NAMES[] = {"a", "b", "c"};
+    FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES)) {
+        assert_int_equal(kit_topic_on(&w->k, *name, "2", (int32_t[]){1, 2, 3}, 3), ERR_NONE);
+        size_add(&w->k, *name, 0, 40 * GB, &w->sizes);
+    }
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    w->sizes.rooms.count--; /* broker 4 does not answer */
+    assert_int_equal(pass(w, 100000), 0);
+    w->sizes.rooms.count++;
+    pass(w, 100000);
+    assert_int_equal(held(w, 4), 2);
+}
+
+static void partition_without_a_leader_stays(void **state)
+{
+    struct world *w = *state = world_new("----", 5000);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1}, 1), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    assert_int_equal(pass(w, 100000), 0);
+}
+
+static void copies_come_before_racks_and_racks_before_shares(void **state)
+{
+    struct world *w = *state = one_down("abbcc", 5000);
+    pass(w, 20000);
+    assert_int_equal(held(w, 1), 0);
+    assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
+    pass(w, 20000);
+    assert_int_equal(held(w, 1), 24);
+    assert_false(balance_lacks_racks(kit_image(&w->k)));
+    assert_int_equal(pass(w, LOST_MS), 0);
+}
+
+static void topic_that_was_created_without_a_rack_gets_it_later(void **state)
+{
+    struct world *w = *state = one_down("abbcc", LOST_MS);
+    tick(w);
+    assert_int_equal(kit_topic(&w->k, "b", 6, 3), ERR_NONE);
+    tick(w);
+    assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
+    pass(w, 20000);
+    assert_int_equal(held(w, 1), 30);
+}
+
+static void replicas_that_an_operator_put_into_one_rack_stay(void **state)
+{
+    struct world *w = *state = world_new("aabb", LOST_MS);
+    tick(w);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
+    assert_true(balance_lacks_racks(kit_image(&w->k)));
+    assert_int_equal(pass(w, LOST_MS), 0);
+}
+
+#define TEST(name) cmocka_unit_test_teardown(name, world_free)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(lost_broker_is_emptied_after_the_time_and_filled_on_return),
+        TEST(new_moves_of_partitions_that_were_stuck_count_and_stay),
+        TEST(return_and_new_controller_each_begin_the_wait_again),
+        TEST(broker_that_loads_its_logs_is_not_lost),
+        TEST(rebuilding_can_be_switched_off),
+        TEST(one_of_many_that_are_down_is_not_rebuilt),
+        TEST(only_what_fits_is_rebuilt),
+        TEST(partition_without_a_leader_stays),
+        TEST(copies_come_before_racks_and_racks_before_shares),
+        TEST(topic_that_was_created_without_a_rack_gets_it_later),
+        TEST(replicas_that_an_operator_put_into_one_rack_stay),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
