@@ -13,6 +13,7 @@
 #include "broker/config/node_settings.h"
 #include "broker/config/topic_settings.h"
 #include "coord/image/best_log.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_diff.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
@@ -80,11 +81,6 @@ struct failure {
     bool serves;
 };
 
-static bool absent(const struct image_broker *b)
-{
-    return b == NULL || b->fenced || b->shutting_down;
-}
-
 static void state_of(const struct image *img, const struct image_partition *p, int32_t self,
                      bool by_logs, struct partition_state *out)
 {
@@ -107,12 +103,6 @@ static void state_of(const struct image *img, const struct image_partition *p, i
     out->sure = by_logs && partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)
         out->replicas[i] = p->replicas[i];
-    for (int i = 0; i < out->replicas_count; i++) {
-        int32_t id = p->replicas[i];
-        bool missing =
-            absent(image_find_broker(img, id)) || ids_contain(p->offline, p->offline_count, id);
-        out->absent |= (uint32_t)missing << i;
-    }
     for (int i = 0; i < out->isr_count; i++)
         out->isr[i] = p->isr[i];
 }
@@ -158,6 +148,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
             continue; /* the next start creates what is missing */
         struct partition_state state;
         state_of(img, p, self, by_logs, &state);
+        state.absent = partition_absent(img, topic, i);
         state.mirror = mirroring_of(img, topic, i, wall_ms);
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
@@ -257,14 +248,13 @@ static bool broker_configs_changed(const struct image *a, const struct image *b)
     return false;
 }
 
-/* Returns true if a broker came or went. */
+/* Returns true if a broker came, went or changed. */
 static bool presence_changed(const struct image *a, const struct image *b)
 {
     if (a == NULL || a->brokers_count != b->brokers_count)
         return true;
     for (int i = 0; i < a->brokers_count; i++)
-        if (a->brokers[i] != b->brokers[i] && (a->brokers[i]->node_id != b->brokers[i]->node_id ||
-                                               absent(a->brokers[i]) != absent(b->brokers[i])))
+        if (a->brokers[i] != b->brokers[i])
             return true;
     return false;
 }

@@ -21,7 +21,7 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_BEGIN] = "BEGIN IMMEDIATE",
     [DATABASE_COMMIT] = "COMMIT",
     [DATABASE_PUT_CLUSTER] = "INSERT OR REPLACE INTO cluster VALUES(?,?)",
-    [DATABASE_PUT_BROKER] = "INSERT OR REPLACE INTO brokers VALUES(?,?,?,?,?,?,?,?)",
+    [DATABASE_PUT_BROKER] = "INSERT OR REPLACE INTO brokers VALUES(?,?,?,?,?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_BROKER] = "DELETE FROM brokers WHERE node_id=?",
     [DATABASE_PUT_ENDPOINT] = "INSERT INTO endpoints VALUES(?,?,?,?,?,?)",
     [DATABASE_DELETE_ENDPOINTS] = "DELETE FROM endpoints WHERE node_id=?",
@@ -261,6 +261,10 @@ static void put_broker(struct database *s, const struct image *img, int32_t node
     database_bind_text(st, 6, b->rack);
     sqlite3_bind_int(st, 7, b->level);
     sqlite3_bind_int(st, 8, b->starting);
+    sqlite3_bind_int(st, 9, b->demotion.kind);
+    sqlite3_bind_int(st, 10, b->demotion.count);
+    database_bind_text(st, 11, b->demotion.cause);
+    database_bind_blob(st, 12, b->demotion.partitions);
     run(s, DATABASE_PUT_BROKER);
     for (int i = 0; i < b->endpoints_count; i++) {
         const struct image_endpoint *e = &b->endpoints[i];

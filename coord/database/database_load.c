@@ -128,7 +128,8 @@ static void load_endpoints(struct database *s, struct image_broker *b, struct ar
 static void load_brokers(struct database *s, struct metadata *m, struct arena *arena)
 {
     sqlite3_stmt *st = database_prepare(
-        s->db, "SELECT node_id, incarnation, epoch, fenced, shutting_down, rack, level, starting "
+        s->db, "SELECT node_id, incarnation, epoch, fenced, shutting_down, rack, level, starting, "
+               "demotion, demotions, demotion_cause, demoted_partitions "
                "FROM brokers ORDER BY node_id");
     while (database_step(s->db, st)) {
         struct image_broker b = {.node_id = sqlite3_column_int(st, 0),
@@ -139,6 +140,10 @@ static void load_brokers(struct database *s, struct metadata *m, struct arena *a
                                  .rack = copy_column(st, 5, arena),
                                  .level = sqlite3_column_int(st, 6),
                                  .starting = sqlite3_column_int(st, 7) != 0};
+        b.demotion = (struct image_demotion){.kind = (int8_t)sqlite3_column_int(st, 8),
+                                             .count = sqlite3_column_int(st, 9),
+                                             .cause = copy_column(st, 10, arena),
+                                             .partitions = copy_column(st, 11, arena)};
         load_endpoints(s, &b, arena);
         metadata_load_broker(m, &b);
     }

@@ -126,6 +126,8 @@ struct image_broker *image_broker_copy(const struct image_broker *b)
     COPY_BEHIND_REFS(copy, b);
     atomic_init(&copy->refs, 1);
     copy->rack = slice_dup(b->rack);
+    copy->demotion.cause = slice_dup(b->demotion.cause);
+    copy->demotion.partitions = slice_dup(b->demotion.partitions);
     size_t size = (size_t)b->endpoints_count * sizeof(*b->endpoints);
     copy->endpoints = mem_alloc(size);
     for (int i = 0; i < b->endpoints_count; i++) {
@@ -146,6 +148,8 @@ void image_broker_unref(struct image_broker *b)
     }
     free(b->endpoints);
     slice_free(b->rack);
+    slice_free(b->demotion.cause);
+    slice_free(b->demotion.partitions);
     free(b);
 }
 

@@ -38,6 +38,14 @@ struct image_endpoint {
     int16_t security_protocol;
 };
 
+/* See demotion.h. */
+struct image_demotion {
+    int8_t kind;             /* enum demotion_kind */
+    int32_t count;           /* demotions in a row; it stays when one ends */
+    struct slice cause;      /* for people, such as "the log folder /data is full" */
+    struct slice partitions; /* those in the folders that are meant; null: all */
+};
+
 struct image_broker {
     atomic_int refs;
     int32_t node_id;
@@ -50,6 +58,7 @@ struct image_broker {
     int level;          /* highest metadata level that the broker's software knows (level.h) */
     struct image_endpoint *endpoints;
     int endpoints_count;
+    struct image_demotion demotion;
 };
 
 struct image_partition {

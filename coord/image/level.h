@@ -117,6 +117,9 @@
 /* Topics may keep their records in an object store (TIER_COMMIT). */
 #define LEVEL_TIERS 4
 
+/* A broker that cannot commit gives up its roles (DEMOTE_BROKER). */
+#define LEVEL_DEMOTIONS 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -143,6 +143,15 @@ static void fields_fence_brokers(const struct codec *k, struct fence_brokers *c)
         fields_broker_change(k, broker);
 }
 
+static void fields_demote_broker(const struct codec *k, struct demote_broker *c)
+{
+    fields_broker_change(k, &c->broker);
+    codec_i8(k, &c->demotion.kind);
+    codec_i32(k, &c->demotion.count);
+    codec_nullable(k, &c->demotion.cause);
+    codec_nullable(k, &c->demotion.partitions);
+}
+
 static void fields_create_topic(const struct codec *k, struct create_topic *c)
 {
     codec_slice(k, &c->name);

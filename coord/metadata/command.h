@@ -54,6 +54,7 @@
     X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
     X(REPORT_LOGS, 23, 4, report_logs, report_logs)                                                \
     X(FENCE_BROKERS, 24, 4, fence_brokers, fence_brokers)                                          \
+    X(DEMOTE_BROKER, 25, 5, demote_broker, demote_broker)                                          \
     X(TIER_COMMIT, 29, 4, tier_commit, tier_commit)                                                \
     X(INIT_TXN_PRODUCER, 30, 1, init_txn_producer, init_txn_producer)                              \
     X(ADD_TO_TXN, 31, 1, add_to_txn, add_to_txn)                                                   \
@@ -131,6 +132,12 @@ struct broker_change {
 struct fence_brokers {
     struct broker_change *brokers;
     int32_t brokers_count;
+};
+
+/* Begins, changes or ends the demotion of a broker (../image/demotion.h). */
+struct demote_broker {
+    struct broker_change broker;
+    struct image_demotion demotion;
 };
 
 struct command_assignment {

@@ -66,6 +66,8 @@ void election_init(struct election *e, const struct image *img, const struct ima
     int level = level_of(img);
     *e = (struct election){.img = img,
                            .p = p,
+                           .topic_id = topic->id,
+                           .index = partition,
                            .by_logs = level >= LEVEL_LOGS_COMPARED,
                            .min_isr = (int)MIN(min_isr, p->replicas_count),
                            .leader = p->leader};
@@ -160,14 +162,31 @@ bool election_is_able(const struct election *e, int32_t node_id)
            !election_has(&e->offline, node_id) && !election_has(&e->unsure, node_id);
 }
 
+enum demotion_kind election_demotion(const struct election *e, int32_t node_id)
+{
+    return demotion_of(e->img, e->topic_id, e->index, node_id);
+}
+
+/* The first able replica among those with the mildest demotion. */
 static int32_t first_able(const struct election *e, const int32_t *among, int count)
 {
-    for (int i = 0; i < e->p->replicas_count; i++) {
-        int32_t id = e->p->replicas[i];
-        if (election_is_able(e, id) && ids_contain(among, count, id))
-            return id;
-    }
-    return -1;
+    int32_t best = -1;
+    FOR_EACH (id, e->p->replicas, e->p->replicas_count)
+        if (election_is_able(e, *id) && ids_contain(among, count, *id) &&
+            (best < 0 || election_demotion(e, *id) < election_demotion(e, best)))
+            best = *id;
+    return best;
+}
+
+/* Demoted members leave as long as enough others stay, the worst first. */
+static void drop_demoted(const struct election *e, struct election_ids *isr)
+{
+    enum demotion_kind leader = election_demotion(e, e->leader);
+    for (enum demotion_kind kind = DEMOTION_STUCK; kind > leader; kind--)
+        for (int i = isr->count; i-- > 0;)
+            if (election_demotion(e, isr->items[i]) == kind &&
+                demotion_excludes(kind, leader, isr->count - 1, e->min_isr))
+                election_remove(isr, isr->items[i]);
 }
 
 /* When no other replica can lead, a leader that is shutting down goes on until it stops. */
@@ -188,6 +207,8 @@ static void prune(struct election *e, bool all)
         if (all ? election_is_able(e, id) : !election_has(&e->unsure, id))
             election_add(&kept, id);
     }
+    if (all)
+        drop_demoted(e, &kept);
     election_set_isr(e, kept.items, kept.count);
     for (int i = 0; e->by_logs && i < e->offline.count; i++)
         election_remove(&e->elr, e->offline.items[i]);
@@ -247,9 +268,10 @@ static void elect_by_logs(struct election *e)
 
 void election_run(struct election *e)
 {
-    int32_t chosen = e->leader;
-    if (!election_is_able(e, chosen) || !election_has(&e->isr, chosen))
-        chosen = first_able(e, e->isr.items, e->isr.count);
+    int32_t chosen = first_able(e, e->isr.items, e->isr.count);
+    if (election_is_able(e, e->leader) && election_has(&e->isr, e->leader) &&
+        election_demotion(e, e->leader) == election_demotion(e, chosen))
+        chosen = e->leader;
     if (chosen < 0 && !by_order_awaits_leader(e))
         chosen = first_able(e, e->elr.items, e->elr.count);
     if (chosen < 0 && leaving_leader(e)) {

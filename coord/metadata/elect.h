@@ -13,11 +13,13 @@
  * first that is able and eligible. If there is none, the replicas report their logs, and
  * ../image/best_log.h chooses.
  *
+ * A demoted replica gives way to a better member of the ISR (../image/demotion.h).
+ *
  * Below LEVEL_LOGS_COMPARED there are no marks and no reports: see elect_by_order.h.
  */
 #pragma once
 
-#include "coord/image/image.h"
+#include "coord/image/demotion.h"
 
 struct election_ids {
     int32_t items[IMAGE_REPLICAS_MAX];
@@ -28,7 +30,9 @@ struct election_ids {
 struct election {
     const struct image *img;
     const struct image_partition *p; /* the current state */
-    bool by_logs;                    /* the cluster has LEVEL_LOGS_COMPARED */
+    struct uuid topic_id;
+    int32_t index;
+    bool by_logs; /* the cluster has LEVEL_LOGS_COMPARED */
     int min_isr;
     bool unclean_allowed;
     int32_t leader;
@@ -53,6 +57,7 @@ void election_set_offline(struct election *e, int32_t node_id, bool offline);
 void election_give_up(struct election *e, int32_t node_id);
 /* True when this replica is able to lead (see above). */
 bool election_is_able(const struct election *e, int32_t node_id);
+enum demotion_kind election_demotion(const struct election *e, int32_t node_id);
 /* Replaces the ISR. Members that leave become eligible by the rules above. */
 void election_set_isr(struct election *e, const int32_t *isr, int count);
 /* Keeps the leader or chooses another one. If there is an able leader, members of the ISR that are

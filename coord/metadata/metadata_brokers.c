@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata_internal.h"
@@ -181,6 +182,24 @@ enum error_code apply_shutdown_broker(struct apply *a, const struct broker_chang
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
     return set_state(a, c, b != NULL && b->fenced, true);
+}
+
+enum error_code apply_demote_broker(struct apply *a, const struct demote_broker *c)
+{
+    enum error_code err = check_change(a, &c->broker);
+    if (err != ERR_NONE)
+        return err;
+    if (!demotion_is_valid(&c->demotion))
+        return refuse(a->reason, ERR_INVALID_REQUEST, "The demotion is malformed");
+    struct image_demotion *d = &image_edit_broker(apply_image(a), c->broker.node_id)->demotion;
+    slice_free(d->cause);
+    slice_free(d->partitions);
+    *d = c->demotion;
+    d->cause = slice_dup(d->cause);
+    d->partitions = slice_dup(d->partitions);
+    broker_changed(a, c->broker.node_id);
+    brokers_changed(a);
+    return ERR_NONE;
 }
 
 enum error_code apply_unregister_broker(struct apply *a, const struct broker_change *c)

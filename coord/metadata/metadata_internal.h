@@ -54,6 +54,7 @@ enum error_code refuse(char reason[REASON_SIZE], enum error_code code, const cha
 enum error_code apply_form_cluster(struct apply *a, const struct form_cluster *c);
 enum error_code apply_register_broker(struct apply *a, const struct register_broker *c);
 enum error_code apply_fence_broker(struct apply *a, const struct broker_change *c);
+enum error_code apply_demote_broker(struct apply *a, const struct demote_broker *c);
 enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers *c);
 enum error_code apply_unfence_broker(struct apply *a, const struct broker_change *c);
 enum error_code apply_shutdown_broker(struct apply *a, const struct broker_change *c);

@@ -27,10 +27,18 @@ static void store_changed(struct apply *a, const struct election *e, struct uuid
         store(a, e, topic_id, index);
 }
 
-/* True when nothing has to change: the leader is active, and so are all members of the ISR. */
+static bool has_demoted_member(const struct image *img, const struct image_partition *p)
+{
+    FOR_EACH (id, p->isr, p->isr_count)
+        if (broker_is_demoted(img, *id))
+            return true;
+    return false;
+}
+
+/* True when nothing has to change: the leader and all members of the ISR are active and well. */
 static bool settled(const struct image *img, const struct image_partition *p, int32_t unclean)
 {
-    if (!image_broker_active(img, p->leader))
+    if (!image_broker_active(img, p->leader) || has_demoted_member(img, p))
         return false;
     if (ids_contain(p->elr, p->elr_count, unclean))
         return false;
@@ -67,14 +75,15 @@ void partitions_reconsider(struct apply *a, int32_t unclean, bool new_disk)
 }
 
 /* min.insync.replicas may be smaller now, so that no replica has to stay eligible. Or unclean
- * elections may be allowed now, so that the partition can get a leader. */
+ * elections may be allowed now, so that the partition can get a leader. Or the partition is new,
+ * and has a demoted replica. */
 void topic_reconsider(struct apply *a, struct uuid topic_id)
 {
     int32_t count = image_find_topic_by_id(a->m->img, topic_id)->partitions_count;
     for (int32_t i = 0; i < count; i++) {
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, topic_id);
         const struct image_partition *p = &topic->partitions[i];
-        if (p->elr_count == 0 && p->leader >= 0)
+        if (p->elr_count == 0 && p->leader >= 0 && !has_demoted_member(a->m->img, p))
             continue;
         struct election e;
         election_init(&e, a->m->img, topic, i);
@@ -163,7 +172,8 @@ static enum error_code elect_preferred(struct election *e)
     int32_t preferred = e->p->replicas[0];
     if (e->p->leader == preferred)
         return ERR_ELECTION_NOT_NEEDED;
-    if (!election_is_able(e, preferred) || !election_has(&e->isr, preferred))
+    if (!election_is_able(e, preferred) || !election_has(&e->isr, preferred) ||
+        election_demotion(e, preferred) != DEMOTION_NONE)
         return ERR_PREFERRED_LEADER_NOT_AVAILABLE;
     election_force(e, preferred);
     election_run(e);

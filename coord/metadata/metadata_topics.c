@@ -186,6 +186,13 @@ static void topic_changed(struct apply *a, struct uuid id)
     apply_changed(a, (struct change){.kind = CHANGE_TOPIC, .topic_id = id});
 }
 
+static void partitions_started(struct apply *a, struct uuid id)
+{
+    topic_changed(a, id);
+    if (level_of(a->m->img) >= LEVEL_DEMOTIONS)
+        topic_reconsider(a, id);
+}
+
 enum error_code apply_create_topic(struct apply *a, const struct create_topic *c)
 {
     enum error_code err = check_create(a->m->img, c, a->reason);
@@ -211,7 +218,7 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
         configs_put(&topic->configs, &topic->configs_count, config->name, config->value);
     placement_count(&a->m->placed, topic->partitions, count, 1);
     image_put_topic(apply_image(a), topic);
-    topic_changed(a, c->topic_id);
+    partitions_started(a, c->topic_id);
     return ERR_NONE;
 }
 
@@ -310,6 +317,6 @@ enum error_code partitions_add(struct apply *a, const struct create_partitions *
                                      : rows + (size_t)i * (size_t)factor,
                         factor);
     placement_count(&a->m->placed, topic->partitions + first, c->count - first, 1);
-    topic_changed(a, topic->id);
+    partitions_started(a, topic->id);
     return ERR_NONE;
 }

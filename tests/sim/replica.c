@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "coord/image/best_log.h"
+#include "coord/image/demotion.h"
 #include "coord/image/topic_config.h"
 #include "tests/sim/journaling.h"
 #include "tests/sim/node.h"
@@ -249,11 +250,6 @@ static bool contains(const int32_t *ids, int count, int n)
     return false;
 }
 
-static bool is_absent(const struct image_broker *b)
-{
-    return b == NULL || b->fenced || b->shutting_down;
-}
-
 static void state_of(const struct image *img, const struct image_partition *p, int self,
                      struct partition_state *out)
 {
@@ -266,10 +262,6 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .sure = partition_is_sure_of(p, self)};
     memcpy(out->replicas, p->replicas, (size_t)p->replicas_count * sizeof(int32_t));
     memcpy(out->isr, p->isr, (size_t)p->isr_count * sizeof(int32_t));
-    for (int i = 0; i < p->replicas_count; i++)
-        out->absent |= (uint32_t)(is_absent(image_find_broker(img, p->replicas[i])) ||
-                                  contains(p->offline, p->offline_count, p->replicas[i]))
-                       << i;
 }
 
 void replica_apply(struct sim *s, struct replica *r, const struct image *img)
@@ -288,6 +280,7 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
     }
     r->hosts = true;
     state_of(img, p, n, &state);
+    state.absent = partition_absent(img, topic, r->index);
     open_again(s, r, &config, &state);
     if (r->offline || disk_stopped(s->nodes[n].disk))
         return;

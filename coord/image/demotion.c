@@ -1,0 +1,106 @@
+/* Which replicas are demoted, and what follows from it. */
+#include "coord/image/demotion.h"
+
+#include <stdlib.h>
+
+#include "coord/image/image_internal.h"
+#include "coord/image/topic_config.h"
+#include "proto/wire.h"
+
+/* An item of the list of partitions. Items are compared as bytes. */
+struct listed {
+    struct uuid topic_id;
+    uint8_t index[4];
+};
+
+static struct listed listed_of(struct uuid topic_id, int32_t index)
+{
+    struct listed item = {.topic_id = topic_id};
+    wire_store(item.index, (uint64_t)index, sizeof(item.index));
+    return item;
+}
+
+static int listed_compare(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct listed));
+}
+
+void demotion_partitions_add(struct buffer *list, struct uuid topic_id, int32_t index)
+{
+    struct listed item = listed_of(topic_id, index);
+    buffer_append(list, &item, sizeof(item));
+}
+
+void demotion_partitions_sort(struct buffer *list)
+{
+    size_t size = sizeof(struct listed);
+    if (list->size > 0)
+        qsort(list->data, list->size / size, size, listed_compare);
+}
+
+bool demotion_is_valid(const struct image_demotion *d)
+{
+    size_t size = sizeof(struct listed);
+    if (d->kind < 0 || d->kind >= DEMOTION_KINDS || d->count < 0 ||
+        d->cause.size >= DEMOTION_CAUSE_SIZE || d->partitions.size % size != 0)
+        return false;
+    for (size_t at = size; at < d->partitions.size; at += size)
+        if (listed_compare(d->partitions.data + at - size, d->partitions.data + at) > 0)
+            return false;
+    return true;
+}
+
+const char *demotion_name(enum demotion_kind kind)
+{
+    static const char *const NAMES[DEMOTION_KINDS] = {"", "slow", "unreached", "stuck"};
+    return NAMES[kind];
+}
+
+bool broker_is_demoted(const struct image *img, int32_t node_id)
+{
+    const struct image_broker *b = image_find_broker(img, node_id);
+    return b != NULL && b->demotion.kind != DEMOTION_NONE;
+}
+
+enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
+                               int32_t node_id)
+{
+    const struct image_broker *b = image_find_broker(img, node_id);
+    if (b == NULL || b->demotion.kind == DEMOTION_NONE)
+        return DEMOTION_NONE;
+    struct slice list = b->demotion.partitions;
+    struct listed item = listed_of(topic_id, index);
+    bool meant = slice_is_null(list) || bsearch(&item, list.data, list.size / sizeof(item),
+                                                sizeof(item), listed_compare) != NULL;
+    return meant ? (enum demotion_kind)b->demotion.kind : DEMOTION_NONE;
+}
+
+bool demotion_excludes(enum demotion_kind replica, enum demotion_kind leader, int others,
+                       int min_isr)
+{
+    if (replica <= leader || replica == DEMOTION_UNREACHED)
+        return false;
+    return others >= (replica == DEMOTION_SLOW ? MAX(min_isr, 2) : min_isr);
+}
+
+static bool is_excluded(const struct image *img, const struct image_topic *topic, int32_t index,
+                        int32_t node_id)
+{
+    const struct image_partition *p = &topic->partitions[index];
+    enum demotion_kind kind = demotion_of(img, topic->id, index, node_id);
+    if (kind == DEMOTION_NONE || ids_contain(p->isr, p->isr_count, node_id))
+        return false;
+    return demotion_excludes(kind, demotion_of(img, topic->id, index, p->leader), p->isr_count,
+                             (int)topic_config_number(img, topic, "min.insync.replicas", NULL));
+}
+
+uint32_t partition_absent(const struct image *img, const struct image_topic *topic, int32_t index)
+{
+    const struct image_partition *p = &topic->partitions[index];
+    uint32_t absent = 0;
+    for (int i = 0; i < p->replicas_count; i++)
+        if (!image_replica_able(img, p, p->replicas[i]) ||
+            is_excluded(img, topic, index, p->replicas[i]))
+            absent |= 1u << i;
+    return absent;
+}

@@ -1,0 +1,43 @@
+/*
+ * A demoted broker runs, but cannot commit as its peers do (../controller/health.h decides that).
+ * It gives up its roles as far as the others can go on without it. A new registration ends the
+ * demotion.
+ *
+ *   kind        leads and coordinates        stays in an ISR
+ *   SLOW        if no better replica can     that needs it for min.insync.replicas, or for two
+ *   UNREACHED   likewise                     always
+ *   STUCK       likewise                     that needs it for min.insync.replicas
+ */
+#pragma once
+
+#include "coord/image/image.h"
+#include "proto/base/buffer.h"
+
+/* From the best to the worst. The numbers are stored. */
+enum demotion_kind {
+    DEMOTION_NONE,
+    DEMOTION_SLOW,      /* its disk or its network is far slower than those of its peers */
+    DEMOTION_UNREACHED, /* followers cannot fetch from it */
+    DEMOTION_STUCK,     /* it cannot write, or cannot fetch */
+    DEMOTION_KINDS,
+};
+
+#define DEMOTION_CAUSE_SIZE 400 /* with the final NUL */
+
+/* "slow", "unreached" or "stuck"; "" for DEMOTION_NONE. */
+const char *demotion_name(enum demotion_kind kind);
+/* Whether all replicas of this broker are demoted, or some. */
+bool broker_is_demoted(const struct image *img, int32_t node_id);
+enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
+                               int32_t node_id);
+/* Whether a replica has to stay out of an ISR that has `others` members without it. */
+bool demotion_excludes(enum demotion_kind replica, enum demotion_kind leader, int others,
+                       int min_isr);
+/* The replicas that may not join the ISR now, with one bit for each position: they are down,
+ * stopping, offline or demoted. */
+uint32_t partition_absent(const struct image *img, const struct image_topic *topic, int32_t index);
+
+/* These build image_demotion.partitions: add all of them, then sort. */
+void demotion_partitions_add(struct buffer *list, struct uuid topic_id, int32_t index);
+void demotion_partitions_sort(struct buffer *list);
+bool demotion_is_valid(const struct image_demotion *d);

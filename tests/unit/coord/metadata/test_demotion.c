@@ -1,0 +1,146 @@
+/* What a demotion does to leaders, ISRs and coordinators. */
+#include "coord/image/demotion.h"
+#include "tests/unit/coord/metadata/metadata_kit.h"
+
+static void begin(struct kit *k, const char *min_isr)
+{
+    kit_init(k);
+    kit_level(k, LEVEL_NOW);
+    kit_brokers(k, 3);
+    assert_int_equal(kit_topic_on(k, "t", min_isr, IDS(1, 2, 3), 3), ERR_NONE);
+}
+
+static enum error_code demote_some(struct kit *k, int32_t id, int8_t kind, struct slice partitions)
+{
+    struct demote_broker c = {kit_broker(id), {kind, 1, SLICE("a cause"), partitions}};
+    return KIT_RUN(k, demote_broker, &c);
+}
+
+static void demote(struct kit *k, int32_t id, int8_t kind)
+{
+    assert_int_equal(demote_some(k, id, kind, SLICE_NULL), ERR_NONE);
+}
+
+static uint32_t absent(struct kit *k)
+{
+    return partition_absent(kit_image(k), image_find_topic(kit_image(k), SLICE("t")), 0);
+}
+
+static int slots_of(struct kit *k, int32_t id)
+{
+    int count = 0;
+    FOR_EACH (slot, kit_image(k)->slots, COORDINATOR_SLOTS)
+        count += slot->node_id == id;
+    return count;
+}
+
+#define EXPECT(k, topic, leader_id, ...)                                                           \
+    do {                                                                                           \
+        const struct image_partition *p_ = kit_partition(k, topic, 0);                             \
+        assert_int_equal(p_->leader, leader_id);                                                   \
+        assert_ids(p_->isr, p_->isr_count, __VA_ARGS__);                                           \
+    } while (0)
+
+static void a_stuck_broker_gives_up_all_roles_until_it_is_well(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    demote(&k, 1, DEMOTION_STUCK);
+    EXPECT(&k, "t", 2, 2, 3);
+    assert_int_equal(slots_of(&k, 1), 0);
+    assert_int_equal(absent(&k), 1);
+    assert_int_equal(kit_isr(&k, "t", IDS(2, 3, 1), 3), ERR_NONE); /* a late proposal */
+    EXPECT(&k, "t", 2, 2, 3);
+    assert_int_equal(kit_topic_on(&k, "new", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    EXPECT(&k, "new", 2, 2, 3);
+
+    demote(&k, 1, DEMOTION_NONE);
+    assert_int_equal(absent(&k), 0);
+    assert_int_equal(slots_of(&k, 1), COORDINATOR_SLOTS / 3);
+    assert_int_equal(kit_isr(&k, "t", IDS(2, 3, 1), 3), ERR_NONE);
+    EXPECT(&k, "t", 2, 2, 3, 1);
+    kit_deinit(&k);
+}
+
+static void slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "3");
+    assert_int_equal(kit_topic_on(&k, "pair", "1", IDS(1, 2), 2), ERR_NONE);
+    assert_int_equal(kit_topic_on(&k, "lone", "1", IDS(1), 1), ERR_NONE);
+    demote(&k, 1, DEMOTION_SLOW);
+    EXPECT(&k, "t", 2, 1, 2, 3);
+    EXPECT(&k, "pair", 2, 1, 2);
+    demote(&k, 1, DEMOTION_STUCK);
+    EXPECT(&k, "t", 2, 1, 2, 3);
+    EXPECT(&k, "pair", 2, 2);
+    EXPECT(&k, "lone", 1, 1);
+    kit_deinit(&k);
+}
+
+static void a_slow_replica_helps_out_while_another_is_down(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    demote(&k, 1, DEMOTION_SLOW);
+    assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
+    assert_int_equal(absent(&k), 4);
+    assert_int_equal(kit_isr(&k, "t", IDS(2, 1), 2), ERR_NONE);
+    EXPECT(&k, "t", 2, 2, 1);
+    assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
+    assert_int_equal(kit_isr(&k, "t", IDS(2, 1, 3), 3), ERR_NONE);
+    EXPECT(&k, "t", 2, 2, 3);
+    kit_deinit(&k);
+}
+
+static void an_unreached_broker_follows_and_leads_only_as_the_last(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "1");
+    demote(&k, 1, DEMOTION_UNREACHED);
+    struct command_partition named = {SLICE("t"), 0};
+    struct elect_leaders elect = {.partitions = &named, .partitions_count = 1};
+    assert_int_equal(KIT_RUN(&k, elect_leaders, &elect), ERR_NONE);
+    assert_int_equal(command_value_error(kit_value(&k), 0), ERR_PREFERRED_LEADER_NOT_AVAILABLE);
+    EXPECT(&k, "t", 2, 1, 2, 3);
+    assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
+    EXPECT(&k, "t", 3, 1, 3);
+    assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
+    EXPECT(&k, "t", 1, 1);
+    assert_int_equal(slots_of(&k, 1), COORDINATOR_SLOTS);
+    kit_deinit(&k);
+}
+
+static void one_of_two_disks_demotes_only_its_replicas(void **state)
+{
+    (void)state;
+    struct kit k;
+    struct buffer list = {0};
+    begin(&k, "2");
+    assert_int_equal(kit_topic_on(&k, "other", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    demotion_partitions_add(&list, kit_uuid('Z', 1), 7);
+    demotion_partitions_add(&list, image_find_topic(kit_image(&k), SLICE("t"))->id, 0);
+    assert_int_equal(demote_some(&k, 1, DEMOTION_STUCK, buffer_slice(&list)), ERR_INVALID_REQUEST);
+    demotion_partitions_sort(&list);
+    assert_int_equal(demote_some(&k, 1, DEMOTION_STUCK, buffer_slice(&list)), ERR_NONE);
+    EXPECT(&k, "t", 2, 2, 3);
+    EXPECT(&k, "other", 1, 1, 2, 3);
+    buffer_deinit(&list);
+    kit_deinit(&k);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stuck_broker_gives_up_all_roles_until_it_is_well),
+        cmocka_unit_test(slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum),
+        cmocka_unit_test(a_slow_replica_helps_out_while_another_is_down),
+        cmocka_unit_test(an_unreached_broker_follows_and_leads_only_as_the_last),
+        cmocka_unit_test(one_of_two_disks_demotes_only_its_replicas),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
