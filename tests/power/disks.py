@@ -4,6 +4,7 @@ FS_IOC_SHUTDOWN without a log flush simulates the power cut: unsynced data is lo
 write gets EIO. Needs root and loop devices.
 """
 import contextlib
+import errno
 import fcntl
 import os
 import pathlib
@@ -42,12 +43,15 @@ def freeze(pid):
 
 
 class Disk:
+    FORMAT = ()  # more options of mkfs.ext4
+
     def __init__(self, image, mount_point, size_mb, block_bytes=None):
         self.image, self.mount_point = pathlib.Path(image), pathlib.Path(mount_point)
         self.mount_point.mkdir(parents=True)
         with open(self.image, "wb") as f:
             f.truncate(size_mb << 20)
-        run("mkfs.ext4", "-q", "-m", "0", *(["-b", block_bytes] if block_bytes else []), self.image)
+        run("mkfs.ext4", "-q", "-m", "0", *self.FORMAT,
+            *(["-b", block_bytes] if block_bytes else []), self.image)
         self.mounted, self.mounts = False, 0
         self.mount()
 
@@ -60,8 +64,11 @@ class Disk:
             run("cp", "--sparse=always", self.image, copy)
             self.image.unlink()
             self.image = copy
-        run("mount", "-o", "loop", self.image, self.mount_point)
+        self._attach()
         self.mounted = True
+
+    def _attach(self):
+        run("mount", "-o", "loop", self.image, self.mount_point)
 
     def unmount(self):
         if self.mounted:
@@ -83,12 +90,16 @@ class Disk:
         finally:
             os.close(folder)
 
-    def fill(self):
+    def fill(self, left_bytes=LEFT_BYTES):
         """Takes almost all free space in one allocation. Writing until the disk is full would also
         take the space that the node frees for its own use."""
         with open(self.mount_point / "filler", "wb") as f:
             disk = os.statvfs(self.mount_point)
-            os.posix_fallocate(f.fileno(), 0, disk.f_bavail * disk.f_frsize - LEFT_BYTES)
+            try:
+                os.posix_fallocate(f.fileno(), 0, disk.f_bavail * disk.f_frsize - left_bytes)
+            except OSError as e:
+                if e.errno != errno.ENOSPC:  # the node took some meanwhile; we have the rest
+                    raise
 
     def make_room(self):
         (self.mount_point / "filler").unlink()
