@@ -51,8 +51,15 @@ class Nodes(Cluster):
             until(lambda n=node: self.active(n) == set(self.ids()), 60, "all nodes")
         return self
 
+    def host(self, node):
+        """Returns the name or address by which others find the node."""
+        return self.network.address(node)
+
+    def log_dirs(self, node):
+        return [self.data(node)]
+
     def _write_properties(self, node):
-        voters = ",".join(f"{n}@{self.network.address(n)}:{QUORUM_PORT}" for n in self.ids())
+        voters = ",".join(f"{n}@{self.host(n)}:{QUORUM_PORT}" for n in self.ids())
         address = self.network.address(node)
         lines = {
             "node.id": node,
@@ -61,9 +68,11 @@ class Nodes(Cluster):
             "listeners": f"PLAINTEXT://{address}:{CLIENT_PORT},"
                          f"CONTROLLER://{address}:{QUORUM_PORT}",
             "controller.quorum.voters": voters,
-            "log.dirs": self.data(node),
+            "log.dirs": ",".join(map(str, self.log_dirs(node))),
             **self.settings,
         }
+        if self.host(node) != address:
+            lines["advertised.listeners"] = f"PLAINTEXT://{self.host(node)}:{CLIENT_PORT}"
         path = self.dir / f"node-{node}" / "server.properties"
         path.write_text("".join(f"{k}={v}\n" for k, v in lines.items()))
         return path

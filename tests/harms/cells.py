@@ -1,0 +1,243 @@
+"""What must hold in each cell of the matrix. matrix.py runs this under own_network:
+
+    cells.py BINARY FOLDER CELL
+"""
+import contextlib
+import datetime
+import functools
+import os
+import pathlib
+import re
+import signal
+import sys
+import time
+import traceback
+
+from millrace_cluster import SLOWER, until
+from network import Network
+from raw.wire import Closed
+from rig import DEMOTED, HARMS, WELL, Rig, partner
+from traffic import ATOMIC, GROUP, PLAIN, TRANSACTION, Traffic, coordinator
+
+GAP_S = 20  # generous, but below replica.lag.time.max.ms; tests/bench/failover judges the speed
+HOLD_S = 8  # a harm lasts so long after the roles moved, which is more than the first wait
+CALM_S = 15  # so long we watch that nothing happens
+HEAL_S = 90
+CELL_S = 420
+
+
+def say(text):
+    print(f"  {datetime.datetime.now(datetime.timezone.utc):%T.%f}"[:-3], text, flush=True)
+
+
+class Cell:
+    def __init__(self, rig, victim, **topic_settings):
+        self.rig, self.findings = rig, []
+        self.node = rig.controller() if victim == "controller" else rig.plain_brokers()[0]
+        self.partner = partner(rig, self.node)
+        self.witness, = set(rig.ids()) - {self.node, self.partner}
+        self.traffic = Traffic(rig, self.node, **topic_settings)
+        self.harmed = [name for name in self.partitions()
+                       if (rig.disks[self.node].mount_point / name).exists()]
+        self.led = self.leads(self.node)
+        assert self.led, f"node {self.node} leads nothing on the disk"
+        assert not rig.logged(DEMOTED), "a broker was demoted before any harm"
+        say(f"the victim is node {self.node}, the controller node {rig.controller()}")
+
+    def expect(self, claim, objection, timeout_s=0):
+        """Waits until objection() returns nothing. If it does not, the cell fails, but goes on."""
+        begin_s = time.monotonic()
+        while True:
+            try:
+                found = objection()
+            except (OSError, Closed) as e:
+                found = repr(e)
+            waited_s = time.monotonic() - begin_s
+            if not found:
+                say(f"{claim} ({waited_s:.1f} s)")
+                return True
+            if waited_s >= timeout_s * SLOWER:
+                say(f"NOT TRUE: {claim}: {found}")
+                self.findings.append(claim)
+                return False
+            time.sleep(0.2)
+
+    def watch(self, claim, objection, seconds):
+        """objection() must return nothing all that time."""
+        end_s = time.monotonic() + seconds
+        while not (found := objection()) and time.monotonic() < end_s:
+            time.sleep(0.2)
+        self.expect(claim, lambda: found)
+
+    def partitions(self):
+        return {f"{topic.name}-{number}": p
+                for topic in self.rig.metadata(self.witness, [PLAIN, ATOMIC]).topics
+                for number, p in topic.partitions.items()}
+
+    def leads(self, node):
+        return [name for name, p in self.partitions().items()
+                if name in self.harmed and p.leader == node]
+
+    def short_isrs(self, size=3):
+        return {name: p.isr for name, p in self.partitions().items() if len(p.isr) < size}
+
+    def roles(self, node, may_follow=False):
+        """With one good disk, the node may keep what does not need the other."""
+        found = {"leads": self.leads(node)}
+        if not may_follow:
+            found["follows"] = [name for name, p in self.partitions().items()
+                                if name in self.harmed and node in p.isr]
+        if not self.rig.two_disks:
+            keys = (self.traffic.reader.key, GROUP), (self.traffic.atomic.key, TRANSACTION)
+            found["coordinates"] = [key for key in keys
+                                    if coordinator(self.rig, self.witness, *key) == node]
+        return {role: what for role, what in found.items() if what}
+
+    def clients_go_on(self, timeout_s=GAP_S):
+        now_s = time.monotonic()
+        self.expect("all clients go on", lambda: self.traffic.stuck(now_s), timeout_s)
+
+    def untold(self, nodes, harm):
+        """A node that has stopped can tell the cause only in its log."""
+        cause, problems = harm.cause, self.rig.doctor(self.witness)
+        if not self.rig.pid(self.node):
+            if harm.fatal and not re.search(f" ERROR .*({cause})", self.rig.log(self.node), re.I):
+                return "the node stopped, and its log does not say why"
+            cause = "down|fenced|reach"
+        who = rf"\b(broker|node)s? ({'|'.join(map(str, nodes))})\b"
+        told = [it for it in problems if re.search(who, it, re.I) and re.search(cause, it, re.I)]
+        if told:
+            say(f"doctor: {told[0]}")
+            return None
+        return problems or "it finds no problem"
+
+    def heals(self):
+        def leads_missing():
+            self.rig.cli(self.witness, "leader", "elect")
+            return set(self.led) - set(self.leads(self.node))
+        if self.expect("all replicas are in sync again", self.short_isrs, HEAL_S):
+            self.expect("the node leads again", leads_missing, HEAL_S)
+            self.expect("doctor finds nothing", lambda: self.rig.doctor(self.witness), HEAL_S)
+        self.clients_go_on(HEAL_S)
+        self.traffic.finish()
+        self.expect("no node failed", self.rig.faults)
+        return self.findings
+
+
+def harmed(harm, victim, new_rig):
+    rig = new_rig(two_disks=victim == "disk", named=harm.named)
+    cell = Cell(rig, victim)
+    blamed = [cell.node, cell.partner] if harm.mutual else [cell.node]
+    if harm.fatal and victim != "disk":
+        rig.wanted_down.add(cell.node)
+
+    def roles():
+        return min((cell.roles(node, harm.follows) for node in blamed), key=len)
+    begin_s = time.monotonic()
+    with harm.on(rig, cell.node):
+        say("the harm has begun")
+        cell.expect("the roles move", roles, GAP_S)
+        cell.watch("the roles stay away", roles, HOLD_S)
+        cell.clients_go_on()
+        cell.expect("doctor names node and cause", lambda: cell.untold(blamed, harm), 10)
+        gaps = cell.traffic.gaps(begin_s, time.monotonic())
+        say("gaps: " + ", ".join(f"{name} {gap:.1f} s" for name, gap in gaps.items()))
+        cell.expect("no client waited long", lambda: max(gaps.values()) > GAP_S * SLOWER)
+    say("the harm has ended")
+    if cell.node in rig.wanted_down and not rig.pid(cell.node):
+        say("the node is started again")
+        rig.start(cell.node)
+    rig.wanted_down.clear()
+    return cell.heals()
+
+
+def nobody_leaves(cell, slow_nodes):
+    with contextlib.ExitStack() as slowness:
+        for node in slow_nodes:
+            slowness.enter_context(cell.rig.disks[node].slow(0.05))
+        cell.watch("nobody leaves", lambda: cell.short_isrs() or cell.rig.logged(DEMOTED), CALM_S)
+        cell.clients_go_on()
+
+
+def all_slow(new_rig):
+    cell = Cell(new_rig(), "broker")
+    nobody_leaves(cell, cell.rig.ids())
+    return cell.heals()
+
+
+def switched_off(new_rig):
+    cell = Cell(new_rig(settings={"broker.slow.detection.enable": "false"}), "broker")
+    nobody_leaves(cell, [cell.node])
+    with HARMS["hang"].on(cell.rig, cell.node):
+        cell.expect("a hung disk still costs the roles", lambda: cell.roles(cell.node), GAP_S)
+    return cell.heals()
+
+
+def smallest_isr(replicas, minimum, new_rig):
+    """The other topics show that the node was found slow."""
+    cell = Cell(new_rig(), "broker")
+    topic = cell.rig.create_topic("tight", 6, replicas, min_insync_replicas=str(minimum))
+
+    def shrunk():
+        return [p.isr for p in cell.rig.seen_by(cell.witness, topic).values()
+                if len(p.isr) < replicas]
+    with HARMS["slow-50"].on(cell.rig, cell.node):
+        cell.expect("the node leaves where it may", lambda: cell.roles(cell.node), GAP_S)
+        cell.watch(f"each ISR of {topic} keeps {replicas}", shrunk, HOLD_S)
+        cell.clients_go_on()
+    return cell.heals()
+
+
+def waits_longer(new_rig):
+    """A busy machine can only lengthen a wait. So the second is compared with the 5 s that the
+    first should take, and not with what it took."""
+    cell = Cell(new_rig(), "broker")
+    well = rf"{WELL}.* node_id={cell.node}\b"
+    for count in (1, 2):
+        with HARMS["broker-port-in"].on(cell.rig, cell.node):
+            until(lambda: len(cell.rig.logged(DEMOTED)) >= count, GAP_S, "the demotion")
+            end_s = time.monotonic()
+        until(lambda: len(cell.rig.logged(well)) == count, HEAL_S, "the node's return")
+        waited_s = time.monotonic() - end_s
+        cell.expect(f"return {count}, after {waited_s:.1f} s, is not early",
+                    lambda: waited_s < 4.5 * count)
+    return cell.heals()
+
+
+CELLS = {
+    **{f"{name}:{victim}": functools.partial(harmed, harm, victim)
+       for name, harm in HARMS.items() for victim in harm.victims},
+    "all-slow": all_slow,
+    "switched-off": switched_off,
+    "smallest-isr:minimum": functools.partial(smallest_isr, 3, 3),
+    "smallest-isr:two": functools.partial(smallest_isr, 2, 1),
+    "waits-longer": waits_longer,
+}
+
+
+def run(binary, folder, name):
+    with contextlib.ExitStack() as stack:
+        def new_rig(**how):
+            rig = stack.enter_context(Rig(pathlib.Path(folder), Network((1, 2, 3)), binary, **how))
+            rig.up()
+            stack.callback(lambda: [print("   ", it) for it in rig.logged(f"{DEMOTED}|{WELL}")])
+            return rig
+        return CELLS[name](new_rig)
+
+
+def main():
+    # A cell must end its harm itself: nobody can kill a node that waits for a frozen disk.
+    for number in (signal.SIGALRM, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
+    signal.alarm(CELL_S * SLOWER)
+    status = 1
+    try:
+        status = int(bool(run(*sys.argv[1:])))
+    except BaseException:
+        traceback.print_exc()
+    sys.stdout.flush()
+    os._exit(status)  # librdkafka would wait for the nodes
+
+
+if __name__ == "__main__":
+    main()

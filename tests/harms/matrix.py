@@ -1,0 +1,80 @@
+"""Runs cells of the matrix of harms and victims, each on a new cluster."""
+import argparse
+import concurrent.futures
+import fnmatch
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+from cells import CELLS
+from surroundings import disks_work
+
+HERE = pathlib.Path(__file__).resolve().parent
+OWN_NETWORK = HERE.parent / "lib" / "own_network"
+
+
+def lacking():
+    needs = {"loop mounts": disks_work(), "FUSE": os.path.exists("/dev/fuse"),
+             "nft in network namespaces": subprocess.run(
+                 [OWN_NETWORK, "nft", "add table ip probe"], check=False).returncode == 0}
+    return [what for what, there in needs.items() if not there]
+
+
+def sample(names, count, seed):
+    """No harm comes twice before each has come once."""
+    names = random.Random(seed).sample(names, len(names))
+    kinds = [name.partition(":")[0] for name in names]
+    turn = {name: kinds[:i].count(kinds[i]) for i, name in enumerate(names)}
+    return sorted(names, key=turn.get)[:count]
+
+
+def passes(name, args):
+    folder, begin_s = pathlib.Path(tempfile.mkdtemp(prefix="harms-")), time.monotonic()
+    done = subprocess.run(
+        [OWN_NETWORK, sys.executable, HERE / "cells.py", args.binary, folder, name], text=True,
+        stdout=subprocess.PIPE if args.jobs > 1 else None, stderr=subprocess.STDOUT, check=False)
+    result = f"{name} {'FAILED' if done.returncode else 'passed'}"
+    result += f" in {time.monotonic() - begin_s:.0f} s"
+    if done.returncode or args.keep:
+        result += f"; the logs are {folder}/node-*/log"
+    else:
+        shutil.rmtree(folder)
+    print(f"{done.stdout or ''}{result}\n", flush=True)
+    return done.returncode == 0
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="run", description=__doc__)
+    parser.add_argument("cells", nargs="*", default=["*"], help="such as full:broker or 'hang:*'")
+    parser.add_argument("--list", action="store_true", help="only print the cells' names")
+    parser.add_argument("--sample", type=int, metavar="N", help="only so many, drawn by the seed")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--jobs", type=int, default=1, help="cells at a time")
+    parser.add_argument("--keep", action="store_true", help="keep the logs of passed cells too")
+    parser.add_argument("--binary", required=True)
+    args = parser.parse_args()
+    names = [name for pattern in args.cells
+             for name in fnmatch.filter(CELLS, pattern) or parser.error(f"no cell is {pattern}")]
+    if args.sample:
+        names = sample(names, args.sample, args.seed)
+        print(f"seed {args.seed}", flush=True)
+    if args.list:
+        print("\n".join(names))
+        return 0
+    if missing := lacking():
+        print(f"skipped: this machine has no {' and no '.join(missing)}")
+        return 77
+    with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
+        results = list(pool.map(lambda name: passes(name, args), names))
+    failed = [name for name, passed in zip(names, results) if not passed]
+    print(f"{len(failed)} of {len(names)} cells failed", *failed)
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
