@@ -352,6 +352,8 @@ int run_doctor(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = disks_check(&d);
     if (status == STATUS_DONE)
+        status = doctor_quorum(&d);
+    if (status == STATUS_DONE)
         status = doctor_topics(&d, &m);
     if (status == STATUS_DONE)
         status = doctor_groups(&d);

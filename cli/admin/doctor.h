@@ -1,4 +1,4 @@
-/* What `millrace doctor` finds. The checks are in doctor.c and doctor_topics.c. */
+/* What `millrace doctor` finds. The checks are in doctor.c and doctor_*.c. */
 #pragma once
 
 #include "cli/client/cluster.h"
@@ -17,6 +17,8 @@ void doctor_tell(struct doctor *d, enum finding finding, const char *check, cons
 /* Topics that cannot be written, or would not survive a broker; groups that rebalance for ever. */
 int doctor_topics(struct doctor *d, const struct metadata_response *m);
 int doctor_groups(struct doctor *d);
+/* A quorum that depends on one node. */
+int doctor_quorum(struct doctor *d);
 
 /* Topics or groups that have one finding in common. */
 struct doctor_names {
