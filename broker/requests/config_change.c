@@ -373,6 +373,7 @@ static void submit(struct request *req, struct submissions *all, const struct ma
         *c.error_code = ERR_INVALID_REQUEST;
         *c.message = SLICE("Each resource must appear at most once.");
     } else if (!settle(req, &c, validate_only)) {
+        config_change_note_choice(req, &c);
         encode(&c, &command);
         submissions_add(req, all, &command, c.error_code, c.message);
     }

@@ -16,7 +16,8 @@ bool config_is_own(struct slice name)
     return slice_equal(name, BROKER_DRAIN) || slice_equal(name, BROKER_SETTLED) ||
            slice_equal(name, BROKER_LOG_DIRS) || slice_equal(name, BROKER_CORDONED_LOG_DIRS) ||
            slice_equal(name, VOTERS_COUNT) || slice_equal(name, FIRST_TOPICS_MADE) ||
-           slice_equal(name, NODE_ONLY_VOTES) || slice_equal(name, BROKER_LOG_DIR_IDS);
+           slice_equal(name, NODE_ONLY_VOTES) || slice_equal(name, BROKER_LOG_DIR_IDS) ||
+           slice_equal(name, VOTERS_CHOSEN);
 }
 
 enum error_code config_check_voters(const struct config_change *c,
@@ -31,6 +32,20 @@ enum error_code config_check_voters(const struct config_change *c,
              SLICE_FMT " is a setting of the whole cluster: an odd number from 1 to %d, always",
              SLICE_ARG(VOTERS_COUNT), VOTERS_COUNT_MAX);
     return ERR_INVALID_REQUEST;
+}
+
+void config_change_note_choice(struct request *req, struct config_change *c)
+{
+    bool chooses = false;
+    FOR_EACH (op, c->ops, c->ops_count)
+        chooses = chooses || slice_equal(op->name, VOTERS_COUNT);
+    if (!chooses || c->type != CONFIG_RESOURCE_BROKER)
+        return;
+    struct command_config_op *ops =
+        arena_need(&req->arena, sizeof(*ops) * ((size_t)c->ops_count + 1));
+    memcpy(ops, c->ops, sizeof(*ops) * (size_t)c->ops_count);
+    ops[c->ops_count++] = (struct command_config_op){VOTERS_CHOSEN, CONFIG_SET, SLICE("true")};
+    c->ops = ops;
 }
 
 struct config_change config_change_spare_own(struct request *req, const struct config_change *c)

@@ -16,6 +16,9 @@ enum error_code config_check_voters(const struct config_change *c,
                                     const struct command_config_op *op,
                                     char reason[200]) MUST_CHECK;
 
+/* Adds VOTERS_CHOSEN to a checked change that sets the number of voters. */
+void config_change_note_choice(struct request *req, struct config_change *c);
+
 /* AlterConfigs deletes every setting that it does not name. For a broker's settings, this function
  * turns the request into one that deletes each of them by name, and so keeps Millrace's own. Any
  * other change is returned as it is. */

@@ -24,19 +24,18 @@ static bool rack_votes(const struct voters_member *members, int count, struct sl
 }
 
 /* Chooses a standby that is alive and stays in the cluster. One in a rack without a voter is
- * preferred, then the lowest node id. */
+ * preferred, then one that the file names, then the lowest node id. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count)
 {
     const struct voters_member *best = NULL;
-    bool best_shares = false;
+    int best_rank = 0;
     FOR_EACH (m, members, count) {
         if (m->voter || m->leaving || m->gone || !alive(m))
             continue;
-        bool shares = rack_votes(members, count, m->rack);
-        if (best == NULL || shares < best_shares ||
-            (shares == best_shares && m->node_id < best->node_id)) {
+        int rank = 2 * rack_votes(members, count, m->rack) + !m->named;
+        if (best == NULL || rank < best_rank || (rank == best_rank && m->node_id < best->node_id)) {
             best = m;
-            best_shares = shares;
+            best_rank = rank;
         }
     }
     return best;
@@ -99,6 +98,19 @@ struct voters_change voters_next(const struct voters_member *members, int count,
     if (gone != NULL)
         return (struct voters_change){VOTERS_FORGET, gone, "drained and stopped"};
     return (struct voters_change){0};
+}
+
+int voters_grown(const struct voters_member *members, int count, int wanted)
+{
+    int named = 0, founders = 0;
+    FOR_EACH (m, members, count) {
+        named += m->named && !m->leaving && alive(m);
+        founders += m->founder;
+    }
+    /* Earlier versions do not note a choice. But only an operator can have lowered the number. */
+    if (wanted < founders)
+        return wanted;
+    return MAX(wanted, MIN(named - (named % 2 == 0), VOTERS_COUNT_MAX));
 }
 
 int voters_wanted(const struct image *img)

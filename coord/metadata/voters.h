@@ -17,6 +17,8 @@
 #define VOTERS_COUNT_MAX 9
 /* The cluster-wide setting for the number of voters. */
 #define VOTERS_COUNT SLICE("controller.quorum.voters.count")
+/* Set beside it once an operator has chosen the number. Clients do not see it. */
+#define VOTERS_CHOSEN SLICE("controller.quorum.voters.chosen")
 
 struct voters_member {
     uint64_t raft_id;
@@ -25,6 +27,8 @@ struct voters_member {
     bool leader;  /* leads the quorum, and decides this */
     bool leaving; /* it is being drained */
     bool gone;    /* it was drained, and is no longer registered */
+    bool named;   /* controller.quorum.voters names it */
+    bool founder; /* it formed the cluster together with others */
     int64_t silent_ms;
     struct slice rack; /* null: none */
 };
@@ -47,6 +51,10 @@ struct voters_change {
  * replace_ms: a voter that is silent for so long is replaced. */
 struct voters_change voters_next(const struct voters_member *members, int count, int wanted,
                                  int64_t replace_ms);
+
+/* The number of voters that a cluster with `wanted` of them should have, if no operator has chosen
+ * one. It grows with the named members, to odd numbers only, and never shrinks. */
+int voters_grown(const struct voters_member *members, int count, int wanted);
 
 /* The standby that should get a vote next, or NULL. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count);

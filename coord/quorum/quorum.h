@@ -97,6 +97,7 @@ struct quorum_options {
     int snapshot_trailing;      /* entries kept behind a snapshot; 0: 2048 */
     int64_t metadata_bytes_max; /* at this size it may not grow any more; 0: 1.5 GiB */
     int64_t voter_replace_ms;   /* silence after which a standby replaces a voter; 0: 300000 */
+    int64_t form_wait_ms;       /* how long an empty majority waits for the others; -1: for ever */
     bool restore;               /* quorum_restore() only */
     const char *restore_from;   /* likewise: a file of quorum_backup(), NULL: the node's log */
     struct slice cluster_id;    /* id for a new cluster, null: random */

@@ -34,8 +34,8 @@ struct quorum_marker {
     raft_id raft_id; /* 0: none was used yet */
     char cluster_id[TRANSPORT_TEXT_SIZE];
     char address[TRANSPORT_TEXT_SIZE]; /* the last address at which others reached this node */
-    uint64_t restored;                 /* the restore that the log comes from, 0: none. A node that
-                                        * begins alone under a given cluster.id sets it, too */
+    uint64_t restored;                 /* the restore that the log comes from, 0: none. A cluster
+                                        * that is formed under a given cluster.id sets it, too */
     bool restoring;                    /* a restore began and has not ended */
     bool from_file;                    /* that restore is from a file: raft/ is incomplete */
     bool damaged; /* not stored; the marker was there but its content cannot be true */
@@ -135,7 +135,6 @@ struct join {
     bool damaged; /* that log is still there, until the others have its data */
     int asks;     /* questions without an answer yet */
     int empty;    /* voters without a log in this round, this node included */
-    bool forming; /* a node of this round has a log, but no cluster yet */
     int64_t majority_since_ms;
     int64_t watch_ms; /* when to check next whether there is a leader; 0: a timer runs */
     int64_t leaderless_since_ms;
@@ -157,6 +156,12 @@ struct members {
     int64_t lead_since_ms; /* a voter's silence is counted from this time at the earliest */
     int64_t complained_ms; /* when a member that lost entries was last logged */
     struct raft_transfer transfer;
+};
+
+/* The leader's questions to voters that it does not hear. */
+struct rivals {
+    int asks; /* without an answer yet */
+    int64_t asked_ms;
 };
 
 /* Another node of the quorum. */
@@ -284,6 +289,7 @@ struct quorum {
     struct join join;
     struct places places;
     struct members members;
+    struct rivals rivals;
     struct restore restore;
 
     struct inbox_message stop_message;
@@ -425,7 +431,12 @@ void check_note(struct quorum *q);
  * lacks nothing. Any thread of any process may call it. */
 const char *check_database(const char *dir, sqlite3 *db);
 
+/* rivals.c. A node with a log has named its cluster, and the mark of that log. */
+void rivals_see(struct quorum *q, int32_t node_id, const char *cluster_id, uint64_t restored);
+void rivals_turn(struct quorum *q); /* regularly while Raft runs */
+
 /* quorum_members.c */
+bool members_heard_lately(const struct quorum *q, raft_id id);
 enum join_status members_asked(struct quorum *q, const struct transport_hello *hello);
 /* Called regularly on the leader. Changes the voters if needed. */
 void members_turn(struct quorum *q);

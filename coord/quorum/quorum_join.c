@@ -3,7 +3,7 @@
  * node without a log gets one.
  *
  *   no log, and this node never voted: ask the voters (PROBING)
- *       all are empty, or a majority is for a while
+ *       all are empty, or a majority is for a while (forming.h)
  *                                -> bootstrap with the configured voters; the Raft id comes from
  *                                   the node id
  *       one belongs to a cluster -> take a new Raft id, start empty, ask the leader (ASKING). The
@@ -18,15 +18,17 @@
  *     folder was last used
  *
  * A voter that lost its disk does not know any more how it voted. So its old Raft id is never used
- * again. transport.h describes the messages. A majority of empty voters forms a new cluster even if
- * other nodes still have data. So an operator who empties a majority of the voters loses the
- * cluster.
+ * again. transport.h describes the messages. 
+ *
+ * If the file sets cluster.id, an earlier cluster may have had the same id and the same Raft ids.
+ * So the new log gets a random mark, as after a restore, and no node takes the two for one.
  */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "coord/quorum/forming.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -35,7 +37,7 @@
 #define PROBE_MS      50   /* between two rounds of questions */
 #define WATCH_MS      500  /* between two checks whether there is a leader */
 #define LEADERLESS_MS 2000 /* ask the other nodes after this time without a leader */
-#define MAJORITY_MS   2000 /* how long an empty majority waits for the other voters */
+#define EXPLAIN_MS    2000 /* voters that start together need no explanation */
 #define COMPLAIN_MS   10000
 
 static void timer_set(struct quorum *q, uint64_t ms);
@@ -91,11 +93,25 @@ static void claim_look(struct quorum *q, const struct transport_hello *hello)
     _exit(EXIT_FAILURE);
 }
 
+/* Two voters that did not see each other may both have begun a log. If this one has nothing but its
+ * first entry, it takes the mark of the one that has become a cluster. */
+static void mark_adopt(struct quorum *q, const struct transport_hello *hello)
+{
+    if (!q->raft_running || q->marker.cluster_id[0] != '\0' || raft_last_index(&q->raft) > 1 ||
+        hello->cluster_id[0] == '\0' || hello->to != q->marker.raft_id ||
+        hello->restored == q->marker.restored)
+        return;
+    q->marker.restored = hello->restored;
+    marker_write(q->dir, &q->marker);
+}
+
 bool join_admit(void *arg, const struct transport_hello *hello)
 {
     struct quorum *q = arg;
     const char *reason = NULL;
     claim_look(q, hello);
+    mark_adopt(q, hello);
+    rivals_see(q, hello->node_id, hello->cluster_id, hello->restored);
     if (hello->to != q->marker.raft_id)
         reason = "it expects another raft id at this address";
     else if (hello->from == 0 || raft_id_node(hello->from) != hello->node_id)
@@ -120,6 +136,8 @@ bool join_admit(void *arg, const struct transport_hello *hello)
 
 static enum join_status own_status(const struct quorum *q)
 {
+    if (q->options.restore) /* no node may join a restore that has not ended */
+        return STATUS_WAITING;
     if (q->marker.cluster_id[0] != '\0' && q->raft_running)
         return STATUS_FORMED;
     if (q->raft_running)
@@ -147,6 +165,8 @@ void join_asked(void *arg, const struct transport_hello *hello, struct transport
 {
     struct quorum *q = arg;
     strangers_tell(q, hello);
+    if (hello->from != 0) /* a node without a log takes the mark of those that it joins */
+        rivals_see(q, hello->node_id, hello->cluster_id, hello->restored);
     out->node_id = q->options.node_id;
     out->leader_id = q->status.leader_id;
     out->restored = q->marker.restored;
@@ -212,18 +232,48 @@ static const char *reason_to_wait(const struct quorum *q)
     return ids ? "no majority of voters answered yet" : "no bootstrap server is in a cluster yet";
 }
 
-static bool enough_empty(struct quorum *q)
+static void wait_explain(struct quorum *q, int64_t waited_ms)
+{
+    char reason[300], end[80] = "no new cluster is formed without them";
+    if (q->options.form_wait_ms >= 0)
+        snprintf(end, sizeof(end), "a new, empty cluster is formed without them in %lld s",
+                 (long long)(q->options.form_wait_ms - waited_ms + 999) / 1000);
+    snprintf(reason, sizeof(reason),
+             "most voters are empty, but the missing ones may have the cluster's data, so start "
+             "them; %s (controller.quorum.form.wait.ms)",
+             end);
+    complain(q, reason);
+}
+
+static void form_or_wait(struct quorum *q)
 {
     struct join *j = &q->join;
-    int voters = q->options.voters_count;
-    if (!q->options.voter || j->lost || j->empty < voters / 2 + 1) {
-        j->majority_since_ms = 0;
-        return false;
-    }
     int64_t now_ms = clock_monotonic_ms();
-    if (j->majority_since_ms == 0)
-        j->majority_since_ms = now_ms;
-    return j->empty == voters || j->forming || now_ms - j->majority_since_ms >= MAJORITY_MS;
+    int64_t since_ms = j->majority_since_ms != 0 ? j->majority_since_ms : now_ms;
+    struct forming_terms terms = {.node_id = q->options.node_id,
+                                  .voters = q->options.voters_count,
+                                  .wait_ms = q->options.form_wait_ms,
+                                  .waited_ms = now_ms - since_ms,
+                                  .marked = !slice_is_null(q->options.cluster_id)};
+    enum forming_step step = forming_decide(&j->answers, terms, &q->marker.restored);
+    j->majority_since_ms = step == FORMING_TOO_FEW || step == FORMING_EXISTS ? 0 : since_ms;
+    if (step == FORMING_TOO_FEW) {
+        complain(q, reason_to_wait(q));
+    } else if (step == FORMING_EXISTS) {
+        complain(q, "another voter has data of a cluster, so no new one is formed; see its log");
+    } else if (step == FORMING_FOLLOWS) {
+        complain(q, "the empty voter with the lowest id forms the cluster; see its log");
+    } else if (step == FORMING_WAITS) {
+        if (terms.waited_ms == 0)
+            j->complained_ms = now_ms - COMPLAIN_MS + EXPLAIN_MS;
+        wait_explain(q, terms.waited_ms);
+    } else {
+        if (step == FORMING_BEGINS && terms.marked)
+            rng_system_bytes(&q->marker.restored, sizeof(q->marker.restored));
+        LOG_INFO("forming a new cluster", "empty=%d voters=%d", j->empty, terms.voters);
+        must_start_with(q, raft_id_of(q->options.node_id, 0), true);
+        j->phase = JOIN_IDLE;
+    }
 }
 
 /* Keeps the damaged log for an operator to look at. Only the last one is kept. */
@@ -282,11 +332,8 @@ static void round_done(struct quorum *q)
     if (j->phase == JOIN_PROBING) {
         if (j->cluster_id[0] != '\0') {
             join_cluster(q);
-        } else if (enough_empty(q)) {
-            LOG_INFO("forming a new cluster", "empty=%d voters=%d", j->empty,
-                     q->options.voters_count);
-            must_start_with(q, raft_id_of(q->options.node_id, 0), true);
-            j->phase = JOIN_IDLE;
+        } else if (q->options.voter && !j->lost) {
+            form_or_wait(q);
         } else {
             complain(q, reason_to_wait(q));
         }
@@ -298,7 +345,8 @@ static void round_done(struct quorum *q)
         } else {
             complain(q, "the leader has another metadata log: if the cluster was restored, stop "
                         "this node, remove the folder quorum/raft, and start it again; if the "
-                        "leader lost its disk, stop the leader");
+                        "leader lost its disk, stop the leader, and see Two clusters in "
+                        "docs/recovery.md");
         }
     } else if (j->phase == JOIN_IDLE && j->leader_address[0] == '\0' &&
                clock_monotonic_ms() - j->waiting_since_ms >= COMPLAIN_MS) {
@@ -324,7 +372,6 @@ static void probed(struct quorum *q, const struct transport_answer *answer)
     struct join *j = &q->join;
     if (answer != NULL) {
         j->empty += answer->status == STATUS_EMPTY || answer->status == STATUS_FORMING;
-        j->forming |= answer->status == STATUS_FORMING;
         vec_push(&j->answers.list, *answer);
     }
     if (j->asks == 0)
@@ -426,7 +473,6 @@ static void probe(struct quorum *q)
     join_introduce(q, &hello);
     hello.kind = TRANSPORT_ASK;
     j->empty = q->options.voter && !q->raft_running ? 1 : 0;
-    j->forming = false;
     vec_clear(&j->answers.list);
     j->asks = 1; /* so that the round cannot end while it begins */
     ask_all(q, &hello, probed);
@@ -553,6 +599,9 @@ static void found_leader(struct quorum *q, const struct transport_answer *answer
         return;
     quorum_answers_judge(&j->answers, q->marker.cluster_id, q->marker.restored, &side);
     snprintf(j->leader_address, sizeof(j->leader_address), "%s", side.leader_address);
+    if (j->leader_address[0] == '\0' && clock_monotonic_ms() - j->waiting_since_ms >= COMPLAIN_MS)
+        complain(q, "the cluster has no leader that could add this node; if most voters lost their "
+                    "data, run millrace cluster restore on one that has it");
     timer_set(q, PROBE_MS);
 }
 
@@ -589,6 +638,7 @@ static void watch(struct quorum *q)
     struct join *j = &q->join;
     int64_t now_ms = clock_monotonic_ms();
     members_turn(q);
+    rivals_turn(q);
     if (leader_heard(q, now_ms) || q->marker.cluster_id[0] == '\0') {
         j->leaderless_since_ms = 0;
         j->waiting_since_ms = now_ms;
@@ -636,9 +686,7 @@ static void timer_set(struct quorum *q, uint64_t ms)
 }
 
 /* Forms a cluster of this node only. A new Raft id is needed here, too. The cluster may have grown
- * before, and then other nodes know the first id. And if the file names the cluster, the earlier
- * one had the same name. So the new log is marked as after a restore: no node takes the two for
- * one. */
+ * before, and then other nodes know the first id. */
 static int begin_alone(struct quorum *q)
 {
     if (!slice_is_null(q->options.cluster_id))

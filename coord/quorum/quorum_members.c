@@ -83,7 +83,7 @@ static const struct raft_server *server_in_the_way(const struct quorum *q, raft_
     return NULL;
 }
 
-static bool heard_lately(const struct quorum *q, raft_id id)
+bool members_heard_lately(const struct quorum *q, raft_id id)
 {
     int64_t heard_ms = raft_side_heard_ms(q, id);
     return heard_ms >= 0 &&
@@ -95,7 +95,7 @@ static bool can_be_spared(const struct quorum *q, const struct raft_server *memb
 {
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
         if (s != member && s->role == RAFT_VOTER && s->id != q->marker.raft_id &&
-            !heard_lately(q, s->id))
+            !members_heard_lately(q, s->id))
             return false;
     }
     return true;
@@ -120,7 +120,8 @@ static enum join_status take_in(struct quorum *q, raft_id id, const char *addres
     const struct raft_server *other = s == NULL ? server_in_the_way(q, id, address) : NULL;
     if (s != NULL && must_note_address(q, s, address))
         change(q, MEMBER_REMOVE, id, NULL, "it has another address now");
-    else if (other != NULL && (other->id == q->marker.raft_id || heard_lately(q, other->id)))
+    else if (other != NULL &&
+             (other->id == q->marker.raft_id || members_heard_lately(q, other->id)))
         return STATUS_REFUSED;
     else if (other != NULL)
         change(q, MEMBER_REMOVE, other->id, NULL, "another one is in its place");
@@ -196,6 +197,8 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .leader = s->id == q->marker.raft_id,
                                   .leaving = drained,
                                   .gone = drained && b == NULL,
+                                  .named = places_in_file(q, node_id) != NULL,
+                                  .founder = s->id == raft_id_of(node_id, 0),
                                   .silent_ms = heard_ms >= 0 ? now_ms - heard_ms : INT64_MAX,
                                   .rack = b != NULL ? b->rack : SLICE_NULL};
 }
@@ -210,13 +213,17 @@ static void wanted_done(void *arg, enum error_code err, struct slice value)
 }
 
 /* For a cluster that was formed without the number, as older software does it. */
-static void wanted_submit(struct quorum *q)
+static int wanted_at_first(const struct quorum *q)
 {
-    char text[12];
     int voters = 0;
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n)
         voters += s->role == RAFT_VOTER;
-    voters = MAX(voters, q->options.voters_count); /* one of them may be about to come back */
+    return MAX(voters, q->options.voters_count); /* one of them may be about to come back */
+}
+
+static void wanted_submit(struct quorum *q, int voters)
+{
+    char text[12];
     snprintf(text, sizeof(text), "%d", MIN(voters, VOTERS_COUNT_MAX));
     struct command_config_op op = {
         .name = VOTERS_COUNT, .operation = CONFIG_SET, .value = slice_from_text(text)};
@@ -266,8 +273,13 @@ void members_turn(struct quorum *q)
     int64_t now_ms = clock_monotonic_ms();
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n)
         vec_push(&members, member_of(q, img, s, now_ms));
+    int grown = voters_grown(members.items, (int)members.count, wanted);
     if (wanted == 0) {
-        wanted_submit(q);
+        wanted_submit(q, wanted_at_first(q));
+    } else if (grown > wanted && slice_is_null(image_cluster_config(img, VOTERS_CHOSEN))) {
+        LOG_INFO("more of the named voters have joined, raising the number of voters",
+                 "from=%d to=%d", wanted, grown);
+        wanted_submit(q, grown);
     } else {
         struct voters_change c =
             voters_next(members.items, (int)members.count, wanted, q->options.voter_replace_ms);

@@ -237,7 +237,7 @@ static void defaults_fill(struct request *req, const struct describe_configs_res
     o->configs = describe_configs_config_array(&req->arena, count);
     for (int i = 0; i < count; i++) {
         const struct image_config *config = &img->broker_configs[i];
-        if (!asked_for(in, config->name))
+        if (!asked_for(in, config->name) || slice_equal(config->name, VOTERS_CHOSEN))
             continue;
         struct describe_configs_config *c = &o->configs[o->configs_count++];
         c->name = config->name;

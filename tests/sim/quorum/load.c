@@ -170,9 +170,9 @@ static void commit_offset(struct member *m)
 void load_want_voters(struct member *m, int count)
 {
     char text[2] = {(char)('0' + count)};
-    struct command_config_op op = {
-        .name = VOTERS_COUNT, .operation = CONFIG_SET, .value = slice_from_text(text)};
-    struct alter_configs c = {.topic = SLICE_NULL, .ops = &op, .ops_count = 1};
+    struct command_config_op ops[] = {{VOTERS_COUNT, CONFIG_SET, slice_from_text(text)},
+                                      {VOTERS_CHOSEN, CONFIG_SET, SLICE("true")}};
+    struct alter_configs c = {.topic = SLICE_NULL, .ops = ops, .ops_count = 2};
     struct buffer command = {0};
     command_encode_alter_configs(&command, &c);
     running = m;

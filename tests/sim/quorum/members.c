@@ -41,6 +41,7 @@ void member_start(struct member *m)
                                      .voters = voters,
                                      .voters_count = VOTERS,
                                      .voter = m->id < VOTERS,
+                                     .form_wait_ms = 2000,
                                      .snapshot_threshold = world->plan.snapshot_threshold,
                                      .snapshot_trailing = world->plan.snapshot_trailing,
                                      .callbacks = {.forward = peers_forward}};

@@ -105,6 +105,23 @@ static void votes_spread_over_racks(void **state)
     expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
 }
 
+static void number_grows_with_the_named_members(void **state)
+{
+    (void)state;
+    struct voters_member m[] = {voter(1), standby(2), standby(3), standby(4)};
+    m[0].leader = m[0].named = m[2].named = true;
+    assert_int_equal(voters_grown(m, 4, 1), 1); /* two voters are worse than one */
+    m[3].named = true;
+    assert_int_equal(voters_grown(m, 4, 1), 3);
+    assert_int_equal(voters_grown(m, 4, 5), 5);
+    expect(next(m, 4, 3), VOTERS_PROMOTE, 3);
+    m[3].leaving = true;
+    assert_int_equal(voters_grown(m, 4, 1), 1);
+    m[1].named = m[0].founder = m[1].founder = true;
+    assert_int_equal(voters_grown(m, 4, 1), 1); /* it was lowered */
+    assert_int_equal(voters_grown(m, 4, 2), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -113,6 +130,7 @@ int main(void)
         cmocka_unit_test(drained_voter_is_replaced_first_and_hands_its_leadership_over),
         cmocka_unit_test(more_and_fewer_one_at_a_time),
         cmocka_unit_test(votes_spread_over_racks),
+        cmocka_unit_test(number_grows_with_the_named_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,92 @@
+"""A cluster is formed once, and two clusters with one id do not serve in silence."""
+import shutil
+
+import pytest
+
+from commands import await_voters, command
+from growing import name_three_voters
+from millrace_cluster import until
+from raw import api
+from raw.records import batch
+
+ID = "bWlsbHJhY2UtdGVzdHMtMg"
+SECOND = "belongs to a second cluster with the same cluster id"
+
+
+def write_orders(cluster, replicas):
+    cluster.create_topic("orders", 1, replicas)
+    with cluster.connect(cluster.leader("orders")) as conn:
+        assert api.produce(conn, "orders", batch([b"an order"])).error == 0
+
+
+def has_orders(cluster, node):
+    return any(b"an order" in f.read_bytes() for f in cluster.data(node).glob("orders-0/*.log"))
+
+
+def await_line(cluster, node, text):
+    until(lambda: text in cluster.log(node), what=f"{text!r} from node {node}")
+
+
+def start_two_empty(cluster, first_size):
+    """Node 1 has the cluster's data and is stopped. Nodes 2 and 3 start without data."""
+    write_orders(cluster, first_size)
+    for node in reversed(cluster.ids()):  # node 1 stays in sync
+        cluster.stop(node)
+    name_three_voters(cluster)
+    for node in 2, 3:
+        shutil.rmtree(cluster.dir / f"node-{node}", ignore_errors=True)
+        cluster.start_only(node)
+
+
+def test_empty_voters_explain_their_wait_and_join_the_one_with_data(make_cluster):
+    cluster = make_cluster(1, cluster_id=ID)
+    start_two_empty(cluster, 1)
+    await_line(cluster, 2, "a new, empty cluster is formed without them in 2")
+    assert f'missing="1@127.0.0.1:{cluster.port + 1000} (connection refused)"' in cluster.log(2)
+    cluster.up_again()
+    await_voters(cluster, {1, 2, 3})
+    assert cluster.partition("orders", node=3)
+
+
+def test_setting_forbids_a_new_cluster_after_two_lost_disks(make_cluster):
+    cluster = make_cluster(3, controller_quorum_form_wait_ms=-1)
+    start_two_empty(cluster, 3)
+    await_line(cluster, 2, "no new cluster is formed without them")
+    assert command(cluster, "restore").returncode == 0
+    cluster.up_again()
+    await_voters(cluster, {1, 2, 3})
+    until(lambda: has_orders(cluster, 2), what="the records on a new disk")
+
+
+@pytest.mark.parametrize("first_size", [1, 3])
+def test_two_clusters_with_one_id_both_say_so_and_keep_their_data(make_cluster, first_size):
+    """If both began with three voters, their nodes have the same Raft ids, too."""
+    cluster = make_cluster(first_size, cluster_id=ID, controller_quorum_form_wait_ms=0)
+    start_two_empty(cluster, first_size)
+    until(lambda: cluster.active(2) == {2, 3}, what="a second cluster")
+    cluster.start_only(1)
+    await_line(cluster, 1, SECOND)
+    until(lambda: f"node 1 {SECOND}" in cluster.log(2) + cluster.log(3), what="the other side")
+    assert has_orders(cluster, 1) and cluster.active(2) == {2, 3}
+
+    for node in 2, 3:
+        cluster.kill(node)
+        shutil.rmtree(cluster.data(node))
+    if first_size == 3:
+        cluster.stop(1)
+        assert command(cluster, "restore").returncode == 0
+        cluster.start(1)
+    cluster.up_again()
+    await_voters(cluster, {1, 2, 3})
+    assert cluster.partition("orders", node=3) and has_orders(cluster, 1)
+    until(lambda: command(cluster, "status").returncode == 0, what="a status that is well")
+
+
+def test_empty_cluster_names_the_voter_that_it_keeps_out(make_cluster):
+    cluster = make_cluster(1, controller_quorum_form_wait_ms=0)
+    start_two_empty(cluster, 1)
+    until(lambda: cluster.active(2) == {2, 3}, what="a second cluster")
+    cluster.start_only(1)
+    until(lambda: "node 1 is a voter here, but has the data of another cluster"
+          in cluster.log(2) + cluster.log(3), what="the cause")
+    assert has_orders(cluster, 1)
