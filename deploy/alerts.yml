@@ -41,6 +41,37 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} miss replicas in sync."
           description: A broker is down, or it cannot keep up.
 
+      - alert: MillraceBrokerDemoted
+        expr: max by (job, broker) (max_over_time(millrace_broker_demoted[2m])) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.broker }} of {{ $labels.job }} had to give up roles."
+          description: It runs, but cannot commit as the others do. millrace doctor says why.
+
+      - alert: MillraceTroubleLasts
+        expr: sum by (job, kind) (min_over_time(millrace_troubles[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes of {{ $labels.job }} have lasting errors of the kind {{ $labels.kind }}."
+          description: millrace doctor names the nodes and the errors.
+
+      - alert: MillraceSyncsSlow
+        expr: histogram_quantile(0.5, rate(millrace_log_dir_sync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most syncs in {{ $labels.dir }} of {{ $labels.instance }} take over 100 ms."
+          description: Writes with acks=all wait for them. Check the disk and its load.
+
+      - alert: MillraceJournalFailed
+        expr: millrace_journal_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The journal in {{ $labels.dir }} of {{ $labels.instance }} has failed."
+          description: Each partition is synced by itself now. Check the disk, and restart the node.
+
       - alert: MillraceDiskFull
         expr: >
           (predict_linear(millrace_log_dir_free_bytes[1h], 6 * 3600) < 0

@@ -115,6 +115,7 @@ static void surveyed(void *arg)
     tables_choose(s);
     if (!s->cluster) {
         metrics_node_print(&s->all->from, &s->e);
+        metrics_health_print(&s->all->from, &s->e);
         metrics_requests_print(s->all->from.counters, &s->e);
         metrics_quorum_print(&s->all->from, &s->e);
         metrics_tier_print(&s->all->from, &s->e);

@@ -5,6 +5,50 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: millrace_broker_demoted{job="millrace",instance="a",broker="1"}
+        values: 0x14 1 0x4
+      - series: millrace_broker_demoted{job="millrace",instance="a",broker="2"}
+        values: 0x8 1 1 0 1 1 1 0 1 1 1
+      - series: millrace_troubles{job="millrace",instance="a",kind="lookup"}
+        values: 1x20
+      - series: millrace_troubles{job="millrace",instance="a",kind="broker_port"}
+        values: 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 1
+      - series: millrace_journal_failed{job="millrace",dir="/slow"}
+        values: 0x15 1x5
+      - series: millrace_log_dir_sync_seconds_bucket{job="millrace",dir="/slow",le="0.1"}
+        values: 0+10x20
+      - series: millrace_log_dir_sync_seconds_bucket{job="millrace",dir="/slow",le="1"}
+        values: 0+100x20
+      - series: millrace_log_dir_sync_seconds_bucket{job="millrace",dir="/slow",le="+Inf"}
+        values: 0+100x20
+      - series: millrace_log_dir_sync_seconds_bucket{job="millrace",dir="/good",le="0.1"}
+        values: 0+90x20
+      - series: millrace_log_dir_sync_seconds_bucket{job="millrace",dir="/good",le="1"}
+        values: 0+100x20
+      - series: millrace_log_dir_sync_seconds_bucket{job="millrace",dir="/good",le="+Inf"}
+        values: 0+100x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceBrokerDemoted", alertstate="firing", job="millrace",
+              broker="2", severity="warning"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="MillraceTroubleLasts", alertstate="firing", job="millrace",
+              kind="lookup", severity="warning"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="MillraceSyncsSlow", alertstate="firing", job="millrace",
+              dir="/slow", severity="warning"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="MillraceJournalFailed", alertstate="firing", job="millrace",
+              dir="/slow", severity="warning"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: millrace_mirror_lag_seconds{job="millrace",instance="a",mirror="old",topic="t"}
         values: 0+60x20
       - series: millrace_mirror_forgotten_records{job="millrace",instance="a",mirror="done"}
