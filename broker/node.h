@@ -45,6 +45,7 @@ struct tiering;
 struct web_port;
 
 struct node {
+    const char *version;           /* constant; of this program. May be NULL */
     struct config config;          /* constant */
     struct access_settings access; /* constant */
     struct self self;

@@ -52,6 +52,7 @@ interface Broker extends Traffic {
   address: string;
   rack: string | null;
   state: "up" | "down" | "stopping" | "draining";
+  demoted: boolean;
   controller: boolean;
   voter: boolean;
   leaders: number;

@@ -5,6 +5,7 @@
 #include "broker/cluster/fetchers.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/net/offload.h"
@@ -36,6 +37,7 @@ struct peer {
     struct flushes flushes;  /* guarded by the fetchers' lock; the NET thread has not seen them */
     /* NET thread only */
     struct client *client; /* NULL: the leader's address is not known yet */
+    char address[280];     /* of the client, for people */
     struct event *timer;
     struct fetcher *fetcher;
     bool stopped;
@@ -190,6 +192,19 @@ static size_t records_bytes(const struct fetch_response *r)
     return bytes;
 }
 
+/* A leader may answer pings, and still refuse fetches or lose large answers. */
+static void outcome_note(const struct peer *p, int err, enum error_code code) ON(NET)
+{
+    struct troubles *t = p->fetchers->parts.self->troubles;
+    if (code == ERR_NONE)
+        troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
+    else if (err != -ECANCELED)
+        troubles_note(t, TROUBLE_FETCH, p->node_id, p->address,
+                      err == 0         ? error_name(code)
+                      : err == -EPROTO ? client_reason(p->client)
+                                       : strerror(-err));
+}
+
 static void answered(void *arg, int err, const void *response)
 {
     thread_assert(&NET);
@@ -205,6 +220,7 @@ static void answered(void *arg, int err, const void *response)
     else if (err == -ECONNRESET || err == -ECONNREFUSED || err == -EPIPE)
         suspects_note(p->fetchers->parts.suspects, p->node_id, now_ms);
     enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
+    outcome_note(p, err, code);
     bool take = fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
     bool few = take && records_bytes(r) <= HOLD_BYTES_MAX;
     for (int i = 0; take && i < r->responses_count; i++)
@@ -401,6 +417,18 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
     mutex_unlock(&fs->lock);
 }
 
+/* Earlier errors prove nothing after a change of roles: perhaps nothing is fetched any more. */
+static void leader_connect(struct peer *p, const struct image_broker *leader) ON(NET)
+{
+    const struct fetchers_parts *parts = &p->fetchers->parts;
+    troubles_clear(parts->self->troubles, TROUBLE_FETCH, p->node_id, NULL);
+    peers_connect(parts->peers, p->thread, leader, "millrace-fetcher", &p->client);
+    FOR_EACH (e, leader->endpoints, leader->endpoints_count) {
+        if (slice_equals_text(e->listener, parts->config->inter_broker_listener))
+            snprintf(p->address, sizeof(p->address), SLICE_FMT ":%d", SLICE_ARG(e->host), e->port);
+    }
+}
+
 static void assignment_run(void *arg)
 {
     thread_assert(&NET);
@@ -409,8 +437,7 @@ static void assignment_run(void *arg)
     if (!p->stopped) {
         const struct image_broker *leader = image_find_broker(news->img, p->node_id);
         if (leader != NULL)
-            peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
-                          &p->client);
+            leader_connect(p, leader);
         FOR_EACH (a, news->partitions.items, news->partitions.count) {
             if (a->follows)
                 fetcher_follow(p->fetcher, &a->key);

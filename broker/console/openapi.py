@@ -132,7 +132,7 @@ VERDICT = {"state": word("good warning bad"), "sentence": TEXT}
 BROKER = named("Broker", thing(
     id=INT, address=TEXT, rack=maybe(TEXT), state=BROKER_STATE, controller=BOOL, voter=BOOL,
     leaders=INT, replicas=INT, size_bytes=COUNT, disk_total_bytes=COUNT, disk_free_bytes=COUNT,
-    connections=COUNT, **RATES))
+    connections=COUNT, demoted=said(BOOL, "It runs, but had to give up roles."), **RATES))
 SERIES = many(maybe(REAL))
 route("GET cluster", "cluster", "Health and totals", thing(
     id=TEXT, controller=COUNT, topics=INT, groups=COUNT, brokers=many(BROKER),

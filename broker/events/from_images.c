@@ -3,11 +3,12 @@
 
 #include "coord/image/best_log.h"
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "proto/base/ids.h"
 #include "proto/base/map.h"
 
 enum what { LEADER, UNCLEAN_LEADER, ISR_LEFT, ISR_JOINED, MOVE_BEGAN, MOVE_ENDED, MOVE_CANCELED };
-enum cause { UNKNOWN, DOWN, STOPPING, FAILED, MOVED, BEHIND, BACK, PREFERRED, DRAINED };
+enum cause { UNKNOWN, DOWN, STOPPING, FAILED, MOVED, BEHIND, BACK, PREFERRED, DRAINED, DEMOTED };
 
 /* A key of a map, so it has no padding. */
 struct shift {
@@ -59,11 +60,30 @@ static const char *broker_news(const struct image_broker *was, const struct imag
     return is->shutting_down && !was->shutting_down ? "it is stopping" : NULL;
 }
 
+static void demotion_compare(struct diff *d, int32_t id, const struct image_demotion *was,
+                             const struct image_demotion *is)
+{
+    bool demoted = is->kind != DEMOTION_NONE;
+    if (was->kind == is->kind && (!demoted || slice_equal(was->cause, is->cause)))
+        return;
+    struct events_row row = {
+        .kind = SLICE("health"),
+        .resource = SLICE("broker"),
+        .subject = arena_printf(d->arena, "%d", id),
+        .old_value = slice_from_text(demotion_name((enum demotion_kind)was->kind)),
+        .new_value = slice_from_text(demotion_name((enum demotion_kind)is->kind)),
+        .details = demoted ? SLICE("it is demoted") : SLICE("it is no longer demoted"),
+        .reason = demoted ? arena_copy(d->arena, is->cause) : SLICE("")};
+    vec_push(&d->out->list, row);
+}
+
 static void broker_compare(struct diff *d, int32_t id)
 {
     const struct image_broker *was = image_find_broker(d->before, id);
     const struct image_broker *is = image_find_broker(d->now, id);
     const char *news = broker_news(was, is);
+    if (was != NULL && is != NULL)
+        demotion_compare(d, id, &was->demotion, &is->demotion);
     if (news == NULL)
         return;
     struct events_row row = {.kind = SLICE("broker"),
@@ -120,6 +140,14 @@ static enum cause absence(const struct diff *d, int32_t id)
     return ids_contain(d->is->offline, d->is->offline_count, id) ? FAILED : UNKNOWN;
 }
 
+/* Why this broker's replica lost a role. */
+static enum cause loss(const struct diff *d, int32_t id)
+{
+    enum cause cause = absence(d, id);
+    bool demoted = demotion_of(d->now, d->topic->id, d->index, id) != DEMOTION_NONE;
+    return cause == UNKNOWN && demoted ? DEMOTED : cause;
+}
+
 /* True if no member of ISR or ELR could vouch for the new leader's log. */
 static bool is_unclean(const struct diff *d)
 {
@@ -139,7 +167,7 @@ static void leader_compare(struct diff *d)
     int32_t from = d->was->leader, to = d->is->leader;
     if (from == to)
         return;
-    enum cause cause = from >= 0                          ? absence(d, from)
+    enum cause cause = from >= 0                          ? loss(d, from)
                        : image_broker_here(d->before, to) ? UNKNOWN
                                                           : BACK;
     if (cause == UNKNOWN && from >= 0 && to == d->is->replicas[0])
@@ -152,7 +180,7 @@ static void isr_compare(struct diff *d)
     FOR_EACH (id, d->was->isr, d->was->isr_count) {
         if (ids_contain(d->is->isr, d->is->isr_count, *id))
             continue;
-        enum cause cause = absence(d, *id);
+        enum cause cause = loss(d, *id);
         if (cause == UNKNOWN && d->was->leader == d->is->leader)
             cause = BEHIND;
         if (cause != MOVED)
@@ -252,7 +280,8 @@ static struct events_row row_of(struct arena *arena, const struct bundle *b)
                                          [BEHIND] = "did not keep up with the leader",
                                          [BACK] = "came back",
                                          [PREFERRED] = "is the preferred leader",
-                                         [DRAINED] = "was being drained"};
+                                         [DRAINED] = "was being drained",
+                                         [DEMOTED] = "was demoted"};
     const struct shift *s = &b->shift;
     int32_t broker = s->from < 0 || s->cause == PREFERRED ? s->to : s->from;
     return (struct events_row){

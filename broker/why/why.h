@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "broker/why/causes.h"
 #include "broker/why/sight.h"
 #include "coord/database/database.h"
 #include "coord/image/topic_config.h"
@@ -34,6 +35,7 @@ struct why {
     bool votes;                         /* the broker that is explained is a voter */
     const struct events_row *events;    /* of the subject, the newest first */
     int32_t events_count;
+    struct causes causes;     /* none if the client may not describe the cluster */
     struct map replicas;      /* why_learn() fills these three */
     struct slice group_state; /* empty: no coordinator answered */
     int32_t group_members;
@@ -59,6 +61,8 @@ enum why_weight { WHY_FACT, WHY_PROBLEM };
 void why_say(struct why *w, enum why_weight weight, const char *fmt, ...) PRINTF(3, 4);
 /* Continues the last sentence. */
 void why_more(struct why *w, const char *fmt, ...) PRINTF(2, 3);
+
+void why_cause(struct why *w, const struct cause_row *row);
 
 /* NULL and 0 fit every event. */
 struct why_filter {

@@ -1,7 +1,10 @@
 /* Why a broker is down or refuses clients, and why its drain does not end. */
 #include "broker/why/why.h"
 
+#include <ctype.h>
+
 #include "coord/controller/balance.h"
+#include "coord/image/demotion.h"
 #include "proto/base/ids.h"
 
 /* Numbers of the partitions that have a replica on one broker. */
@@ -34,7 +37,7 @@ static void up_tell(struct why *w, const struct image_broker *b, const struct sh
     why_say(w, WHY_FACT, "Broker %d is up%s. It has %s, and leads %s.", b->node_id,
             w->controller == b->node_id ? ", and is the active controller" : "",
             why_counted(w, s->replicas, "replica"), why_counted(w, s->leaders, "partition"));
-    if (s->leaders < s->preferred)
+    if (s->leaders < s->preferred && !broker_is_demoted(w->img, b->node_id))
         why_more(w,
                  " It is the preferred leader of %d. It leads those that are in sync again after "
                  "the next preferred election (leader.imbalance.check.interval.seconds).",
@@ -62,6 +65,14 @@ static void away_tell(struct why *w, const struct image_broker *b, int32_t id,
     why_cite(w, (struct why_filter){.kinds = "broker,fenced"}, 2);
 }
 
+void why_cause(struct why *w, const struct cause_row *row)
+{
+    struct slice rest = slice_of(row->text.data + 1, row->text.size - 1);
+    why_say(w, WHY_PROBLEM, "%c" SLICE_FMT ".", toupper(row->text.data[0]), SLICE_ARG(rest));
+    if (cause_is_demotion(row))
+        why_more(w, " It gets its roles back by itself after it has recovered.");
+}
+
 enum error_code why_broker(struct why *w, int32_t id)
 {
     const struct image_broker *b = image_find_broker(w->img, id);
@@ -74,6 +85,10 @@ enum error_code why_broker(struct why *w, int32_t id)
         away_tell(w, b, id, &s);
     else
         up_tell(w, b, &s);
+    FOR_EACH (row, w->causes.rows, w->causes.count) {
+        if (row->node == id || row->peer == id)
+            why_cause(w, row);
+    }
     if (s.offline > 0)
         why_say(w, WHY_PROBLEM, "There is no leader for %d of its partitions.", s.offline);
     if (s.failed > 0)
@@ -82,6 +97,8 @@ enum error_code why_broker(struct why *w, int32_t id)
         why_say(w, WHY_FACT, "It is being drained: see millrace why drain %d.", id);
     why_history(w, "These were the last events of its disks.", (struct why_filter){.kinds = "disk"},
                 3);
+    why_history(w, "These were the last changes of its health.",
+                (struct why_filter){.kinds = "health"}, 4);
     why_history(w, "It throttles clients that exceed a quota.",
                 (struct why_filter){"throttled", .recent = true}, 3);
     why_history(w, "It refused clients.", (struct why_filter){"denied", .recent = true}, 3);

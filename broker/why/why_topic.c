@@ -1,6 +1,7 @@
 /* Why partitions are offline, behind or moving, and why a topic keeps more than its retention. */
 #include "broker/why/why.h"
 
+#include "coord/image/demotion.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/offline.h"
@@ -44,6 +45,8 @@ static void replica_tell(struct why *w, const struct image_topic *topic, int32_t
                  b->fenced ? "down" : "stopping");
     else if (ids_contain(p->offline, p->offline_count, id))
         why_more(w, " The replica on broker %d has failed: see millrace why broker %d.", id, id);
+    else if (demotion_of(w->img, topic->id, index, id) != DEMOTION_NONE)
+        why_more(w, " The replica on broker %d is demoted: see millrace why broker %d.", id, id);
     else if (lag >= 0)
         why_more(w, " Broker %d still has to copy %s of partition %d.", id,
                  why_counted(w, lag, "record"), index);
@@ -241,6 +244,20 @@ static void tier_tell(struct why *w, const struct span *s)
                 why_counted(w, failing, "partition"), broker);
 }
 
+/* Whether it is about a replica of these partitions, or about the way between two. */
+static bool concerns(const struct why *w, const struct span *s, const struct cause_row *row)
+{
+    for (int32_t i = s->first; i < s->end; i++) {
+        const struct image_partition *p = &s->topic->partitions[i];
+        if (ids_contain(p->replicas, p->replicas_count, row->node) &&
+            (row->peer < 0 || ids_contain(p->replicas, p->replicas_count, row->peer)) &&
+            (!cause_is_demotion(row) ||
+             demotion_of(w->img, s->topic->id, i, row->node) != DEMOTION_NONE))
+            return true;
+    }
+    return false;
+}
+
 static void state_tell(struct why *w, const struct span *s)
 {
     size_t before = w->reasons.count;
@@ -253,6 +270,10 @@ static void state_tell(struct why *w, const struct span *s)
     else if (w->reasons.count == before)
         why_say(w, WHY_FACT, "All %d partitions have a leader, and all replicas are in sync.",
                 s->end);
+    FOR_EACH (row, w->causes.rows, w->causes.count) {
+        if (concerns(w, s, row))
+            why_cause(w, row);
+    }
     for (int32_t i = s->first, told = 0; i < s->end && told < WHY_SHOWN; i++)
         told += why_transaction(w, s->topic, i);
     if (w->settings != NULL)

@@ -5,8 +5,8 @@
 #include "proto/messages.h"
 
 #define EVENTS_KINDS                                                                               \
-    "acl,balance,broker,config,controller,denied,disk,drain,fenced,group,isr,leader,mirror,move,"  \
-    "offsets,queue,quota,skipped,throttled,token,topic,transaction,txn_timeout,user"
+    "acl,balance,broker,config,controller,denied,disk,drain,fenced,group,health,isr,leader,"       \
+    "mirror,move,offsets,queue,quota,skipped,throttled,token,topic,transaction,txn_timeout,user"
 
 /* The texts that are recorded: all but `text`. In the order of the table's columns. */
 #define EVENTS_ROW_TEXTS(row)                                                                      \

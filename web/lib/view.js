@@ -101,6 +101,7 @@ const STATES = new Map([
   ["up", ["good", "Up"]],
   ["down", ["bad", "Down"]],
   ["stopping", ["warning", "Stopping"]],
+  ["demoted", ["warning", "Demoted"]],
   ["draining", ["busy", "Draining"]],
   ["good", ["good", "In sync"]],
   ["behind", ["warning", "Under-replicated"]],
@@ -126,6 +127,10 @@ export function badge(state) {
   const [tone, words] = STATES.get(state ?? "") ?? ["", state ?? "Unknown"];
   return tag(words, tone);
 }
+
+/** @param {Broker} broker */
+export const brokerBadge = ({ state, demoted }) =>
+  badge(state === "up" && demoted ? "demoted" : state);
 
 /** @param {number} percent @param {string} text @param {string} tone */
 export const meter = (percent, text, tone = "busy") => html`
@@ -205,7 +210,7 @@ export function table(label, columns, rows, { key, order } = {}) {
 }
 
 /** The kinds of events that stand out. */
-const TROUBLE = ["fenced", "disk", "throttled", "txn_timeout", "denied", "queue"];
+const TROUBLE = ["fenced", "disk", "health", "throttled", "txn_timeout", "denied", "queue"];
 
 /** @param {ClusterEvent} event */
 function eventLine({ time: when, kind, resource, subject, text }) {

@@ -3,7 +3,7 @@ import { Charts } from "../lib/chart.js";
 import { send, useApi } from "../lib/data.js";
 import { Action } from "../lib/forms.js";
 import {
-  badge,
+  brokerBadge,
   bytes,
   count,
   counted,
@@ -82,7 +82,7 @@ export default function BrokerPage({ query }) {
   /** @type {Answer<Cluster>} */
   const answer = useApi("cluster", 2000);
   const broker = answer.data?.brokers.find(({ id }) => String(id) === query.id);
-  const beside = broker && [badge(broker.state), muted(broker.address)];
+  const beside = broker && [brokerBadge(broker), muted(broker.address)];
   return html`
     <${Heading} title="Broker ${query.id}" beside=${beside}>${broker && drainActions(broker)}<//>
     ${loaded(answer, () => (broker ? details(broker) : nothing("There is no such broker.")))}`;

@@ -6,7 +6,7 @@ import { Heading, html, loaded, timeline } from "../lib/view.js";
 
 const KINDS = [
   ["", "All"],
-  ["broker,fenced,controller,disk", "Brokers and disks"],
+  ["broker,fenced,controller,disk,health", "Brokers and disks"],
   ["leader,isr", "Leaders and in-sync replicas"],
   ["move,balance,drain", "Moves and drains"],
   ["topic,config", "Topics and settings"],

@@ -1,7 +1,7 @@
 // The first view: the cluster's health, its problems, and the latest events.
 import { useApi } from "../lib/data.js";
 import {
-  badge,
+  brokerBadge,
   bytes,
   count,
   facts,
@@ -32,7 +32,7 @@ const name = ({ id, controller, rack }) =>
 /** @type {Column<Broker>[]} */
 const COLUMNS = [
   { title: "Broker", cell: name },
-  { title: "State", cell: (b) => badge(b.state) },
+  { title: "State", cell: brokerBadge },
   { title: "Address", kind: "long", cell: (b) => b.address },
   { title: "Leads", kind: "number", cell: (b) => `${count(b.leaders)} of ${count(b.replicas)}` },
   { title: "In", kind: "number", cell: (b) => rate(b.bytes_in) },

@@ -4,6 +4,7 @@
 #include "broker/console/routes/sizes.h"
 #include "broker/self.h"
 #include "coord/controller/restart.h"
+#include "coord/image/demotion.h"
 
 struct brokers {
     struct quorum_status status;
@@ -48,6 +49,7 @@ static void broker_put(struct call *c, const struct brokers *all, int i)
     json_key_text(b, "address", address_of(c, c->img->brokers[i]));
     json_key_text(b, "rack", c->img->brokers[i]->rack);
     put_word(b, "state", h->state);
+    put_bool(b, "demoted", broker_is_demoted(c->img, h->id));
     put_bool(b, "controller", all->status.leader_id == h->id);
     put_bool(b, "voter", quorum_status_votes(&all->status, h->id));
     json_key_number(b, "leaders", h->leaders);
@@ -75,7 +77,8 @@ void route_cluster(struct call *c)
     put_count(b, "groups",
               quorum_list_groups(c->parts->quorum, &c->arena, &groups, &count) == 0 ? count : -1);
     bool cut_off = !c->parts->self->fenced && !self_has_lease(c->parts->self);
-    health_put(b, c->img, all.health, all.status.leader_id >= 0 && !cut_off, &c->arena);
+    health_put(b, c->img, all.health, all.status.leader_id >= 0 && !cut_off,
+               causes_read(c->img, c->parts->self->troubles, &c->arena), &c->arena);
     put_open(b, "brokers", '[');
     for (int i = 0; i < c->img->brokers_count; i++)
         broker_put(c, &all, i);

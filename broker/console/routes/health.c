@@ -110,7 +110,7 @@ struct problem {
     struct slice subject, clause, advice;
 };
 
-static void problem_put(struct verdict *v, struct problem p)
+static void sentence_put(struct verdict *v, struct problem p, struct slice sentence)
 {
     char first = (char)toupper(p.clause.data[0]);
     const char *rest = (const char *)p.clause.data + 1;
@@ -119,7 +119,8 @@ static void problem_put(struct verdict *v, struct problem p)
     put_word(v->out, "kind", p.kind);
     json_key_text(v->out, "subject", p.subject);
     json_key_text(v->out, "sentence",
-                  arena_printf(v->arena, "%c%s. " SLICE_FMT ".", first, rest, SLICE_ARG(p.advice)));
+                  arena_printf(v->arena, "%c%s.", toupper(sentence.data[0]),
+                               (const char *)sentence.data + 1));
     json_close(v->out, '}');
     if (v->clauses == 0) {
         v->state = p.state;
@@ -128,6 +129,28 @@ static void problem_put(struct verdict *v, struct problem p)
         buffer_printf(&v->sentence, ", and " SLICE_FMT, SLICE_ARG(p.clause));
     }
     v->clauses++;
+}
+
+static void problem_put(struct verdict *v, struct problem p)
+{
+    sentence_put(
+        v, p,
+        arena_printf(v->arena, SLICE_FMT ". " SLICE_FMT, SLICE_ARG(p.clause), SLICE_ARG(p.advice)));
+}
+
+/* The sentence about the cluster gets what comes before the error. */
+static void cause_put(struct verdict *v, const struct image *img, const struct cause_row *row)
+{
+    struct slice text = arena_printf(v->arena, SLICE_FMT, SLICE_ARG(row->text));
+    const char *begin = (const char *)text.data, *colon = strstr(begin, ": ");
+    int32_t node = row->peer >= 0 ? row->peer : row->node;
+    struct problem p = {
+        .state = "warning",
+        .kind = image_find_broker(img, node) != NULL ? "broker" : "quorum",
+        .subject = arena_printf(v->arena, "%d", node),
+        .clause = arena_printf(v->arena, "%.*s",
+                               colon != NULL ? (int)(colon - begin) : (int)text.size, begin)};
+    sentence_put(v, p, text);
 }
 
 /* The problem's clause is what follows "3 partitions are". */
@@ -163,7 +186,7 @@ static void broker_put(struct verdict *v, const struct broker_health *b)
 }
 
 void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
-                bool has_controller, struct arena *arena)
+                bool has_controller, struct causes causes, struct arena *arena)
 {
     struct census n = {0};
     struct verdict v = {.out = b, .arena = arena, .state = "good"};
@@ -190,10 +213,15 @@ void health_put(struct buffer *b, const struct image *img, const struct broker_h
                                     SLICE("Writes with acks=all fail until a replica is back")});
     FOR_EACH (broker, brokers, img->brokers_count)
         broker_put(&v, broker);
+    int32_t told = 0;
+    for (; told < causes.count && cause_is_demotion(&causes.rows[told]); told++)
+        cause_put(&v, img, &causes.rows[told]);
     partitions_put(&v, n.of[HEALTH_BEHIND] - n.unwritable,
                    (struct problem){"warning", "partitions", SLICE("behind"),
                                     SLICE("missing a replica"),
                                     SLICE("Reads and writes still work")});
+    for (; told < causes.count; told++)
+        cause_put(&v, img, &causes.rows[told]);
     if (v.clauses == 0) {
         if (img->brokers_count == 1)
             buffer_printf(&v.sentence, "The broker is up");

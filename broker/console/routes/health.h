@@ -1,6 +1,7 @@
 /* The states of partitions and brokers, and what a person should know about them. Pure. */
 #pragma once
 
+#include "broker/why/causes.h"
 #include "coord/image/image.h"
 #include "proto/base/json.h"
 
@@ -22,4 +23,4 @@ struct broker_health {
 struct broker_health *health_brokers(const struct image *img, struct arena *arena);
 /* Writes the keys "partitions", "problems" and "health" of the overview. */
 void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
-                bool has_controller, struct arena *arena);
+                bool has_controller, struct causes causes, struct arena *arena);

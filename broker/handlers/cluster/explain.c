@@ -83,6 +83,8 @@ static void fill(struct gathering *g)
                     .events_count = g->events_count};
     if (sight_allows(g->sight, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
         w.settings = &settings;
+    if (sight_allows(g->sight, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE))
+        w.causes = causes_read(req->image, req->node->self.troubles, &req->arena);
     FOR_EACH (s, g->merge.sources, g->merge.count)
         why_learn(&w, &s->facts);
     if (status.leader_id < 0)
