@@ -489,6 +489,9 @@ int server_bind(const struct config *config, struct server **out)
             return rc;
         s->count++;
     }
+    FOR_EACH (l, s->listeners, s->count)
+        FOR_EACH (other, s->listeners, s->count)
+            sasl_add_sibling(l->sasl, other->sasl);
     struct listener *controller = controller_listener(s);
     *controller = (struct listener){.server = s, .fd = -1, .port = config->controller.port};
     snprintf(controller->name, sizeof(controller->name), "%s", config->controller.name);

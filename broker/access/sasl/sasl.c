@@ -9,6 +9,7 @@
 #include "broker/access/principal_rules.h"
 #include "broker/access/sasl/kerberos.h"
 #include "broker/access/sasl/sasl_internal.h"
+#include "coord/image/image.h"
 
 #define SESSION_MS_MIN 1500      /* clients may log in again after a second */
 #define SESSION_MS_MAX INT32_MAX /* timers of some clients overflow above it */
@@ -34,6 +35,12 @@ struct provider *sasl_provider(const struct sasl *s)
     return s->provider;
 }
 
+void sasl_add_sibling(struct sasl *s, const struct sasl *sibling)
+{
+    if (s != NULL && sibling != NULL)
+        vec_push(&s->siblings, sibling);
+}
+
 void sasl_free(struct sasl *s)
 {
     if (s == NULL)
@@ -44,6 +51,7 @@ void sasl_free(struct sasl *s)
         free(user->password);
     }
     vec_deinit(&s->users);
+    vec_deinit(&s->siblings);
     MAP_FOR_EACH (entry, &s->remembered)
         free(entry->value);
     map_deinit(&s->remembered);
@@ -96,6 +104,7 @@ void sasl_exchange_free(struct sasl_exchange *x)
         OPENSSL_cleanse(x->password.data, x->password.capacity);
     buffer_deinit(&x->password);
     buffer_deinit(&x->token);
+    image_unref(x->image);
     buffer_deinit(&x->salt);
     buffer_deinit(&x->answer);
     buffer_deinit(&x->user);

@@ -29,6 +29,8 @@ enum sasl_progress {
 /* Reads the settings of a listener. Returns 0, or -EINVAL after logging what to write instead. */
 int sasl_new(const struct config *c, const struct listener_address *listener,
              struct sasl **out) MUST_CHECK;
+/* Tells `s` of a listener's configured users, before the first exchange. Either may be NULL. */
+void sasl_add_sibling(struct sasl *s, const struct sasl *sibling);
 /* After the last exchange. NULL is allowed. */
 void sasl_free(struct sasl *s);
 /* The mechanisms' names, for the answer to SaslHandshake. */

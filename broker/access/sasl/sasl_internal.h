@@ -44,9 +44,12 @@ struct sasl {
     VEC(struct sasl_user) users;                    /* for PLAIN */
     struct token_source *tokens;                    /* for OAUTHBEARER; NULL: it is not enabled */
     struct token_rules token_rules;
-    struct https *https;       /* to the identity provider; NULL: it is never asked */
-    struct provider *provider; /* NULL: browsers cannot log in there */
-    struct kerberos *kerberos; /* for GSSAPI; NULL: it is not enabled */
+    const char *shared_names; /* which names of password users a token may have */
+    struct slice super_users;
+    VEC(const struct sasl *) siblings; /* of all listeners, also this one */
+    struct https *https;               /* to the identity provider; NULL: it is never asked */
+    struct provider *provider;         /* NULL: browsers cannot log in there */
+    struct kerberos *kerberos;         /* for GSSAPI; NULL: it is not enabled */
     struct principal_rules *kerberos_rules;
     struct slice delegation_secret; /* for SCRAM; empty: no delegation tokens */
     uint8_t key[SASL_KEY_SIZE];     /* random */
@@ -68,6 +71,7 @@ struct sasl_exchange {
     bool raw;            /* tokens have no headers, so there is no place for an error */
     bool told;           /* OAUTHBEARER: the client got the error in a token */
     struct buffer token; /* OAUTHBEARER and GSSAPI: for the work */
+    struct image *image; /* OAUTHBEARER: for the work, with a reference */
     bool silent;         /* GSSAPI: the last token has no answer, not even an empty one */
     struct kerberos_login *kerberos; /* NULL: none has begun */
     /* PLAIN: for the work */

@@ -2,16 +2,18 @@
 #include <openssl/crypto.h>
 #include <stdio.h>
 
+#include "broker/access/acl/authorizer.h"
 #include "broker/access/sasl/bearer.h"
 #include "broker/access/sasl/sasl_internal.h"
+#include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 
 static enum sasl_progress take(struct sasl_exchange *x, const struct image *img, struct slice token)
 {
-    (void)img;
     if (x->told)
         return sasl_fail(x, "the token was refused before");
     buffer_append_slice(&x->token, token);
+    x->image = image_ref((struct image *)img);
     return SASL_WORK;
 }
 
@@ -24,6 +26,31 @@ static enum sasl_progress refuse(struct sasl_exchange *x, const char *reason)
     buffer_printf(&x->answer, "{\"status\":\"invalid_token\"}");
     x->told = true;
     return SASL_MORE;
+}
+
+static bool has_password(const struct sasl_exchange *x, struct slice name)
+{
+    struct scram_credential unused;
+    FOR_EACH (s, x->sasl->siblings.items, x->sasl->siblings.count)
+        FOR_EACH (user, (*s)->users.items, (*s)->users.count)
+            if (slice_equals_text(name, user->name))
+                return true;
+    return image_scram_credential(x->image, name, SCRAM_SHA_256, &unused) ||
+           image_scram_credential(x->image, name, SCRAM_SHA_512, &unused);
+}
+
+/* The provider does not know the cluster's users. Its "admin" is somebody else. */
+static bool is_name_taken(const struct sasl_exchange *x)
+{
+    const struct sasl *s = x->sasl;
+    struct slice name = buffer_slice(&x->user);
+    struct buffer principal = {0};
+    if (strcmp(s->shared_names, "all") == 0 || !has_password(x, name))
+        return false;
+    buffer_printf(&principal, "User:" SLICE_FMT, SLICE_ARG(name));
+    bool is_super = access_is_super(s->super_users, buffer_slice(&principal));
+    buffer_deinit(&principal);
+    return is_super || strcmp(s->shared_names, "none") == 0;
 }
 
 static enum sasl_progress check(struct sasl_exchange *x, const struct bearer *b)
@@ -43,6 +70,9 @@ static enum sasl_progress check(struct sasl_exchange *x, const struct bearer *b)
     x->groups = found.groups;
     if (b->authzid.size > 0 && !slice_equal(buffer_slice(&b->authzid), buffer_slice(&x->user)))
         return refuse(x, "the token is for another user");
+    if (is_name_taken(x))
+        return refuse(
+            x, "the token has the name of a password user; see sasl.oauthbearer.shared.names");
     sasl_limit_session(x, found.end_s * 1000 - clock_wall_ms(), s->token_rules.skew_s * 1000);
     return SASL_DONE;
 }
@@ -54,8 +84,11 @@ static enum sasl_progress work(struct sasl_exchange *x)
                                       ? check(x, &b)
                                       : refuse(x, "the first message is not valid");
     bearer_deinit(&b);
-    if (progress != SASL_WAIT)
-        OPENSSL_cleanse(x->token.data, x->token.size);
+    if (progress == SASL_WAIT)
+        return progress;
+    OPENSSL_cleanse(x->token.data, x->token.size);
+    image_unref(x->image);
+    x->image = NULL;
     return progress;
 }
 

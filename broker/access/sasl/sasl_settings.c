@@ -305,6 +305,8 @@ static int tokens_read(struct reading *r)
     const char *keys = own_text(r, CONFIG_TOKEN_KEYS);
     if (token_rules_read(r) < 0 || https_start(r, &(struct jaas){0}) < 0)
         return -EINVAL;
+    s->shared_names = own_text(r, CONFIG_TOKEN_SHARED_NAMES);
+    s->super_users = slice_from_text(config_text(r->config, CONFIG_SUPER_USERS));
     s->tokens = token_source_new(keys, own_number(r, CONFIG_TOKEN_REFRESH_MS), s->https);
     if (s->tokens == NULL)
         return refuse(r, CONFIG_TOKEN_KEYS, "there is no key set",

@@ -57,6 +57,31 @@ def writes(conn, topic):
     return api.produce(conn, topic, batch([b"x"]), acks=1).error == 0
 
 
+def test_a_token_does_not_take_the_name_of_a_password_user(make_cluster):
+    """`admin` and `alice` have SCRAM passwords, and `root` has one on another listener."""
+    allowed = {"unset": {"alice", "boss"}, "none": {"boss"},
+               "all": {"admin", "root", "alice", "boss"}}
+    cluster = make_cluster(0)
+    ports = {name: cluster.port + 1 + n for n, name in enumerate(allowed)}
+    cluster.settings = {
+        "listeners": ",".join(f"{name}://127.0.0.1:{port}" for name, port in {
+            "PLAINTEXT": cluster.port, **ports, "CONTROLLER": cluster.port + 1000}.items()),
+        "listener.security.protocol.map": ",".join(f"{name}:SASL_PLAINTEXT" for name in ports),
+        "super.users": "User:admin;User:root;User:boss",
+        "listener.name.all.plain.sasl.jaas.config":
+            'org.apache.kafka.common.security.plain.PlainLoginModule required user_root="pw";',
+        **{f"listener.name.{name}.oauthbearer.sasl.oauthbearer.shared.names": name
+           for name in ("none", "all")}}
+    node = Guarded(cluster)
+
+    def logs_in(listener, user):
+        with Connection(f"127.0.0.1:{ports[listener]}") as conn:
+            return sasl.log_in(conn, "OAUTHBEARER", "", node.issuer.token(user)) == 0
+    assert allowed == {name: {user for user in allowed["all"] if logs_in(name, user)}
+                       for name in ports}
+    until(lambda: "the name of a password user" in cluster.log(1))
+
+
 def test_tokens_count_as_the_usual_providers_issue_them(make_cluster):
     cluster = make_cluster(0)
     ports = {name: cluster.port + 1 + n for n, name in enumerate(SHAPES)}

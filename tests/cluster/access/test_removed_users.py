@@ -22,7 +22,8 @@ SCRAM = "SCRAM-SHA-256"
 
 @pytest.fixture(scope="module")
 def node(request):
-    yield from guarded_node(request, sasl_oauthbearer_clock_skew_seconds=0)
+    yield from guarded_node(request, sasl_oauthbearer_shared_names="all",
+                            sasl_oauthbearer_clock_skew_seconds=0)
 
 
 @pytest.fixture
