@@ -8,6 +8,7 @@ struct session {
     uint64_t holder;
     uint64_t connection;
     int32_t epoch; /* of the next request */
+    int32_t turn;  /* as in struct session_view */
     VEC(struct session_partition) partitions;
     struct queue_caller *caller; /* NULL: no fetch is under way */
     struct charge charge;
@@ -163,6 +164,7 @@ enum error_code sessions_begin(struct sessions *ss, const struct session_request
         s->caller = closes ? NULL : in->caller;
         s->connection = in->connection;
         out->holder = s->holder;
+        out->turn = s->turn;
         out->count = in->caller != NULL || closes ? (int32_t)s->partitions.count : 0;
         out->partitions = arena_need(arena, sizeof(*out->partitions) * (size_t)out->count);
         if (out->count > 0)
@@ -176,11 +178,13 @@ enum error_code sessions_begin(struct sessions *ss, const struct session_request
     return err;
 }
 
-void sessions_leave(struct sessions *ss, const struct session_request *in)
+void sessions_leave(struct sessions *ss, const struct session_request *in, int32_t turn)
 {
     struct buffer key = key_of(in);
     mutex_lock(&ss->lock);
     struct session *s = map_find(&ss->table, buffer_slice(&key));
+    if (s != NULL)
+        s->turn = turn;
     if (s != NULL && s->caller == in->caller)
         s->caller = NULL;
     mutex_unlock(&ss->lock);
@@ -203,7 +207,7 @@ void sessions_lose(struct sessions *ss, uint64_t connection,
     mutex_unlock(&ss->lock);
     FOR_EACH (s, lost.items, lost.count) {
         struct session_view view = {(*s)->holder, (*s)->partitions.items,
-                                    (int32_t)(*s)->partitions.count};
+                                    (int32_t)(*s)->partitions.count, 0};
         each(arg, group_of(*s), &view);
         session_free(*s);
     }

@@ -37,6 +37,7 @@ struct session_view {
     uint64_t holder;                      /* the member, for as long as it has a session here */
     struct session_partition *partitions; /* sorted, in the arena; for a fetch and for a close */
     int32_t count;
+    int32_t turn; /* a fetch begins with this partition, modulo `count` */
 };
 
 struct sessions *sessions_new(int32_t count_max);
@@ -48,7 +49,8 @@ int64_t sessions_count(struct sessions *ss);
  *   ERR_SHARE_SESSION_LIMIT_REACHED  there are too many, or the payer has no memory left */
 enum error_code sessions_begin(struct sessions *ss, const struct session_request *in,
                                struct arena *arena, struct session_view *out) MUST_CHECK;
-void sessions_leave(struct sessions *ss, const struct session_request *in);
+/* Ends a fetch. The next one gets `turn` in its view. */
+void sessions_leave(struct sessions *ss, const struct session_request *in, int32_t turn);
 
 /* Releases what the member of a session that has ended holds. In shares.c. */
 void shares_release(struct shares *s, struct slice group, const struct session_view *view,

@@ -122,7 +122,7 @@ static void results_fill(struct fetch_state *st)
 static void answer(struct request *req, struct fetch_state *st) ON(NET)
 {
     struct share_fetch_response *out = req->out;
-    sessions_leave(shares_sessions(req->node->shares), &st->call.session);
+    sessions_leave(shares_sessions(req->node->shares), &st->call.session, st->call.view.turn);
     parts_leave(st);
     FOR_EACH (p, st->parts, st->parts_count)
         queue_unref(p->queue);
@@ -189,14 +189,15 @@ static int32_t bytes_most(const struct request *req, const struct fetch_state *s
                         (int64_t)1);
 }
 
+/* The first partition that gives records is the last one of the next fetch. */
 static void parts_take(struct request *req, struct fetch_state *st, struct fetch_round *round)
 {
     const struct share_fetch_request *in = req->in;
     int32_t most = bytes_most(req, st);
-    int32_t trim_bytes = TRIM_BYTES;
+    int32_t trim_bytes = TRIM_BYTES, turn = st->call.view.turn;
     struct queue_got got = {0};
     for (int32_t i = 0; i < st->parts_count; i++) {
-        struct part *p = &st->parts[((int64_t)in->share_session_epoch + i) % st->parts_count];
+        struct part *p = &st->parts[(turn + i) % st->parts_count];
         if (round->records >= in->max_records || round->bytes >= most)
             break;
         if (p->queue == NULL)
@@ -215,6 +216,8 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
         round->unsure = round->unsure || got.unsure;
         if (got.take.records == 0)
             continue;
+        if (round->records == 0)
+            st->call.view.turn = (int32_t)(p - st->parts) + 1;
         records_fill(req, &got, &p->result);
         round->records += MIN(got.take.records, ask.wish.records_max);
         round->bytes += got.range.size + (int32_t)got.trimmed.size;

@@ -217,6 +217,29 @@ def test_partitions_take_turns(shared):
                 for got in turns] == [[1, 0], [0, 1]] * 2
 
 
+def test_partitions_with_jobs_get_equal_turns_of_a_worker_that_acknowledges(shared):
+    with shared.connect(1) as conn:
+        spec = api.topic_spec("fair", -1, -1, assignments=[(p, [1]) for p in range(4)])
+        assert api.create_topics(conn, [spec])["fair"].error == 0
+    q, busy = Queue(shared, "fair", partitions=4, topic="fair"), [0, 1, 3]
+    for partition in busy:
+        q.produce(10, partition)
+    turns = []
+    with q.member(partitions=(0, 1, 2, 3)) as m:
+        until(lambda: all(q.start_and_lag(p) == (0, 10) for p in busy))
+        for _ in range(9):
+            got = m.fetch(1, exact=True)
+            partition, = [p for p in busy if got.part(p).get("acquired_records")]
+            offset = turns.count(partition)
+            accepted = {"first_offset": offset, "last_offset": offset,
+                        "acknowledge_types": [ACCEPT]}
+            answer = m.send("ShareAcknowledge", topics=[{"topic_id": q.topic_id, "partitions": [
+                {"partition_index": partition, "acknowledgement_batches": [accepted]}]}])()
+            assert answer.part(partition)["error_code"] == 0
+            turns.append(partition)
+    assert turns == busy * 3
+
+
 def test_waiting_fetches_are_woken_one_by_one(make):
     q = make(share_partition_max_record_locks=100)
     with q.member() as one, q.member() as two, q.member() as three:
