@@ -264,6 +264,23 @@ static void verify_topic(struct verifying *v, const struct metadata_topic_result
     v->partitions -= topic->partitions_count - i;
 }
 
+/* The list of all topics leaves out those that the user may not describe. Whether there can be such
+ * topics shows in the answer for a name that nobody has. */
+static int hidden_tell(struct cluster *c, bool sees_any)
+{
+    struct metadata_response m;
+    struct slice name = SLICE("millrace-verify-any-topic");
+    int status = cluster_metadata(c, &name, 1, &m);
+    if (status != STATUS_DONE || m.topics_count != 1 ||
+        m.topics->error_code != ERR_TOPIC_AUTHORIZATION_FAILED)
+        return status;
+    if (sees_any)
+        return say(STATUS_DONE, "only the topics that you may describe are verified");
+    return say_refused(m.topics->error_code,
+                       SLICE("it needs Read on the topics and Describe on the cluster"),
+                       "to verify any topic");
+}
+
 int run_cluster_verify(struct cluster *c, const struct args *a)
 {
     struct verifying v = {.cluster = c};
@@ -276,6 +293,8 @@ int run_cluster_verify(struct cluster *c, const struct args *a)
                    c->first->host, c->first->port);
     int status = count > 0 ? cluster_topics(c, cluster_names(c, a->words.items, count), count, &m)
                            : cluster_metadata(c, NULL, -1, &m);
+    if (status == STATUS_DONE && count == 0)
+        status = hidden_tell(c, m.topics_count > 0);
     if (status != STATUS_DONE)
         return status;
     interrupts_catch();

@@ -241,11 +241,15 @@ def test_with_acls_nodes_compare_and_clients_need_rights(make_cluster):
         assert run("node-1", "acl", "allow", "CN=client", *words).returncode == 0
 
     assert run("node-1", "topic", "create", "t", "-r", "3").returncode == 0
-    allow("describe", "--topic", "t")
+    assert run("client", "cluster", "verify").returncode == 4
     allow("describe", "--cluster")
+    assert run("client", "cluster", "verify").returncode == 4
+    allow("describe", "--topic", "t")
     refused = run("client", "cluster", "verify")
     assert refused.returncode == 4 and "needs Read on the topic" in refused.stderr
     allow("read", "--topic", "t")
     until(lambda: "1 equal" in run("client", "cluster", "verify").stdout)
+    assert "only the topics that you may" in run("client", "cluster", "verify").stderr
+    assert "only the topics" not in run("node-1", "cluster", "verify").stderr
     until(lambda: any("compared replicas partitions=1 equal=1" in cluster.log(node)
                       for node in cluster.ids()))
