@@ -17,8 +17,9 @@ static double bytes_read(struct errand *e, const struct metadata_response *m,
 {
     struct describe_log_dirs_request in = {.topics_count = -1};
     double bytes = 0;
-    FOR_EACH (q, errand_ask_each(e, m, API_DESCRIBE_LOG_DIRS, &in), m->brokers_count) {
-        const struct describe_log_dirs_response *out = q->out;
+    FOR_EACH (broker, m->brokers, m->brokers_count) {
+        const struct describe_log_dirs_response *out =
+            errand_try(e, broker->node_id, API_DESCRIBE_LOG_DIRS, &in, "the size of its topics");
         if (out == NULL || out->results_count <= 0)
             return -1;
         FOR_EACH (dir, out->results, out->results_count) {

@@ -260,6 +260,7 @@ struct asking {
     struct asked *all;
     size_t count;
     bool of_peers;
+    const char *optional; /* what is asked for; NULL: the answer is needed */
 };
 
 static void answer_keep(struct asked *a, int16_t version, const void *response, const char *why)
@@ -354,10 +355,13 @@ static bool ask(struct errand *e, int16_t api_key, struct question *questions, s
         struct asked *a = &asking.all[i];
         questions[i].out = a->version >= 0 ? answer_decode(e, a) : NULL;
         all = all && questions[i].out != NULL;
-        if (questions[i].out == NULL && !asking.of_peers)
-            errand_problem(
-                e, "Node %d cannot use the source: " SLICE_FMT ".", e->parts->self->id,
-                SLICE_ARG(a->version < 0 ? buffer_slice(&a->bytes) : SLICE("bad answer")));
+        struct slice why = a->version < 0 ? buffer_slice(&a->bytes) : SLICE("bad answer");
+        if (questions[i].out == NULL && asking.optional != NULL)
+            errand_note(e, "The source does not name %s: " SLICE_FMT ".", asking.optional,
+                        SLICE_ARG(why));
+        else if (questions[i].out == NULL && !asking.of_peers)
+            errand_problem(e, "Node %d cannot use the source: " SLICE_FMT ".", e->parts->self->id,
+                           SLICE_ARG(why));
         buffer_deinit(&a->bytes);
     }
     return all;
@@ -377,6 +381,14 @@ const void *errand_ask(struct errand *e, int32_t broker, int16_t api_key, const 
 {
     struct question q = {.broker = broker, .in = in};
     errand_ask_all(e, api_key, &q, 1);
+    return q.out;
+}
+
+const void *errand_try(struct errand *e, int32_t broker, int16_t api_key, const void *in,
+                       const char *what)
+{
+    struct question q = {.broker = broker, .in = in};
+    ask(e, api_key, &q, (struct asking){.count = 1, .optional = what});
     return q.out;
 }
 

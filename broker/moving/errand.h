@@ -117,6 +117,9 @@ const void *errand_ask(struct errand *e, int32_t broker, int16_t api_key, const 
 /* Asks each broker of the source the same. The result is in the order of m->brokers. */
 struct question *errand_ask_each(struct errand *e, const struct metadata_response *m,
                                  int16_t api_key, const void *in);
+/* Asks the source what a mirror can do without. A missing answer is only a note. */
+const void *errand_try(struct errand *e, int32_t broker, int16_t api_key, const void *in,
+                       const char *what);
 /* Asks brokers of this cluster. A missing answer is no problem by itself. */
 void errand_ask_peers(struct errand *e, int16_t api_key, struct question *questions, size_t count);
 

@@ -72,9 +72,12 @@ bool users_import(struct errand *e, const struct alter_mirror_user *users, int32
 
 int users_missing(struct errand *e, bool is_problem)
 {
-    struct describe_user_scram_credentials_request in = {.users_count = -1};
+    /* An empty list means all users. Kafka never answers a null list that it refuses. */
+    struct describe_user_scram_credentials_request in = {.users_count = 0};
     const struct describe_user_scram_credentials_response *out =
-        errand_ask(e, SOURCE_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &in);
+        is_problem ? errand_ask(e, SOURCE_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &in)
+                   : errand_try(e, SOURCE_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &in,
+                                "its SCRAM users");
     struct scram_credential known;
     struct buffer names = {0};
     int count = 0;

@@ -93,6 +93,15 @@ def test_each_mistake_gets_one_message_and_changes_nothing(here, source):
     assert moves.PASSWORD not in "".join(here.cluster.log(node) for node in here.cluster.ids())
 
 
+def test_a_user_without_rights_on_the_cluster_can_mirror_its_topics(here, source):
+    source.create("tenant")
+    source.set_password("tenant", "password-of-tenant")
+    source.run("acl", "allow", "tenant", "read,describe-configs", "--topic", "tenant")
+    here.give_login("tenant", "tenant", "password-of-tenant")
+    said = here.mirror("check", "tenant", "--without", "acls,quotas")
+    assert "does not name its SCRAM users: CLUSTER_AUTHORIZATION_FAILED" in said
+
+
 def test_topics_settings_acls_and_quotas_follow_the_source(here, source):
     source.create("follow-a", 2, segment_ms=3600000, min_insync_replicas=1)
     source.create("follow-gone")
