@@ -29,6 +29,12 @@ static void floor_note(struct tier_work *work, const struct partition *p, int64_
         work->ripe = work->noted;
 }
 
+/* The first check waits too, as on the disks. So a long interval keeps what a restore brought. */
+static int64_t retention_next_ms(const struct tier_options *options, int64_t now_ms)
+{
+    return now_ms + MIN(options->retention_check_ms, (int64_t)INT32_MAX);
+}
+
 enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
                               const struct tier_options *options, int64_t now_ms, bool store_works)
 {
@@ -38,6 +44,7 @@ enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
                                    .leader_epoch = -1,
                                    .awaited_version = -1,
                                    .oldest_at = -1,
+                                   .retention_ms = retention_next_ms(options, now_ms),
                                    .past_is_swept = true};
     floor_note(work, p, options->delete_delay_ms, now_ms);
     sweep_note_past(work, p, options, now_ms);
@@ -290,7 +297,7 @@ static int retention_run(struct job *job, int64_t now_ms)
     int mended = first_copy_mend(job);
     if (mended != 0)
         return MIN(mended, 0);
-    job->work->retention_ms = now_ms + MIN(job->options->retention_check_ms, (int64_t)INT32_MAX);
+    job->work->retention_ms = retention_next_ms(job->options, now_ms);
     return expire_run(job);
 }
 
