@@ -31,6 +31,8 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                   " strftime('%%s', 'now')) ON CONFLICT DO UPDATE"
                   " SET value=max(value+1, excluded.value+0);",
                   RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
+    /* A queue may have lost its state. It must not begin at the end then, and skip its jobs. */
+    buffer_printf(&sql, "UPDATE share_partitions SET start_offset=max(start_offset, 0);");
     if (own_log)
         /* If this node is in sync or eligible, it has everything that was committed. So it need not
          * wait for replicas that are gone. Replicas that still exist follow it. */

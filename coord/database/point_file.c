@@ -27,12 +27,17 @@ static const char LOGS[] =
     "UPDATE " table " SET leader_epoch=-1, committed_offset=" END_OF(                              \
         table, "e.name=topic") " WHERE committed_offset>" END_OF(table, "e.name=topic")
 #define QUEUE_END END_OF("share_partitions", "e.topic_id=share_partitions.topic_id")
+#define QUEUE_START                                                                                \
+    "(SELECT log_start FROM ends e WHERE e.topic_id=share_partitions.topic_id AND "                \
+    "e.partition=share_partitions.partition)"
 #define OWN_START                                                                                  \
     "(SELECT log_start FROM ends e WHERE e.topic_id=tiers.topic_id AND "                           \
     "e.partition=tiers.partition)"
 
 static const char *const SETTLE[] = {
     CLAMP("group_offsets"), CLAMP("txn_offsets"),
+    /* The queues' state is lost. Records that were deleted before must not count as skipped. */
+    "UPDATE share_partitions SET start_offset=max(start_offset, coalesce(" QUEUE_START ", 0))",
     "UPDATE share_partitions SET start_offset=min(start_offset, coalesce(" QUEUE_END ", 0))",
     "UPDATE tiers SET start_offset=max(start_offset, coalesce(" OWN_START ", 0))",
     "UPDATE tiers SET end_offset=start_offset, last_epoch=-1, bytes=0, objects=0, entries=x''"

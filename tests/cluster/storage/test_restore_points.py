@@ -14,6 +14,7 @@ from backups import BINARY, lose_everything, millrace
 from commands import set_topic
 from load import read_messages
 from millrace_cluster import until
+from queue_member import ACCEPT, Queue
 from raw import api, groups, records
 from tiers import Tier, tier_settings
 
@@ -307,6 +308,27 @@ def test_large_batches_and_a_queue_come_back_and_a_backup_can_be_rehearsed(make,
     cluster.start(1)
     assert values_of(cluster, "t") == [values]
     assert take(3) == values[:3]
+
+
+def test_a_queue_that_has_lost_its_state_skips_no_job(make, store, tmp_path):
+    cluster = make(1)
+    Tier(cluster, None).create_topic("jobs", replicas=1, **IN_TAILS)
+    queue = Queue(cluster, "workers", start=None, topic="jobs")
+    with queue.member() as member:
+        until(lambda: member.fetch() and queue.start_and_lag() == (0, 0))
+        queue.produce(10)
+        member.take()
+        assert member.ack((0, 2, ACCEPT)) == 0
+    await_point(cluster)
+    millrace("backup", cluster, 1, tmp_path / "backup")
+    for segment in tmp_path.glob("backup/__millrace_queues-*/*.log"):
+        segment.write_bytes(b"")
+    for words in [store.settings["remote_storage_url"]], [tmp_path / "backup", "--skip-damaged"]:
+        lose_everything(cluster)
+        millrace("restore", cluster, 1, *words)
+        cluster.start(1)
+        with queue.member() as member:
+            assert member.take().offsets == list(range(10))
 
 
 def test_an_empty_cluster_of_the_same_id_leaves_the_restore_points_alone(make, store):
