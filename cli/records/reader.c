@@ -247,6 +247,13 @@ static int part_take(struct reader *r, struct reader_part *part,
     part->lost = in->error_code == ERR_OFFSET_OUT_OF_RANGE; /* mended by the next turn */
     if (part->lost)
         return STATUS_DONE;
+    if (in->error_code == ERR_KAFKA_STORAGE_ERROR && !part->unreadable) {
+        part->unreadable = true;
+        say(STATUS_DONE,
+            "waiting for " SLICE_FMT "-%d: broker %d cannot read offset %lld from its disk or its "
+                                     "store. See millrace doctor",
+            SLICE_ARG(part->topic), part->partition, part->leader, (long long)part->position);
+    }
     if (in->error_code != ERR_NONE && error_is_retriable(in->error_code)) {
         r->leaders_unknown = true;
         return STATUS_DONE;

@@ -17,6 +17,7 @@ struct reader_part {
     int64_t committed; /* for the caller */
     bool at_end;       /* the last answer had no records after the position */
     bool lost;         /* the position is not in the partition any more */
+    bool unreadable;   /* the user was told that the broker cannot read it */
     bool done;
 };
 
