@@ -18,6 +18,7 @@ static const struct option RESTORE[] = {
     {0, "uncut-compacted", NULL, "keep them only where a cut could lose compacted keys"},
     {0, "skip-damaged", NULL, "end a damaged log before its damage, instead of failing"},
     {0, "read-only", NULL, "rehearse: the cluster never writes to the store of tiered topics"},
+    {0, "take-store", NULL, "take that store over, although the former cluster still runs"},
     {0}};
 static const struct option TIER_VERIFY[] = {
     {0, "read", NULL, "also download each object, and check its checksums"}, {0}};

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/backup/former.h"
 #include "broker/backup/places.h"
 #include "broker/backup/rebuild.h"
 #include "coord/image/topic_name.h"
@@ -280,6 +281,8 @@ int from_store_run(const struct config *c, const struct restore_options *options
         err = places_take(&k.places);
     if (err == 0)
         err = read_metadata(&k);
+    if (err == 0)
+        err = former_check_gone(options, k.path, k.file.cluster_id);
     if (err == 0)
         err = find_generation(&k);
     if (err == 0)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/backup/cut.h"
+#include "broker/backup/former.h"
 #include "broker/backup/places.h"
 #include "broker/backup/rebuild.h"
 #include "broker/backup/tally.h"
@@ -24,6 +25,8 @@ struct restoring {
     char own_path[FS_PATH_MAX], first_path[FS_PATH_MAX];
     char joined_path[FS_PATH_MAX]; /* a copy of first_path joined with the others; "": none */
     int damages;
+    bool read_only;
+    bool lacks_store; /* there are tiered topics, but the node's file names no store */
     struct tally tally;
     struct stored stored;
     struct point_file heads; /* of `first` */
@@ -99,15 +102,39 @@ static int check_files(const struct restoring *r, const struct config *c)
 /* The store is not asked yet. The metadata of older versions has no heads, and cannot be read. */
 static int read_heads(struct restoring *r, const struct config *c)
 {
-    if (!store_is_wanted(c) || point_file_read(r->first_path, false, &r->heads) != 0)
+    if (point_file_read(r->first_path, false, &r->heads) != 0)
         return 0;
     FOR_EACH (log, r->heads.logs.items, r->heads.logs.count) {
         struct piece_key key = {log->topic_id, log->partition};
-        if (log->tiered)
+        if (log->tiered && store_is_wanted(c))
             map_put(&r->tiered, MAP_KEY(key), log);
+        else if (log->tiered)
+            r->lacks_store = true;
     }
     tier_prefix(slice_from_text(r->first.cluster_id), r->stored.prefix);
     return r->tiered.count > 0 ? stored_open(&r->stored, c) : 0;
+}
+
+/* The first node's metadata decides for all. When the others are restored, it may run already. */
+static int check_former(struct restoring *r, const struct config *c)
+{
+    char address[FORMER_ADDRESS_SIZE];
+    if (r->lacks_store)
+        fprintf(stderr, "millrace: the older records of tiered topics cannot be read until this "
+                        "node's file has the cluster's remote.* settings\n");
+    if (r->own.node_id != r->first.node_id)
+        return 0;
+    if (store_is_wanted(c))
+        return former_check_gone(r->options, r->first_path, r->first.cluster_id);
+    if (!r->lacks_store)
+        return 0;
+    int err = former_find(r->options, r->first_path, r->first.cluster_id, address);
+    if (address[0] != '\0') { /* the node may get those settings later */
+        printf("The former cluster still runs at %s. This one will never write to the store.\n",
+               address);
+        r->read_only = true;
+    }
+    return err;
 }
 
 /* --- Which replicas may lead --- */
@@ -357,7 +384,7 @@ static int fill(struct restoring *r, const struct config *c)
 
 int restore_run(const struct config *c, const struct restore_options *options)
 {
-    struct restoring r = {.options = options};
+    struct restoring r = {.options = options, .read_only = options->read_only};
     int err = places_init(&r.places, c);
     if (err == 0)
         err = read_files(&r);
@@ -367,9 +394,11 @@ int restore_run(const struct config *c, const struct restore_options *options)
         err = read_heads(&r, c);
     if (err == 0)
         err = places_take(&r.places);
-    if (err == 0 && (options->with.count > 0 || options->read_only))
+    if (err == 0)
+        err = check_former(&r, c);
+    if (err == 0 && (options->with.count > 0 || r.read_only))
         err = join_others(&r);
-    if (err == 0 && options->read_only)
+    if (err == 0 && r.read_only)
         err = set_read_only(&r);
     if (err == 0)
         err = check_lacking(&r);

@@ -8,6 +8,7 @@
 #include "broker/node.h"
 #include "broker/requests/descriptors.h"
 #include "cli/commands.h"
+#include "cli/node/knock.h"
 #include "cli/node/node_file.h"
 #include "proto/base/logging.h"
 
@@ -61,6 +62,8 @@ static int take_over(const struct config *c, const char *file)
 int run_restore(struct cluster *c, const struct args *a)
 {
     struct restore_options restore = {.take_over = take_over,
+                                      .answers = knock_is_answered,
+                                      .takes_store = arg(a, "take-store") != NULL,
                                       .dir = a->words.items[1],
                                       .first = arg(a, "first"),
                                       .uncut = arg(a, "uncut") != NULL,
@@ -70,6 +73,8 @@ int run_restore(struct cluster *c, const struct args *a)
     struct config config;
     const char *other;
     (void)c;
+    if (restore.read_only && restore.takes_store)
+        return say(STATUS_USAGE, "use either --read-only or --take-store");
     for (size_t at = 0; (other = arg_next(a, "with", &at)) != NULL;)
         vec_push(&restore.with, other);
     prepare();

@@ -113,6 +113,27 @@ int point_file_read(const char *path, bool with_heads, struct point_file *out)
     return end(db, ok, out->reason);
 }
 
+int point_file_listeners(const char *path, int brokers_max, struct point_listeners *out)
+{
+    sqlite3 *db = NULL;
+    sqlite3_stmt *row = NULL;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+              sqlite3_prepare_v2(db,
+                                 "SELECT host, port, security_protocol FROM endpoints WHERE node_id"
+                                 " IN (SELECT node_id FROM brokers ORDER BY fenced LIMIT ?)"
+                                 " ORDER BY position, node_id",
+                                 -1, &row, NULL) == SQLITE_OK &&
+              sqlite3_bind_int(row, 1, brokers_max) == SQLITE_OK;
+    while (ok && sqlite3_step(row) == SQLITE_ROW) {
+        struct slice host = database_column(row, 0);
+        struct point_listener l = {.port = sqlite3_column_int(row, 1),
+                                   .security_protocol = (int16_t)sqlite3_column_int(row, 2)};
+        snprintf(l.host, sizeof(l.host), SLICE_FMT, SLICE_ARG(host));
+        vec_push(&out->list, l);
+    }
+    return end(db, sqlite3_finalize(row) == SQLITE_OK && ok, out->reason);
+}
+
 void point_file_deinit(struct point_file *file)
 {
     FOR_EACH (log, file->logs.items, file->logs.count) {

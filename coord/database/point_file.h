@@ -33,6 +33,20 @@ struct point_file {
 int point_file_read(const char *path, bool with_heads, struct point_file *out) MUST_CHECK;
 void point_file_deinit(struct point_file *file);
 
+struct point_listener {
+    char host[256];
+    int32_t port;
+    int16_t security_protocol;
+};
+
+struct point_listeners {
+    VEC(struct point_listener) list;
+    char reason[POINT_REASON_SIZE];
+};
+
+/* Appends the advertised listeners of some brokers. Those that were alive are preferred. */
+int point_file_listeners(const char *path, int brokers_max, struct point_listeners *out) MUST_CHECK;
+
 /* Makes the snapshot fit a restore on one node, and stores file->generation. The node leads all
  * partitions. One that was not its own begins a move back to its replicas. No group's offset stays
  * beyond the end of a log. All transactional producers are fenced. */
