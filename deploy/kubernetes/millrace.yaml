@@ -52,6 +52,8 @@ data:
     create.users=${dir:/etc/millrace/secrets:first-users}
     http.listener=https://:9644
     log.dirs=/var/lib/millrace
+    # Two pods that lost their volumes must not form a new, empty cluster.
+    controller.quorum.form.wait.ms=-1
     default.replication.factor=3
     min.insync.replicas=2
     num.partitions=6
