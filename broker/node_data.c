@@ -239,6 +239,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
         .node_id = n->self.id,
         .incarnation = n->self.incarnation,
         .troubles = n->self.troubles,
+        .hosts = n->net.hosts,
         .dir = n->quorum_dir,
         .bind_address = address,
         .voters = voters,

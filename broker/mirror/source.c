@@ -431,6 +431,7 @@ static void line_start(struct line *l)
     l->login = s->login;
     l->login->refs++;
     l->client = client_new(s->thread, at->host, at->port, l->login->tls, "millrace-mirror");
+    client_set_foreign(l->client);
     client_log_nothing(l->client);
     api_versions_request_init(&in);
     in.client_software_name = SLICE("millrace");

@@ -14,6 +14,7 @@
 #include "broker/net/read_ahead.h"
 #include "broker/net/resolve.h"
 #include "broker/net/tls.h"
+#include "coord/quorum/hosts.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
@@ -47,11 +48,12 @@ struct client {
     char reason[200];        /* of the last failure of TLS */
     int fd;                  /* -1: not connected */
     bool connecting;
+    bool foreign;
     struct resolve *resolving; /* the look-up of the host's name */
+    const char *lookup_error;  /* constant text: why this connection has no address */
     struct addresses addresses;
-    int address_next;              /* the next address to try */
-    struct sockaddr_storage first; /* the address that the next connection tries first */
-    int64_t connect_deadline_ms;   /* then the next address is tried; INT64_MAX: it is the last */
+    int address_next;            /* the next address to try */
+    int64_t connect_deadline_ms; /* then the next address is tried, if there is one */
     struct event *readable;
     struct event *writable;
     struct event *timer;
@@ -158,10 +160,17 @@ static void timer_arm(struct client *c)
 
 static int connect_any(struct client *c, int err);
 
+/* The next connection to this host and port starts with address `i`. */
+static void address_prefer(struct client *c, int i)
+{
+    if (c->addresses.count > 1)
+        hosts_prefer(c->thread->hosts, c->host, &c->addresses.items[i % c->addresses.count]);
+}
+
 /* Closes the socket. The next connection starts with the address after this one. */
 static void address_failed(struct client *c)
 {
-    c->first = c->addresses.items[c->address_next % c->addresses.count];
+    address_prefer(c, c->address_next);
     socket_close(c);
 }
 
@@ -179,6 +188,16 @@ static void address_silent(struct client *c)
     address_failed(c);
 }
 
+/* The last address is silent. It gets more time, unless the host has a new one by now. */
+static void addresses_extend(struct client *c, int64_t now_ms)
+{
+    struct addresses known;
+    hosts_find(c->thread->hosts, c->host, c->port, &known);
+    addresses_add(&c->addresses, &known, c->port);
+    if (c->address_next == c->addresses.count)
+        c->connect_deadline_ms = now_ms + CONNECT_MS_MAX;
+}
+
 static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
@@ -191,6 +210,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         return;
     }
     int64_t now = clock_monotonic_ms();
+    if (c->connecting && now >= c->connect_deadline_ms && c->address_next == c->addresses.count)
+        addresses_extend(c, now);
     if (c->connecting && now >= MIN(c->connect_deadline_ms, first_deadline(c))) {
         address_silent(c);
         if (now < first_deadline(c) && connect_any(c, -ETIMEDOUT) != 0) {
@@ -247,6 +268,11 @@ int client_error(const struct client *c)
     return c->last_error;
 }
 
+void client_set_foreign(struct client *c)
+{
+    c->foreign = true;
+}
+
 void client_log_nothing(struct client *c)
 {
     c->silent = true;
@@ -257,9 +283,29 @@ const char *client_reason(const struct client *c)
     return c->reason;
 }
 
+const char *client_error_text(const struct client *c, int err)
+{
+    if (err == -EHOSTUNREACH && c->lookup_error != NULL)
+        return c->lookup_error;
+    return err == -EPROTO && c->reason[0] != '\0' ? c->reason : strerror(-err);
+}
+
 bool client_is(const struct client *c, const char *host, int32_t port)
 {
     return c->port == port && strcmp(c->host, host) == 0;
+}
+
+void client_address(const struct client *c, char *out, size_t size)
+{
+    snprintf(out, size, strchr(c->host, ':') != NULL ? "[%s]:%d" : "%s:%d", c->host, c->port);
+}
+
+uint32_t client_retransmissions(const struct client *c)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof(info);
+    bool known = c->fd >= 0 && getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
+    return known ? info.tcpi_total_retrans : 0;
 }
 
 /* Limits the time for this address. The addresses share the time of the first request. */
@@ -269,7 +315,7 @@ static void connect_bound(struct client *c)
     int64_t now_ms = clock_monotonic_ms();
     c->connect_deadline_ms =
         left > 0 ? now_ms + MIN((first_deadline(c) - now_ms) / (left + 1), CONNECT_MS_MAX)
-                 : INT64_MAX;
+                 : now_ms + CONNECT_MS_MAX;
     timer_arm(c);
 }
 
@@ -313,15 +359,25 @@ static int connect_any(struct client *c, int err)
     return err;
 }
 
-static void resolved(void *arg, int err, const struct addresses *found)
+/* A connection that did not wait for the look-up ends if the host has left its address. Another
+ * node may have got that address. */
+static void resolved(void *arg, const char *error)
 {
     struct client *c = arg;
+    struct addresses known = {0};
     c->resolving = NULL;
-    c->addresses = *found;
-    c->address_next = 0;
-    addresses_begin_at(&c->addresses, &c->first);
-    if (err == 0)
-        err = connect_any(c, -EHOSTUNREACH);
+    if (error == NULL || !c->foreign)
+        hosts_find(c->thread->hosts, c->host, c->port, &known);
+    if (c->fd >= 0 && addresses_have(&known, &c->addresses.items[c->address_next - 1]))
+        return;
+    int err = -EHOSTUNREACH;
+    c->lookup_error = known.count == 0 ? error : NULL;
+    if (c->fd < 0 || c->connecting) {
+        socket_close(c);
+        c->addresses = known;
+        c->address_next = 0;
+        err = connect_any(c, err);
+    }
     if (err != 0)
         fail_all(c, err);
 }
@@ -330,10 +386,13 @@ static int connect_start(struct client *c)
 {
     thread_assert(&NET);
     c->without_tls = false;
+    c->lookup_error = NULL;
     c->address_next = 0;
-    if (resolve_numeric(c->host, c->port, &c->addresses))
+    if (hosts_numeric(c->host, c->port, &c->addresses))
         return connect_any(c, -EHOSTUNREACH);
-    c->resolving = resolve_start(c->thread, c->host, c->port, resolved, c);
+    c->resolving = resolve_start(c->thread, c->host, c->foreign, resolved, c);
+    if (!c->foreign && hosts_find(c->thread->hosts, c->host, c->port, &c->addresses))
+        (void)connect_any(c, -EHOSTUNREACH); /* after an error, resolved() tries again */
     return 0;
 }
 
@@ -400,7 +459,7 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
             return;
         }
         c->connecting = false;
-        c->first = c->addresses.items[c->address_next - 1];
+        address_prefer(c, c->address_next - 1);
         timer_arm(c);
         if (c->tls != NULL && !c->without_tls)
             c->secure = c->ahead.tls = tls_connect(c->tls, fd, c->host);

@@ -25,11 +25,20 @@ void client_free(struct client *c) ON(NET);
 /* lost() is called when a connection without outstanding requests breaks. */
 void client_on_lost(struct client *c, void (*lost)(void *arg), void *arg) ON(NET);
 bool client_is(const struct client *c, const char *host, int32_t port);
+/* Writes host:port. */
+void client_address(const struct client *c, char *out, size_t size);
+/* How many segments TCP has sent again on the current connection; 0 without one. */
+uint32_t client_retransmissions(const struct client *c) ON(NET);
 /* Why the last request had no answer, as -errno; 0 after an answer. -ECONNRESET: the other side
  * closed the connection, for example because it does not serve the request there. */
 int client_error(const struct client *c) ON(NET);
 /* Why TLS failed, after -EPROTO. */
 const char *client_reason(const struct client *c) ON(NET);
+/* The cause of a request's error in words: that of the look-up, of TLS, or of the system. */
+const char *client_error_text(const struct client *c, int err) ON(NET);
+/* The host is not a node of this cluster. Its name may be pointed at another server that runs
+ * beside the old one, so each connection waits for a new look-up. */
+void client_set_foreign(struct client *c) ON(NET);
 /* For a caller that reports failures itself. */
 void client_log_nothing(struct client *c) ON(NET);
 

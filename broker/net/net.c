@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "broker/net/offload.h"
+#include "coord/quorum/hosts.h"
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
 
@@ -121,6 +122,7 @@ int net_grow(struct net *net)
         snprintf(name, sizeof(name), "side-%d", index);
     else
         snprintf(name, sizeof(name), "net-%d", MAX(index - net->sides, 0));
+    net->threads[index].hosts = net->hosts;
     int rc = thread_open(&net->threads[index], index, name);
     if (rc < 0)
         LOG_ERROR("cannot start a network thread", "error=\"%s\"", strerror(-rc));
@@ -135,6 +137,7 @@ int net_start(struct net *net, int count)
     net->sides = MIN(count - 1, NET_SIDES_MAX);
     net->threads = mem_zalloc(NET_THREADS_MAX * sizeof(*net->threads));
     net->offload = offload_new();
+    net->hosts = hosts_new();
     int rc = 0;
     while (rc == 0 && net->count < count + net->sides)
         rc = net_grow(net);
@@ -203,6 +206,7 @@ void net_stop(struct net *net)
 void net_free(struct net *net)
 {
     drain_all(net);
+    hosts_free(net->hosts); /* this waits for a look-up that is just waking a thread */
     for (int i = 0; i < net->count; i++) {
         struct net_thread *t = &net->threads[i];
         if (t->started)

@@ -19,6 +19,7 @@ struct net_thread {
     bool started;
     struct list conns; /* NET thread only: struct conn.link */
     int index;
+    struct hosts *hosts; /* that of struct net */
 };
 
 #define NET_SIDES_MAX 4
@@ -33,6 +34,7 @@ struct net {
     _Atomic int data_threads;   /* the threads that connections are spread over */
     int sides;                  /* constant; the number of side threads */
     struct offload *offload;    /* constant; waits for disks in place of these threads */
+    struct hosts *hosts;        /* constant; the addresses of host names */
 };
 
 /* Starts the control thread, `count` - 1 data threads, and as many side threads, up to

@@ -1,21 +1,15 @@
-/*
- * Resolves host names without blocking a network thread. A numeric address is parsed at once. A
- * name is looked up by a thread of its own, as the system is configured (hosts file, DNS).
- */
+/* Lets a network thread wait for the look-up of a host name (coord/quorum/hosts.h). */
 #pragma once
 
 #include "broker/net/net.h"
-#include "coord/quorum/addresses.h"
-
-/* Returns false if the host is a name. */
-bool resolve_numeric(const char *host, int32_t port, struct addresses *out) MUST_CHECK;
 
 struct resolve;
-/* `err` is 0 or -errno. It is called once, on the thread that called resolve_start(), after that
- * function returned. */
-typedef void resolve_done(void *arg, int err, const struct addresses *found);
+/* `error` is a constant text, or NULL if the table has the answer. It is called once, on the thread
+ * that called resolve_start(), after that function returned. */
+typedef void resolve_done(void *arg, const char *error);
 
-struct resolve *resolve_start(struct net_thread *thread, const char *host, int32_t port,
+/* `foreign`: the host is not a node of this cluster. */
+struct resolve *resolve_start(struct net_thread *thread, const char *host, bool foreign,
                               resolve_done *done, void *arg) ON(NET);
-/* After this, `done` is not called. NULL is allowed. */
+/* After this, `done` is not called. The table still gets the answer. NULL is allowed. */
 void resolve_cancel(struct resolve *r) ON(NET);

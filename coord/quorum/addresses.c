@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <netinet/in.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,6 +20,36 @@ void addresses_collect(struct addresses *out, const struct addrinfo *found)
         memcpy(&out->items[out->count], ai->ai_addr, ai->ai_addrlen);
         out->sizes[out->count++] = ai->ai_addrlen;
     }
+}
+
+#define PORT_POSITION offsetof(struct sockaddr_in, sin_port)
+_Static_assert(PORT_POSITION == offsetof(struct sockaddr_in6, sin6_port), "one place for both");
+
+void addresses_add(struct addresses *a, const struct addresses *more, int32_t port)
+{
+    in_port_t bytes = htons((uint16_t)port);
+    for (int i = 0; i < more->count && a->count < ADDRESSES_MAX; i++) {
+        struct sockaddr_storage *next = &a->items[a->count];
+        *next = more->items[i];
+        memcpy((char *)next + PORT_POSITION, &bytes, sizeof(bytes));
+        if (!addresses_have(a, next))
+            a->sizes[a->count++] = more->sizes[i];
+    }
+}
+
+bool addresses_have(const struct addresses *a, const struct sockaddr_storage *address)
+{
+    for (int i = 0; i < a->count; i++)
+        if (memcmp(&a->items[i], address, sizeof(*address)) == 0)
+            return true;
+    return false;
+}
+
+int32_t addresses_port(const struct sockaddr_storage *address)
+{
+    in_port_t bytes;
+    memcpy(&bytes, (const char *)address + PORT_POSITION, sizeof(bytes));
+    return ntohs(bytes);
 }
 
 void addresses_begin_at(struct addresses *a, const struct sockaddr_storage *first)

@@ -7,6 +7,7 @@
 
 #include <netdb.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/socket.h>
 
 #include "proto/base/check.h"
@@ -20,6 +21,10 @@ struct addresses {
 };
 
 void addresses_collect(struct addresses *out, const struct addrinfo *found);
+/* Appends those of `more` that are new, each with this port. */
+void addresses_add(struct addresses *a, const struct addresses *more, int32_t port);
+bool addresses_have(const struct addresses *a, const struct sockaddr_storage *address);
+int32_t addresses_port(const struct sockaddr_storage *address);
 
 /* Puts `first` at the beginning. The addresses after it follow, then those before it. Nothing
  * changes when `first` is not in the list. */

@@ -90,6 +90,18 @@ const char *places_locate(void *arg, raft_id id, const char *in_log)
     return place->named[0] != '\0' && !place->second ? place->named : written(q, id, in_log);
 }
 
+bool places_member(void *arg, unsigned index, struct transport_member *out)
+{
+    const struct quorum *q = arg;
+    if (!q->raft_running || index >= q->raft.configuration.n)
+        return false;
+    const struct raft_server *s = &q->raft.configuration.servers[index];
+    bool own = raft_id_node(s->id) == q->options.node_id;
+    *out = (struct transport_member){s->id, own ? "" : places_find(q, s),
+                                     q->votes || s->role == RAFT_VOTER};
+    return true;
+}
+
 void places_begin(struct quorum *q)
 {
     const char *former = q->marker.address;

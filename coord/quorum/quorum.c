@@ -452,7 +452,10 @@ int quorum_loop_begin(struct quorum *q)
                                             .introduce = join_introduce,
                                             .admit = join_admit,
                                             .asked = join_asked,
-                                            .locate = places_locate};
+                                            .locate = places_locate,
+                                            .member = places_member,
+                                            .hosts = q->options.hosts,
+                                            .troubles = q->options.troubles};
     CHECK(uv_loop_init(&q->loop) == 0);
     int timeout_ms = MAX(1000, 4 * q->options.election_timeout_ms);
     int err =

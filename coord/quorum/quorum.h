@@ -109,6 +109,7 @@ struct quorum_options {
     const struct image_user *users;
     int users_count;
     bool plaintext;            /* with callbacks.encrypt: nodes without TLS are allowed, too */
+    struct hosts *hosts;       /* NULL: the quorum has a table of its own */
     struct troubles *troubles; /* may be NULL */
     struct quorum_callbacks callbacks;
 };

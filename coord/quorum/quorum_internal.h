@@ -364,6 +364,7 @@ void raft_side_calm(struct quorum *q);
 void places_begin(struct quorum *q);
 /* The address for the next attempt to connect. It is another one if the last attempt failed. */
 const char *places_locate(void *arg, raft_id id, const char *in_log);
+bool places_member(void *arg, unsigned index, struct transport_member *out);
 /* Notes the address that a member has named itself. */
 void places_note(struct quorum *q, raft_id id, const char *address);
 /* The address in controller.quorum.voters; NULL: the node is not named there. */

@@ -85,6 +85,7 @@ static int raft_side_listen(struct raft_uv_transport *raft, raft_uv_accept_cb cb
 {
     struct transport *t = raft->impl;
     t->accept_cb = cb;
+    greetings_start(t);
     return 0;
 }
 
@@ -103,6 +104,7 @@ static void raft_side_close(struct raft_uv_transport *raft, raft_uv_transport_cl
     struct transport *t = raft->impl;
     t->accept_cb = NULL;
     t->raft_close_cb = cb;
+    uv_timer_stop(&t->greeter);
     outgoing_abort(t, false);
     uv_timer_start(&t->raft_closer, raft_side_closed, 0, 1);
 }
@@ -132,6 +134,8 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
     t->callbacks = *callbacks;
     t->timeout_ms = connect_timeout_ms;
     t->listen_fd = fd;
+    t->hosts = callbacks->hosts != NULL ? callbacks->hosts : hosts_new();
+    hosts_report_to(t->hosts, callbacks->troubles);
     list_init(&t->incoming);
     list_init(&t->outgoing);
     t->raft.version = 1;
@@ -142,9 +146,10 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
     t->raft.close = raft_side_close;
     CHECK(uv_timer_init(loop, &t->sweeper) == 0);
     CHECK(uv_timer_init(loop, &t->raft_closer) == 0);
+    CHECK(uv_timer_init(loop, &t->greeter) == 0);
     CHECK(uv_poll_init(loop, &t->listener, fd) == 0);
-    t->sweeper.data = t->raft_closer.data = t->listener.data = t;
-    t->handles = 3;
+    t->sweeper.data = t->raft_closer.data = t->greeter.data = t->listener.data = t;
+    t->handles = 4;
     CHECK(uv_poll_start(&t->listener, UV_READABLE, transport_acceptable) == 0);
     *out = t;
     return 0;
@@ -176,6 +181,7 @@ void transport_close(struct transport *t, void (*closed)(void *arg), void *arg)
     t->closing = true;
     uv_close((uv_handle_t *)&t->listener, handle_closed);
     uv_close((uv_handle_t *)&t->sweeper, handle_closed);
+    uv_close((uv_handle_t *)&t->greeter, handle_closed);
     uv_close((uv_handle_t *)&t->raft_closer, handle_closed);
 }
 
@@ -184,9 +190,11 @@ void transport_free(struct transport *t)
     if (t == NULL)
         return;
     close(t->listen_fd);
-    FOR_EACH (known, t->known.items, t->known.count)
-        free(known->address);
-    vec_deinit(&t->known);
+    if (t->callbacks.hosts == NULL)
+        hosts_free(t->hosts);
+    FOR_EACH (g, t->greeted.items, t->greeted.count)
+        free(*g);
+    vec_deinit(&t->greeted);
     vec_deinit(&t->accepted);
     free(t);
 }

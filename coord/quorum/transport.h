@@ -56,7 +56,15 @@ struct transport_answer {
     uint64_t restored;
 };
 
+struct transport_member {
+    raft_id id;
+    const char *address; /* "": it is this node, or has no address to trust */
+    bool needed;         /* it votes, or this node does */
+};
+
 struct transport_callbacks {
+    struct hosts *hosts;       /* NULL: the transport has a table of its own */
+    struct troubles *troubles; /* may be NULL */
     void *arg;
     void (*adopt)(void *arg, int fd);
     /* Encrypts the connection `fd`, and passes the plain bytes through `plain`. It owns both from
@@ -70,6 +78,8 @@ struct transport_callbacks {
     void (*asked)(void *arg, const struct transport_hello *hello, struct transport_answer *out);
     /* The address at which to look for this member now. libraft has `address`. */
     const char *(*locate)(void *arg, raft_id id, const char *address);
+    /* Gives the members of the quorum, from 0 on. Returns false after the last one. */
+    bool (*member)(void *arg, unsigned index, struct transport_member *out);
 };
 
 struct transport;

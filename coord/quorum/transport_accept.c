@@ -184,6 +184,8 @@ static void hello_received(struct incoming *in)
         return;
     }
     address_complete(in);
+    if (t->accept_cb != NULL)
+        greetings_heard(t, &in->hello, in->peer);
     if (in->hello.kind != TRANSPORT_RAFT) {
         answer(in);
         return;

@@ -1,5 +1,5 @@
 /*
- * Connections that this node opens. It looks up the name, tries the addresses until one answers,
+ * Connections that this node opens. It tries the addresses of the name until one answers,
  * and sends a hello. Then libraft gets the connection, or it waits for the answer to a question.
  */
 #include <errno.h>
@@ -23,14 +23,16 @@
  * could not take part anyway.
  */
 #define CONNECTS_PER_TIMEOUT 4
-#define KNOWN_MAX            64
 
 struct outgoing {
     struct list link;
     struct transport *t;
-    uv_getaddrinfo_t resolve;
+    struct hosts_wait wait;
+    uv_async_t resolved; /* open while `resolving` */
     uv_connect_t connect;
     char *address; /* host:port */
+    char host[TRANSPORT_TEXT_SIZE];
+    int32_t port;
     struct addresses addresses;
     int tried;
     uv_stream_t *stream; /* from raft_malloc, and freed by libraft; NULL: none is open */
@@ -64,10 +66,12 @@ static void report(struct outgoing *out)
     struct transport *t = out->t;
     list_remove(&out->link);
     t->ask_error = out->error != NULL ? out->error : "it does not answer";
-    if (out->req != NULL)
+    if (out->req != NULL) {
+        greetings_hurry(t, out->hello.to);
         out->req_cb(out->req, NULL, out->canceled ? RAFT_CANCELED : RAFT_NOCONNECTION);
-    else
+    } else {
         out->done(out->arg, out->answered ? &out->answer : NULL);
+    }
     outgoing_free(out);
     transport_closed_maybe(t);
 }
@@ -75,21 +79,8 @@ static void report(struct outgoing *out)
 /* The next attempt at this name begins with address `i`. */
 static void remember(struct outgoing *out, int i)
 {
-    struct transport *t = out->t;
-    struct sockaddr_storage first = out->addresses.items[i % out->addresses.count];
-    if (out->addresses.count == 1)
-        return;
-    FOR_EACH (known, t->known.items, t->known.count) {
-        if (strcmp(known->address, out->address) == 0) {
-            known->first = first;
-            return;
-        }
-    }
-    if (t->known.count >= KNOWN_MAX) {
-        free(t->known.items[0].address);
-        vec_remove(&t->known, 0);
-    }
-    vec_push(&t->known, ((struct known_name){mem_strdup(out->address), first}));
+    if (out->addresses.count > 1)
+        hosts_prefer(out->t->hosts, out->host, &out->addresses.items[i % out->addresses.count]);
 }
 
 static bool connect_next(struct outgoing *out);
@@ -113,13 +104,33 @@ static void stream_close(struct outgoing *out)
     uv_close((uv_handle_t *)out->stream, stream_closed);
 }
 
+static void resolving_closed(uv_handle_t *handle)
+{
+    struct outgoing *out = handle->data;
+    thread_assert(&QUORUM);
+    out->resolving = false;
+    if (out->addresses.count == 0 &&
+        !hosts_find(out->t->hosts, out->host, out->port, &out->addresses))
+        out->error = out->wait.error != NULL ? out->wait.error : "the name server does not answer";
+    if (!connect_next(out))
+        report(out);
+}
+
+static void resolving_end(uv_async_t *handle)
+{
+    struct outgoing *out = handle->data;
+    hosts_cancel(out->t->hosts, &out->wait);
+    if (!uv_is_closing((uv_handle_t *)handle))
+        uv_close((uv_handle_t *)handle, resolving_closed);
+}
+
 static void outgoing_end(struct outgoing *out)
 {
     if (out->ended)
         return;
     out->ended = true;
     if (out->resolving)
-        uv_cancel((uv_req_t *)&out->resolve); /* on_resolved() reports the result */
+        resolving_end(&out->resolved);
     else
         stream_close(out);
 }
@@ -145,6 +156,7 @@ static void answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
     (void)buf;
     struct outgoing *out = stream->data;
     if (count < 0) {
+        out->error = "it closes the connection without an answer";
         outgoing_end(out);
         return;
     }
@@ -199,6 +211,7 @@ static void proof_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
         say_hello(out);
         return;
     }
+    out->error = count < 0 ? "the TLS handshake fails" : "it shows another node's certificate";
     if (count < 0 && out->t->callbacks.plaintext)
         out->without_tls = out->tried--; /* retry without TLS: the peer may be older */
     stream_close(out);
@@ -274,7 +287,9 @@ static bool connect_next(struct outgoing *out)
             (const struct sockaddr *)&out->addresses.items[out->tried++];
         uv_tcp_t *tcp = raft_malloc(sizeof(*tcp));
         CHECK(tcp != NULL);
-        if (uv_tcp_init_ex(out->t->loop, tcp, address->sa_family) != 0) {
+        int rv = uv_tcp_init_ex(out->t->loop, tcp, address->sa_family);
+        if (rv != 0) {
+            out->error = uv_strerror(rv);
             raft_free(tcp);
             continue;
         }
@@ -284,45 +299,52 @@ static bool connect_next(struct outgoing *out)
         tune(out, tcp);
         out->connecting = true;
         out->deadline_ms = clock_monotonic_ms() + out->t->timeout_ms / share;
-        if (uv_tcp_connect(&out->connect, tcp, address, on_connected) != 0)
+        rv = uv_tcp_connect(&out->connect, tcp, address, on_connected);
+        if (rv != 0) {
+            out->error = uv_strerror(rv);
             stream_close(out);
+        }
         return true;
     }
     return false;
 }
 
-static void on_resolved(uv_getaddrinfo_t *resolve, int status, struct addrinfo *found)
+static void wake(void *arg)
 {
-    struct outgoing *out = resolve->data;
-    thread_assert(&QUORUM);
-    out->resolving = false;
-    if (status == 0)
-        addresses_collect(&out->addresses, found);
-    else
-        out->error = uv_strerror(status);
-    uv_freeaddrinfo(found);
-    FOR_EACH (known, out->t->known.items, out->t->known.count) {
-        if (strcmp(known->address, out->address) == 0)
-            addresses_begin_at(&out->addresses, &known->first);
+    uv_async_send(arg);
+}
+
+/* Waits for the name server only if no address is known. The loop goes on in either case, so that
+ * nothing is reported before the caller has returned. */
+static void resolving_start(struct outgoing *out)
+{
+    struct hosts *hosts = out->t->hosts;
+    CHECK(uv_async_init(out->t->loop, &out->resolved, resolving_end) == 0);
+    out->resolved.data = out;
+    out->resolving = true;
+    out->wait =
+        (struct hosts_wait){.foreign = out->hello.to == 0, .wake = wake, .arg = &out->resolved};
+    if (!hosts_numeric(out->host, out->port, &out->addresses)) {
+        hosts_find(hosts, out->host, out->port, &out->addresses);
+        hosts_look_up(hosts, out->host, &out->wait);
     }
-    if (!connect_next(out))
-        report(out);
+    if (out->addresses.count > 0)
+        resolving_end(&out->resolved);
 }
 
 /* Returns 0, or RAFT_NOCONNECTION when the address is not valid. */
 static int outgoing_start(struct outgoing *out, const char *address)
 {
     struct transport *t = out->t;
-    char host[TRANSPORT_TEXT_SIZE], port[8];
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    out->address = mem_strdup(address);
-    out->resolve.data = out;
-    out->resolving = true;
-    out->deadline_ms = clock_monotonic_ms() + t->timeout_ms;
-    if (!transport_split(address, host, port) ||
-        uv_getaddrinfo(t->loop, &out->resolve, on_resolved, host[0] ? host : "localhost", port,
-                       &hints) != 0)
+    char port[8];
+    if (!transport_split(address, out->host, port) || port[strspn(port, "0123456789")] != '\0')
         return RAFT_NOCONNECTION;
+    if (out->host[0] == '\0')
+        snprintf(out->host, sizeof(out->host), "localhost");
+    out->port = (int32_t)strtol(port, NULL, 10);
+    out->address = mem_strdup(address);
+    out->deadline_ms = clock_monotonic_ms() + t->timeout_ms;
+    resolving_start(out);
     list_push_back(&t->outgoing, &out->link);
     transport_sweep_start(t);
     return 0;

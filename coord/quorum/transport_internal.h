@@ -1,7 +1,7 @@
 /* What the files of the transport share. Only the QUORUM thread uses it. */
 #pragma once
 
-#include "coord/quorum/addresses.h"
+#include "coord/quorum/hosts.h"
 #include "coord/quorum/transport.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
@@ -15,12 +15,7 @@
 #define TRANSPORT_PROOF    4  /* bytes of the node id that a certificate names */
 #define INCOMING_MAX       64 /* most connections without a complete hello */
 #define ACCEPTED_MAX       1024
-
-/* The address of a name with which the next attempt begins. */
-struct known_name {
-    char *address; /* host:port */
-    struct sockaddr_storage first;
-};
+#define TRANSPORT_IP_SIZE  64 /* an IP address as text */
 
 /* The last connection of a peer that libraft reads from. */
 struct accepted {
@@ -44,7 +39,9 @@ struct transport {
     struct list incoming; /* of struct incoming */
     struct list outgoing; /* of struct outgoing */
     int incoming_count;
-    VEC(struct known_name) known;
+    struct hosts *hosts;
+    uv_timer_t greeter;
+    VEC(struct greeted *) greeted;
     const char *ask_error; /* constant text: why the last question had no answer */
     VEC(struct accepted) accepted;
     int64_t complained_ms; /* when a refusal was last logged; 0: never */
@@ -75,6 +72,13 @@ void outgoing_sweep(struct transport *t, int64_t now_ms);
 /* Aborts Raft's connections that are being opened, or all of them. */
 void outgoing_abort(struct transport *t, bool all);
 bool outgoing_has_raft(const struct transport *t);
+
+/* transport_greet.c */
+void greetings_start(struct transport *t);
+/* A hello came from this address. With TLS, its certificate was checked. */
+void greetings_heard(struct transport *t, const struct transport_hello *hello, const char *ip);
+/* Raft could not connect to this member. */
+void greetings_hurry(struct transport *t, raft_id id);
 
 /* transport_hello.c */
 void hello_encode(struct buffer *out, const struct transport_hello *hello);

@@ -1,0 +1,158 @@
+"""Nodes that know each other by name, while the name server or a link between them fails.
+
+Each case runs in namespaces of its own, as `python test_names.py CASE` under tests/lib/own_network.
+"""
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+import pytest
+
+from commands import BINARY
+from millrace_cluster import until
+from name_server import NameServer
+from network import HOME, Network, ip, mac
+from raw import api
+from raw.records import batch
+
+TESTS = pathlib.Path(__file__).resolve().parents[2]
+NODES = (1, 2, 3)
+
+
+def inside(case):
+    path = os.pathsep.join([str(TESTS / "chaos"), *sys.path])
+    done = subprocess.run([TESTS / "lib" / "own_network", sys.executable, __file__, case],
+                          capture_output=True, text=True, check=False,
+                          env={**os.environ, "PYTHONPATH": path})
+    if done.returncode == 77:
+        pytest.skip(done.stderr.strip())
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_cluster_forms_and_fails_over_with_a_slow_name_server():
+    inside("slow_name_server")
+
+
+def test_controller_dies_and_returns_while_the_name_server_fails():
+    inside("failing_name_server")
+
+
+def test_node_at_a_new_address_is_found_by_a_peer_with_an_old_answer():
+    inside("new_address")
+
+
+# ---- inside
+
+
+class Movable(Network):
+    def __init__(self):
+        self.moved = {}
+        super().__init__(NODES)
+
+    def address(self, end):
+        return self.moved.get(end) or Network.address(end)
+
+    def move(self, node):
+        """Gives the node another address. Packets to the old one get no answer."""
+        ip("-n", f"node{node}", "addr", "del", self.address(node) + "/24", "dev", "eth0")
+        self.moved[node] = Network.address(100 + node)
+        ip("-n", f"node{node}", "addr", "add", self.address(node) + "/24", "dev", "eth0")
+        for other in set(self.ends) - {node}:
+            self._neighbour(other, node, mac(node))
+            self._neighbour(node, other, mac(other))
+
+
+def name(node):
+    return f"node{node}.test"
+
+
+@contextlib.contextmanager
+def named(folder, **harm):
+    """Yields three nodes that take writes, and their name server."""
+    from nodes import CLIENT_PORT, QUORUM_PORT, Nodes
+
+    class Named(Nodes):
+        def _write_properties(self, node):
+            path = super()._write_properties(node)
+            voters = ",".join(f"{n}@{name(n)}:{QUORUM_PORT}" for n in NODES)
+            with open(path, "a", encoding="ascii") as f:
+                f.write(f"advertised.listeners=PLAINTEXT://{name(node)}:{CLIENT_PORT}\n"
+                        f"controller.quorum.voters={voters}\n")
+            return path
+
+    network = Movable()
+    names = {name(n): network.address(n) for n in NODES}
+    with NameServer(folder, network.address(HOME), names) as dns:
+        dns.harm(**harm)
+        with Named(folder, network, BINARY, under=lambda node: dns.command()).up() as cluster:
+            cluster.create_topic("t", 3)
+            await_writes(cluster)
+            yield cluster, dns
+            assert not cluster.faults()
+
+
+def await_writes(cluster):
+    def writes(partition):
+        leader = cluster.leader("t", partition)
+        if not cluster.is_live(leader):
+            return False
+        with cluster.connect(leader, timeout_s=5) as conn:
+            return api.produce(conn, "t", batch([b"x"]), partition=partition).error == 0
+    for partition in range(3):
+        until(lambda p=partition: writes(p), what=f"a write to partition {partition}")
+
+
+def await_line(cluster, node, *words):
+    until(lambda: any(all(w in line for w in words) for line in cluster.log(node).splitlines()),
+          what=f"a line with {words}")
+
+
+def slow_name_server(folder):
+    with named(folder, delay_s=2) as (cluster, _):
+        cluster.kill(cluster.controller())
+        await_writes(cluster)
+        await_line(cluster, cluster.live()[0], "WARN", "name server takes more than a second")
+
+
+def failing_name_server(folder):
+    with named(folder) as (cluster, dns):
+        dns.harm(fails=True)
+        dead = cluster.controller()
+        cluster.kill(dead)
+        await_writes(cluster)
+        for node in cluster.live():
+            await_line(cluster, node, "WARN", name(dead), "failure in name resolution")
+            await_line(cluster, node, "WARN", f"{name(dead)}:10092", "connection refused")
+        cluster.start(dead)  # it knows no address but those of its peers' hellos
+        cluster.await_isr("t", 3)
+
+
+def new_address(folder):
+    with named(folder) as (cluster, dns):
+        controller = cluster.controller()
+        moved, third = set(NODES) - {controller}
+        cluster.stop(moved)
+        dns.cached[cluster.network.address(third)] = dict(dns.names)
+        cluster.network.move(moved)
+        dns.names[name(moved)] = cluster.network.address(moved)
+        cluster.start(moved)
+        cluster.await_isr("t", 3)
+        cluster.stop(controller)
+        cluster.controller()
+        await_writes(cluster)
+
+
+def main(case):
+    with tempfile.TemporaryDirectory(prefix="millrace-") as folder:
+        try:
+            globals()[case](pathlib.Path(folder))
+        finally:
+            for log in sorted(pathlib.Path(folder).glob("node-*/log")):
+                print(f"\n---- {log.parent.name}\n{log.read_text(errors='replace')[-4000:]}")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
