@@ -2,7 +2,6 @@
 #include "cli/admin/doctor.h"
 
 #include <errno.h>
-#include <openssl/x509.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -12,39 +11,66 @@
 #include "proto/base/clock_vote.h"
 #include "proto/base/json.h"
 
-#define CLOCKS_MS        10000 /* the largest accepted difference between clocks */
-#define CERTIFICATE_DAYS 21
-#define NAMES_MAX        5
-#define DISK_PERCENT     10
+#define CLOCKS_MS    10000 /* the largest accepted difference between clocks */
+#define ANSWER_MS    30000
+#define NAMES_MAX    5
+#define DISK_PERCENT 10
+
+void doctor_cause_json(struct buffer *b, const struct cause_row *row)
+{
+    json_key_number(b, "node", row->node);
+    if (row->peer >= 0)
+        json_key_number(b, "peer", row->peer);
+    else
+        json_key_text(b, "peer", SLICE_NULL);
+}
+
+static void tell(struct doctor *d, enum finding finding, const struct cause_row *row,
+                 const char *hint)
+{
+    static const char *const WORDS[] = {"ok", "note", "BAD"}, *const NAMES[] = {"ok", "note",
+                                                                                "bad"};
+    size_t before = d->told.size;
+    d->bad += finding == FINDING_BAD;
+    buffer_printf(&d->told, "%-5s ", WORDS[finding]);
+    text_show(&d->told, row->text, true);
+    buffer_printf(&d->told, "\n");
+    if (hint != NULL)
+        buffer_printf(&d->told, "      %s\n", hint);
+    if (d->cluster->json) {
+        struct buffer b = {0};
+        json_open(&b, '{');
+        json_key_text(&b, "finding", slice_from_text(NAMES[finding]));
+        json_key_text(&b, "check", row->kind);
+        json_key_text(&b, "text", row->text);
+        json_key_text(&b, "hint", slice_from_text(hint));
+        if (row->node >= 0)
+            doctor_cause_json(&b, row);
+        json_close(&b, '}');
+        json_print(&b);
+        buffer_deinit(&b);
+    } else {
+        fwrite(d->told.data + before, 1, d->told.size - before, stdout);
+    }
+    fflush(stdout); /* the next check may take long */
+}
 
 void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
                  const char *fmt, ...)
 {
-    static const char *const WORDS[] = {"ok", "note", "BAD"}, *const NAMES[] = {"ok", "note",
-                                                                                "bad"};
     char text[2048];
-    struct buffer b = {0};
     va_list args;
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    d->bad += finding == FINDING_BAD;
-    if (d->cluster->json) {
-        json_open(&b, '{');
-        json_key_text(&b, "finding", slice_from_text(NAMES[finding]));
-        json_key_text(&b, "check", slice_from_text(check));
-        json_key_text(&b, "text", slice_from_text(text));
-        json_key_text(&b, "hint", slice_from_text(hint));
-        json_close(&b, '}');
-        json_print(&b);
-    } else {
-        text_show(&b, slice_from_text(text), true);
-        printf("%-5s " SLICE_FMT "\n", WORDS[finding], SLICE_ARG(buffer_slice(&b)));
-        if (hint != NULL)
-            printf("      %s\n", hint);
-        fflush(stdout); /* the next check may take long */
-    }
-    buffer_deinit(&b);
+    struct cause_row row = {
+        .kind = slice_from_text(check), .node = -1, .text = slice_from_text(text)};
+    tell(d, finding, &row, hint);
+}
+
+void doctor_cause(struct doctor *d, const struct cause_row *row)
+{
+    tell(d, FINDING_BAD, row, NULL);
 }
 
 void doctor_names_add(struct doctor_names *n, struct slice name)
@@ -64,129 +90,65 @@ void doctor_names_tell(struct doctor *d, enum finding finding, const char *check
     buffer_deinit(&n->text);
 }
 
-/* --- addresses --- */
+/* --- questions --- */
 
-static bool is_loopback(const char *host)
+int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, const void *in,
+               void *out, int64_t timeout_ms)
 {
-    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
-           strcmp(host, "::1") == 0;
-}
-
-/* Says what to do about an advertised address that cannot be used. */
-static void advertised_tell(struct doctor *d, const struct cluster_node *node, const char *why)
-{
-    const char *hint =
-        "If it runs, advertised.listeners has to name an address that works from here: "
-        "clients get it from the cluster.";
-    if (is_loopback(node->host) && !is_loopback(d->cluster->first->host))
-        hint = "That works only on the broker's own machine: advertised.listeners has to name an "
-               "address that clients can reach.";
-    doctor_tell(d, FINDING_BAD, "advertised", hint, "broker %d is advertised as %s:%d: %s",
-                node->id, node->host, node->port, why);
-}
-
-static int certificate_days(const struct channel *channel)
-{
-    int days = INT32_MAX, seconds;
-    X509 *certificate = channel->ssl != NULL ? SSL_get1_peer_certificate(channel->ssl) : NULL;
-    if (certificate != NULL)
-        ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate));
-    X509_free(certificate);
-    return days;
-}
-
-/* Whether a broker belongs to the cluster that named it. */
-static bool is_same_cluster(struct doctor *d, struct cluster_node *node, struct slice cluster_id)
-{
-    struct metadata_request in = {0};
-    struct metadata_response out;
-    int status = cluster_ask(d->cluster, node->channel, API_METADATA, 12, &in, &out);
-    return status != STATUS_DONE || slice_equal(out.cluster_id, cluster_id);
-}
-
-static void node_check(struct doctor *d, struct cluster_node *node, struct slice cluster_id)
-{
-    struct buffer why = {0};
-    int64_t start_us = clock_monotonic_us();
-    int rc = channel_open(&d->cluster->rules, node->host, node->port, &node->channel, &why);
+    if (*channel == NULL)
+        return -ENOTCONN;
+    int16_t version = channel_version(*channel, api_key, INT16_MAX);
+    if (version < 0)
+        return -ENOTSUP;
+    int rc = channel_ask(*channel, api_key, version, in, &c->arena, out, timeout_ms);
     if (rc < 0) {
-        char *reason = slice_to_text(buffer_slice(&why));
-        node->channel = NULL;
-        advertised_tell(d, node, reason);
-        free(reason);
-    } else if (!is_same_cluster(d, node, cluster_id)) {
-        doctor_tell(d, FINDING_BAD, "advertised", NULL,
-                    "%s:%d should be broker %d, but belongs to another cluster", node->host,
-                    node->port, node->id);
-    } else {
-        doctor_tell(d, FINDING_GOOD, "advertised", NULL, "broker %d answers at %s:%d, in %.1f ms",
-                    node->id, node->host, node->port,
-                    (double)(clock_monotonic_us() - start_us) / 1000);
+        channel_close(*channel);
+        *channel = NULL;
     }
-    int days = node->channel != NULL ? certificate_days(node->channel) : INT32_MAX;
-    if (days < CERTIFICATE_DAYS)
-        doctor_tell(d, FINDING_BAD, "certificate", NULL,
-                    "the certificate of broker %d is valid for %d more days", node->id, days);
-    buffer_deinit(&why);
+    return rc;
 }
 
-/* Tries each address that clients may begin with. The first one that answers is used. */
-static int bootstrap_check(struct doctor *d)
+int64_t doctor_wait_ms(const struct doctor *d)
 {
-    struct cluster *c = d->cluster;
-    const char *servers = setting(&c->settings, "bootstrap.servers");
-    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
-    int status = login_rules_read(&c->rules, &c->settings);
-    bool denied = false;
-    arena_init(&c->arena, 0);
-    while (status == STATUS_DONE && slice_next(&rest, ',', &entry)) {
-        struct channel *channel = NULL;
-        struct buffer why = {0};
-        char *host = NULL;
-        int32_t port;
-        if (address_read(entry, &host, &port) < 0)
-            return say(STATUS_USAGE, "\"" SLICE_FMT "\" is not an address: write it as host:port",
-                       SLICE_ARG(entry));
-        int rc = channel_open(&c->rules, host, port, &channel, &why);
-        denied = denied || rc == -EACCES;
-        if (rc < 0)
-            doctor_tell(d, FINDING_BAD, "bootstrap", NULL, "%s:%d does not answer: " SLICE_FMT,
-                        host, port, SLICE_ARG(buffer_slice(&why)));
-        else
-            doctor_tell(d, FINDING_GOOD, "bootstrap", NULL, "%s:%d answers", host, port);
-        if (c->first == NULL)
-            c->first = channel;
-        else
-            channel_close(channel);
-        buffer_deinit(&why);
-        free(host);
-    }
-    if (status == STATUS_DONE && c->first == NULL)
-        return denied ? STATUS_DENIED : STATUS_UNREACHED;
-    return status;
+    return setting_number(&d->cluster->settings, "request.timeout.ms",
+                          d->bad > 0 ? d->patience_ms : ANSWER_MS);
+}
+
+bool doctor_ask(struct doctor *d, struct cluster_node *node, int16_t api_key, const void *in,
+                void *out)
+{
+    if (node->channel == NULL)
+        return false;
+    /* A disk that hangs may hold up DescribeLogDirs before any node has reported it. */
+    int64_t wait_ms = doctor_wait_ms(d);
+    if (api_key == API_DESCRIBE_LOG_DIRS)
+        wait_ms = MIN(wait_ms, 2 * d->patience_ms);
+    int rc = doctor_try(d->cluster, &node->channel, api_key, in, out, wait_ms);
+    if (rc < 0 && rc != -ENOTSUP)
+        doctor_tell(d, FINDING_BAD, "answer", NULL, "broker %d did not answer %s: %s", node->id,
+                    api_find(api_key)->name, strerror(-rc));
+    return rc == 0;
 }
 
 /* --- machines --- */
 
 /* A broker reports the last fetch time of each voter, by its own clock or by the controller's.
- * *theirs_ms is the latest of these times; -1: the broker reports none. */
-static int clock_ask(struct doctor *d, struct channel *channel, int64_t *theirs_ms)
+ * Returns the latest of these times; -1: the broker reports none. */
+static int64_t clock_ask(struct doctor *d, struct cluster_node *node)
 {
     struct describe_quorum_partition partition = {0};
     struct describe_quorum_topic topic = {
         .topic_name = SLICE("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
     struct describe_quorum_request in = {.topics = &topic, .topics_count = 1};
     struct describe_quorum_response out;
-    *theirs_ms = -1;
-    if (channel_version(channel, API_DESCRIBE_QUORUM, INT16_MAX) < 1)
-        return STATUS_DONE;
-    int status = cluster_ask(d->cluster, channel, API_DESCRIBE_QUORUM, INT16_MAX, &in, &out);
-    if (status != STATUS_DONE || out.topics_count != 1 || out.topics->partitions_count != 1)
-        return status;
+    int64_t theirs_ms = -1;
+    if (!doctor_ask(d, node, API_DESCRIBE_QUORUM, &in, &out) || out.topics_count != 1 ||
+        out.topics->partitions_count != 1)
+        return -1;
     FOR_EACH (voter, out.topics->partitions->current_voters,
               out.topics->partitions->current_voters_count)
-        *theirs_ms = MAX(*theirs_ms, voter->last_fetch_timestamp);
-    return STATUS_DONE;
+        theirs_ms = MAX(theirs_ms, voter->last_fetch_timestamp);
+    return theirs_ms;
 }
 
 struct broker_clock {
@@ -209,16 +171,13 @@ static void outliers_tell(struct doctor *d, const struct broker_clock *clocks, s
     }
 }
 
-static int clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t *count)
+static void clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t *count)
 {
     bool agree = false, apart = false;
     for (size_t i = 0; i < d->cluster->nodes.count; i++) {
-        const struct cluster_node *node = &d->cluster->nodes.items[i];
-        int64_t theirs_ms = -1;
-        int status = node->channel != NULL ? clock_ask(d, node->channel, &theirs_ms) : STATUS_DONE;
+        struct cluster_node *node = &d->cluster->nodes.items[i];
+        int64_t theirs_ms = clock_ask(d, node);
         int64_t apart_ms = llabs(clock_wall_ms() - theirs_ms);
-        if (status != STATUS_DONE)
-            return status;
         if (theirs_ms > 0)
             clocks[(*count)++] = (struct broker_clock){node->id, theirs_ms - clock_wall_ms()};
         agree = agree || (theirs_ms > 0 && apart_ms <= CLOCKS_MS);
@@ -233,17 +192,15 @@ static int clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t 
     }
     if (agree && !apart)
         doctor_tell(d, FINDING_GOOD, "clock", NULL, "the clocks agree");
-    return STATUS_DONE;
 }
 
-static int clocks_check(struct doctor *d)
+static void clocks_check(struct doctor *d)
 {
     struct broker_clock *clocks = mem_alloc((d->cluster->nodes.count + 1) * sizeof(*clocks));
     size_t count = 0;
-    int status = clocks_compare(d, clocks, &count);
+    clocks_compare(d, clocks, &count);
     outliers_tell(d, clocks, count);
     free(clocks);
-    return status;
 }
 
 static void disk_check(struct doctor *d, int32_t node_id,
@@ -278,39 +235,36 @@ static void strays_tell(struct doctor *d, int32_t node_id, int64_t bytes)
                 "broker %d keeps %s of records in folders that end with -stray", node_id, size);
 }
 
-static int disks_check(struct doctor *d)
+static void disks_check(struct doctor *d)
 {
     struct describe_log_dirs_request in = {0};
     struct describe_log_dirs_response out;
-    int status = STATUS_DONE;
-    for (size_t i = 0; i < d->cluster->nodes.count && status == STATUS_DONE; i++) {
-        const struct cluster_node *node = &d->cluster->nodes.items[i];
+    FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
         if (node->channel == NULL ||
-            channel_version(node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX) < 4)
+            channel_version(node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX) < 4 ||
+            !doctor_ask(d, node, API_DESCRIBE_LOG_DIRS, &in, &out))
             continue;
-        status =
-            cluster_ask(d->cluster, node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX, &in, &out);
-        if (status == STATUS_DONE && out.error_code == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+        if (out.error_code == ERR_CLUSTER_AUTHORIZATION_FAILED) {
             doctor_tell(d, FINDING_NOTE, "access", "Allow it DESCRIBE on the cluster",
-                        "this user may not see clocks, disks, or other users' topics and groups");
-            return STATUS_DONE;
+                        "this user may not see clocks, disks, the problems of nodes, or other "
+                        "users' topics and groups");
+            return;
         }
-        for (int32_t k = 0; status == STATUS_DONE && k < out.results_count; k++)
+        for (int32_t k = 0; k < out.results_count; k++)
             disk_check(d, node->id, &out.results[k]);
-        if (status == STATUS_DONE && out.stray_bytes > 0)
+        if (out.stray_bytes > 0)
             strays_tell(d, node->id, out.stray_bytes);
-        if (status == STATUS_DONE && out.refused_renewal.size > 0)
+        if (out.refused_renewal.size > 0)
             doctor_tell(d, FINDING_BAD, "certificate", "Correct the file. No restart is needed.",
                         "broker %d refused a renewal, and uses the old files: " SLICE_FMT, node->id,
                         SLICE_ARG(out.refused_renewal));
-        if (status == STATUS_DONE && out.store_failure.size > 0)
+        if (out.store_failure.size > 0)
             doctor_tell(d, FINDING_BAD, "store",
                         "Until it works, tiered topics fill the disks, and old records cannot be "
                         "read.",
                         "the store fails for broker %d: " SLICE_FMT, node->id,
                         SLICE_ARG(out.store_failure));
     }
-    return status;
 }
 
 /* Brokers of one version serve the same requests. */
@@ -338,28 +292,30 @@ static void versions_check(struct doctor *d)
 int run_doctor(struct cluster *c, const struct args *a)
 {
     struct doctor d = {.cluster = c};
-    struct metadata_response m;
-    (void)a;
-    int status = bootstrap_check(&d);
+    struct metadata_response m = {0};
+    int status = login_rules_read(&c->rules, &c->settings);
+    arena_init(&c->arena, 0);
     if (status == STATUS_DONE)
-        status = cluster_metadata(c, NULL, -1, &m);
-    for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE; i++)
-        node_check(&d, &c->nodes.items[i], m.cluster_id);
+        status = doctor_nodes(&d, &m);
+    if (status != STATUS_DONE)
+        m = (struct metadata_response){0};
     if (status == STATUS_DONE) {
         versions_check(&d);
-        status = clocks_check(&d);
+        clocks_check(&d);
+        disks_check(&d);
     }
-    if (status == STATUS_DONE)
-        status = disks_check(&d);
     if (status == STATUS_DONE)
         status = doctor_quorum(&d);
     if (status == STATUS_DONE)
         status = doctor_topics(&d, &m);
     if (status == STATUS_DONE)
-        status = doctor_groups(&d);
-    if (c->first != NULL)
-        cluster_stop(c);
+        doctor_groups(&d);
     if (status == STATUS_DONE && !c->json)
         printf(d.bad == 0 ? "Everything looks well.\n" : "Something is wrong: %d.\n", d.bad);
+    fflush(stdout);
+    if (status != STATUS_USAGE && arg(a, "bundle") != NULL)
+        d.bad += doctor_bundle(&d, &m, arg(a, "bundle")) != STATUS_DONE;
+    cluster_stop(c);
+    buffer_deinit(&d.told);
     return status == STATUS_DONE && d.bad > 0 ? STATUS_REFUSED : status;
 }

@@ -8,15 +8,37 @@ enum finding { FINDING_GOOD, FINDING_NOTE, FINDING_BAD };
 struct doctor {
     struct cluster *cluster;
     int bad;
+    int64_t patience_ms; /* how long a small answer may take */
+    struct buffer told;  /* all findings as text */
 };
 
 /* Prints one finding. `check` is a stable word for programs. `hint` says what to do, or is NULL. */
 void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
                  const char *fmt, ...) PRINTF(5, 6);
 
+/* Prints a cause as a bad finding. */
+void doctor_cause(struct doctor *d, const struct cause_row *row);
+/* Writes the keys "node" and "peer". */
+void doctor_cause_json(struct buffer *b, const struct cause_row *row);
+
+/* Asks without printing anything. 0 or -errno. A connection that fails is closed and set to NULL. */
+int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, const void *in,
+               void *out, int64_t timeout_ms) MUST_CHECK;
+/* How long to wait for an answer that may be large. It is short once something is wrong. */
+int64_t doctor_wait_ms(const struct doctor *d);
+/* Returns true if the broker answered. If it is silent, that is a finding, and later checks leave
+ * it out. */
+bool doctor_ask(struct doctor *d, struct cluster_node *node, int16_t api_key, const void *in,
+                void *out) MUST_CHECK;
+
+/* Connects to the brokers, and reads the newest metadata that one of them has. */
+int doctor_nodes(struct doctor *d, struct metadata_response *m);
+/* Writes the findings and the state of the cluster to a new file. */
+int doctor_bundle(struct doctor *d, const struct metadata_response *m, const char *path);
+
 /* Topics that cannot be written, or would not survive a broker; groups that rebalance for ever. */
 int doctor_topics(struct doctor *d, const struct metadata_response *m);
-int doctor_groups(struct doctor *d);
+void doctor_groups(struct doctor *d);
 /* A quorum that depends on one node. */
 int doctor_quorum(struct doctor *d);
 

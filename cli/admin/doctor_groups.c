@@ -12,33 +12,29 @@
     "see millrace why group NAME."
 
 /* Adds the groups that rebalance now: id -> its state. */
-static int rebalancing(struct cluster *c, struct map *out)
+static void rebalancing(struct doctor *d, struct map *out)
 {
     struct list_groups_request in = {0};
     struct list_groups_response answer;
-    FOR_EACH (node, c->nodes.items, c->nodes.count) {
-        if (node->channel == NULL)
+    FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
+        if (!doctor_ask(d, node, API_LIST_GROUPS, &in, &answer))
             continue;
-        int status = cluster_ask(c, node->channel, API_LIST_GROUPS, INT16_MAX, &in, &answer);
-        if (status != STATUS_DONE)
-            return status;
         FOR_EACH (g, answer.groups, answer.groups_count)
             if (slice_equals_text(g->group_state, "PreparingRebalance") ||
                 slice_equals_text(g->group_state, "CompletingRebalance") ||
                 slice_equals_text(g->group_state, "Reconciling"))
                 map_put(out, g->group_id, &g->group_state);
     }
-    return STATUS_DONE;
 }
 
-static int stuck_check(struct doctor *d)
+static void stuck_check(struct doctor *d)
 {
     struct map before = {0}, now = {0};
     struct doctor_names stuck = {.hint = HINT}, slow = {0};
-    int status = rebalancing(d->cluster, &before);
-    if (status == STATUS_DONE && before.count > 0) {
+    rebalancing(d, &before);
+    if (before.count > 0) {
         pause_ms(REBALANCE_MS);
-        status = rebalancing(d->cluster, &now);
+        rebalancing(d, &now);
     }
     MAP_FOR_EACH (g, &now) {
         /* A group of the consumer protocol takes some heartbeats to rebalance, and keeps reading
@@ -51,11 +47,10 @@ static int stuck_check(struct doctor *d)
     doctor_names_tell(d, FINDING_NOTE, "group", &slow, "groups that are handing partitions over");
     map_deinit(&before);
     map_deinit(&now);
-    return status;
 }
 
 /* Such a group may be stable each time that it is looked at. Only the events show it. */
-static int restless_check(struct doctor *d)
+static void restless_check(struct doctor *d)
 {
     struct list_events_request in = {
         .kinds = SLICE("group"), .since_ms = clock_wall_ms() - RECENT_MS, .limit = INT32_MAX};
@@ -63,9 +58,14 @@ static int restless_check(struct doctor *d)
     struct doctor_names restless = {.hint = HINT};
     struct map losses = {0};
     if (channel_version(d->cluster->first, API_LIST_EVENTS, 0) < 0)
-        return STATUS_DONE;
-    int status = cluster_ask(d->cluster, NULL, API_LIST_EVENTS, 0, &in, &out);
-    FOR_EACH (row, out.events, status == STATUS_DONE ? out.events_count : 0) {
+        return;
+    /* The broker asks all nodes, and waits for a silent one. */
+    int rc = doctor_try(d->cluster, &d->cluster->first, API_LIST_EVENTS, &in, &out,
+                        doctor_wait_ms(d) / 2);
+    if (rc < 0)
+        doctor_tell(d, d->bad > 0 ? FINDING_NOTE : FINDING_BAD, "answer", NULL,
+                    "the events of groups were not checked: %s", strerror(-rc));
+    FOR_EACH (row, out.events, rc == 0 ? out.events_count : 0) {
         if (slice_equals_text(row->new_value, "joined") ||
             slice_equals_text(row->new_value, "rebalanced"))
             continue;
@@ -77,11 +77,10 @@ static int restless_check(struct doctor *d)
     doctor_names_tell(d, FINDING_NOTE, "group", &restless,
                       "groups that rebalanced repeatedly in the last 10 minutes");
     map_deinit(&losses);
-    return status;
 }
 
-int doctor_groups(struct doctor *d)
+void doctor_groups(struct doctor *d)
 {
-    int status = stuck_check(d);
-    return status == STATUS_DONE ? restless_check(d) : status;
+    stuck_check(d);
+    restless_check(d);
 }

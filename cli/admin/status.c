@@ -1,4 +1,5 @@
 /* millrace cluster status, as a client sees it. The report of a node is in operate.c. */
+#include "cli/admin/doctor.h"
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/json.h"
@@ -12,6 +13,7 @@ struct status_broker {
 struct overview {
     VEC(struct status_broker) brokers; /* sorted by id */
     int64_t partitions, offline, behind;
+    struct cluster_status_response told; /* has the causes */
 };
 
 static struct status_broker *broker_get(struct overview *o, int32_t id)
@@ -62,6 +64,16 @@ static void overview_json(const struct overview *o, const struct metadata_respon
         json_close(&b, '}');
     }
     json_close(&b, ']');
+    json_key(&b, "problems");
+    json_open(&b, '[');
+    FOR_EACH (row, o->told.causes, o->told.causes_count) {
+        json_open(&b, '{');
+        json_key_text(&b, "kind", row->kind);
+        json_key_text(&b, "text", row->text);
+        doctor_cause_json(&b, row);
+        json_close(&b, '}');
+    }
+    json_close(&b, ']');
     json_close(&b, '}');
     json_print(&b);
     buffer_deinit(&b);
@@ -80,6 +92,25 @@ static void overview_print(const struct overview *o, const struct metadata_respo
     table_print(&t);
     printf("\n%d topics with %lld partitions: %lld offline, %lld behind\n", m->topics_count,
            (long long)o->partitions, (long long)o->offline, (long long)o->behind);
+    FOR_EACH (row, o->told.causes, o->told.causes_count) {
+        struct buffer b = {0};
+        text_show(&b, row->text, false);
+        printf("problem: " SLICE_FMT "\n", SLICE_ARG(buffer_slice(&b)));
+        buffer_deinit(&b);
+    }
+}
+
+/* Only Millrace knows causes. */
+static int causes_ask(struct cluster *c, struct cluster_status_response *out)
+{
+    struct cluster_status_request in = {.restart_of = -1, .brief = true};
+    if (channel_version(c->first, API_CLUSTER_STATUS, 0) < 0)
+        return STATUS_DONE;
+    int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, out);
+    if (status == STATUS_DONE && out->error_code != ERR_NONE)
+        say(STATUS_DONE, "the problems of the nodes are not shown: %s",
+            error_name(out->error_code));
+    return status;
 }
 
 int run_cluster_status(struct cluster *c, const struct args *a)
@@ -94,6 +125,8 @@ int run_cluster_status(struct cluster *c, const struct args *a)
     int status = cluster_metadata(c, NULL, -1, &m);
     if (status == STATUS_DONE)
         status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &in, &up);
+    if (status == STATUS_DONE)
+        status = causes_ask(c, &o.told);
     if (status != STATUS_DONE)
         return status;
     if (up.error_code != ERR_NONE)
@@ -105,5 +138,5 @@ int run_cluster_status(struct cluster *c, const struct args *a)
         partitions_count(&o, topic);
     (c->json ? overview_json : overview_print)(&o, &m);
     vec_deinit(&o.brokers);
-    return o.offline + o.behind > 0 ? STATUS_REFUSED : STATUS_DONE;
+    return o.offline + o.behind > 0 || o.told.causes_count > 0 ? STATUS_REFUSED : STATUS_DONE;
 }

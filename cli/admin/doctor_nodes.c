@@ -1,0 +1,274 @@
+/* Checks who answers at each address, and tells what the nodes themselves know to be wrong. */
+#include <errno.h>
+#include <openssl/x509.h>
+
+#include "cli/admin/doctor.h"
+#include "cli/admin/visits.h"
+
+#define CERTIFICATE_DAYS 21
+#define PATIENCE_MS      2000
+#define PATIENCE_FACTOR  4 /* and so many times as long as the first broker took */
+
+/* Returns the visit that found the newest metadata of the cluster of `best`. If that is NULL, the
+ * cluster is the first that answered. */
+static struct visit *newest(const struct visits *v, struct visit *best)
+{
+    FOR_EACH (it, v->all.items, v->all.count) {
+        if ((*it)->rc == 0 &&
+            (best == NULL || (slice_equal((*it)->about.cluster_id, best->about.cluster_id) &&
+                              (*it)->status.applied_index > best->status.applied_index)))
+            best = *it;
+    }
+    return best;
+}
+
+static bool is_of_cluster(const struct visit *one, const struct visit *best)
+{
+    return one->rc == 0 && slice_equal(one->about.cluster_id, best->about.cluster_id);
+}
+
+/* --- Bootstrap addresses --- */
+
+static int bootstrap_read(struct cluster *c, struct visits *v)
+{
+    const char *servers = setting(&c->settings, "bootstrap.servers");
+    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
+    while (slice_next(&rest, ',', &entry)) {
+        char *host = NULL;
+        int32_t port;
+        if (address_read(entry, &host, &port) < 0)
+            return say(STATUS_USAGE, "\"" SLICE_FMT "\" is not an address: write it as host:port",
+                       SLICE_ARG(entry));
+        visits_add(v, -1, slice_from_text(host), port);
+        free(host);
+    }
+    return STATUS_DONE;
+}
+
+/* Tries each address that clients may begin with. */
+static int bootstrap_check(struct doctor *d, struct visits *v)
+{
+    struct cluster *c = d->cluster;
+    bool denied = false;
+    d->patience_ms =
+        setting_number(&c->settings, "socket.connection.setup.timeout.ms", PATIENCE_MS);
+    visits_run(v, &c->rules, d->patience_ms);
+    if (newest(v, NULL) == NULL && d->patience_ms < c->rules.connect_ms) {
+        FOR_EACH (it, v->all.items, v->all.count) /* this machine may be the slow one */
+            (*it)->done = (*it)->rc != -ETIMEDOUT;
+        visits_run(v, &c->rules, c->rules.connect_ms);
+    }
+    struct visit *best = newest(v, NULL);
+    FOR_EACH (it, v->all.items, v->all.count) {
+        const struct visit *one = *it;
+        denied = denied || one->rc == -EACCES;
+        if (one->rc < 0)
+            doctor_tell(d, FINDING_BAD, "bootstrap", NULL, "%s:%d does not answer: " SLICE_FMT,
+                        one->host, one->port, SLICE_ARG(buffer_slice(&one->why)));
+        else if (best != NULL && !is_of_cluster(one, best))
+            doctor_tell(d, FINDING_BAD, "bootstrap", NULL,
+                        "%s:%d belongs to another cluster than %s:%d", one->host, one->port,
+                        best->host, best->port);
+        else
+            doctor_tell(d, FINDING_GOOD, "bootstrap", NULL, "%s:%d answers", one->host, one->port);
+    }
+    if (best == NULL)
+        return denied ? STATUS_DENIED : STATUS_UNREACHED;
+    d->patience_ms += PATIENCE_FACTOR * best->took_us / 1000;
+    c->first = best->channel;
+    best->channel = NULL;
+    return STATUS_DONE;
+}
+
+/* --- Advertised addresses --- */
+
+static void brokers_visit(struct doctor *d, struct visits *v, const struct visit *from)
+{
+    FOR_EACH (b, from->about.brokers, from->about.brokers_count)
+        visits_add(v, b->broker_id, b->host, b->port);
+    FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count)
+        visits_add(v, node->id, slice_from_text(node->host), node->port);
+    visits_run(v, &d->cluster->rules, d->patience_ms);
+}
+
+/* The first broker may be cut off. All further checks use the one with the newest metadata. */
+static struct visit *first_replace(struct cluster *c, const struct visits *v, struct visit *first)
+{
+    struct visit *best = newest(v, first);
+    struct channel *channel = NULL;
+    struct buffer why = {0};
+    if (best != first && channel_open(&c->rules, best->host, best->port, &channel, &why) == 0) {
+        channel_close(c->first);
+        c->first = channel;
+    }
+    buffer_deinit(&why);
+    return best;
+}
+
+static bool is_loopback(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
+           strcmp(host, "::1") == 0;
+}
+
+/* Says what to do about an advertised address that cannot be used. */
+static void advertised_tell(struct doctor *d, const struct cluster_node *node, struct slice why)
+{
+    const char *hint =
+        "If it runs, advertised.listeners has to name an address that works from here: "
+        "clients get it from the cluster.";
+    if (is_loopback(node->host) && !is_loopback(d->cluster->first->host))
+        hint = "That works only on the broker's own machine: advertised.listeners has to name an "
+               "address that clients can reach.";
+    doctor_tell(d, FINDING_BAD, "advertised", hint, "broker %d is advertised as %s:%d: " SLICE_FMT,
+                node->id, node->host, node->port, SLICE_ARG(why));
+}
+
+static int certificate_days(const struct channel *channel)
+{
+    int days = INT32_MAX, seconds;
+    X509 *certificate = channel->ssl != NULL ? SSL_get1_peer_certificate(channel->ssl) : NULL;
+    if (certificate != NULL)
+        ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate));
+    X509_free(certificate);
+    return days;
+}
+
+static bool is_fenced(const struct visit *best, int32_t id)
+{
+    FOR_EACH (b, best->about.brokers, best->about.brokers_count) {
+        if (b->broker_id == id)
+            return b->is_fenced;
+    }
+    return false;
+}
+
+/* Returns another live broker with this address, or -1. */
+static int32_t also_advertised(const struct visit *best, const struct visit *one)
+{
+    FOR_EACH (b, best->about.brokers, best->about.brokers_count) {
+        if (b->broker_id != one->broker && !b->is_fenced && b->port == one->port &&
+            slice_equals_text(b->host, one->host))
+            return b->broker_id;
+    }
+    return -1;
+}
+
+/* The node gets its connection only if the right broker is at the other end. */
+static void node_check(struct doctor *d, struct cluster_node *node, struct visit *one,
+                       const struct visit *best)
+{
+    static const char HINT[] = "Each broker needs its own address in advertised.listeners.";
+    int32_t answered = one->status.node_id, other = also_advertised(best, one);
+    if (one->rc < 0) {
+        advertised_tell(d, node, buffer_slice(&one->why));
+    } else if (!is_of_cluster(one, best)) {
+        doctor_tell(d, FINDING_BAD, "advertised", NULL,
+                    "%s:%d should be broker %d, but belongs to another cluster", node->host,
+                    node->port, node->id);
+    } else if (answered >= 0 && answered != node->id) {
+        doctor_tell(d, FINDING_BAD, "advertised", HINT,
+                    "broker %d is advertised as %s:%d, but broker %d answers there", node->id,
+                    node->host, node->port, answered);
+    } else if (answered < 0 && other >= 0) {
+        doctor_tell(d, FINDING_BAD, "advertised", HINT,
+                    "broker %d is advertised as %s:%d, and so is broker %d", node->id, node->host,
+                    node->port, other);
+    } else {
+        doctor_tell(d, FINDING_GOOD, "advertised", NULL, "broker %d answers at %s:%d, in %.1f ms",
+                    node->id, node->host, node->port, (double)one->took_us / 1000);
+        node->channel = one->channel;
+        one->channel = NULL;
+    }
+    int days = node->channel != NULL ? certificate_days(node->channel) : INT32_MAX;
+    if (days < CERTIFICATE_DAYS)
+        doctor_tell(d, FINDING_BAD, "certificate", NULL,
+                    "the certificate of broker %d is valid for %d more days", node->id, days);
+}
+
+/* --- What the nodes know --- */
+
+static void state_tell(struct doctor *d, const char *kind, int32_t node, struct slice text)
+{
+    doctor_cause(d, &(struct cause_row){
+                        .kind = slice_from_text(kind), .node = node, .peer = -1, .text = text});
+}
+
+static void fenced_tell(struct doctor *d, const struct visit *one)
+{
+    struct arena *arena = &d->cluster->arena;
+    state_tell(
+        d, "fenced", one->broker,
+        one->rc < 0
+            ? arena_printf(arena, "broker %d is fenced, and %s:%d does not answer: " SLICE_FMT,
+                           one->broker, one->host, one->port, SLICE_ARG(buffer_slice(&one->why)))
+            : arena_printf(arena, "broker %d is fenced, although %s:%d answers", one->broker,
+                           one->host, one->port));
+}
+
+/* Returns the last visit in which this node spoke for itself, or else `best`. */
+static const struct visit *witness(const struct visits *v, const struct visit *best, int32_t node)
+{
+    for (size_t i = v->all.count; i > 0; i--) {
+        if (is_of_cluster(v->all.items[i - 1], best) && v->all.items[i - 1]->status.node_id == node)
+            return v->all.items[i - 1];
+    }
+    return best;
+}
+
+/* Demotions come from the newest metadata. Troubles come from the node that has them, because one
+ * that is cut off cannot tell the others. */
+static void causes_tell(struct doctor *d, const struct visits *v, const struct visit *best)
+{
+    FOR_EACH (row, best->status.causes, best->status.causes_count) {
+        if (slice_equals_text(row->kind, "demoted"))
+            doctor_cause(d, row);
+    }
+    FOR_EACH (it, v->all.items, v->all.count) {
+        const struct cluster_status_response *s = &(*it)->status;
+        if ((*it)->rc < 0 || s->node_id < 0)
+            continue;
+        if (s->controller_id < 0 && witness(v, best, s->node_id) == *it)
+            state_tell(d, "controller", s->node_id,
+                       arena_printf(&d->cluster->arena,
+                                    "node %d knows no controller, so its metadata may be old",
+                                    s->node_id));
+        FOR_EACH (row, s->causes, s->causes_count) {
+            if (!slice_equals_text(row->kind, "demoted") && witness(v, best, row->node) == *it)
+                doctor_cause(d, row);
+        }
+    }
+}
+
+static int brokers_check(struct doctor *d, struct visits *v, struct metadata_response *m)
+{
+    struct cluster *c = d->cluster;
+    struct visit *best = newest(v, NULL);
+    brokers_visit(d, v, best);
+    best = first_replace(c, v, best);
+    int status = cluster_metadata(c, NULL, -1, m);
+    brokers_visit(d, v, best);
+    FOR_EACH (node, c->nodes.items, c->nodes.count) {
+        struct visit *one = visits_add(v, node->id, slice_from_text(node->host), node->port);
+        if (one->rc == 0 || !is_fenced(best, node->id))
+            node_check(d, node, one, best);
+    }
+    FOR_EACH (b, best->about.brokers, best->about.brokers_count) {
+        if (b->is_fenced)
+            fenced_tell(d, visits_add(v, b->broker_id, b->host, b->port));
+    }
+    causes_tell(d, v, best);
+    return status;
+}
+
+int doctor_nodes(struct doctor *d, struct metadata_response *m)
+{
+    struct visits v = {0};
+    int status = bootstrap_read(d->cluster, &v);
+    if (status == STATUS_DONE)
+        status = bootstrap_check(d, &v);
+    if (status == STATUS_DONE)
+        status = brokers_check(d, &v, m);
+    visits_deinit(&v);
+    return status;
+}
