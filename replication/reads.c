@@ -19,7 +19,6 @@ static struct replica_view view_of(struct replica *r)
         .leader_epoch = partition_leader_epoch(p),
         .under_min_isr = partition_is_under_min_isr(p),
         .at_min_isr = partition_is_at_min_isr(p),
-        .replicated = partition_is_replicated(p),
         .log_start_offset = partition_start_offset(p),
         .local_start_offset = log_start_offset(log),
         .log_end_offset = log_end_offset(log),

@@ -17,7 +17,6 @@ struct replica_view {
     int32_t leader_epoch;
     bool under_min_isr; /* partition_is_under_min_isr() */
     bool at_min_isr;    /* partition_is_at_min_isr() */
-    bool replicated;    /* partition_is_replicated() */
     int64_t log_start_offset;
     int64_t local_start_offset; /* above log_start_offset only in a tiered topic */
     int64_t log_end_offset;

@@ -1,17 +1,23 @@
-/* Waits for the followers before a clean stop. */
+/* Lets batches and a clean stop wait for handovers. */
 #include "broker/cluster/handover.h"
 
 #include <unistd.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "replication/partition/partition_handover.h"
 #include "replication/reads.h"
 
 #define LOOK_US 1000
 
-bool handover_began(const struct self *self)
+bool handover_holds(const struct self *self, const struct image *img,
+                    const struct image_partition *p)
 {
-    return atomic_load(&self->handing_over);
+    if (p->successor < 0 && !atomic_load(&self->handing_over))
+        return false;
+    /* What a broker still leads when it is shutting down has no successor. */
+    const struct image_broker *b = image_find_broker(img, self->id);
+    return b != NULL && !b->shutting_down && self_has_lease(self) && !atomic_load(&self->stopping);
 }
 
 bool handover_has_successor(const struct image *img, int32_t node_id)
@@ -22,31 +28,43 @@ bool handover_has_successor(const struct image *img, int32_t node_id)
     return found;
 }
 
-/* Appends check the flag under the partition's lock. So an append that found the flag unset has
- * ended when replica_view() gets the lock. */
-static void count_open(void *arg, struct replica *r)
+struct verdicts {
+    int64_t now_ms;
+    int waiting, stalled;
+};
+
+static enum error_code verdict_count(void *arg, struct partition *p)
 {
-    int *open = arg;
-    struct replica_view view = replica_view(r);
-    *open += view.online && !view.replicated;
+    struct verdicts *v = arg;
+    enum handover_verdict verdict = partition_leave(p, v->now_ms);
+    v->waiting += verdict == HANDOVER_WAITS;
+    v->stalled += verdict == HANDOVER_STALLED;
+    return ERR_NONE;
 }
 
-void handover_begin(struct self *self, struct replicas *replicas, int64_t timeout_ms)
+static void leave(void *arg, struct replica *r)
 {
-    int64_t began_ms = clock_monotonic_ms();
+    (void)!replica_ask(r, verdict_count, arg); /* an offline replica has nothing to hand over */
+}
+
+void handover_begin(struct self *self, struct replicas *replicas, int64_t fence_ms)
+{
+    int64_t began_ms = clock_monotonic_ms(), leased_ms = began_ms;
     atomic_store(&self->handing_over, true);
-    for (;;) {
-        int open = 0;
-        replicas_each(replicas, count_open, &open);
-        if (open == 0)
-            break;
-        if (clock_monotonic_ms() - began_ms >= timeout_ms) {
-            LOG_WARN("followers have not fetched all in time, handing over anyway",
-                     "partitions=%d waited_ms=%ld", open, (long)timeout_ms);
+    for (;; usleep(LOOK_US)) {
+        struct verdicts v = {.now_ms = clock_monotonic_ms()};
+        replicas_each(replicas, leave, &v);
+        long waited_ms = (long)(v.now_ms - began_ms);
+        if (v.waiting + v.stalled == 0) {
+            LOG_INFO("followers have all, handing over", "waited_ms=%ld", waited_ms);
             return;
         }
-        usleep(LOOK_US);
+        if (self_has_lease(self)) /* without one, followers cannot fetch */
+            leased_ms = v.now_ms;
+        if ((v.waiting == 0 && waited_ms >= fence_ms) || v.now_ms - leased_ms >= fence_ms) {
+            LOG_WARN("followers have not fetched all in time, handing over anyway",
+                     "partitions=%d waited_ms=%ld", v.waiting + v.stalled, waited_ms);
+            return;
+        }
     }
-    LOG_INFO("followers have all, handing over", "waited_ms=%ld",
-             (long)(clock_monotonic_ms() - began_ms));
 }

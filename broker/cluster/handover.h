@@ -1,10 +1,8 @@
 /*
- * Prepares a clean stop, so that no record is lost. Before this node gives up its leaderships, it
- * accepts no more batches. It waits until the in-sync followers have all accepted records,
- * including those that were acknowledged with acks=1.
+ * The node's side of handovers. The replicas decide (replication/partition/partition_handover.h).
  *
  * Batches that arrive meanwhile are parked until the next leader is known. They are then refused,
- * and the answer names that leader. So producers lose neither time nor records.
+ * and the answer names that leader. So producers need one retry, however long it takes.
  */
 #pragma once
 
@@ -14,8 +12,11 @@
 
 /* Returns true if another broker can take over. `img` may be NULL. */
 bool handover_has_successor(const struct image *img, int32_t node_id);
-/* Stops accepting batches and waits for the followers, but not longer than `timeout_ms`. Runs on
- * the main thread. */
-void handover_begin(struct self *self, struct replicas *replicas, int64_t timeout_ms);
-/* Returns true if the node is leaving. It then appends nothing for clients. Any thread. */
-bool handover_began(const struct self *self);
+/* Begins the handover of all replicas before a clean stop, and waits for their verdicts. It allows
+ * `fence_ms` for a dead follower to be fenced, and as long for a lost lease to return. Runs on the
+ * main thread. */
+void handover_begin(struct self *self, struct replicas *replicas, int64_t fence_ms);
+/* Returns true if batches for a partition that this node leads shall wait for a newer image. Any
+ * thread. */
+bool handover_holds(const struct self *self, const struct image *img,
+                    const struct image_partition *p);

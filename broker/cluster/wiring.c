@@ -100,6 +100,8 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                             .index = head->index};
     out->tier.generation = image_tier_generation(img);
     out->tier.restored = image_tier_generation(img) > 0 && !image_tier_is_read_only(img);
+    out->successor =
+        (struct partition_successor){p->successor >= 0, image_leader_moves_away(p), p->successor};
     out->sure = by_logs && partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)
         out->replicas[i] = p->replicas[i];
@@ -420,7 +422,7 @@ static void proposal_done(void *arg, enum error_code err, struct slice value)
     struct wiring *w = p->wiring;
     if (err != ERR_NONE)
         replicas_proposal_failed(w->parts.replicas, &p->isr, err);
-    else
+    else if (p->isr.verdict == HANDOVER_WAITS)
         atomic_fetch_add(p->isr.expands ? &w->isr_expands : &w->isr_shrinks, 1);
     free(p);
 }
@@ -441,6 +443,7 @@ static void proposal_run(struct inbox_message *message)
         .partition_epoch = p->isr.partition_epoch,
         .isr = members,
         .isr_count = p->isr.isr_count,
+        .verdict = p->isr.verdict,
     };
     struct buffer command = {0};
     command_encode_alter_partition(&command, &c);

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "broker/cluster/handover.h"
 #include "broker/offsets_topic/topic.h"
 #include "broker/offsets_topic/written.h"
 #include "proto/base/clock.h"
@@ -138,10 +137,8 @@ static void part_begin(struct publisher *p, struct part *part, int32_t index)
 static enum error_code check_epoch(void *arg, struct partition *partition)
 {
     const struct part *part = arg;
-    return partition_leader_epoch(partition) != part->leader_epoch ||
-                   handover_began(part->publisher->self)
-               ? ERR_NOT_LEADER_OR_FOLLOWER
-               : ERR_NONE;
+    return partition_leader_epoch(partition) != part->leader_epoch ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                                   : ERR_NONE;
 }
 
 static void part_append(struct part *part)

@@ -691,9 +691,23 @@ void request_when_everywhere(struct request *req, void (*ready)(struct request *
     barrier_wait(req->parts->barrier, req->thread, applied, req);
 }
 
+/* What an earlier request of the connection waits for; 0: nothing. */
+static int64_t index_awaited_before(const struct request *req)
+{
+    for (struct list *l = req->link.prev; l != &req->conn->requests; l = l->prev)
+        if (CONTAINER_OF(l, struct request, link)->awaited_index != 0)
+            return CONTAINER_OF(l, struct request, link)->awaited_index;
+    return 0;
+}
+
 static void roles_taken(struct request *req)
 {
     thread_assert(&NET);
+    req->awaited_index = req->abandoned ? 0 : index_awaited_before(req);
+    if (req->awaited_index != 0) {
+        request_when_applied(req, req->awaited_index, roles_taken);
+        return;
+    }
     req->conn->roles_awaited--;
     if (req->abandoned)
         request_reply(req); /* the client is gone, so the handler does not run again */
@@ -706,6 +720,7 @@ static void begin_again(struct request *req, int64_t index, void (*again)(struct
     thread_assert(&NET);
     req->with_roles = again;
     req->roles_awaited = true;
+    req->awaited_index = index;
     req->conn->roles_awaited++;
     request_when_applied(req, index, roles_taken);
 }

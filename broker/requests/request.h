@@ -50,10 +50,11 @@ struct request {
     int32_t throttle_ms; /* how long its connection is muted after the answer */
 
     /* parking */
-    struct list waits; /* struct request_wait.link */
-    struct list spare; /* waits that are over, for the next ones */
-    int parked;        /* waits without an outcome */
-    int outstanding;   /* callbacks that will still come */
+    struct list waits;     /* struct request_wait.link */
+    struct list spare;     /* waits that are over, for the next ones */
+    int parked;            /* waits without an outcome */
+    int outstanding;       /* callbacks that will still come */
+    int64_t awaited_index; /* of the image whose roles it waits for now; 0: none */
     bool roles_awaited;
     bool caught_up;                          /* catch_up.h: it runs for the second time */
     void (*with_roles)(struct request *req); /* for request_when_roles() */
@@ -182,7 +183,8 @@ bool request_role_is_coming(const struct request *req, const struct image_topic 
 /* Runs the handler again once the roles are taken over. This happens once: in the second run
  * request_role_is_coming() returns false. */
 void request_when_roles(struct request *req, void (*again)(struct request *req)) ON(NET);
-/* Does the same once the metadata is newer than the request's image. */
+/* Does the same once the metadata is newer than the request's image. The waiting requests of a
+ * connection go on in their order. */
 void request_when_changed(struct request *req, void (*again)(struct request *req)) ON(NET);
 /* Calls `ready` once this node has taken over the roles of the image with this index. The request
  * must have no other waits, here and in the next function. */

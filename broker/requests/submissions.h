@@ -26,5 +26,9 @@ void submissions_add_custom(struct request *req, struct submissions *s, struct b
 /* Tells that the metadata has changed, whatever the outcomes are. `ready` then runs once all
  * brokers have the change, as it does after a command that succeeded. */
 void submissions_changed(struct submissions *s);
+/* A command may begin a handover of this partition. `ready` then runs when that has ended, or the
+ * time is up. `topic` must live as long as the request. It uses req->state. */
+void submissions_await_handover(struct request *req, struct submissions *s, struct slice topic,
+                                int32_t partition);
 /* Call it after the last command. */
 void submissions_end(struct request *req, struct submissions *s) ON(NET);

@@ -1,7 +1,6 @@
 /* See home_host.h. */
 #include "broker/shares/home_host.h"
 
-#include "broker/cluster/handover.h"
 #include "broker/net/offload.h"
 #include "broker/shares/home_topic.h"
 #include "coord/image/image_shares.h"
@@ -185,10 +184,8 @@ void home_host_applied(struct home_host *host, struct image *img)
 static enum error_code check_append(void *arg, struct partition *p)
 {
     const struct served *s = arg;
-    return handover_began(s->host->parts->self) ||
-                   partition_check_leader(p, s->leader_epoch) != ERR_NONE
-               ? ERR_NOT_LEADER_OR_FOLLOWER
-               : ERR_NONE;
+    return partition_check_leader(p, s->leader_epoch) != ERR_NONE ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                                  : ERR_NONE;
 }
 
 /* *header gets the batch's offset. */

@@ -28,7 +28,7 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_PUT_TOPIC] = "INSERT OR REPLACE INTO topics VALUES(?,?)",
     [DATABASE_DELETE_TOPIC] = "DELETE FROM topics WHERE topic_id=?",
     [DATABASE_PUT_PARTITION] =
-        "INSERT OR REPLACE INTO partitions VALUES(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
+        "INSERT OR REPLACE INTO partitions VALUES(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_PARTITIONS] = "DELETE FROM partitions WHERE topic_id=?",
     [DATABASE_PUT_TIER] = "INSERT OR REPLACE INTO tiers VALUES(?,?,?,?,?,?,?,?,?,?)",
     [DATABASE_DELETE_TIERS] = "DELETE FROM tiers WHERE topic_id=?",
@@ -339,6 +339,7 @@ static void put_partition(struct database *s, const struct image_topic *t, int32
     sqlite3_bind_int(st, 13, p->awaits_leader);
     bind_brokers(st, 14, p->unsure, p->unsure_count);
     bind_reports(st, 15, p);
+    sqlite3_bind_int(st, 16, p->successor);
     run(s, DATABASE_PUT_PARTITION);
     database_put_mirrored_partition(s, t, index);
 }

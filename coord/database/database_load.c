@@ -61,7 +61,7 @@ static void of_topics_init(struct of_topics *of, sqlite3 *db)
         .partitions =
             database_prepare(db, "SELECT leader, leader_epoch, partition_epoch, replicas, "
                                  "isr, elr, adding, removing, last_known_leader, offline, "
-                                 "awaits_leader, unsure, reports "
+                                 "awaits_leader, unsure, reports, successor "
                                  "FROM partitions WHERE topic_id=? ORDER BY partition"),
         .configs_count = database_prepare(db, "SELECT count(*) FROM configs WHERE topic_id=?"),
         .configs = database_prepare(db, "SELECT name, value FROM configs WHERE topic_id=? "
@@ -187,6 +187,7 @@ static void load_partitions(const struct of_topics *of, struct image_topic *t, s
         p->awaits_leader = sqlite3_column_int(st, 10) != 0;
         p->unsure = column_brokers(st, 11, arena, &p->unsure_count);
         column_reports(st, 12, arena, p);
+        p->successor = p->leader >= 0 ? sqlite3_column_int(st, 13) : -1; /* after a restore */
     }
 }
 

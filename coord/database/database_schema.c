@@ -21,7 +21,8 @@ const char database_schema[] =
     " isr TEXT NOT NULL, elr TEXT NOT NULL, adding TEXT NOT NULL, removing TEXT NOT NULL,"
     " last_known_leader INTEGER NOT NULL DEFAULT -1, offline TEXT NOT NULL DEFAULT '',"
     " awaits_leader INTEGER NOT NULL DEFAULT 0, unsure TEXT NOT NULL DEFAULT '',"
-    " reports TEXT NOT NULL DEFAULT '', PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    " reports TEXT NOT NULL DEFAULT '', successor INTEGER NOT NULL DEFAULT -1,"
+    " PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
     /* The fields are those of image_mirrors.h. */
     "CREATE TABLE mirrored_topics(topic_id BLOB PRIMARY KEY, mirror TEXT NOT NULL,"
     " source_id BLOB NOT NULL, state INTEGER NOT NULL, reason TEXT NOT NULL,"

@@ -178,6 +178,7 @@ void image_partition_init(struct image_partition *p, const int32_t *replicas, in
 {
     int32_t *room = mem_zalloc((size_t)count * 7 * sizeof(*room));
     *p = (struct image_partition){.leader = -1,
+                                  .successor = -1,
                                   .last_known_leader = -1,
                                   .replicas = room,
                                   .replicas_count = count,
@@ -228,6 +229,7 @@ static void state_copy(struct image_partition *to, const struct image_partition 
     to->leader = from->leader;
     to->leader_epoch = from->leader_epoch;
     to->partition_epoch = from->partition_epoch;
+    to->successor = from->successor;
     to->last_known_leader = from->last_known_leader;
     to->awaits_leader = from->awaits_leader;
     to->tier = image_tier_ref(from->tier);
@@ -508,6 +510,11 @@ const struct image_topic *image_find_topic_by_id(const struct image *img, struct
 const struct image_partition *image_find_partition(const struct image_topic *topic, int32_t index)
 {
     return index >= 0 && index < topic->partitions_count ? &topic->partitions[index] : NULL;
+}
+
+bool image_leader_moves_away(const struct image_partition *p)
+{
+    return ids_contain(p->removing, p->removing_count, p->leader);
 }
 
 const struct image_broker *image_find_broker(const struct image *img, int32_t node_id)

@@ -65,6 +65,7 @@ struct image_partition {
     int32_t leader; /* -1: none */
     int32_t leader_epoch;
     int32_t partition_epoch;
+    int32_t successor; /* to whom the leader is handing over; -1: nobody */
     int32_t *replicas;
     int replicas_count;
     int32_t *isr;
@@ -133,6 +134,7 @@ const struct image_topic *image_find_topic(const struct image *img, struct slice
 const struct image_topic *image_find_topic_by_id(const struct image *img, struct uuid id);
 /* NULL when out of range. */
 const struct image_partition *image_find_partition(const struct image_topic *topic, int32_t index);
+bool image_leader_moves_away(const struct image_partition *p);
 const struct image_broker *image_find_broker(const struct image *img, int32_t node_id);
 /* True for a broker that is registered and not fenced. It may be shutting down. */
 bool image_broker_here(const struct image *img, int32_t node_id);

@@ -120,6 +120,9 @@
 /* A broker that cannot commit gives up its roles (DEMOTE_BROKER). */
 #define LEVEL_DEMOTIONS 5
 
+/* A preferred election, and a move that removes the leader, begin with a handover. */
+#define LEVEL_HANDOVERS 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

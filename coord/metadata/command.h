@@ -225,6 +225,7 @@ struct alter_partition {
     int32_t partition_epoch;
     struct command_isr_member *isr;
     int32_t isr_count;
+    int64_t verdict; /* not 0: it only ends a handover (proto/handover.h), and the ISR is ignored */
 };
 
 /* Reports that the disk under a replica of this broker failed, so that the replica can neither lead
@@ -283,7 +284,8 @@ struct command_partition {
     int32_t partition;
 };
 
-/* Value: one error code for each given partition, in order (command_value_error). */
+/* Value: one error code for each given partition, in order (command_value_error). From
+ * LEVEL_HANDOVERS on, a preferred election only names the successor of a leader that works. */
 struct elect_leaders {
     bool unclean; /* false: elect the preferred leader */
     struct command_partition *partitions;

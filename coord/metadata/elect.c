@@ -70,7 +70,8 @@ void election_init(struct election *e, const struct image *img, const struct ima
                            .index = partition,
                            .by_logs = level >= LEVEL_LOGS_COMPARED,
                            .min_isr = (int)MIN(min_isr, p->replicas_count),
-                           .leader = p->leader};
+                           .leader = p->leader,
+                           .successor = p->successor};
     e->unclean_allowed =
         topic_config_number(img, topic, "unclean.leader.election.enable", NULL) != 0;
     e->last_known_leader = p->leader >= 0 ? p->leader : p->last_known_leader;
@@ -167,8 +168,7 @@ enum demotion_kind election_demotion(const struct election *e, int32_t node_id)
     return demotion_of(e->img, e->topic_id, e->index, node_id);
 }
 
-/* The first able replica among those with the mildest demotion. */
-static int32_t first_able(const struct election *e, const int32_t *among, int count)
+int32_t election_first_able(const struct election *e, const int32_t *among, int count)
 {
     int32_t best = -1;
     FOR_EACH (id, e->p->replicas, e->p->replicas_count)
@@ -268,12 +268,12 @@ static void elect_by_logs(struct election *e)
 
 void election_run(struct election *e)
 {
-    int32_t chosen = first_able(e, e->isr.items, e->isr.count);
+    int32_t chosen = election_first_able(e, e->isr.items, e->isr.count);
     if (election_is_able(e, e->leader) && election_has(&e->isr, e->leader) &&
         election_demotion(e, e->leader) == election_demotion(e, chosen))
         chosen = e->leader;
     if (chosen < 0 && !by_order_awaits_leader(e))
-        chosen = first_able(e, e->elr.items, e->elr.count);
+        chosen = election_first_able(e, e->elr.items, e->elr.count);
     if (chosen < 0 && leaving_leader(e)) {
         e->leader = e->p->leader;
         if (e->by_logs)
@@ -285,7 +285,7 @@ void election_run(struct election *e)
         return;
     }
     if (chosen < 0 && e->unclean_allowed)
-        chosen = first_able(e, e->p->replicas, e->p->replicas_count);
+        chosen = election_first_able(e, e->p->replicas, e->p->replicas_count);
     if (chosen < 0) {
         e->leader = -1;
         return;
@@ -302,6 +302,16 @@ static int32_t last_leader(const struct election *e)
     return e->leader >= 0 ? -1 : e->last_known_leader;
 }
 
+/* A move needs any successor. An election is only for a preferred replica that is well. */
+static int32_t successor_of(const struct election *e)
+{
+    int32_t id = e->successor;
+    if (e->leader != e->p->leader || !election_is_able(e, id) || !election_has(&e->isr, id))
+        return -1;
+    bool preferred = id == e->p->replicas[0] && election_demotion(e, id) == DEMOTION_NONE;
+    return preferred || image_leader_moves_away(e->p) ? id : -1;
+}
+
 /* Only members are marked. They stand in the order of the replicas. */
 static struct election_ids unsure_members(const struct election *e)
 {
@@ -316,7 +326,7 @@ bool election_changed(const struct election *e)
 {
     const struct image_partition *p = e->p;
     struct election_ids unsure = unsure_members(e);
-    return e->bump_leader_epoch || e->leader != p->leader ||
+    return e->bump_leader_epoch || e->leader != p->leader || successor_of(e) != p->successor ||
            last_leader(e) != p->last_known_leader ||
            by_order_awaits_leader(e) != p->awaits_leader ||
            ids_differ(&e->isr, p->isr, p->isr_count) || ids_differ(&e->elr, p->elr, p->elr_count) ||
@@ -330,6 +340,7 @@ void election_store(const struct election *e, struct image_partition *p)
     if (e->leader != p->leader || e->bump_leader_epoch)
         p->leader_epoch++;
     p->partition_epoch++;
+    p->successor = successor_of(e);
     p->leader = e->leader;
     p->awaits_leader = by_order_awaits_leader(e);
     p->last_known_leader = last_leader(e);

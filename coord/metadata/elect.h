@@ -36,6 +36,7 @@ struct election {
     int min_isr;
     bool unclean_allowed;
     int32_t leader;
+    int32_t successor;      /* metadata_handover.c; it is stored only while it may take over */
     bool unclean;           /* the new leader may lack records that were committed */
     bool bump_leader_epoch; /* bump it even when the leader stays the same */
     struct election_ids isr, elr, offline, unsure;
@@ -58,6 +59,8 @@ void election_give_up(struct election *e, int32_t node_id);
 /* True when this replica is able to lead (see above). */
 bool election_is_able(const struct election *e, int32_t node_id);
 enum demotion_kind election_demotion(const struct election *e, int32_t node_id);
+/* The first able replica of these with the mildest demotion; -1: none is able. */
+int32_t election_first_able(const struct election *e, const int32_t *among, int count);
 /* Replaces the ISR. Members that leave become eligible by the rules above. */
 void election_set_isr(struct election *e, const int32_t *isr, int count);
 /* Keeps the leader or chooses another one. If there is an able leader, members of the ISR that are

@@ -78,6 +78,7 @@ static struct command_result apply_command(struct apply *a, struct slice bytes)
     a->value = SLICE_NULL;
     a->reason[0] = '\0';
     struct command_result result = {.error_code = ERR_NONE};
+    size_t first_change = a->changes->list.count;
     switch (c.kind) {
 #define COMMAND_APPLY(KIND, number, level, name, type)                                             \
     case COMMAND_##KIND:                                                                           \
@@ -86,6 +87,7 @@ static struct command_result apply_command(struct apply *a, struct slice bytes)
         COMMANDS(COMMAND_APPLY)
 #undef COMMAND_APPLY
     }
+    handovers_follow(a, first_change);
     result.value = a->value;
     if (result.error_code != ERR_NONE && a->reason[0] != '\0')
         result.value = arena_text(a->arena, a->reason);

@@ -81,6 +81,7 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
         digest_ids(w, p->replicas, p->replicas_count);
         digest_ids(w, p->isr, p->isr_count);
         digest_ids(w, p->elr, p->elr_count);
+        wire_put_i32(w, p->successor);
         wire_put_i32(w, p->last_known_leader);
         digest_ids(w, p->offline, p->offline_count);
         wire_put_bool(w, p->awaits_leader);

@@ -108,6 +108,17 @@ enum error_code apply_alter_reassignment(struct apply *a, const struct alter_rea
 /* Ends the partition's move if the replicas that have to be in sync are in sync now. */
 void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index);
 
+struct election;
+/* Pointers into the image are invalid afterwards. */
+void partition_store_changed(struct apply *a, const struct election *e, struct uuid topic_id,
+                             int32_t index);
+/* Whether a planned change has to wait for this leader's verdict. */
+bool handover_is_possible(const struct election *e);
+/* Acts on a verdict whose epochs were checked. */
+enum error_code handover_end(struct apply *a, const struct alter_partition *c);
+/* After each command: moves go on whose handover has ended, in whatever way. */
+void handovers_follow(struct apply *a, size_t first_change);
+
 /* metadata_offline.c */
 enum error_code apply_replica_failed(struct apply *a, const struct replica_failed *c);
 enum error_code apply_report_logs(struct apply *a, const struct report_logs *c);

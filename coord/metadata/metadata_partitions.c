@@ -20,8 +20,8 @@ static void store(struct apply *a, const struct election *e, struct uuid topic_i
     partition_changed(a, topic_id, index);
 }
 
-static void store_changed(struct apply *a, const struct election *e, struct uuid topic_id,
-                          int32_t index)
+void partition_store_changed(struct apply *a, const struct election *e, struct uuid topic_id,
+                             int32_t index)
 {
     if (election_changed(e))
         store(a, e, topic_id, index);
@@ -63,7 +63,7 @@ static void reconsider_topic(struct apply *a, const struct image_topic *topic, i
         if (unclean >= 0 && (i == 0 || !MUTANT(MUTANT_UNCLEAN_IN_FIRST_ONLY)))
             election_doubt(&e, unclean, new_disk);
         election_run(&e);
-        store_changed(a, &e, id, i);
+        partition_store_changed(a, &e, id, i);
     }
 }
 
@@ -89,7 +89,7 @@ void topic_reconsider(struct apply *a, struct uuid topic_id)
         election_init(&e, a->m->img, topic, i);
         election_set_isr(&e, p->isr, p->isr_count);
         election_run(&e);
-        store_changed(a, &e, topic_id, i);
+        partition_store_changed(a, &e, topic_id, i);
     }
 }
 
@@ -151,6 +151,8 @@ enum error_code apply_alter_partition(struct apply *a, const struct alter_partit
         return refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     int32_t isr[IMAGE_REPLICAS_MAX];
     enum error_code err = check_epochs(img, c, p, a->reason);
+    if (err == ERR_NONE && c->verdict != 0)
+        return handover_end(a, c);
     if (err == ERR_NONE)
         err = check_isr(img, c, p, isr, a->reason);
     if (err != ERR_NONE)
@@ -175,7 +177,10 @@ static enum error_code elect_preferred(struct election *e)
     if (!election_is_able(e, preferred) || !election_has(&e->isr, preferred) ||
         election_demotion(e, preferred) != DEMOTION_NONE)
         return ERR_PREFERRED_LEADER_NOT_AVAILABLE;
-    election_force(e, preferred);
+    if (handover_is_possible(e))
+        e->successor = preferred;
+    else
+        election_force(e, preferred);
     election_run(e);
     return ERR_NONE;
 }
@@ -196,7 +201,7 @@ static enum error_code elect(struct apply *a, bool unclean, struct uuid topic_id
     election_init(&e, a->m->img, topic, index);
     enum error_code err = unclean ? elect_unclean(&e) : elect_preferred(&e);
     if (err == ERR_NONE)
-        store_changed(a, &e, topic_id, index);
+        partition_store_changed(a, &e, topic_id, index);
     return err;
 }
 

@@ -6,6 +6,8 @@
  *              replicas = target, `removing` leaves ISR and ELR, and the leader epoch is raised,
  *              so that a removed replica no longer counts
  *   cancel:    replicas = replicas - adding
+ *
+ * If the end removes the leader, a handover comes first (metadata_handover.c).
  */
 #include "coord/image/level.h"
 #include "coord/metadata/elect.h"
@@ -180,7 +182,14 @@ void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index)
     if (!can_settle(a->m->img, p))
         return;
     struct ids target = ids_without(p->replicas, p->replicas_count, p->removing, p->removing_count);
-    replicas_set(a, topic_id, index, &target);
+    struct election e;
+    election_init(&e, a->m->img, topic, index);
+    e.successor = election_first_able(&e, target.items, target.count);
+    if (image_leader_moves_away(p) && e.successor >= 0 && handover_is_possible(&e) &&
+        !MUTANT(MUTANT_MOVE_WITHOUT_HANDOVER))
+        partition_store_changed(a, &e, topic_id, index);
+    else
+        replicas_set(a, topic_id, index, &target);
 }
 
 static void begin(struct apply *a, struct uuid topic_id, const struct alter_reassignment *c)
@@ -203,20 +212,33 @@ static void begin(struct apply *a, struct uuid topic_id, const struct alter_reas
     memcpy(edited->removing, removing.items, (size_t)removing.count * sizeof(*edited->removing));
 }
 
+/* If a new replica leads already, and the old ones are in sync, the move back has a handover. */
+static void cancel(struct apply *a, struct uuid topic_id, int32_t index)
+{
+    const struct image_partition *p =
+        &image_find_topic_by_id(a->m->img, topic_id)->partitions[index];
+    struct ids old = ids_without(p->replicas, p->replicas_count, p->adding, p->adding_count);
+    struct alter_reassignment back = {
+        .partition = index, .replicas = old.items, .replicas_count = old.count};
+    if (level_of(a->m->img) >= LEVEL_HANDOVERS &&
+        ids_contain(p->adding, p->adding_count, p->leader) &&
+        ids_without(old.items, old.count, p->isr, p->isr_count).count == 0)
+        begin(a, topic_id, &back);
+    else
+        replicas_set(a, topic_id, index, &old);
+}
+
 enum error_code apply_alter_reassignment(struct apply *a, const struct alter_reassignment *c)
 {
     enum error_code err = metadata_check_alter_reassignment(a->m->img, c, a->reason);
     if (err != ERR_NONE)
         return err;
     const struct image_topic *topic = image_find_topic(a->m->img, c->topic);
-    const struct image_partition *p = &topic->partitions[c->partition];
     struct uuid id = topic->id;
-    if (c->replicas_count < 0) {
-        struct ids old = ids_without(p->replicas, p->replicas_count, p->adding, p->adding_count);
-        replicas_set(a, id, c->partition, &old);
-        return ERR_NONE;
-    }
-    begin(a, id, c);
+    if (c->replicas_count < 0)
+        cancel(a, id, c->partition);
+    else
+        begin(a, id, c);
     reassignment_settle(a, id, c->partition);
     return ERR_NONE;
 }

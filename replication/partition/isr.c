@@ -31,7 +31,7 @@ static bool in_isr(const struct partition *p, int32_t node_id)
     return node_in(p->state.isr, p->state.isr_count, node_id);
 }
 
-static bool in_maximal_isr(const struct partition *p, int32_t node_id)
+bool isr_maximal_has(const struct partition *p, int32_t node_id)
 {
     if (in_isr(p, node_id))
         return true;
@@ -110,7 +110,7 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id)
 
 bool isr_must_start_over(const struct partition *p, const struct follower *f)
 {
-    return follower_lacks_start(p, f) && !in_maximal_isr(p, f->node_id) &&
+    return follower_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
            !partition_is_under_min_isr(p);
 }
 
@@ -164,7 +164,7 @@ void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition
         const struct follower *f = &p->followers[i];
         if (f->node_id == p->node_id)
             continue;
-        if (in_maximal_isr(p, f->node_id) || is_joining(p, f, now_ms))
+        if (isr_maximal_has(p, f->node_id) || is_joining(p, f, now_ms))
             end = MIN(end, f->end_offset);
     }
     if (end > p->high_watermark) {
@@ -215,7 +215,7 @@ bool partition_is_settled(const struct partition *p, int64_t now_ms)
         if (follower_start_is_unchecked(p, f) || is_dispensable(p, f))
             return false;
     }
-    return !p->proposed && partition_is_replicated(p);
+    return !p->proposed && !p->state.successor.named && partition_is_replicated(p);
 }
 
 static void log_isr(const struct partition *p, const char *event, const struct isr_proposal *to)
@@ -279,6 +279,9 @@ static bool is_in_sync(const struct partition *p, const struct follower *f)
         return false;
     if (isr_must_start_over(p, f))
         return false;
+    /* The leader may have ended its wait already, and any member may lead next. */
+    if (p->leaving && handover_missing(p, f) > 0)
+        return false;
     return MUTANT(MUTANT_EXPAND_BELOW_EPOCH) || f->end_offset >= p->epoch_start_offset;
 }
 
@@ -314,6 +317,16 @@ void isr_shrink(struct partition *p, int64_t now_ms, struct partition_effects *f
     if (p->proposal.isr_count == p->state.isr_count)
         return;
     log_isr(p, "isr shrink proposed", &p->proposal);
+    proposal_send(p, now_ms, fx);
+}
+
+void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int64_t now_ms,
+                         struct partition_effects *fx)
+{
+    proposal_init(p);
+    for (int i = 0; i < p->state.isr_count; i++)
+        proposal_add(p, p->state.isr[i]);
+    p->proposal.verdict = verdict;
     proposal_send(p, now_ms, fx);
 }
 

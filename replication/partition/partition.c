@@ -141,6 +141,9 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     p->state.mirror.commits = SLICE_NULL;
     if (p->role == PARTITION_LEADER)
         isr_advance_watermark(p, now_ms, fx);
+    if (!p->leaving || state->leader != before.leader)
+        handover_restart(p, now_ms);
+    handover_step(p, now_ms, fx);
     if (log_flushed_end_offset(p->log) < log_end_offset(p->log))
         fx->appended = true;
     return err;
@@ -151,7 +154,7 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
 static enum error_code check_append(const struct partition *p, const struct batch_header *header,
                                     int16_t acks)
 {
-    if (p->role != PARTITION_LEADER)
+    if (p->role != PARTITION_LEADER || (handover_runs(p) && !MUTANT(MUTANT_HANDOVER_APPENDS)))
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (partition_tier_is_unchecked(p))
         return ERR_KAFKA_STORAGE_ERROR;
@@ -314,6 +317,7 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
     f->pauses = fetch->pauses;
     isr_note_fetch(p, f, fetch->fetch_offset, now_ms);
     isr_advance_watermark(p, now_ms, fx);
+    handover_step(p, now_ms, fx);
     isr_expand(p, f, now_ms, fx);
     return ERR_NONE;
 }
@@ -325,6 +329,7 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
         return;
     isr_retry(p, now_ms, fx);
     isr_shrink(p, now_ms, fx);
+    handover_step(p, now_ms, fx);
     isr_advance_watermark(p, now_ms, fx);
     for (int i = 0; i < p->state.replicas_count && !p->proposed; i++) {
         const struct follower *f = &p->followers[i];

@@ -19,6 +19,7 @@
 #pragma once
 
 #include "proto/base/thread.h"
+#include "proto/handover.h"
 #include "proto/validate.h"
 #include "replication/log/log.h"
 
@@ -54,6 +55,13 @@ struct partition_tier {
     int64_t generation; /* of the metadata */
 };
 
+/* The replica that shall lead next (partition_handover.h). */
+struct partition_successor {
+    bool named;
+    bool needed; /* a move removes the leader */
+    int32_t node_id;
+};
+
 /* The controller's decision about a partition, copied from the metadata image. */
 struct partition_state {
     int32_t leader; /* -1: none */
@@ -68,6 +76,7 @@ struct partition_state {
     /* Bit i is set when replicas[i] is offline, or when its broker is fenced or shutting down.
      * These bits may change while both epochs stay the same. */
     uint32_t absent;
+    struct partition_successor successor;
     struct partition_tier tier;        /* it changes while both epochs stay the same */
     struct partition_mirroring mirror; /* this, too */
 };
@@ -91,8 +100,9 @@ struct isr_proposal {
     int32_t isr[REPLICAS_MAX];
     int64_t broker_epochs[REPLICAS_MAX]; /* of each member, -1 for this node; KIP-903 */
     int isr_count;
-    bool expands;    /* a follower joins; otherwise some leave */
-    uint32_t number; /* grows with each sending; the answer repeats it */
+    bool expands;                  /* a follower joins; otherwise some leave */
+    uint32_t number;               /* grows with each sending; the answer repeats it */
+    enum handover_verdict verdict; /* if it is not HANDOVER_WAITS, the ISR stays the same */
 };
 
 /* What the caller has to do after a call. The caller zeroes it first; calls only add to it. */
@@ -140,7 +150,7 @@ struct partition_append_result {
 };
 
 /* Appends a validated batch, whose header the caller has decoded. acks is -1, 0 or 1.
- *   ERR_NOT_LEADER_OR_FOLLOWER
+ *   ERR_NOT_LEADER_OR_FOLLOWER   also during a handover
  *   ERR_NOT_ENOUGH_REPLICAS   only with acks=-1; nothing was appended
  *   ERR_KAFKA_STORAGE_ERROR
  *   errors of the producer's state (producers.h) */

@@ -49,6 +49,12 @@ struct partition_copy {
     int32_t purges;
 };
 
+struct partition_handover {
+    int64_t end_offset; /* what the successor has to reach */
+    int64_t missing;    /* offsets that were missing at the last look */
+    int64_t began_ms, progress_ms;
+};
+
 struct partition {
     /* constant */
     int32_t node_id;
@@ -60,6 +66,7 @@ struct partition {
     struct log *log;
     struct partition_state state; /* as committed by the controller */
     enum partition_role role;
+    bool leaving; /* the node stops */
     int64_t high_watermark;
     int64_t clock_ms; /* the latest monotonic time seen */
 
@@ -79,6 +86,7 @@ struct partition {
     uint32_t proposals_sent;
     int refusals; /* of `proposal` */
     int64_t proposal_retry_ms;
+    struct partition_handover handover;
 
     bool watermark_taken_early; /* MUTANT_WATERMARK_FIRST only */
 };
@@ -112,6 +120,18 @@ bool follower_start_is_unchecked(const struct partition *p, const struct followe
 /* Whether it has deleted records that the leader has, and that retention must keep. */
 bool follower_lacks_start(const struct partition *p, const struct follower *f);
 
+/* --- partition_handover.c --- */
+
+static inline bool handover_runs(const struct partition *p)
+{
+    return p->leaving || p->state.successor.named;
+}
+void handover_restart(struct partition *p, int64_t now_ms);
+/* How many offsets a follower would lack as the next leader. */
+int64_t handover_missing(const struct partition *p, const struct follower *f);
+/* Proposes the verdict, if a successor is named and the wait is over. */
+void handover_step(struct partition *p, int64_t now_ms, struct partition_effects *fx);
+
 /* --- isr.c --- */
 
 /* Call this in a new leader epoch: it forgets what was known of the followers. */
@@ -135,3 +155,8 @@ void isr_expand(struct partition *p, const struct follower *f, int64_t now_ms,
 void isr_shrink(struct partition *p, int64_t now_ms, struct partition_effects *fx);
 /* Sends an unsettled proposal again when its pause is over. */
 void isr_retry(struct partition *p, int64_t now_ms, struct partition_effects *fx);
+/* Whether a replica is in the committed ISR or in the proposed one. */
+bool isr_maximal_has(const struct partition *p, int32_t node_id);
+/* Proposes the same ISR with a verdict. No proposal may be unsettled. */
+void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int64_t now_ms,
+                         struct partition_effects *fx);

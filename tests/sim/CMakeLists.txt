@@ -23,7 +23,7 @@ mutable_library(sim_mutable "coord/(quorum|database)/")
 
 add_library(sim_world OBJECT cli.c journal.c sim.c plan.c net.c quorum.c node.c replica.c
             folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c clocks.c
-            harm_indexes.c journaling.c
+            harm_indexes.c journaling.c handover.c
             txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c reports.c)
 target_compile_definitions(sim_world PRIVATE MILLRACE_MUTANTS)
 add_dependencies(sim_world generated)
@@ -162,7 +162,7 @@ function(finds_mutants program)
 endfunction()
 finds_mutants(sim 1-4 2-11 3-48 4-68 5-44 6-73 7-1 8-43 10-1 11-1 13-1 15-7 16-1 17-134 27-3 29-6
               31-148 32-49 33-4 35-51 36-11 37-7 38-86 42-5 48-171 49-138 51-23 53-29 54-59 55-122
-              75-7 90-1 91-3 92-1 93-21 94-51 95-31 96-3 98-1)
+              75-7 90-1 91-3 92-1 93-21 94-51 95-31 96-3 98-1 190-3 191-3 192-7)
 finds_mutants(sim_files 41-53 43-53 50-11 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)

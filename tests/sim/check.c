@@ -198,6 +198,7 @@ static void check_change(struct sim *s, int index, const struct image_partition 
         if (partition_has_member(old, p->replicas[i]) && !partition_has_member(p, p->replicas[i]))
             fail(s, "node %d was in sync, and is forgotten", p->replicas[i]);
     check_removal(s, old, p);
+    check_handover(s, index, old);
     check_election(s, index, old);
     s->seen.shrinks += p->isr_count < old->isr_count;
     s->seen.expansions += p->isr_count > old->isr_count;

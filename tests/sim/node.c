@@ -319,7 +319,7 @@ static void hello_send(struct sim *s, int n)
                    .level = LEVEL_NOW,
                    .former_epoch = former != NULL ? former->epoch : 0,
                    .new_disk = node->new_disk},
-        .want_shutdown = node->stopping,
+        .want_shutdown = node->stopping && node_has_handed_over(s, n),
         .applied_index = node->reported ? node->applied_index : -1,
         .connection = node_connection(s, n)};
     post(s, m);

@@ -27,7 +27,8 @@ static void propose(struct sim *s, int n, const struct isr_proposal *isr)
                                 .leader_epoch = isr->leader_epoch,
                                 .partition_epoch = isr->partition_epoch,
                                 .isr = members,
-                                .isr_count = isr->isr_count};
+                                .isr_count = isr->isr_count,
+                                .verdict = isr->verdict};
     command_encode_alter_partition(&command, &c);
     node_submit(s, n, COMMAND_ALTER_PARTITION, &command)->proposal = *isr;
     provoke(s, n, isr->isr[isr->isr_count - 1]);
@@ -250,8 +251,7 @@ static bool contains(const int32_t *ids, int count, int n)
     return false;
 }
 
-static void state_of(const struct image *img, const struct image_partition *p, int self,
-                     struct partition_state *out)
+static void state_of(const struct image_partition *p, int self, struct partition_state *out)
 {
     *out = (struct partition_state){.leader = p->leader,
                                     .leader_epoch = p->leader_epoch,
@@ -260,6 +260,8 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .isr_count = p->isr_count,
                                     .eligible = contains(p->elr, p->elr_count, self),
                                     .sure = partition_is_sure_of(p, self)};
+    out->successor =
+        (struct partition_successor){p->successor >= 0, image_leader_moves_away(p), p->successor};
     memcpy(out->replicas, p->replicas, (size_t)p->replicas_count * sizeof(int32_t));
     memcpy(out->isr, p->isr, (size_t)p->isr_count * sizeof(int32_t));
 }
@@ -279,7 +281,7 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
         return;
     }
     r->hosts = true;
-    state_of(img, p, n, &state);
+    state_of(p, n, &state);
     state.absent = partition_absent(img, topic, r->index);
     open_again(s, r, &config, &state);
     if (r->offline || disk_stopped(s->nodes[n].disk))

@@ -419,6 +419,11 @@ uint64_t node_connection(const struct sim *s, int n);
 /* Whether the node's current incarnation is registered in the image. */
 bool node_registered(const struct sim *s, int n, const struct image *img);
 
+/* handover.c */
+/* Stops the appends of a node that stops. Returns whether its followers have all. */
+bool node_has_handed_over(struct sim *s, int n);
+void check_handover(struct sim *s, int index, const struct image_partition *old);
+
 /* clocks.c */
 struct age node_age(struct sim *s, int n);
 void clock_start(struct sim *s, int n);

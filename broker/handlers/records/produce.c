@@ -1,6 +1,7 @@
 /* Produce validates the batches and appends them as the leader. With acks=all it waits for the high
  * watermark. */
 #include "broker/cluster/handover.h"
+#include "broker/cluster/wiring.h"
 #include "broker/coordinators/txn_append.h"
 #include "broker/handlers/records/leader_hint.h"
 #include "broker/node.h"
@@ -62,9 +63,8 @@ static void errors_fill(struct request *req, const struct validated *v,
     }
 }
 
-/* Runs with the partition's lock held. After a handover began, nothing is appended. */
+/* Runs with the partition's lock held. */
 struct append_check {
-    const struct node *node;
     struct txn_guard *guard;
     bool may_overtake; /* sequence_gaps.h */
 };
@@ -75,8 +75,7 @@ static enum error_code check_append(void *arg, struct partition *p)
     bool overtakes =
         check->may_overtake &&
         log_producer_last_offset(partition_log(p), check->guard->header->producer_id) < 0;
-    return overtakes || handover_began(&check->node->self) ? ERR_NOT_LEADER_OR_FOLLOWER
-                                                           : txn_append_check(check->guard, p);
+    return overtakes ? ERR_NOT_LEADER_OR_FOLLOWER : txn_append_check(check->guard, p);
 }
 
 static enum error_code append_to(struct request *req, struct replica *r, struct slice batch,
@@ -89,7 +88,7 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
                         sequence_gaps_may_overtake(&req->conn->gaps, guard->header,
                                                    place_of(req, r->topic, r->topic_id, r->index),
                                                    clock_monotonic_ms());
-    struct append_check check = {req->node, guard, may_overtake};
+    struct append_check check = {guard, may_overtake};
     /* The bytes are in the request's own buffer or in the rebuilt copy, so offsets and times may be
      * written there. */
     enum error_code err =
@@ -382,6 +381,19 @@ static bool is_ours(const struct request *req, const struct image_topic *topic, 
     return p != NULL && p->leader == req->node->self.id;
 }
 
+static bool is_handed_over(const struct request *req, const struct image_topic *topic,
+                           int32_t index)
+{
+    return is_ours(req, topic, index) &&
+           handover_holds(&req->node->self, req->image, &topic->partitions[index]);
+}
+
+/* A request that waits is the exception, so one look at its partitions finds both reasons. */
+static bool has_to_wait(const struct request *req, const struct image_topic *topic, int32_t index)
+{
+    return is_handed_over(req, topic, index) || request_role_is_coming(req, topic, index);
+}
+
 /* Returns true if all topics are about to be promoted. The batches then wait for that. */
 static bool all_closing(const struct request *req, const struct produce_request *in)
 {
@@ -426,16 +438,32 @@ static void await_all(struct request *req)
     request_when_all(req, MAX(in->timeout_ms, TIMEOUT_MS_MIN), finish);
 }
 
+void handle_produce(struct request *req);
+
+/* The replicas have the roles of this image. */
+static void produce_with_new_image(struct request *req)
+{
+    thread_assert(&NET);
+    struct image *img = wiring_image(req->node->wiring);
+    if (img != NULL) {
+        image_unref(req->image);
+        req->image = img;
+    }
+    handle_produce(req);
+}
+
 HANDLER(produce)
 {
     thread_assert(&NET);
-    if ((handover_began(&req->node->self) || all_closing(req, in)) && !req->roles_awaited &&
-        any_partition(req, in, is_ours)) {
+    if (all_closing(req, in) && !req->roles_awaited && any_partition(req, in, is_ours)) {
         request_when_changed(req, handle_produce);
         return;
     }
-    if (any_partition(req, in, request_role_is_coming)) {
-        request_when_roles(req, handle_produce);
+    if (any_partition(req, in, has_to_wait)) {
+        if (any_partition(req, in, is_handed_over))
+            request_when_changed(req, produce_with_new_image);
+        else
+            request_when_roles(req, handle_produce);
         return;
     }
     sequence_gaps_request(&req->conn->gaps);

@@ -48,6 +48,7 @@ static void one_alter(struct request *req, struct submissions *all, struct slice
     }
     struct buffer command = {0};
     command_encode_alter_reassignment(&command, &c);
+    submissions_await_handover(req, all, topic, c.partition);
     submissions_add(req, all, &command, &o->error_code, &o->error_message);
 }
 

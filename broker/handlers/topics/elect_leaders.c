@@ -3,6 +3,7 @@
 #include "broker/requests/request.h"
 #include "broker/requests/submissions.h"
 #include "coord/metadata/command.h"
+#include "coord/quorum/quorum.h"
 #include "proto/base/vec.h"
 
 #define ELECTION_PREFERRED 0
@@ -41,6 +42,36 @@ static void elected(struct request *req, void *arg, enum error_code err, struct 
         *e->codes[i] = (int16_t)one;
         *e->messages[i] = message_of(req, one, &e->partitions[i]);
     }
+}
+
+/* A preferred election that was accepted has only begun a handover. */
+static enum error_code outcome_of(const struct image *img, const struct command_partition *named)
+{
+    const struct image_topic *t = image_find_topic(img, named->topic);
+    const struct image_partition *p = t != NULL ? image_find_partition(t, named->partition) : NULL;
+    if (p == NULL)
+        return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (p->leader == p->replicas[0])
+        return ERR_NONE;
+    return p->successor >= 0 ? ERR_REQUEST_TIMED_OUT : ERR_PREFERRED_LEADER_NOT_AVAILABLE;
+}
+
+static void handed_over(struct request *req)
+{
+    thread_assert(&NET);
+    struct elect_leaders_response *out = req->out;
+    struct image *img = quorum_image(req->parts->quorum);
+    FOR_EACH (t, out->replica_election_results, out->replica_election_results_count)
+        FOR_EACH (o, t->partition_result, t->partition_result_count) {
+            struct command_partition named = {t->topic, o->partition_id};
+            if (o->error_code != ERR_NONE)
+                continue;
+            enum error_code err = outcome_of(img, &named);
+            o->error_code = (int16_t)err;
+            o->error_message = message_of(req, err, &named);
+        }
+    image_unref(img);
+    request_reply(req);
 }
 
 /* If the client asks for all partitions, the answer has every topic, but only the partitions that
@@ -142,7 +173,9 @@ static void refuse_all(struct request *req, struct elect_leaders_response *out)
 HANDLER(elect_leaders)
 {
     thread_assert(&NET);
-    struct submissions *all = submissions_new(req, in->timeout_ms, request_reply);
+    bool unclean = in->election_type == ELECTION_UNCLEAN;
+    struct submissions *all =
+        submissions_new(req, in->timeout_ms, unclean ? request_reply : handed_over);
     out->error_code = (int16_t)check(req, in);
     if (out->error_code != ERR_NONE) {
         refuse_all(req, out);
@@ -151,10 +184,11 @@ HANDLER(elect_leaders)
     }
     int32_t count = in->topic_partitions_count < 0 ? all_topics(req, out) : named_topics(req, out);
     struct electing *e = electing_new(req, out, count);
+    FOR_EACH (p, e->partitions, unclean ? 0 : count)
+        submissions_await_handover(req, all, p->topic, p->partition);
     if (count > 0) {
-        struct elect_leaders c = {.unclean = in->election_type == ELECTION_UNCLEAN,
-                                  .partitions = e->partitions,
-                                  .partitions_count = count};
+        struct elect_leaders c = {
+            .unclean = unclean, .partitions = e->partitions, .partitions_count = count};
         struct buffer command = {0};
         command_encode_elect_leaders(&command, &c);
         submissions_add_custom(req, all, &command, elected, e);

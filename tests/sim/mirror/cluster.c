@@ -147,7 +147,7 @@ void node_react(struct cluster *c, int n, const struct partition_effects *fx)
         members[i] = (struct command_isr_member){p->isr[i], p->broker_epochs[i]};
     enum error_code err =
         SUBMIT(c, alter_partition, alter_partition, n, c->nodes[n].broker_epoch, TOPIC_ID, 0,
-               p->leader_epoch, p->partition_epoch, members, p->isr_count);
+               p->leader_epoch, p->partition_epoch, members, p->isr_count, p->verdict);
     if (err != ERR_NONE)
         partition_proposal_failed(c->nodes[n].partition, p, err, c->w->now_ms);
 }
@@ -167,6 +167,7 @@ void node_apply(struct cluster *c, int n)
                                     .partition_epoch = p->partition_epoch,
                                     .replicas_count = p->replicas_count,
                                     .isr_count = p->isr_count,
+                                    .successor = {p->successor >= 0, false, p->successor},
                                     .mirror = mirroring_of(c->img, topic, 0, c->w->now_ms)};
     memcpy(state.replicas, p->replicas, sizeof(int32_t) * (size_t)p->replicas_count);
     memcpy(state.isr, p->isr, sizeof(int32_t) * (size_t)p->isr_count);

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "replication/log/partition_metadata.h"
-#include "replication/partition/partition.h"
+#include "replication/partition/partition_handover.h"
 
 static struct partition *partition_open(int32_t min_isr)
 {
@@ -583,6 +583,65 @@ static void a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rar
     partition_free(p);
 }
 
+/* The successor fetches one record each second, up to `reach`. Returns when the verdict came. */
+static int64_t verdict_ms(int records, int reach, bool needed, enum handover_verdict expected)
+{
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 3);
+    assert_int_equal(partition_apply(p, &s, 0, &fx), ERR_NONE);
+    for (int i = 0; i < records; i++)
+        assert_int_equal(produce(p, 1), ERR_NONE);
+    s.partition_epoch++;
+    s.successor = (struct partition_successor){true, needed, 2};
+    assert_int_equal(partition_apply(p, &s, 0, &fx), ERR_NONE);
+    int64_t seconds = 0;
+    while (!fx.propose && seconds++ < 100) {
+        struct follower_fetch f = {.replica = 2,
+                                   .leader_epoch = 3,
+                                   .fetch_offset = MIN(seconds, (int64_t)reach),
+                                   .last_fetched_epoch = -1};
+        assert_int_equal(partition_follower_fetched(p, &f, seconds * 1000, &fx), ERR_NONE);
+    }
+    assert_int_equal(fx.proposal.verdict, expected);
+    assert_int_equal(produce(p, 1), ERR_NOT_LEADER_OR_FOLLOWER);
+    s = state_of(1, 3, 3, 3); /* it is called off */
+    assert_int_equal(partition_apply(p, &s, seconds * 1000, &fx), ERR_NONE);
+    assert_int_equal(produce(p, 1), ERR_NONE);
+    assert_int_equal(log_truncate_fully(partition_log(p), 0), ERR_NONE); /* for the next call */
+    partition_free(p);
+    return seconds * 1000;
+}
+
+static void a_handover_waits_while_the_successor_makes_progress(void **state)
+{
+    (void)state;
+    assert_int_equal(verdict_ms(0, 0, false, HANDOVER_READY), 0);
+    assert_int_equal(verdict_ms(20, 20, false, HANDOVER_READY), 20000);
+    assert_int_equal(verdict_ms(20, 2, false, HANDOVER_STALLED), 2000 + HANDOVER_STALL_MS);
+    assert_int_equal(verdict_ms(20, 2, true, HANDOVER_STALLED), 2000 + HANDOVER_NEEDED_STALL_MS);
+    assert_int_equal(verdict_ms(40, 40, true, HANDOVER_STALLED), HANDOVER_MAX_MS);
+}
+
+static void a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less(void **state)
+{
+    (void)state;
+    struct partition *p = partition_open(3);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 2);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(produce(p, 1), ERR_NONE);
+    assert_int_equal(partition_leave(p, 2), HANDOVER_WAITS);
+    assert_int_equal(produce(p, 1), ERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
+    assert_int_equal(partition_leave(p, 10), HANDOVER_READY);
+    assert_int_equal(fetched(p, 3, 3, 0, &fx), ERR_NONE);
+    assert_false(fx.propose);
+    assert_int_equal(fetched(p, 3, 3, 1, &fx), ERR_NONE);
+    assert_true(fx.propose);
+    partition_free(p);
+}
+
 /* C11 in tests/cases.md: what a leader that accepted acks=1 writes must wait for before it
  * stops. */
 static void c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took(void **state)
@@ -679,6 +738,8 @@ int main(void)
         LOG_TEST(a_refused_copy_of_a_proposal_settles_nothing_while_another_is_out),
         LOG_TEST(a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rarely),
         LOG_TEST(c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took),
+        LOG_TEST(a_handover_waits_while_the_successor_makes_progress),
+        LOG_TEST(a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less),
         LOG_TEST(a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for),
         LOG_TEST(a_fetch_without_registration_does_not_count_under_a_later_one),
     };

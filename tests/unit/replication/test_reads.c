@@ -52,11 +52,7 @@ static void a_view_has_what_the_log_has(void **state)
     assert_int_equal(view.leader_epoch, 1);
     assert_int_equal(view.log_end_offset, end);
     assert_true(view.size_bytes > 0);
-    assert_false(view.replicated);
     assert_false(view.moves);
-    follower_at(rs, r, 2, end);
-    follower_at(rs, r, 3, end);
-    assert_true(replica_view(r).replicated);
     replica_unref(r);
     replicas_close(rs);
 }

@@ -6,6 +6,7 @@
 #include "coord/controller/balance.h"
 #include "coord/controller/controller.h"
 #include "coord/image/image_resources.h"
+#include "proto/handover.h"
 
 #define MOVES_MAX 4
 #define GB        (INT64_C(1) << 30)
@@ -40,7 +41,7 @@ static inline int in_sync_then(const struct image *img, const struct image_parti
 }
 
 /* The leaders add all active replicas to the ISR, except for one broker (-1: none) and one topic
- * (NULL: none). */
+ * (NULL: none). They also hand over where they shall. */
 static inline void finish_moves_of(struct kit *k, int32_t node_id, const char *but_topic)
 {
     const struct image *img = kit_image(k);
@@ -51,7 +52,7 @@ static inline void finish_moves_of(struct kit *k, int32_t node_id, const char *b
             const struct image_partition *p = &img->topics[t]->partitions[i];
             struct command_isr_member isr[IMAGE_REPLICAS_MAX];
             int count = in_sync_then(img, p, node_id, isr);
-            if (count <= p->isr_count)
+            if (count <= p->isr_count && p->successor < 0)
                 continue;
             struct alter_partition c = {.node_id = p->leader,
                                         .broker_epoch = image_find_broker(img, p->leader)->epoch,
@@ -60,9 +61,12 @@ static inline void finish_moves_of(struct kit *k, int32_t node_id, const char *b
                                         .leader_epoch = p->leader_epoch,
                                         .partition_epoch = p->partition_epoch,
                                         .isr = isr,
-                                        .isr_count = count};
+                                        .isr_count = count,
+                                        .verdict = p->successor >= 0 ? HANDOVER_READY : 0};
             assert_int_equal(KIT_RUN(k, alter_partition, &c), ERR_NONE);
             img = kit_image(k);
+            if (img->topics[t]->partitions[i].successor >= 0)
+                i--;
         }
     }
 }

@@ -1,0 +1,63 @@
+/* Watches how long handovers take. */
+#include "coord/controller/overdue.h"
+
+#include <stdlib.h>
+
+#include "proto/base/logging.h"
+
+struct key {
+    struct uuid topic_id;
+    int32_t partition, partition_epoch;
+};
+
+void overdue_deinit(struct overdue *o)
+{
+    MAP_FOR_EACH (entry, &o->since)
+        free(entry->value);
+    map_deinit(&o->since);
+    *o = (struct overdue){0};
+}
+
+static void end(const struct image *img, const struct image_topic *t, int32_t index,
+                struct controller_effects *fx)
+{
+    const struct image_partition *p = &t->partitions[index];
+    const struct image_broker *leader = image_find_broker(img, p->leader);
+    if (leader == NULL)
+        return;
+    struct alter_partition c = {.node_id = p->leader,
+                                .broker_epoch = leader->epoch,
+                                .topic_id = t->id,
+                                .partition = index,
+                                .leader_epoch = p->leader_epoch,
+                                .partition_epoch = p->partition_epoch,
+                                .verdict = HANDOVER_OVERDUE};
+    struct buffer command = {0};
+    command_encode_alter_partition(&command, &c);
+    vec_push(&fx->commands, command);
+    LOG_WARN("a leader does not hand over, electing its successor",
+             "topic=" SLICE_FMT " partition=%d leader=%d successor=%d", SLICE_ARG(t->name), index,
+             p->leader, p->successor);
+}
+
+void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
+                  struct controller_effects *fx)
+{
+    if (now_ms < o->next_ms || (o->index == img->index && o->since.count == 0))
+        return;
+    struct overdue next = {.next_ms = now_ms + OVERDUE_LOOK_MS, .index = img->index};
+    FOR_EACH (t, img->topics, img->topics_count)
+        for (int32_t i = 0; i < (*t)->partitions_count; i++) {
+            if ((*t)->partitions[i].successor < 0)
+                continue;
+            struct key key = {(*t)->id, i, (*t)->partitions[i].partition_epoch};
+            const int64_t *known_ms = map_find(&o->since, MAP_KEY(key));
+            int64_t *since_ms = mem_alloc(sizeof(*since_ms));
+            *since_ms = known_ms != NULL ? *known_ms : now_ms;
+            map_put(&next.since, MAP_KEY(key), since_ms);
+            if (now_ms - *since_ms >= OVERDUE_MS)
+                end(img, *t, i, fx);
+        }
+    overdue_deinit(o);
+    *o = next;
+}

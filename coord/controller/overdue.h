@@ -1,0 +1,21 @@
+/* Ends handovers whose leader sends heartbeats but no verdict. Pure. */
+#pragma once
+
+#include "coord/controller/controller.h"
+#include "proto/base/map.h"
+#include "proto/handover.h"
+
+#define OVERDUE_MS      (HANDOVER_MAX_MS + 3000)
+#define OVERDUE_LOOK_MS 2000
+
+/* All zero at first. */
+struct overdue {
+    struct map since; /* a partition in one partition epoch -> when it was first seen */
+    int64_t next_ms;
+    int64_t index; /* of the image at the last look */
+};
+
+/* Afterwards it is all zero. */
+void overdue_deinit(struct overdue *o);
+void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
+                  struct controller_effects *fx);

@@ -1,0 +1,43 @@
+/*
+ * A planned change of leader first names a successor. The leader then stops appends, and answers
+ * with a verdict (replication/partition/partition_handover.h).
+ *
+ * Failover does not wait for that: any other change of leader ends the handover, and so does a
+ * successor that may not lead any more (elect.c). A move then begins another one if it needs to.
+ */
+#include "coord/image/level.h"
+#include "coord/metadata/elect.h"
+#include "coord/metadata/metadata_internal.h"
+#include "proto/handover.h"
+
+bool handover_is_possible(const struct election *e)
+{
+    return level_of(e->img) >= LEVEL_HANDOVERS && election_is_able(e, e->leader);
+}
+
+enum error_code handover_end(struct apply *a, const struct alter_partition *c)
+{
+    struct election e;
+    election_init(&e, a->m->img, image_find_topic_by_id(a->m->img, c->topic_id), c->partition);
+    if (e.successor < 0 || c->verdict < HANDOVER_READY || c->verdict > HANDOVER_OVERDUE)
+        return refuse(a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
+    if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p))
+        election_force(&e, e.successor);
+    e.successor = -1;
+    partition_store_changed(a, &e, c->topic_id, c->partition);
+    return ERR_NONE;
+}
+
+void handovers_follow(struct apply *a, size_t first_change)
+{
+    for (size_t i = first_change, end = a->changes->list.count; i < end; i++) {
+        const struct change *c = &a->changes->list.items[i];
+        if (c->kind != CHANGE_PARTITION)
+            continue;
+        const struct image_topic *t = image_find_topic_by_id(a->m->img, c->topic_id);
+        const struct image_partition *p = t ? image_find_partition(t, c->partition) : NULL;
+        if (p != NULL && p->removing_count > 0 && p->leader >= 0 &&
+            level_of(a->m->img) >= LEVEL_HANDOVERS)
+            reassignment_settle(a, c->topic_id, c->partition);
+    }
+}

@@ -1,0 +1,164 @@
+/* How a handover begins and ends in the metadata. */
+#include "coord/controller/overdue.h"
+#include "coord/image/demotion.h"
+#include "tests/unit/coord/metadata/metadata_kit.h"
+
+#define MOVE(k, ...) move(k, (int32_t[]){__VA_ARGS__}, COUNT(__VA_ARGS__))
+#define EXPECT(k, leader_id, successor_id, ...)                                                    \
+    do {                                                                                           \
+        const struct image_partition *p_ = kit_partition(k, "t", 0);                               \
+        assert_int_equal(p_->leader, leader_id);                                                   \
+        assert_int_equal(p_->successor, successor_id);                                             \
+        assert_ids(p_->replicas, p_->replicas_count, __VA_ARGS__);                                 \
+    } while (0)
+
+static void move(struct kit *k, int32_t *to, int count)
+{
+    struct alter_reassignment c = {SLICE("t"), 0, to, count, true};
+    assert_int_equal(KIT_RUN(k, alter_reassignment, &c), ERR_NONE);
+}
+
+static void elect(struct kit *k)
+{
+    assert_int_equal(KIT_RUN(k, elect_leaders, &(struct elect_leaders){.partitions_count = -1}),
+                     ERR_NONE);
+}
+
+/* Broker 1 leads, and broker 2 is preferred. */
+static void begin(struct kit *k, int level)
+{
+    kit_init(k);
+    kit_level(k, level);
+    kit_brokers(k, 5);
+    assert_int_equal(kit_topic_on(k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    MOVE(k, 2, 1, 3);
+}
+
+static struct alter_partition verdict_of(struct kit *k, int64_t verdict)
+{
+    struct image_partition p = *kit_partition(k, "t", 0);
+    const struct image *img = kit_image(k);
+    return (struct alter_partition){.node_id = p.leader,
+                                    .broker_epoch = image_find_broker(img, p.leader)->epoch,
+                                    .topic_id = img->topics[0]->id,
+                                    .leader_epoch = p.leader_epoch,
+                                    .partition_epoch = p.partition_epoch,
+                                    .verdict = verdict};
+}
+
+static enum error_code tell(struct kit *k, int64_t verdict)
+{
+    struct alter_partition c = verdict_of(k, verdict);
+    return KIT_RUN(k, alter_partition, &c);
+}
+
+static void only_the_verdict_of_this_handover_elects(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, LEVEL_NOW);
+    assert_int_equal(tell(&k, HANDOVER_READY), ERR_INVALID_REQUEST);
+    elect(&k);
+    EXPECT(&k, 1, 2, 2, 1, 3);
+    struct alter_partition late = verdict_of(&k, HANDOVER_READY);
+    assert_int_equal(tell(&k, HANDOVER_STALLED), ERR_NONE);
+    EXPECT(&k, 1, -1, 2, 1, 3);
+    elect(&k);
+    assert_int_equal(KIT_RUN(&k, alter_partition, &late), ERR_INVALID_UPDATE_VERSION);
+    assert_int_equal(tell(&k, 99), ERR_INVALID_REQUEST);
+    assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
+    EXPECT(&k, 2, -1, 2, 1, 3);
+    kit_deinit(&k);
+}
+
+static void a_sick_successor_ends_an_election(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, LEVEL_NOW);
+    elect(&k);
+    struct demote_broker c = {kit_broker(2), {DEMOTION_UNREACHED, 1, SLICE("a cause"), SLICE_NULL}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    EXPECT(&k, 1, -1, 2, 1, 3);
+    kit_deinit(&k);
+}
+
+static void a_move_ends_however_its_handover_does(void **state)
+{
+    (void)state;
+    for (int way = 0; way <= HANDOVER_OVERDUE; way++) {
+        struct kit k;
+        begin(&k, LEVEL_NOW);
+        MOVE(&k, 3, 2);
+        EXPECT(&k, 1, 3, 3, 2, 1);
+        assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
+        EXPECT(&k, 1, -1, 3, 2, 1);
+        assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
+        assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3), 3), ERR_NONE);
+        EXPECT(&k, 1, 3, 3, 2, 1);
+        assert_int_equal(way == 0 ? KIT_FENCE(&k, 1) : tell(&k, way), ERR_NONE);
+        EXPECT(&k, 3, -1, 3, 2);
+        kit_deinit(&k);
+    }
+}
+
+static void a_canceled_move_hands_back(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, LEVEL_NOW);
+    MOVE(&k, 4, 5, 1);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3, 4), 4), ERR_NONE);
+    elect(&k);
+    assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
+    move(&k, NULL, -1);
+    EXPECT(&k, 4, 1, 1, 2, 3, 4, 5);
+    assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
+    EXPECT(&k, 1, -1, 1, 2, 3);
+    kit_deinit(&k);
+}
+
+static void the_controller_replaces_a_leader_that_never_tells(void **state)
+{
+    (void)state;
+    struct kit k;
+    struct overdue o = {0};
+    struct controller_effects fx = {0};
+    begin(&k, LEVEL_NOW);
+    elect(&k);
+    for (int64_t ms = 0; ms < OVERDUE_MS; ms += 100)
+        overdue_tick(&o, kit_image(&k), ms, &fx);
+    assert_int_equal(fx.commands.count, 0);
+    overdue_tick(&o, kit_image(&k), OVERDUE_MS + OVERDUE_LOOK_MS, &fx);
+    assert_int_equal(fx.commands.count, 1);
+    assert_int_equal(kit_run(&k, fx.commands.items), ERR_NONE);
+    EXPECT(&k, 2, -1, 2, 1, 3);
+    controller_effects_deinit(&fx);
+    overdue_deinit(&o);
+    kit_deinit(&k);
+}
+
+static void a_lower_level_changes_the_leader_at_once(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, LEVEL_HANDOVERS - 1);
+    elect(&k);
+    EXPECT(&k, 2, -1, 2, 1, 3);
+    MOVE(&k, 3, 1);
+    EXPECT(&k, 3, -1, 3, 1);
+    kit_deinit(&k);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_the_verdict_of_this_handover_elects),
+        cmocka_unit_test(a_sick_successor_ends_an_election),
+        cmocka_unit_test(a_move_ends_however_its_handover_does),
+        cmocka_unit_test(a_canceled_move_hands_back),
+        cmocka_unit_test(the_controller_replaces_a_leader_that_never_tells),
+        cmocka_unit_test(a_lower_level_changes_the_leader_at_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
