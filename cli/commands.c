@@ -36,6 +36,8 @@ static const struct option RESTART_CHECK[] = {{0, "json", NULL, "print one JSON 
 static const struct option TOPIC_LIST[] = {{'i', "internal", NULL, "include internal topics"},
                                            {'n', "names", NULL, "print only the names"},
                                            {0}};
+static const struct option DOCTOR[] = {
+    {0, "bundle", "FILE", "write a new file for a bug report, without secrets or records"}, {0}};
 static const struct option GROUP_LIST[] = {{'n', "names", NULL, "print only the names"}, {0}};
 static const struct option TOPIC_CREATE[] = {
     {'p', "partitions", "COUNT", "default: the cluster's num.partitions"},
@@ -382,7 +384,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "With ACLs it needs READ on the topics, and DESCRIBE on the cluster and on all transactional\n"
      "ids. --abort needs ALTER on the cluster.",
      run_transaction_hanging, CONNECTED},
-    {"doctor", NULL, "", 0, 0, NULL, "Checks the connection and the cluster for common problems.",
+    {"doctor", NULL, "", 0, 0, DOCTOR, "Checks the connection and the cluster for common problems.",
      run_doctor, LOCAL},
 
     HEADING("Work with queues:"),
