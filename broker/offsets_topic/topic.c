@@ -1,11 +1,10 @@
 /* See topic.h. */
 #include "broker/offsets_topic/topic.h"
 
+#include "coord/controller/own_topics.h"
 #include "coord/image/level.h"
 #include "proto/base/utf8.h"
 
-#define ID_MARK     "offsets:" /* the first half of its id */
-#define REPLICAS    3
 #define REPLACEMENT 0xfffd
 
 /* Everything can be written again from the metadata, so any replica may lead, also alone. */
@@ -13,12 +12,6 @@ static const char *const SETTINGS[][2] = {{"cleanup.policy", "compact"},
                                           {"min.insync.replicas", "1"},
                                           {"segment.bytes", "104857600"},
                                           {"unclean.leader.election.enable", "true"}};
-
-bool offsets_topic_is(const struct image_topic *t)
-{
-    return t != NULL && memcmp(&t->id, ID_MARK, strlen(ID_MARK)) == 0 &&
-           slice_compare(t->name, OFFSETS_TOPIC) == 0;
-}
 
 bool offsets_topic_is_meant(const struct image *img, struct slice name)
 {
@@ -42,12 +35,12 @@ void offsets_topic_prepare(struct create_topic *c, struct arena *arena)
     }
     c->configs = all;
     c->configs_count = count;
-    memcpy(&c->topic_id, ID_MARK, strlen(ID_MARK));
+    memcpy(&c->topic_id, OFFSETS_TOPIC_ID, strlen(OFFSETS_TOPIC_ID));
 }
 
 int16_t offsets_topic_replicas(const struct image *img)
 {
-    return (int16_t)MAX(1, MIN(img->brokers_count, REPLICAS));
+    return (int16_t)MAX(1, MIN(img->brokers_count, OWN_TOPIC_REPLICAS));
 }
 
 static uint32_t character_take(struct slice *text)

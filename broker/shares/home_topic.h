@@ -21,5 +21,3 @@ int32_t home_choose(const struct image *img, const struct image_topic *topic, in
  * is random. Returns false if no broker can take a replica. */
 bool home_topic_extend(const struct image *img, int32_t home, struct uuid id,
                        struct buffer *command);
-/* Encodes the command that gives a home more replicas. Returns false if it has enough. */
-bool home_topic_replicate(const struct image *img, int32_t home, struct buffer *command);

@@ -9,6 +9,7 @@
 #include "broker/shares/home_routes.h"
 #include "broker/shares/home_topic.h"
 #include "broker/shares/letters.h"
+#include "coord/controller/own_topics.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/clock.h"
@@ -135,7 +136,8 @@ static bool topic_tend(struct homes *h, const struct image *img, int32_t wanted,
     if (may && left && home_topic_extend(img, wanted, rng_system_uuid(), &command))
         submit(h, &command);
     for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
-        if (t->partitions[i].leader != h->parts.self->id || !home_topic_replicate(img, i, &command))
+        if (t->partitions[i].leader != h->parts.self->id ||
+            !own_topic_replicate(img, t, i, &command))
             continue;
         left = true;
         if (may)

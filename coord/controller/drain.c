@@ -23,7 +23,7 @@ static enum error_code can_leave(const struct image_topic *topic, int32_t index,
     const struct image_partition *p = &topic->partitions[index];
     const char *name = (const char *)topic->name.data;
     int size = (int)MIN(topic->name.size, 60), wanted = p->replicas_count - p->removing_count;
-    if (others < (topic_holds_queues(topic) ? 1 : wanted)) {
+    if (others < (topic_follows_brokers(topic) ? 1 : wanted)) {
         snprintf(reason, 200,
                  "Partition %d of topic %.*s has %d replicas, and without broker %d there are only "
                  "%d brokers for them",
@@ -102,7 +102,7 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
 
 /* Moves all replicas off drained brokers in one move. It replaces a current move, because that one
  * ends only when all of its target is in sync. One of these brokers may be drained now and dead, or
- * a new replica may receive no data. The topic of the queues shrinks with the cluster, as it has
+ * a new replica may receive no data. The brokers' own topics shrink with the cluster, as they have
  * grown with it. */
 static void drain_partition(struct drain *d, int32_t t, int32_t index)
 {
@@ -121,7 +121,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
                      !ids_contain(p->isr, p->isr_count, id));
         struct load *to = goes ? drain_target(d, t, id, &m) : NULL;
         b->out->left_out = b->out->left_out || (goes && to == NULL);
-        if (goes && to == NULL && !d->unasked && topic_holds_queues(topic)) {
+        if (goes && to == NULL && !d->unasked && topic_follows_brokers(topic)) {
             m.from = id;
             m.shrinks = true;
             continue;

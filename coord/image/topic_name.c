@@ -18,6 +18,19 @@ bool topic_holds_queues(const struct image_topic *t)
            slice_equal(t->name, QUEUES_TOPIC);
 }
 
+bool offsets_topic_is(const struct image_topic *t)
+{
+    return t != NULL && memcmp(&t->id, OFFSETS_TOPIC_ID, strlen(OFFSETS_TOPIC_ID)) == 0 &&
+           slice_equal(t->name, OFFSETS_TOPIC);
+}
+
+/* With another number of partitions, an operator has sized the offsets' topic. */
+bool topic_follows_brokers(const struct image_topic *t)
+{
+    return topic_holds_queues(t) ||
+           (offsets_topic_is(t) && t->partitions_count == OFFSETS_TOPIC_PARTITIONS);
+}
+
 static bool character_allowed(uint8_t c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||

@@ -10,10 +10,19 @@
 #define QUEUES_TOPIC    SLICE("__millrace_queues")
 #define QUEUES_TOPIC_ID "queues::"
 
-/* Returns true for that topic and for Kafka's internal ones. */
+/* Likewise, the topic in which they show the offsets of groups. */
+#define OFFSETS_TOPIC            SLICE("__consumer_offsets")
+#define OFFSETS_TOPIC_ID         "offsets:"
+#define OFFSETS_TOPIC_PARTITIONS 50 /* as in Kafka, since scripts compute a group's partition */
+
+/* Returns true for these topics and for Kafka's internal ones. */
 bool topic_name_is_internal(struct slice name);
-/* Returns true if this is that topic, and no client has created it. `t` may be NULL. */
+/* Returns true if this is the queues' topic, and no client has created it. `t` may be NULL. */
 bool topic_holds_queues(const struct image_topic *t);
+/* Whether this is the offsets' topic that the brokers write. `t` may be NULL. */
+bool offsets_topic_is(const struct image_topic *t);
+/* Whether the topic's replication factor grows and shrinks with the number of brokers. */
+bool topic_follows_brokers(const struct image_topic *t);
 
 /* Returns true if the name has the form that topic_name_check() asks for. */
 bool topic_name_valid(struct slice name);
