@@ -8,6 +8,7 @@
 #include "broker/node.h"
 #include "broker/requests/descriptors.h"
 #include "cli/commands.h"
+#include "cli/node/folder_owner.h"
 #include "cli/node/knock.h"
 #include "cli/node/node_file.h"
 #include "proto/base/logging.h"
@@ -80,7 +81,10 @@ int run_restore(struct cluster *c, const struct args *a)
     prepare();
     int rc = node_file_read(&config, a);
     if (rc == 0)
+        rc = folder_owner_enter(&config);
+    if (rc == 0)
         rc = (from_store_is_url(restore.dir) ? from_store_run : restore_run)(&config, &restore);
+    folder_owner_leave();
     config_deinit(&config);
     vec_deinit(&restore.with);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

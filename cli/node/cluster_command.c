@@ -8,6 +8,7 @@
 #include "broker/node.h"
 #include "cli/admin/operate.h"
 #include "cli/commands.h"
+#include "cli/node/folder_owner.h"
 #include "cli/node/new_password.h"
 #include "cli/node/node_file.h"
 #include "coord/quorum/sql.h"
@@ -143,7 +144,10 @@ static int on_restore(struct operating *o, const struct args *a)
 {
     struct node *n = mem_zalloc(sizeof(*n));
     n->config = *(const struct config *)o->arg;
-    int rc = node_restore(n, a->words.count > 1 ? a->words.items[1] : NULL);
+    int rc = folder_owner_enter(&n->config);
+    if (rc == 0)
+        rc = node_restore(n, a->words.count > 1 ? a->words.items[1] : NULL);
+    folder_owner_leave();
     free(n);
     if (rc == 0)
         operate_tell(

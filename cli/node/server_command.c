@@ -13,6 +13,7 @@
 #include "broker/service.h"
 #include "cli/commands.h"
 #include "cli/help.h"
+#include "cli/node/folder_owner.h"
 #include "cli/node/node_file.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/clock.h"
@@ -86,6 +87,7 @@ static int run(struct node *n, const char *announce)
         return EXIT_FAILURE;
     log_level_set(&n->config);
     descriptors_tell(&n->config);
+    folder_owner_warn(&n->config);
     n->version = VERSION_TEXT;
     if (node_start(n) < 0)
         _exit(EXIT_FAILURE); /* exit() would destroy libuv's locks under the quorum's thread */

@@ -10,6 +10,7 @@
 #include "broker/access/users/first_users.h"
 #include "broker/access/users/users_file.h"
 #include "broker/node_data.h"
+#include "cli/node/folder_owner.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
@@ -39,7 +40,7 @@ static int refuse(int status, const char *text, const char *detail)
     return status;
 }
 
-static int find_quorum(const char *file, char dir[FS_PATH_MAX])
+static int folder_enter(const char *file, char dir[FS_PATH_MAX])
 {
     struct config c;
     config_init(&c);
@@ -51,6 +52,8 @@ static int find_quorum(const char *file, char dir[FS_PATH_MAX])
         rc = config_apply(&c);
     if (rc == 0)
         rc = config_quorum_dir(&c, dir, FS_PATH_MAX);
+    if (rc == 0)
+        rc = folder_owner_enter(&c);
     config_deinit(&c);
     return rc;
 }
@@ -65,7 +68,7 @@ static int add_users(const struct format *f, struct arena *arena)
         return refuse(EXIT_USAGE, "--add-scram needs ", right);
     if (f->file == NULL)
         return refuse(EXIT_USAGE, "--add-scram needs ", "--config with the node's file");
-    if (find_quorum(f->file, quorum) != 0)
+    if (folder_enter(f->file, quorum) != 0)
         return EXIT_FAILURE;
     fs_folder_of(quorum, dir);
     if (access(quorum, F_OK) == 0)
@@ -102,6 +105,7 @@ static int run_format(int argc, char **argv)
         status = add_users(&f, &arena);
     else if (status == EXIT_SUCCESS)
         puts("Nothing is to be formatted: the broker makes its folders itself.");
+    folder_owner_leave();
     arena_deinit(&arena);
     buffer_deinit(&f.users);
     return status;
