@@ -11,6 +11,7 @@
 
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
+#include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -380,6 +381,7 @@ void quorum_ask_stop(struct quorum *q, bool abrupt)
     q->abrupt = abrupt;
     q->stop_message.run = stop_arrived;
     database_give_up(q->database);
+    atomic_store(&q->log.given_up, true);
     inbox_post(&q->inbox, &q->stop_message);
 }
 
@@ -543,18 +545,20 @@ static int folder_open(struct quorum *q)
                   strerror(errno));
         return -errno;
     }
+    int err = folder_check_rights(q);
+    if (err != 0)
+        return err;
     q->lock_fd = marker_lock(q->dir);
     if (q->lock_fd < 0)
         return q->lock_fd;
-    int err = marker_check(q);
+    err = marker_check(q);
     if (err != 0)
         return err;
     if (q->first_users != NULL && q->marker.cluster_id[0] != '\0')
         LOG_INFO("the cluster exists already, so its first users are not set up again",
                  "cluster=%s", q->marker.cluster_id);
     snprintf(path, sizeof(path), "%s/metadata.db", q->dir);
-    err =
-        database_open(path, q->options.callbacks.disk_full, q->options.callbacks.arg, &q->database);
+    err = database_open(path, folder_note_full, q, &q->database);
     if (err == 0)
         database_limit(q->database, q->options.metadata_bytes_max > 0
                                         ? q->options.metadata_bytes_max

@@ -25,6 +25,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
 #include "coord/quorum/quorum_segments.h"
 #include "proto/base/clock.h"
@@ -109,6 +110,7 @@ struct note {
     uv_work_t work;
     struct quorum *q;
     struct log_end end;
+    int err;
 };
 
 /* Writes the note. If it gets lost, the next check finds less; nothing else depends on it. */
@@ -121,11 +123,14 @@ static void note_write(uv_work_t *work)
     (void)segments_mend(n->q->raft_dir, 0, 0);
     n->end.closed = closed_end(n->q->raft_dir, n->end.index);
     FILE *file = fopen(temporary, "we");
-    if (file == NULL)
+    if (file == NULL) {
+        n->err = -errno;
         return;
+    }
     numbers_format((uint64_t[]){n->end.raft_id, n->end.index, n->end.closed, n->end.changed}, text);
     bool ok = fputs(text, file) >= 0;
-    if (fclose(file) != 0 || !ok || file_replace(temporary, path) != 0)
+    n->err = fclose(file) != 0 || !ok ? -errno : file_replace(temporary, path);
+    if (n->err != 0)
         unlink(temporary);
 }
 
@@ -134,6 +139,9 @@ static void note_written(uv_work_t *work, int status)
     (void)status;
     struct note *n = CONTAINER_OF(work, struct note, work);
     n->q->noting = false;
+    folder_note(n->q, n->err);
+    if (n->err != 0)
+        n->q->noted_index = 0; /* the next attempt shows whether the error lasts */
     free(n);
 }
 

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
 #include "coord/quorum/quorum_segments.h"
 #include "proto/base/clock.h"
@@ -81,9 +82,9 @@ void log_take(struct quorum *q)
 
 /* --- Writing --- */
 
-static void write_failed(const char *error)
+static void write_failed(const struct quorum *q, const char *error)
 {
-    LOG_ERROR("cannot write the raft log, stopping", "error=\"%s\"", error);
+    LOG_ERROR("cannot write the raft log, stopping", "error=\"%s\" dir=%s", error, q->raft_dir);
     abort();
 }
 
@@ -91,7 +92,7 @@ static void notes_write(struct quorum *q, bool sync)
 {
     int err = check_cuts_write(&q->log, sync);
     if (err != 0)
-        write_failed(strerror(-err));
+        write_failed(q, strerror(-err));
 }
 
 /* Call it before entries behind `index` are removed. */
@@ -120,7 +121,7 @@ static void cut_confirm(struct quorum *q, raft_index index)
         err = segments_check_cut(q->raft_dir, index);
     }
     if (err != 0 && err != -EEXIST)
-        write_failed(strerror(-err));
+        write_failed(q, strerror(-err));
     if (err != 0) {
         LOG_ERROR(
             "entries that others replaced could not be removed from the raft log, stopping",
@@ -138,7 +139,7 @@ static void append_done(struct raft_io_append *req, int status)
 {
     struct append_wrap *wrap = req->data;
     if (status != 0 && status != RAFT_CANCELED)
-        write_failed(raft_strerror(status));
+        write_failed(wrap->q, raft_strerror(status));
     if (status == 0 && wrap->cut != 0)
         cut_confirm(wrap->q, wrap->cut);
     if (status == 0)
@@ -163,7 +164,7 @@ static int append_wrapped(struct raft_io *io, struct raft_io_append *req,
     log_lend(q);
     int rv = log->io_append(io, &wrap->req, entries, n, append_done);
     if (rv != 0)
-        write_failed(raft_strerror(rv));
+        write_failed(q, raft_strerror(rv));
     return rv;
 }
 
@@ -175,6 +176,7 @@ static int truncate_wrapped(struct raft_io *io, raft_index index)
     if (index < log->next && !MUTANT(MUTANT_CUTS_TRUSTED)) {
         LOG_INFO("replacing entries that no majority had", "index=%llu last=%llu", index,
                  log->next - 1);
+        folder_await(q); /* a cut that fails cannot be repeated */
         vec_push(&log->cuts, ((struct log_cut){log->next - 1, log->term}));
         notes_write(q, true);
         log_lend(q);
@@ -206,6 +208,8 @@ static int set_term_wrapped(struct raft_io *io, raft_term term)
     struct quorum *q = ((struct raft *)io->data)->data;
     log_lend(q);
     int rv = q->log.io_set_term(io, term);
+    while (rv != 0 && folder_await(q))
+        rv = q->log.io_set_term(io, term);
     if (rv == 0 && term != q->log.promises.term) {
         q->log.promises.term = term;
         q->log.promises.vote = 0;
@@ -220,6 +224,8 @@ static int set_vote_wrapped(struct raft_io *io, raft_id id)
     struct quorum *q = ((struct raft *)io->data)->data;
     log_lend(q);
     int rv = q->log.io_set_vote(io, id);
+    while (rv != 0 && folder_await(q))
+        rv = q->log.io_set_vote(io, id);
     if (rv == 0) {
         q->log.promises.vote = id;
         check_promises_write(q, false);
@@ -267,7 +273,8 @@ static void put_done(struct raft_io_snapshot_put *req, int status)
     struct put_wrap *wrap = req->data;
     if (status == 0)
         status = put_finish(wrap);
-    if (status != 0 && status != RAFT_CANCELED && wrap->attempts < ATTEMPTS) {
+    if (status != 0 && status != RAFT_CANCELED &&
+        (wrap->attempts < ATTEMPTS || folder_await(wrap->q))) {
         LOG_WARN("could not store a metadata snapshot, trying again", "error=\"%s\"",
                  raft_strerror(status));
         status = put_begin(wrap);
@@ -275,7 +282,7 @@ static void put_done(struct raft_io_snapshot_put *req, int status)
             return;
     }
     if (status != 0 && status != RAFT_CANCELED)
-        write_failed(raft_strerror(status));
+        write_failed(wrap->q, raft_strerror(status));
     log_take(wrap->q);
     wrap->cb(wrap->inner, status);
     free(wrap);
@@ -312,7 +319,7 @@ void log_turn(const struct quorum *q)
 {
     if (strncmp(q->io.errmsg, "write failed", 12) == 0 ||
         strncmp(q->io.errmsg, "short write", 11) == 0)
-        write_failed(q->io.errmsg);
+        write_failed(q, q->io.errmsg);
 }
 
 /*
@@ -331,6 +338,7 @@ static void traced(struct raft_tracer *tracer, int type, const void *info)
         strncmp(trace->diagnostic.message, RETRY, strlen(RETRY)) != 0)
         return;
     char path[4096];
+    folder_note_retry(q);
     snprintf(path, sizeof(path), "%s/%s", q->raft_dir, trace->diagnostic.message + strlen(RETRY));
     if (unlink(path) == 0)
         LOG_WARN("could not prepare a file of the raft log, trying again", "file=%s", path);

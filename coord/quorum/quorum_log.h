@@ -38,7 +38,8 @@ struct quorum_log {
     FILE *notes;
     struct promises promises;
     FILE *promises_file;
-    bool promises_failed; /* the node goes on without the note */
+    bool promises_failed;  /* the node goes on without the note */
+    _Atomic bool given_up; /* the node is being stopped, so it does not wait for the folder */
     struct raft_tracer tracer;
     int spare[LOG_SPARE]; /* reserved descriptors; 0: given up */
     int64_t complained_ms;

@@ -109,7 +109,7 @@ static int write_file(const char *dir, const struct quorum_marker *m)
     bool ok = file_sync(file) == 0;
     ok = fclose(file) == 0 && ok;
     if (!ok || rename(temporary, path) != 0)
-        return -EIO;
+        return -errno;
     return folder_sync(dir);
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "coord/database/snapshot.h"
+#include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -162,7 +163,7 @@ static void snapshot_got(struct raft_io_snapshot_get *req, struct raft_snapshot 
     if (status != 0) {
         raft_free(snapshot);
         log_lend(q);
-        if (raft->state == RAFT_LEADER && ++wrap->failures < 3)
+        if (raft->state == RAFT_LEADER && (++wrap->failures < 3 || folder_await(q)))
             status = q->io_snapshot_get(wrap->io, &wrap->req, snapshot_got);
         if (status == 0)
             return;

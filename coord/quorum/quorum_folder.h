@@ -1,0 +1,23 @@
+/*
+ * Errors of the quorum's folder that can pass: a missing right, a read-only or a full disk. They
+ * are no damage. The node names them, and waits where it can repeat the step.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "proto/base/check.h"
+
+struct quorum;
+
+/* Before the log is read. Returns -errno, after logging it, if this user may not use a file. */
+int folder_check_rights(const struct quorum *q) MUST_CHECK;
+/* Notes the result of a write to the folder, 0 or -errno, among the node's troubles. */
+void folder_note(const struct quorum *q, int err);
+/* libraft could not create a file, and tries again. Any thread. */
+void folder_note_retry(const struct quorum *q);
+/* The database's callback for a full disk. `arg` is the quorum. */
+void folder_note_full(void *arg);
+/* Blocks while the folder has such an error, so the node acknowledges nothing meanwhile. Returns
+ * true if there was one and it has passed; false if there is none, or the node is stopped. */
+bool folder_await(struct quorum *q);
