@@ -169,6 +169,12 @@ static void on_applied(void *arg, const struct image *img)
     shares_applied(n->shares, img);
 }
 
+static void on_roles_lost(void *arg)
+{
+    const struct node *n = arg;
+    conns_disconnect(server_conns(n->server));
+}
+
 static void on_answered(struct node *n, const struct handler *handler, int64_t duration_us)
 {
     metrics_answered(n->metrics, handler, duration_us);
@@ -370,6 +376,9 @@ static void link_begin(struct node *n)
                                .replicas = n->replicas,
                                .wiring = n->wiring,
                                .controller = n->controller,
+                               .peers = n->peers,
+                               .disconnect = on_roles_lost,
+                               .arg = n,
                                .thread = net_control_thread(&n->net),
                                .tls = relay_tls(n->relay),
                                .listeners_count = n->config.listeners_count};

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/cluster/first_topics.h"
+#include "broker/cluster/health_reports.h"
 #include "broker/cluster/sizes.h"
 #include "broker/cluster/trouble_reports.h"
 #include "coord/controller/clocks.h"
@@ -280,16 +281,19 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
 
     struct controller_answer answer;
     struct quorum_status status;
+    quorum_status(h->parts.quorum, &status);
+    hello.health = health_reports_read(in, status.applied_index, arena);
     hear(h, &hello, &answer);
     if (answer.error_code == ERR_NONE) {
         compare_clocks(h, in, out);
         trouble_reports_answer(h->parts.troubles, h->parts.config, in, arena, out);
     }
-    quorum_status(h->parts.quorum, &status);
     out->error_code = (int16_t)answer.error_code;
     out->broker_epoch = answer.broker_epoch;
     out->fenced = answer.fenced;
     out->should_shutdown = answer.should_shutdown;
+    out->measure = answer.advice.measure;
+    out->sick_folders = (int64_t)answer.advice.folders;
     out->leader_id = status.leader_id;
     out->lease_ms =
         (int32_t)controller_lease_ms(config_number(h->parts.config, CONFIG_SESSION_TIMEOUT_MS),
@@ -321,6 +325,7 @@ struct controller_host *controller_host_start(const struct controller_host_parts
     struct controller_options options = {
         .session_timeout_ms = config_number(c, CONFIG_SESSION_TIMEOUT_MS),
         .election_timeout_ms = config_number(c, CONFIG_QUORUM_ELECTION_MS),
+        .judges_slowness = config_number(c, CONFIG_SLOW_DETECTION) != 0,
         .rebalance_enabled = config_number(c, CONFIG_AUTO_REBALANCE) != 0,
         .rebalance_interval_ms = config_number(c, CONFIG_REBALANCE_CHECK_S) * 1000,
         .balance_enabled = config_number(c, CONFIG_AUTO_BALANCE) != 0,

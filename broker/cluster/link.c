@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/cluster/health_reports.h"
 #include "broker/cluster/trouble_reports.h"
 #include "coord/controller/report.h"
 #include "coord/image/image_resources.h"
@@ -22,6 +23,7 @@
 #define REFUSED_MS          500
 #define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
 #define FORWARD_TIMEOUT_MS  2000
+#define GUESS_MS            400
 #define TELL_MS             1000
 #define SHUTDOWN_LOOK_MS    100
 #define SHUTDOWN_SILENCE_MS 2000 /* no controller answers, so there is nothing to hand over to */
@@ -34,6 +36,11 @@ struct link {
     int32_t controller_id;         /* the node at that address */
     bool own;                      /* this node is the controller */
     struct event *timer;
+    struct health_reports *health;
+    int64_t term;     /* of the quorum, as this node knows it */
+    int32_t named_id; /* its leader, likewise */
+    int64_t lost_ms;  /* since when it knows no controller that takes its hellos; 0: it does */
+    unsigned guesses; /* voters that it has tried in place of that leader */
     bool hello_out;
     bool hello_again;
     int64_t hello_sent_ms;
@@ -54,12 +61,39 @@ struct forwarded {
 static void hello(struct link *l) ON(NET);
 static void hello_now(void *arg);
 
+/* A node whose metadata log stands still learns of no new leader. It tries the voters in turn, so
+ * that the controller still hears what is wrong with it. */
+static void leader_guess(struct link *l, struct quorum_status *status)
+{
+    if (status->term != l->term || status->leader_id != l->named_id) {
+        l->term = status->term;
+        l->named_id = status->leader_id;
+        l->lost_ms = l->guesses = 0;
+    }
+    int64_t now_ms = clock_monotonic_ms();
+    if (l->lost_ms != 0 && now_ms - l->lost_ms >= GUESS_MS) {
+        l->lost_ms = 0;
+        l->guesses++;
+    }
+    if (l->guesses == 0 || status->voters_count == 0)
+        return;
+    char host[QUORUM_ADDRESS_SIZE];
+    int32_t port, id = status->voters[l->guesses % (unsigned)status->voters_count];
+    if (id == l->parts.self->id || !quorum_address(l->parts.quorum, id, host, &port))
+        return;
+    status->leader = false;
+    status->leader_id = id;
+    snprintf(status->leader_address, sizeof(status->leader_address),
+             strchr(host, ':') != NULL ? "[%.260s]:%d" : "%.260s:%d", host, port);
+}
+
 /* Connects the clients to the current leader. Returns false if no leader is known. */
 static bool point_to_leader(struct link *l)
 {
     thread_assert(&NET);
     struct quorum_status status;
     quorum_status(l->parts.quorum, &status);
+    leader_guess(l, &status);
     l->own = status.leader;
     if (status.leader_address[0] == '\0')
         return false;
@@ -79,6 +113,15 @@ static bool point_to_leader(struct link *l)
     client_free(old_hello);
     client_free(old_forward);
     return true;
+}
+
+/* Only a controller that fences stale brokers may give a lease to a node that had to guess. */
+static void lost_note(struct link *l)
+{
+    struct image *img = wiring_image(l->parts.wiring);
+    if (l->lost_ms == 0 && img != NULL && level_of(img) >= LEVEL_DEMOTIONS)
+        l->lost_ms = clock_monotonic_ms();
+    image_unref(img);
 }
 
 static void hello_after(struct link *l, int64_t delay_ms)
@@ -127,6 +170,7 @@ static void outcome_note(struct link *l, int err, const struct broker_hello_resp
 
 static void hello_answered(void *arg, int err, const void *response)
 {
+    thread_assert(&NET);
     struct link *l = arg;
     const struct broker_hello_response *r = response;
     l->hello_out = false;
@@ -135,6 +179,10 @@ static void hello_answered(void *arg, int err, const void *response)
         return;
     }
     outcome_note(l, err, r);
+    if (err == 0 ? r->error_code == ERR_NOT_CONTROLLER : l->guesses > 0)
+        lost_note(l);
+    else
+        l->lost_ms = 0;
     int64_t retry_ms = l->want_shutdown ? RETRY_LEAVING_MS : RETRY_MS;
     l->resets = err == -ECONNRESET ? l->resets + 1 : 0;
     int64_t next_ms = l->resets == 1 ? 0 : l->resets < RESETS_MAX ? retry_ms : REFUSED_MS;
@@ -146,6 +194,7 @@ static void hello_answered(void *arg, int err, const void *response)
     if (err == 0 && r->error_code == ERR_NONE) {
         l->outside = false;
         hello_accepted(l, r);
+        l->hello_again |= health_reports_take(l->health, r);
         /* Ask again soon while the controller has not unfenced this broker yet. */
         next_ms = r->fenced || l->want_shutdown
                       ? retry_ms
@@ -255,12 +304,15 @@ static void hello(struct link *l)
         voter_hello(l);
         return;
     }
+    health_reports_turn(l->health);
     bool known = point_to_leader(l); /* this cancels a hello to a former leader */
     if (l->hello_out) {
         l->hello_again = true;
+        hello_after(l, RETRY_MS);
         return;
     }
     if (!known) {
+        lost_note(l);
         hello_after(l, RETRY_MS);
         return;
     }
@@ -294,6 +346,9 @@ static void hello(struct link *l)
     if (former != NULL && replicas_closed_by(parts->replicas, former->incarnation))
         in.clean_epoch = former->epoch;
     trouble_reports_send(parts->self->troubles, &arena, &in);
+    health_reports_send(l->health, &arena, &in);
+    /* The answer may not come, and the health needs its turns. */
+    hello_after(l, GUESS_MS);
     l->hello_out = true;
     l->hello_sent_ms = clock_monotonic_ms();
     if (l->own)
@@ -390,6 +445,7 @@ static void start_run(void *arg)
     struct link *l = arg;
     l->timer = evtimer_new(l->parts.thread->base, on_timer, l);
     CHECK(l->timer != NULL);
+    l->health = health_reports_start(&l->parts);
     hello_after(l, 1);
 }
 
@@ -434,6 +490,7 @@ static void stop_run(void *arg)
     struct link *l = arg;
     l->stopped = true;
     event_free(l->timer);
+    health_reports_stop(l->health);
     client_free(l->hello_client);
     client_free(l->forward_client);
     l->hello_client = l->forward_client = NULL;

@@ -21,6 +21,9 @@ struct link_parts {
     struct replicas *replicas;
     struct wiring *wiring;
     struct controller_host *controller; /* for the time when this node is the controller */
+    const struct peers *peers;
+    void (*disconnect)(void *arg); /* ends the connections of clients */
+    void *arg;
     struct net_thread *thread;
     struct tls *tls; /* of CONTROLLER ports; NULL: they are plain */
     /* The addresses of this broker that the cluster is told. An empty host or a wildcard stands for

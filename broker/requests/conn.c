@@ -248,6 +248,9 @@ void conn_open(const struct accepted *a)
                        .refs = 1};
     c->number = atomic_fetch_add(&all->numbers, 1) + 1;
     list_init(&c->requests);
+    mutex_lock(&all->sockets_lock);
+    list_push_back(&all->sockets, &c->socket_link);
+    mutex_unlock(&all->sockets_lock);
     int one = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
@@ -320,6 +323,9 @@ void conn_close(struct conn *c, const char *reason)
     tls_conn_free(c->tls);
     c->tls = NULL;
     read_ahead_deinit(&c->ahead);
+    mutex_lock(&c->all->sockets_lock);
+    list_remove(&c->socket_link);
+    mutex_unlock(&c->all->sockets_lock);
     close(c->fd);
     free(c->frame);
     if (c->frame_capacity != 0)
@@ -334,6 +340,15 @@ void conn_close(struct conn *c, const char *reason)
         request_abandon(CONTAINER_OF(link, struct request, link));
     /* The callers still read c->closed after this returns. */
     net_call(c->thread, closed_unref, c);
+}
+
+void conns_disconnect(struct conns *all)
+{
+    mutex_lock(&all->sockets_lock);
+    LIST_FOR_EACH (c, &all->sockets, struct conn, socket_link)
+        if (!listener_is_controller(c->listener))
+            shutdown(c->fd, SHUT_RDWR);
+    mutex_unlock(&all->sockets_lock);
 }
 
 /* --- From thread to thread --- */

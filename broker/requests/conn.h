@@ -84,10 +84,13 @@ struct conns {
     _Atomic uint64_t numbers;              /* the number of the newest connection */
     /* By the hash of a user's name: when conns_bar() named it last. */
     _Atomic int64_t barred_us[USER_SLOTS];
+    struct mutex sockets_lock;
+    struct list sockets; /* guarded by sockets_lock: struct conn.socket_link, while fd is open */
 };
 
 struct conn {
     struct list link; /* an entry of thread->conns */
+    struct list socket_link;
     struct conns *all;
     struct net_thread *thread;
     unsigned turn;                   /* number of the connection; it decides the thread */
@@ -180,6 +183,9 @@ void conn_note_large(struct conn *c, struct request *req) ON(NET);
 /* Closes the user's connections that are between two threads, when they arrive. Call it before a
  * pass over all threads, which would miss them. Any thread. */
 void conns_bar(struct conns *all, struct slice user);
+/* Ends all connections but those of the CONTROLLER listener, even if their threads hang. Any
+ * thread. */
+void conns_disconnect(struct conns *all);
 /* Closes the connection now and abandons its parked requests. `reason` goes into the log line. With
  * NULL nothing is logged, for example when the client left. */
 void conn_close(struct conn *c, const char *reason) ON(NET);

@@ -478,6 +478,8 @@ int server_bind(const struct config *config, struct server **out)
 {
     struct server *s = mem_zalloc(sizeof(*s));
     mutex_init(&s->lock);
+    mutex_init(&s->conns.sockets_lock);
+    list_init(&s->conns.sockets);
     s->conns.parts.config = config;
     s->http = (struct listener){.server = s, .name = "HTTP", .fd = -1};
     s->conns.address_limits = address_limits_new();
@@ -538,6 +540,7 @@ void server_free(struct server *s)
     }
     address_limits_free(s->conns.address_limits);
     login_failures_free(s->conns.login_failures);
+    mutex_deinit(&s->conns.sockets_lock);
     mutex_deinit(&s->lock);
     free(s);
 }

@@ -24,6 +24,8 @@
 /* Disks must be uneven in this many checks in a row. Retention and bursts of writes make them
  * uneven for a while. */
 #define UNEVEN_CHECKS 3
+/* After its demotion, a broker has this time to join the ISRs. Then it gets its leaderships back. */
+#define REJOIN_MS 5000
 /* Most elections in one command, so that a log entry stays small. */
 #define REBALANCE_MAX 1000
 
@@ -46,6 +48,7 @@ struct session {
 struct controller {
     struct controller_options options;
     VEC(struct session) sessions;
+    struct demotions demotions;
     int64_t ticked_ms;
     int64_t rebalance_ms;  /* next check */
     int64_t balance_ms;    /* next check */
@@ -77,6 +80,8 @@ struct controller *controller_new(const struct controller_options *options)
     struct controller *c = mem_zalloc(sizeof(*c));
     c->options = *options;
     c->marked_index = -1;
+    c->demotions.session_timeout_ms = options->session_timeout_ms;
+    c->demotions.judges_slowness = options->judges_slowness;
     return c;
 }
 
@@ -85,6 +90,7 @@ void controller_free(struct controller *c)
     if (c == NULL)
         return;
     vec_deinit(&c->sessions);
+    demotions_deinit(&c->demotions);
     balance_sizes_deinit(&c->sizes);
     laggards_deinit(&c->laggards);
     absences_deinit(&c->absences);
@@ -131,6 +137,7 @@ int64_t controller_lease_ms(int64_t session_timeout_ms, int64_t election_timeout
 void controller_activate(struct controller *c, const struct image *img, int64_t now_ms)
 {
     vec_clear(&c->sessions);
+    demotions_deinit(&c->demotions);
     FOR_EACH (b, img->brokers, img->brokers_count)
         session_get(c, img, (*b)->node_id, now_ms)->heard_ms -= c->options.election_timeout_ms;
     c->ticked_ms = now_ms;
@@ -141,7 +148,7 @@ void controller_activate(struct controller *c, const struct image *img, int64_t 
     absences_deinit(&c->absences);
 }
 
-static struct buffer *command_add(struct controller_effects *fx)
+struct buffer *controller_effects_add(struct controller_effects *fx)
 {
     vec_push(&fx->commands, (struct buffer){0});
     return &fx->commands.items[fx->commands.count - 1];
@@ -156,7 +163,7 @@ static void mark_propose(int32_t node_id, struct slice value, struct controller_
                                    .value = value};
     struct alter_resource alter = {
         .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
-    command_encode_alter_resource(command_add(fx), &alter);
+    command_encode_alter_resource(controller_effects_add(fx), &alter);
 }
 
 /* Balancing begins as soon as this broker is active. */
@@ -216,11 +223,11 @@ static void fences_encode(const struct image *img, struct fence_brokers *dead,
 {
     bool together = level_of(img) >= LEVEL_LOGS_COMPARED && !MUTANT(MUTANT_FENCED_ONE_BY_ONE);
     if (together && dead->brokers_count > 1) {
-        command_encode_fence_brokers(command_add(fx), dead);
+        command_encode_fence_brokers(controller_effects_add(fx), dead);
         return;
     }
     FOR_EACH (change, dead->brokers, dead->brokers_count)
-        command_encode_fence_broker(command_add(fx), change);
+        command_encode_fence_broker(controller_effects_add(fx), change);
 }
 
 /* Proposes to fence the brokers that are known to be dead. Returns false if that has to wait. */
@@ -317,7 +324,7 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
         broker.new_disk = 0;
     if (c->options.balance_enabled && b != NULL && !slice_equal(b->rack, broker.rack))
         unsettle(img, b->node_id, fx);
-    command_encode_register_broker(command_add(fx), &broker);
+    command_encode_register_broker(controller_effects_add(fx), &broker);
 }
 
 static void hello_of_registered(const struct image *img, const struct image_broker *b,
@@ -344,10 +351,10 @@ static void hello_of_registered(const struct image *img, const struct image_brok
     bool caught_up = hello->applied_index >= MAX(b->epoch, s->fenced_index);
     if (hello->want_shutdown) {
         if (!b->shutting_down && propose(s, COMMAND_SHUTDOWN_BROKER, now_ms))
-            command_encode_shutdown_broker(command_add(fx), &change);
+            command_encode_shutdown_broker(controller_effects_add(fx), &change);
     } else if (b->fenced && !b->shutting_down && caught_up) {
         if (propose(s, COMMAND_UNFENCE_BROKER, now_ms))
-            command_encode_unfence_broker(command_add(fx), &change);
+            command_encode_unfence_broker(controller_effects_add(fx), &change);
     }
 }
 
@@ -372,6 +379,8 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     }
     bool first = !connected(s);
     hello_of_registered(img, b, s, hello, now_ms, answer, fx);
+    if (hello->health != NULL)
+        answer->advice = demotions_hear(&c->demotions, img, node_id, hello->health, now_ms);
     if (first) /* fences may have waited for a living broker */
         (void)fence_dead(c, img, now_ms, fx);
 }
@@ -452,7 +461,7 @@ static bool can_return(const struct image *img, const struct image_partition *p)
     /* The partition may have no leader although a member of its ISR is active. Then that replica
      * failed. */
     return p->leader >= 0 && p->leader != preferred && image_replica_able(img, p, preferred) &&
-           ids_contain(p->isr, p->isr_count, preferred);
+           !broker_is_demoted(img, preferred) && ids_contain(p->isr, p->isr_count, preferred);
 }
 
 static void rebalance(const struct image *img, struct controller_effects *fx)
@@ -467,7 +476,7 @@ static void rebalance(const struct image *img, struct controller_effects *fx)
     if (list.count > 0) {
         struct elect_leaders elect = {.partitions = list.items,
                                       .partitions_count = (int32_t)list.count};
-        command_encode_elect_leaders(command_add(fx), &elect);
+        command_encode_elect_leaders(controller_effects_add(fx), &elect);
     }
     vec_deinit(&list);
 }
@@ -481,7 +490,7 @@ static void moves_propose(struct balance_moves *moves, const char *why,
                                            .replicas = m->replicas,
                                            .replicas_count = m->replicas_count,
                                            .allow_factor_change = m->shrinks};
-        command_encode_alter_reassignment(command_add(fx), &alter);
+        command_encode_alter_reassignment(controller_effects_add(fx), &alter);
         LOG_INFO("moving a partition",
                  "topic=" SLICE_FMT " partition=%d from=%d to=%d bytes=%ld reason=%s",
                  SLICE_ARG(m->topic), m->partition, m->from, m->to, (long)m->bytes, why);
@@ -704,6 +713,8 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
     }
     (void)fence_dead(c, img, now_ms, fx);
     drop_forgotten(c, img, now_ms);
+    if (demotions_tick(&c->demotions, img, now_ms, fx))
+        c->rebalance_ms = MIN(c->rebalance_ms, now_ms + REJOIN_MS);
     if (now_ms >= c->balance_ms) {
         c->balance_ms = now_ms + c->options.balance_interval_ms;
         offline_tell(c, img);

@@ -13,6 +13,7 @@
  *                                      controller_connect_refused() -> FENCE_BROKER
  *   no hello for a session timeout  -> FENCE_BROKER
  *   several brokers are dead        -> FENCE_BROKERS; not before one is known to live, or none does
+ *   a broker cannot commit          -> DEMOTE_BROKER (demotions.h)
  *   a new broker with few replicas  -> ALTER_REASSIGNMENT, a few at a time, until the load is even
  *   disks uneven for three checks   -> the same
  *
@@ -21,12 +22,14 @@
 #pragma once
 
 #include "coord/controller/balance.h"
+#include "coord/controller/demotions.h"
 #include "coord/image/image.h"
 #include "coord/metadata/command.h"
 
 struct controller_options {
     int64_t session_timeout_ms;    /* broker.session.timeout.ms */
     int64_t election_timeout_ms;   /* of the quorum; the old leader was silent for that long */
+    bool judges_slowness;          /* broker.slow.detection.enable */
     bool rebalance_enabled;        /* auto.leader.rebalance.enable */
     int64_t rebalance_interval_ms; /* leader.imbalance.check.interval.seconds */
     bool balance_enabled;          /* auto.balance: fill new brokers, and keep disks even */
@@ -42,6 +45,8 @@ struct controller_effects {
     VEC(int32_t) probes;         /* brokers without a connection: try to connect to them */
     bool sizes_wanted;           /* ask all active brokers, then call controller_sizes() */
 };
+/* Appends an empty command. */
+struct buffer *controller_effects_add(struct controller_effects *fx);
 void controller_effects_deinit(struct controller_effects *fx);
 
 struct controller;
@@ -76,6 +81,7 @@ struct controller_hello {
     bool want_shutdown;
     int64_t applied_index; /* index of the metadata whose roles the broker has taken over */
     uint64_t connection;   /* a number other than 0 for the connection that the hello came on */
+    const struct health_report *health; /* NULL: its software is older */
 };
 
 struct controller_answer {
@@ -83,6 +89,7 @@ struct controller_answer {
     int64_t broker_epoch; /* -1: not registered yet; the broker says hello again soon */
     bool fenced;
     bool should_shutdown; /* its leaderships were moved, so it can stop */
+    struct health_advice advice;
 };
 
 /* Errors: ERR_DUPLICATE_BROKER_REGISTRATION while another process with this id is alive,

@@ -30,7 +30,7 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     const struct voters_member *best = NULL;
     int best_rank = 0;
     FOR_EACH (m, members, count) {
-        if (m->voter || m->leaving || m->gone || !alive(m))
+        if (m->voter || m->leaving || m->gone || m->sick || !alive(m))
             continue;
         int rank = 2 * rack_votes(members, count, m->rack) + !m->named;
         if (best == NULL || rank < best_rank || (rank == best_rank && m->node_id < best->node_id)) {
@@ -65,7 +65,7 @@ static struct voters_change demote(const struct voters_member *members, int coun
     if (!m->leader)
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
     FOR_EACH (other, members, count) {
-        if (other->voter && !other->leader && !other->leaving && alive(other))
+        if (other->voter && !other->leader && !other->leaving && !other->sick && alive(other))
             return (struct voters_change){VOTERS_HAND_OVER, other, reason};
     }
     return (struct voters_change){0};
@@ -78,6 +78,11 @@ struct voters_change voters_next(const struct voters_member *members, int count,
     const struct voters_member *silent = NULL, *leaving = NULL, *gone = NULL;
     int voters = 0;
     FOR_EACH (m, members, count) {
+        struct voters_change hand_over = m->leader && m->sick
+                                             ? demote(members, count, m, "its broker is demoted")
+                                             : (struct voters_change){0};
+        if (hand_over.step != VOTERS_SETTLED)
+            return hand_over;
         voters += m->voter;
         if (m->voter && !m->leader && m->silent_ms >= (m->leaving ? ALIVE_MS : replace_ms))
             silent = m;

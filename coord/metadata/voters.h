@@ -4,6 +4,7 @@
  *
  *   a voter is silent too long  -> it loses its vote, then a standby gets one
  *   a voter is drained          -> a standby gets a vote, then the drained node loses its own
+ *   the leader is sick          -> another voter becomes the leader
  *   too few or too many voters  -> one gets a vote, or one loses it
  *
  * A silent voter loses its vote first, because at each step a majority of the voters must be able
@@ -29,6 +30,7 @@ struct voters_member {
     bool gone;    /* it was drained, and is no longer registered */
     bool named;   /* controller.quorum.voters names it */
     bool founder; /* it formed the cluster together with others */
+    bool sick;    /* its broker is demoted (../image/demotion.h) */
     int64_t silent_ms;
     struct slice rack; /* null: none */
 };
@@ -37,7 +39,7 @@ enum voters_step {
     VOTERS_SETTLED,
     VOTERS_PROMOTE,
     VOTERS_DEMOTE,
-    VOTERS_HAND_OVER, /* make `member` the leader, so that the present one can lose its vote */
+    VOTERS_HAND_OVER, /* make `member` the leader */
     VOTERS_FORGET     /* remove it: it was drained and has stopped */
 };
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "coord/metadata/voters.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
@@ -196,6 +197,7 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .voter = s->role == RAFT_VOTER,
                                   .leader = s->id == q->marker.raft_id,
                                   .leaving = drained,
+                                  .sick = broker_is_demoted(img, node_id),
                                   .gone = drained && b == NULL,
                                   .named = places_in_file(q, node_id) != NULL,
                                   .founder = s->id == raft_id_of(node_id, 0),

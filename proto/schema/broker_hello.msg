@@ -31,6 +31,21 @@ request
   # A node that only votes names its cluster here, and only exchanges troubles. Its cluster_id is
   # empty, so that a controller which does not know this field registers no broker.
   votes_in             string      tag=21
+  # What the broker has measured (coord/controller/demotions.h).
+  log_index            int64       tag=30 default=-1
+  folders              []folder    tag=31
+    path               string
+    stalled_ms         int64
+    sync_us            int64
+    sync_age_ms        int64
+    full               bool
+    failed             bool
+  links                []link      tag=32
+    peer               int32
+    silent_ms          int64
+    losses             int8
+  listed_folders       int64       tag=33
+  listed_partitions    bytes       tag=34
 
 response
   error_code       int16
@@ -48,3 +63,5 @@ response
     age_ms         int64
     where          string
     error          string
+  measure          bool   tag=30
+  sick_folders     int64  tag=31

@@ -1,0 +1,240 @@
+/* Keeps the brokers' last reports, and the times that tell how long something has lasted. */
+#include "coord/controller/demotions.h"
+
+#include <stdlib.h>
+
+#include "coord/controller/controller.h"
+#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
+#include "proto/base/logging.h"
+
+#define SLOW_LASTS_MS 3000
+#define REPEAT_MS     1000        /* a command may get lost */
+#define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
+
+/* An index that should follow another one. */
+struct progress {
+    int64_t index;
+    bool behind;
+    int64_t since_ms; /* it has been behind and unchanged since then */
+};
+
+struct watched {
+    struct health_broker seen;
+    int64_t epoch;
+    struct arena arena; /* of the last report */
+    uint64_t listed;
+    struct slice partitions;
+    struct progress log, roles;
+    int64_t heard_ms;
+    int64_t inactive_ms;         /* the last time at which it was fenced or silent */
+    int64_t quick_ms;            /* the last time at which nothing was found */
+    int64_t sick_ms;             /* the last time at which its demotion was justified */
+    uint64_t folders;            /* of the last verdict */
+    int64_t demote_ms, fence_ms; /* such a command is not proposed before */
+};
+
+static void watched_free(struct watched *w)
+{
+    arena_deinit(&w->arena);
+    free(w);
+}
+
+void demotions_deinit(struct demotions *d)
+{
+    FOR_EACH (w, d->brokers.items, d->brokers.count)
+        watched_free(*w);
+    vec_deinit(&d->brokers);
+    d->suspect = false;
+}
+
+/* --- Reports --- */
+
+static struct watched *watched_get(struct demotions *d, const struct image_broker *b,
+                                   int64_t now_ms)
+{
+    FOR_EACH (w, d->brokers.items, d->brokers.count)
+        if ((*w)->seen.node_id == b->node_id && (*w)->epoch == b->epoch)
+            return *w;
+    struct watched *w = mem_zalloc(sizeof(*w));
+    w->seen.node_id = b->node_id;
+    w->epoch = b->epoch;
+    w->heard_ms = w->inactive_ms = w->quick_ms = w->sick_ms = now_ms;
+    arena_init(&w->arena, 0);
+    vec_push(&d->brokers, w);
+    return w;
+}
+
+static bool is_heard(const struct demotions *d, const struct watched *w, int64_t now_ms)
+{
+    return now_ms - w->heard_ms < d->session_timeout_ms;
+}
+
+/* Returns for how long it has stood still. */
+static int64_t progress_note(struct progress *p, int64_t index, int64_t wanted, int64_t now_ms)
+{
+    if (!p->behind || index != p->index)
+        p->since_ms = now_ms;
+    p->index = index;
+    p->behind = index < wanted;
+    return now_ms - p->since_ms;
+}
+
+static int64_t bounded(int64_t measured)
+{
+    return MAX(MIN(measured, (int64_t)MEASURED_MAX), (int64_t)-1);
+}
+
+static void report_keep(struct watched *w, const struct health_report *r)
+{
+    struct health_broker *seen = &w->seen;
+    arena_deinit(&w->arena);
+    seen->folders_count = r->folders_count;
+    seen->folders = arena_need(&w->arena, sizeof(*r->folders) * (size_t)r->folders_count);
+    FOR_EACH (f, seen->folders, seen->folders_count) {
+        *f = r->folders[f - seen->folders];
+        f->path = arena_copy(&w->arena, f->path);
+        f->stalled_ms = bounded(f->stalled_ms);
+        f->sync_us = bounded(f->sync_us);
+        f->sync_age_ms = bounded(f->sync_age_ms);
+    }
+    seen->links_count = r->links_count;
+    seen->links = arena_need(&w->arena, sizeof(*r->links) * (size_t)r->links_count);
+    for (int i = 0; i < r->links_count; i++)
+        seen->links[i] = r->links[i];
+    w->listed = r->listed;
+    w->partitions = arena_copy(&w->arena, r->partitions);
+}
+
+struct health_advice demotions_hear(struct demotions *d, const struct image *img, int32_t node_id,
+                                    const struct health_report *report, int64_t now_ms)
+{
+    const struct image_broker *b = image_find_broker(img, node_id);
+    if (b == NULL || b->starting || level_of(img) < LEVEL_DEMOTIONS)
+        return (struct health_advice){0};
+    struct watched *w = watched_get(d, b, now_ms);
+    if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
+        w->inactive_ms = w->quick_ms = w->sick_ms = now_ms;
+        w->log.behind = w->roles.behind = false;
+    }
+    if (!image_broker_active(img, node_id))
+        w->inactive_ms = now_ms;
+    w->heard_ms = now_ms;
+    report_keep(w, report);
+    w->seen.active_ms = now_ms - w->inactive_ms;
+    w->seen.log_behind_ms =
+        progress_note(&w->log, report->log_index, report->committed_index, now_ms);
+    w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
+    return (struct health_advice){d->suspect, w->folders == HEALTH_ALL_FOLDERS ? 0 : w->folders};
+}
+
+/* --- Commands --- */
+
+static int64_t wait_ms(int32_t count)
+{
+    return MIN((int64_t)DEMOTION_WAIT_MS << MIN(MAX(count - 1, 0), 10),
+               (int64_t)DEMOTION_WAIT_MS_MAX);
+}
+
+/* Whether the replicas that are demoted now can stay so, because no other one is meant. */
+static bool covers(const struct image_demotion *now, const struct image_demotion *next)
+{
+    if (next->kind == DEMOTION_NONE)
+        return true;
+    bool still_follows = now->kind == DEMOTION_UNREACHED && next->kind == DEMOTION_SLOW;
+    if (next->kind > now->kind || still_follows)
+        return false;
+    return slice_is_null(now->partitions) ||
+           (!slice_is_null(next->partitions) && slice_equal(now->partitions, next->partitions));
+}
+
+/* Returns false if the demotion stays as it is. */
+static bool demotion_next(struct watched *w, const struct image_demotion *now,
+                          const struct health_verdict *v, int64_t now_ms,
+                          struct image_demotion *next)
+{
+    bool some = v->kind != DEMOTION_NONE && v->folders != HEALTH_ALL_FOLDERS;
+    *next = (struct image_demotion){.kind = (int8_t)v->kind,
+                                    .count = now->count,
+                                    .cause = v->kind != DEMOTION_NONE ? slice_from_text(v->cause)
+                                                                      : SLICE_NULL,
+                                    .partitions = some ? w->partitions : SLICE_NULL};
+    if (v->kind == DEMOTION_NONE)
+        w->quick_ms = now_ms;
+    if (some && w->listed != v->folders)
+        return false;
+    if (now->kind == DEMOTION_NONE) {
+        next->count = now_ms - w->sick_ms < DEMOTION_FORGET_MS ? MIN(now->count, 1000) + 1 : 1;
+        return v->kind > DEMOTION_SLOW || now_ms - w->quick_ms >= SLOW_LASTS_MS;
+    }
+    if (!covers(now, next))
+        return true;
+    if (covers(next, now))
+        w->sick_ms = now_ms;
+    return now_ms - w->sick_ms >= wait_ms(now->count);
+}
+
+/* Returns whether the broker's demotion ends. */
+static bool verdict_follow(struct watched *w, const struct image_broker *b,
+                           const struct health_verdict *v, int64_t now_ms,
+                           struct controller_effects *fx)
+{
+    struct demote_broker c = {.broker = {b->node_id, b->epoch}};
+    w->folders = v->folders;
+    bool changes = demotion_next(w, &b->demotion, v, now_ms, &c.demotion) && now_ms >= w->demote_ms;
+    if (changes) {
+        w->demote_ms = now_ms + REPEAT_MS;
+        w->sick_ms = now_ms;
+        command_encode_demote_broker(controller_effects_add(fx), &c);
+    }
+    if (changes && v->kind != DEMOTION_NONE)
+        LOG_WARN("demoting a broker", "node_id=%d kind=%s cause=\"%s\" returns_after_ms=%lld",
+                 b->node_id, demotion_name(v->kind), v->cause,
+                 (long long)wait_ms(c.demotion.count));
+    else if (changes)
+        LOG_INFO("a demoted broker is well again", "node_id=%d", b->node_id);
+    if (v->stale && !b->fenced && now_ms >= w->fence_ms) {
+        w->fence_ms = now_ms + REPEAT_MS;
+        LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
+                 v->cause);
+        command_encode_fence_broker(controller_effects_add(fx), &c.broker);
+    }
+    return changes && v->kind == DEMOTION_NONE;
+}
+
+static void replaced_drop(struct demotions *d, const struct image *img)
+{
+    for (size_t i = d->brokers.count; i-- > 0;) {
+        struct watched *w = d->brokers.items[i];
+        const struct image_broker *b = image_find_broker(img, w->seen.node_id);
+        if (b == NULL || b->epoch != w->epoch || b->shutting_down) {
+            watched_free(w);
+            vec_remove(&d->brokers, i);
+        }
+    }
+}
+
+bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,
+                    struct controller_effects *fx)
+{
+    VEC(struct health_broker) heard = {0};
+    replaced_drop(d, img);
+    FOR_EACH (w, d->brokers.items, d->brokers.count) {
+        struct health_broker *seen = &(*w)->seen;
+        seen->demoted = (enum demotion_kind)image_find_broker(img, seen->node_id)->demotion.kind;
+        if (is_heard(d, *w, now_ms))
+            vec_push(&heard, *seen);
+    }
+    struct health_view view = {heard.items, (int)heard.count,
+                               health_stall_ms(d->session_timeout_ms), d->judges_slowness};
+    bool ends = false;
+    d->suspect = false;
+    FOR_EACH (seen, heard.items, heard.count) {
+        const struct image_broker *b = image_find_broker(img, seen->node_id);
+        struct health_verdict verdict = health_judge(&view, seen);
+        d->suspect |= verdict.suspect;
+        ends |= verdict_follow(watched_get(d, b, now_ms), b, &verdict, now_ms, fx);
+    }
+    vec_deinit(&heard);
+    return ends;
+}

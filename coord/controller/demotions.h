@@ -1,0 +1,52 @@
+/*
+ * Turns the verdicts of health.h into commands. Pure.
+ *
+ * A demotion begins at once, or for slowness after it has lasted. It ends when the broker has been
+ * well for a wait that doubles with each demotion in a row. The metadata has their number, so a new
+ * controller waits as long.
+ */
+#pragma once
+
+#include "coord/controller/health.h"
+#include "proto/base/vec.h"
+
+#define DEMOTION_WAIT_MS     5000
+#define DEMOTION_WAIT_MS_MAX 600000
+#define DEMOTION_FORGET_MS   3600000 /* after so long without one, the count begins anew */
+
+/* What a hello says. */
+struct health_report {
+    struct health_folder *folders;
+    int folders_count;
+    struct health_link *links;
+    int links_count;
+    int64_t log_index;       /* the last entry of the metadata log that it has applied */
+    int64_t roles_index;     /* the image whose roles it has taken over */
+    int64_t committed_index; /* the controller's log_index when the hello arrived */
+    uint64_t listed;         /* health_advice.folders of an earlier answer */
+    struct slice partitions; /* in these folders, as image_demotion.partitions */
+};
+
+/* What the answer says. */
+struct health_advice {
+    bool measure;     /* probe the folders, and ping often */
+    uint64_t folders; /* list their partitions, and put no new replicas there */
+};
+
+struct controller_effects;
+
+/* The owner zeroes it, and sets the first two fields. */
+struct demotions {
+    int64_t session_timeout_ms;
+    bool judges_slowness;
+    bool suspect;
+    VEC(struct watched *) brokers;
+};
+
+/* Forgets all brokers. It can be used again. */
+void demotions_deinit(struct demotions *d);
+struct health_advice demotions_hear(struct demotions *d, const struct image *img, int32_t node_id,
+                                    const struct health_report *report, int64_t now_ms);
+/* Proposes DEMOTE_BROKER, and FENCE_BROKER for stale brokers. Returns whether a demotion ends. */
+bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,
+                    struct controller_effects *fx);

@@ -1,0 +1,214 @@
+/* Compares a broker's folders, links and metadata with those of its peers. */
+#include "coord/controller/health.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/vec.h"
+
+#define STALL_MS_MIN    2000
+#define SUSPECT_MS      400  /* what stands still for so long is watched closely */
+#define FRESH_MS        1000 /* an older sync says nothing about a disk */
+#define ONE_FILE_STALLS 10   /* while other syncs end, a large one may take so many stall times */
+/* A slow folder takes at least this time, and this multiple of its peers' time. */
+#define SLOW_US        25000
+#define SLOW_FACTOR    8
+#define PATH_SHOWN_MAX 250
+
+int64_t health_stall_ms(int64_t session_timeout_ms)
+{
+    return MAX(session_timeout_ms * 4 / 3, (int64_t)STALL_MS_MIN);
+}
+
+/* The cause is that of the first finding of the worst kind. */
+PRINTF(4, 5)
+static void find(struct health_verdict *out, enum demotion_kind kind, uint64_t folders,
+                 const char *format, ...)
+{
+    out->folders |= folders;
+    if (kind <= out->kind)
+        return;
+    out->kind = kind;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(out->cause, sizeof(out->cause), format, arguments);
+    va_end(arguments);
+}
+
+/* --- Folders --- */
+
+/* For how long the folder has had work, and has ended no sync. */
+static int64_t still_ms(const struct health_folder *f)
+{
+    return MIN(f->stalled_ms, f->sync_age_ms);
+}
+
+static int64_t cost_us(const struct health_folder *f)
+{
+    return MAX(f->sync_us, still_ms(f) * 1000);
+}
+
+bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms)
+{
+    return !f->failed && (still_ms(f) >= stall_ms || f->stalled_ms >= ONE_FILE_STALLS * stall_ms);
+}
+
+/* All its folders count, because every broker may have one quick and one slow disk. */
+static bool is_quicker(const struct health_broker *b, int64_t than_us, bool proved)
+{
+    FOR_EACH (f, b->folders, b->folders_count) {
+        bool fresh = f->sync_us >= 0 && f->sync_age_ms <= FRESH_MS;
+        if (!f->failed && !f->full && (cost_us(f) > than_us || (proved && !fresh)))
+            return false;
+    }
+    return true;
+}
+
+static bool most_are_quicker(const struct health_view *v, const struct health_broker *b,
+                             int64_t than_us, bool proved)
+{
+    int quicker = 0;
+    FOR_EACH (peer, v->brokers, v->count)
+        quicker += peer != b && is_quicker(peer, than_us, proved);
+    return 2 * quicker > v->count - 1;
+}
+
+/* Whether a standstill of this length is the broker's own, and not that of a shared disk. */
+static bool stands_alone(const struct health_view *v, const struct health_broker *b, int64_t ms)
+{
+    return b->demoted == DEMOTION_STUCK || most_are_quicker(v, b, ms * 1000 / SLOW_FACTOR, true);
+}
+
+/* A demoted broker has to become twice as good, so that it does not come and go at the limit. */
+static bool is_slow(const struct health_view *v, const struct health_broker *b,
+                    const struct health_folder *f, bool proved)
+{
+    int64_t us = cost_us(f) * (b->demoted == DEMOTION_SLOW ? 2 : 1);
+    return v->judges_slowness && us >= SLOW_US && most_are_quicker(v, b, us / SLOW_FACTOR, proved);
+}
+
+/* Returns whether a folder hangs. */
+static bool folders_judge(const struct health_view *v, const struct health_broker *b,
+                          struct health_verdict *out)
+{
+    bool hangs = false, any_good = false;
+    FOR_EACH (f, b->folders, b->folders_count) {
+        uint64_t bit = health_folder_bit((int)(f - b->folders));
+        struct slice path = slice_of(f->path.data, MIN(f->path.size, (size_t)PATH_SHOWN_MAX));
+        if (f->failed) /* its replicas are offline */
+            continue;
+        if (f->full) {
+            find(out, DEMOTION_STUCK, bit, "the disk of the log folder " SLICE_FMT " is full",
+                 SLICE_ARG(path));
+        } else if (health_folder_hangs(f, v->stall_ms) && stands_alone(v, b, f->stalled_ms)) {
+            hangs = true;
+            find(out, DEMOTION_STUCK, bit, "writes or syncs hang in the log folder " SLICE_FMT,
+                 SLICE_ARG(path));
+        } else if (is_slow(v, b, f, true)) {
+            find(out, DEMOTION_SLOW, bit,
+                 "the log folder " SLICE_FMT " is far slower than those of other brokers: "
+                 "a sync takes %lld ms",
+                 SLICE_ARG(path), (long long)(cost_us(f) / 1000));
+        } else {
+            any_good = true;
+            out->suspect |= f->stalled_ms >= SUSPECT_MS || is_slow(v, b, f, false);
+        }
+    }
+    if (!any_good && out->folders == 0 && b->folders_count > 0)
+        find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "all its log folders have failed");
+    if (!any_good && out->folders != 0)
+        out->folders = HEALTH_ALL_FOLDERS;
+    return hangs;
+}
+
+/* With a folder that hangs, the cause is known, and producers have waited long enough. */
+static void metadata_judge(const struct health_view *v, const struct health_broker *b, bool hangs,
+                           struct health_verdict *out)
+{
+    out->suspect |= b->log_behind_ms >= SUSPECT_MS;
+    if (hangs)
+        out->stale = MAX(b->log_behind_ms, b->roles_behind_ms) >= v->stall_ms / 4;
+    else
+        out->stale = b->log_behind_ms >= v->stall_ms && stands_alone(v, b, b->log_behind_ms);
+    if (out->stale)
+        find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS,
+             "it does not receive or cannot store the metadata log");
+}
+
+/* --- Links --- */
+
+/* What happened while one end was away says nothing about the link. */
+static struct health_link link_of(const struct health_broker *from, const struct health_broker *to)
+{
+    FOR_EACH (link, from->links, from->links_count)
+        if (link->peer == to->node_id)
+            return (struct health_link){link->peer,
+                                        MIN(link->silent_ms, MIN(from->active_ms, to->active_ms)),
+                                        link->losses};
+    return (struct health_link){0};
+}
+
+/* Counts a broker's links that show any sign of trouble, in both directions. */
+static int signs_of(const struct health_view *v, const struct health_broker *b)
+{
+    int signs = 0;
+    FOR_EACH (peer, v->brokers, v->count) {
+        struct health_link both[] = {link_of(b, peer), link_of(peer, b)};
+        FOR_EACH (link, both, 2)
+            signs += link->silent_ms >= SUSPECT_MS || link->losses > 0;
+    }
+    return signs;
+}
+
+/* One end of a silent link has to give way: the one with more bad links, else the one that has
+ * given way before. Else it is the target, which then still follows, so no copy is lost. */
+static bool target_is_blamed(const struct health_view *v, const struct health_broker *from,
+                             const struct health_broker *to)
+{
+    int more = signs_of(v, to) - signs_of(v, from);
+    if (more != 0)
+        return more > 0;
+    if (from->demoted != to->demoted)
+        return to->demoted > from->demoted;
+    bool both_ways = link_of(to, from).silent_ms >= SUSPECT_MS;
+    return !both_ways || to->node_id > from->node_id;
+}
+
+static void links_judge(const struct health_view *v, const struct health_broker *b,
+                        struct health_verdict *out)
+{
+    int lossy = 0, elsewhere = 0;
+    FOR_EACH (peer, v->brokers, v->count) {
+        struct health_link outward = link_of(b, peer), inward = link_of(peer, b);
+        out->suspect |=
+            outward.silent_ms >= SUSPECT_MS || (v->judges_slowness && outward.losses > 0);
+        lossy += outward.losses + inward.losses >= HEALTH_LOSSES;
+        bool other = false;
+        FOR_EACH (link, peer->links, peer->links_count)
+            other |= peer != b && link->peer != b->node_id && link->losses >= HEALTH_LOSSES / 2;
+        elsewhere += other;
+        if (outward.silent_ms >= v->stall_ms && !target_is_blamed(v, b, peer))
+            find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "it cannot reach broker %d",
+                 peer->node_id);
+        if (inward.silent_ms >= v->stall_ms && target_is_blamed(v, peer, b))
+            find(out, DEMOTION_UNREACHED, HEALTH_ALL_FOLDERS, "broker %d cannot reach it",
+                 peer->node_id);
+    }
+    int peers = v->count - 1;
+    if (!v->judges_slowness || lossy < 2 || 2 * lossy <= peers || 2 * elsewhere >= peers)
+        return;
+    if (out->kind == DEMOTION_UNREACHED) /* it would go on following, and set the pace */
+        out->kind = DEMOTION_NONE;
+    find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
+}
+
+struct health_verdict health_judge(const struct health_view *v, const struct health_broker *b)
+{
+    struct health_verdict out = {0};
+    if (v->count < 2) /* nobody could take over */
+        return out;
+    metadata_judge(v, b, folders_judge(v, b, &out), &out);
+    links_judge(v, b, &out);
+    out.suspect |= out.kind != DEMOTION_NONE || b->demoted != DEMOTION_NONE;
+    return out;
+}

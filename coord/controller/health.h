@@ -1,0 +1,78 @@
+/*
+ * Judges whether a broker can commit. Pure. Brokers only measure, and report in their hellos.
+ *
+ *   what is seen                                            the broker is
+ *   a log folder is full                                    STUCK, with the replicas of that folder
+ *   a log folder ends no sync, while those of its peers do  the same
+ *   a log folder syncs far slower than those of its peers   SLOW, with the replicas of that folder
+ *   all its log folders have failed                         STUCK
+ *   it applies no metadata, while the disks of peers work   STUCK, and stale
+ *   it does not reach its peers                             STUCK
+ *   its peers do not reach it                               UNREACHED
+ *   its links to most peers lose packets                    SLOW
+ *
+ * A broker is compared with its peers, so a harm that most of them share is nobody's fault. Old
+ * measurements prove nothing about a peer. They only raise a suspicion, and then all brokers
+ * measure more often.
+ */
+#pragma once
+
+#include "coord/image/demotion.h"
+
+#define HEALTH_PINGS       32 /* losses are counted among so many pings */
+#define HEALTH_LOSSES      4  /* so many of them make a lossy link */
+#define HEALTH_ALL_FOLDERS UINT64_MAX
+
+/* As in replication/folder_health.h. */
+struct health_folder {
+    struct slice path;
+    int64_t stalled_ms, sync_us, sync_age_ms;
+    bool full, failed;
+};
+
+/* The link to a peer's listener for brokers. Links that work well are left out. */
+struct health_link {
+    int32_t peer;
+    int64_t silent_ms; /* the age of the oldest ping without an answer */
+    int8_t losses;     /* pings that TCP had to send again */
+};
+
+struct health_broker {
+    int32_t node_id;
+    struct health_folder *folders;
+    int folders_count;
+    struct health_link *links;
+    int links_count;
+    enum demotion_kind demoted; /* as the metadata has it */
+    int64_t active_ms;          /* for how long it has been active, with hellos in time */
+    int64_t log_behind_ms;      /* for how long it has applied none of the entries that it lacks */
+    int64_t roles_behind_ms;    /* the same for the roles of its replicas */
+};
+
+/* The brokers that were heard lately. */
+struct health_view {
+    const struct health_broker *brokers;
+    int count;
+    int64_t stall_ms; /* what stands still for so long is broken */
+    bool judges_slowness;
+};
+
+struct health_verdict {
+    enum demotion_kind kind;
+    uint64_t folders; /* health_folder_bit() of those that are meant, or HEALTH_ALL_FOLDERS */
+    bool stale;       /* it cannot learn that it has lost its roles, so it must be fenced */
+    bool suspect;     /* all brokers shall measure often */
+    char cause[DEMOTION_CAUSE_SIZE];
+};
+
+/* Folders from the 64th on share a bit. */
+static inline uint64_t health_folder_bit(int index)
+{
+    return (uint64_t)1 << (index < 63 ? index : 63);
+}
+
+/* What stands still for this time is broken. A dead broker is fenced before that. */
+int64_t health_stall_ms(int64_t session_timeout_ms);
+bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms);
+/* `b` is one of the view's brokers. */
+struct health_verdict health_judge(const struct health_view *v, const struct health_broker *b);

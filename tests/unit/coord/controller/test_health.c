@@ -1,0 +1,232 @@
+/* Who is demoted for what, when, and for how long. */
+#include "coord/controller/controller.h"
+#include "tests/unit/coord/metadata/metadata_kit.h"
+
+#define BROKERS 3
+#define STEP_MS 250
+
+/* What is wrong with a broker. Its second folder is always well. */
+struct harm {
+    int64_t sync_us, sync_age_ms;
+    int64_t hung_ms;             /* since when; 0: it is not */
+    int64_t cut_ms[BROKERS + 1]; /* likewise, by the peer that it does not reach */
+    int8_t losses[BROKERS + 1];
+    bool full, large_sync, stale, two_folders;
+    struct health_advice advice;
+};
+
+struct world {
+    struct kit k;
+    struct demotions d;
+    int64_t now_ms;
+    struct harm of[BROKERS + 1];
+};
+
+static void report(struct world *w, int32_t id)
+{
+    struct harm *h = &w->of[id];
+    int64_t hung_ms = h->hung_ms != 0 ? w->now_ms - h->hung_ms : 0;
+    struct health_folder folders[] = {{SLICE("/a"), h->large_sync ? 9000 : hung_ms,
+                                       MAX(h->sync_us, 1000), MAX(h->sync_age_ms, hung_ms), h->full,
+                                       false},
+                                      {.path = SLICE("/b"), .sync_us = 1000}};
+    struct health_link links[BROKERS];
+    struct buffer list = {0};
+    for (int32_t to = 1; to <= BROKERS; to++)
+        links[to - 1] = (struct health_link){to, h->cut_ms[to] != 0 ? w->now_ms - h->cut_ms[to] : 0,
+                                             h->losses[to]};
+    demotion_partitions_add(&list, kit_uuid('T', 1), 0);
+    int64_t index = h->stale ? 1 : w->k.index;
+    struct health_report r = {
+        folders,           1 + h->two_folders, links, BROKERS, index, index, w->k.index,
+        h->advice.folders, buffer_slice(&list)};
+    h->advice = demotions_hear(&w->d, kit_image(&w->k), id, &r, w->now_ms);
+    buffer_deinit(&list);
+}
+
+static void pass(struct world *w, int64_t ms)
+{
+    for (; ms > 0; ms -= STEP_MS) {
+        struct controller_effects fx = {0};
+        w->now_ms += STEP_MS;
+        for (int32_t id = 1; id <= BROKERS; id++)
+            report(w, id);
+        (void)demotions_tick(&w->d, kit_image(&w->k), w->now_ms, &fx);
+        FOR_EACH (command, fx.commands.items, fx.commands.count)
+            assert_int_equal(kit_run(&w->k, command), ERR_NONE);
+        controller_effects_deinit(&fx);
+    }
+}
+
+static int begin(void **state)
+{
+    struct world *w = *state = calloc(1, sizeof(*w));
+    w->d = (struct demotions){.session_timeout_ms = 1500, .judges_slowness = true};
+    kit_init(&w->k);
+    kit_level(&w->k, LEVEL_NOW);
+    kit_brokers(&w->k, BROKERS);
+    pass(w, 10000);
+    return 0;
+}
+
+static int end(void **state)
+{
+    struct world *w = *state;
+    demotions_deinit(&w->d);
+    kit_deinit(&w->k);
+    free(w);
+    return 0;
+}
+
+static const struct image_broker *broker(struct world *w, int32_t id)
+{
+    return image_find_broker(kit_image(&w->k), id);
+}
+
+/* The demotions of all brokers after this time, with commas between them. */
+static const char *after(struct world *w, int64_t ms)
+{
+    static char text[64];
+    pass(w, ms);
+    snprintf(text, sizeof(text), "%s,%s,%s", demotion_name(broker(w, 1)->demotion.kind),
+             demotion_name(broker(w, 2)->demotion.kind),
+             demotion_name(broker(w, 3)->demotion.kind));
+    return text;
+}
+
+static void a_broker_waits_longer_each_time_also_with_a_new_controller(void **state)
+{
+    struct world *w = *state;
+    for (int64_t wait_ms = 5000; wait_ms <= 20000; wait_ms *= 2) {
+        w->of[2].full = true;
+        assert_string_equal(after(w, 1000), ",stuck,");
+        assert_true(slice_equals_text(broker(w, 2)->demotion.cause,
+                                      "the disk of the log folder /a is full"));
+        w->of[2].full = false;
+        demotions_deinit(&w->d);
+        assert_string_equal(after(w, wait_ms), ",stuck,");
+        assert_string_equal(after(w, STEP_MS), ",,");
+    }
+    pass(w, DEMOTION_FORGET_MS);
+    assert_false(w->of[1].advice.measure);
+    w->of[2].full = true;
+    pass(w, STEP_MS);
+    assert_int_equal(broker(w, 2)->demotion.count, 1);
+}
+
+static void a_hung_folder_counts_but_not_one_large_sync(void **state)
+{
+    struct world *w = *state;
+    w->of[1].large_sync = true;
+    w->of[3].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 1750), ",,");
+    assert_string_equal(after(w, STEP_MS), ",,stuck");
+    assert_string_equal(after(w, 60000), ",,stuck");
+    assert_false(broker(w, 3)->fenced);
+}
+
+static void a_harm_of_all_or_most_demotes_nobody(void **state)
+{
+    struct world *w = *state;
+    w->of[1].sync_us = w->of[2].sync_us = 500000;
+    assert_string_equal(after(w, 20000), ",,");
+    for (int32_t id = 1; id <= BROKERS; id++) {
+        w->of[id].hung_ms = w->now_ms;
+        for (int32_t to = 1; to <= BROKERS; to++)
+            w->of[id].losses[to] = to != id ? 8 : 0;
+        pass(w, STEP_MS);
+    }
+    w->of[1].stale = true;
+    assert_string_equal(after(w, 60000), ",,");
+}
+
+static void old_measurements_of_peers_only_raise_a_suspicion(void **state)
+{
+    struct world *w = *state;
+    w->of[1].sync_us = 50000;
+    w->of[2].sync_age_ms = 60000;
+    assert_string_equal(after(w, 20000), ",,");
+    assert_true(w->of[2].advice.measure);
+    w->of[2].sync_age_ms = 0;
+    assert_string_equal(after(w, 2750), ",,");
+    assert_string_equal(after(w, STEP_MS), "slow,,");
+}
+
+static void the_judging_of_slowness_can_be_off(void **state)
+{
+    struct world *w = *state;
+    w->d.judges_slowness = false;
+    w->of[1].sync_us = 500000;
+    w->of[2].losses[1] = w->of[2].losses[3] = 10;
+    assert_string_equal(after(w, 20000), ",,");
+    assert_false(w->of[1].advice.measure);
+}
+
+static void one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still(void **state)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .hung_ms = w->now_ms};
+    assert_string_equal(after(w, 2500), "stuck,,");
+    assert_int_equal(demotion_of(kit_image(&w->k), kit_uuid('T', 1), 0, 1), DEMOTION_STUCK);
+    assert_int_equal(demotion_of(kit_image(&w->k), kit_uuid('T', 1), 1, 1), DEMOTION_NONE);
+    w->of[1].stale = true;
+    pass(w, 1000);
+    assert_true(broker(w, 1)->fenced);
+    assert_int_equal(demotion_of(kit_image(&w->k), kit_uuid('T', 1), 1, 1), DEMOTION_STUCK);
+}
+
+static void a_broker_that_applies_no_metadata_is_fenced(void **state)
+{
+    struct world *w = *state;
+    w->of[3].stale = true;
+    assert_string_equal(after(w, 2250), ",,stuck");
+    assert_true(broker(w, 3)->fenced);
+}
+
+static void one_end_of_a_cut_link_gives_way(void **state)
+{
+    struct world *w = *state;
+    w->of[1].cut_ms[2] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",unreached,");
+    w->of[1].cut_ms[3] = w->now_ms;
+    assert_string_equal(after(w, 10000), "stuck,,");
+    w->of[1].cut_ms[3] = 0;
+    w->of[2].cut_ms[1] = w->now_ms;
+    assert_string_equal(after(w, 60000), "stuck,,");
+}
+
+static void a_link_that_is_cut_both_ways_costs_one_broker(void **state)
+{
+    struct world *w = *state;
+    w->of[1].cut_ms[2] = w->of[2].cut_ms[1] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",stuck,");
+    assert_string_equal(after(w, 60000), ",stuck,");
+}
+
+static void lost_packets_demote_the_broker_that_all_bad_links_share(void **state)
+{
+    struct world *w = *state;
+    w->of[1].losses[2] = w->of[2].losses[1] = 6;
+    assert_string_equal(after(w, 10000), ",,");
+    w->of[3].losses[2] = 6;
+    assert_string_equal(after(w, 3000), ",slow,");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_broker_waits_longer_each_time_also_with_a_new_controller),
+        TEST(a_hung_folder_counts_but_not_one_large_sync),
+        TEST(a_harm_of_all_or_most_demotes_nobody),
+        TEST(old_measurements_of_peers_only_raise_a_suspicion),
+        TEST(the_judging_of_slowness_can_be_off),
+        TEST(one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still),
+        TEST(a_broker_that_applies_no_metadata_is_fenced),
+        TEST(one_end_of_a_cut_link_gives_way),
+        TEST(a_link_that_is_cut_both_ways_costs_one_broker),
+        TEST(lost_packets_demote_the_broker_that_all_bad_links_share),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
