@@ -7,15 +7,26 @@
 
 #include "broker/net/tls.h"
 
+#define SINGLES_MAX 1024 /* on one thread */
+
 struct peer {
     int32_t node_id;
     struct client *client;
     bool by_controller; /* it is connected to the CONTROLLER listener */
 };
 
+/* A connection of peers_call(). */
+struct single {
+    struct peers_thread *thread;
+    struct client *client;
+    client_answered *answered;
+    void *arg;
+};
+
 struct peers_thread {
-    VEC(struct peer *) peers; /* NET thread only */
-    bool stopped;             /* likewise */
+    VEC(struct peer *) peers;     /* NET thread only */
+    VEC(struct single *) singles; /* likewise */
+    bool stopped;                 /* likewise */
 };
 
 struct peers {
@@ -45,6 +56,9 @@ static void thread_stop(void *arg)
         free(t->peers.items[i]);
     }
     vec_deinit(&t->peers);
+    while (t->singles.count > 0)
+        client_free(t->singles.items[0]->client); /* single_answered() removes it */
+    vec_deinit(&t->singles);
 }
 
 void peers_stop(struct peers *p)
@@ -168,6 +182,55 @@ void peers_prune(struct peers *p, struct net_thread *thread, const struct image 
         client_free(peer->client);
         free(peer);
     }
+}
+
+/* --- One request on a new connection --- */
+
+static void single_answered(void *arg, int err, const void *response)
+{
+    thread_assert(&NET);
+    struct single *s = arg;
+    for (size_t i = s->thread->singles.count; i-- > 0;)
+        if (s->thread->singles.items[i] == s)
+            vec_remove(&s->thread->singles, i);
+    s->answered(s->arg, err, response);
+    if (err != -ECANCELED)
+        client_free(s->client);
+    free(s);
+}
+
+/* Returns NULL if no address is known. */
+static struct client *single_connect(const struct peers *p, struct net_thread *thread,
+                                     const struct image *img, const struct peers_call *call)
+{
+    thread_assert(&NET);
+    const struct image_broker *b = image_find_broker(img, call->node_id);
+    const struct image_broker any = {.node_id = call->node_id}; /* it may only vote */
+    struct client *client = NULL;
+    if (call->port == PEERS_BROKER)
+        peers_connect(p, thread, b, "millrace-probe", &client);
+    else if (call->port == PEERS_AS_NODE)
+        peers_connect_as_node(p, thread, b, "millrace-probe", &client);
+    else
+        peers_connect_controller(p, thread, &any, "millrace-probe", &client);
+    return client;
+}
+
+void peers_call(struct peers *p, struct net_thread *thread, const struct image *img,
+                const struct peers_call *call)
+{
+    struct peers_thread *t = &p->threads[thread->index];
+    int err = t->stopped ? -ECANCELED : t->singles.count >= SINGLES_MAX ? -EBUSY : 0;
+    struct client *client = err == 0 ? single_connect(p, thread, img, call) : NULL;
+    if (client == NULL) {
+        call->answered(call->arg, err != 0 ? err : -ENXIO, NULL);
+        return;
+    }
+    struct single *s = mem_alloc(sizeof(*s));
+    *s = (struct single){t, client, call->answered, call->arg};
+    vec_push(&t->singles, s);
+    client_log_nothing(client);
+    client_send(client, call->api_key, 0, call->message, call->timeout_ms, single_answered, s);
 }
 
 /* --- One question to several brokers --- */

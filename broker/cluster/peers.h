@@ -57,6 +57,23 @@ bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
                            const struct image_broker *b, const char *client_id,
                            struct client **client) ON(NET);
 
+enum peers_port { PEERS_BROKER, PEERS_CONTROLLER, PEERS_AS_NODE }; /* as in the three above */
+
+/* One request of version 0, on a new connection that ends with it. */
+struct peers_call {
+    int32_t node_id;
+    enum peers_port port;
+    int16_t api_key;
+    const void *message;
+    int64_t timeout_ms;
+    /* Called once. It is called at once with -ENXIO if no address is known, with -EBUSY if this
+     * thread has too many such calls, and with -ECANCELED after peers_stop(). */
+    client_answered *answered;
+    void *arg;
+};
+void peers_call(struct peers *p, struct net_thread *thread, const struct image *img,
+                const struct peers_call *call) ON(NET);
+
 /* A request that several brokers answer. */
 struct peers_question {
     int16_t api_key, version;

@@ -1,6 +1,9 @@
 /* Whether this node lives, and whether it is ready. */
 #include "broker/metrics/probes.h"
 
+#include <stdio.h>
+
+#include "broker/cluster/reach_survey.h"
 #include "broker/net/net.h"
 #include "broker/self.h"
 #include "coord/quorum/quorum.h"
@@ -9,15 +12,22 @@
 #include "replication/replicas.h"
 
 #define STUCK_MS 30000
-/* A replica that never comes back in sync must not keep clients away from the node for ever. */
+/* A replica that never comes back in sync, or one broken link, must not keep clients away from the
+ * node for ever. */
 #define CATCH_UP_MS 300000
+#define CUT_SIZE    (REACH_ERROR_SIZE + 100)
 
 struct probes {
     struct metrics_parts from;
     bool is_broker;
     _Atomic int64_t started_ms; /* 0: not yet */
     _Atomic int pings;          /* network threads that have not answered */
+    _Atomic bool surveying;
+    _Atomic bool linked; /* it stays true, so that a peer that gets sick changes nothing */
+    struct mutex lock;
+    char cut[CUT_SIZE]; /* guarded by lock; what the last survey found */
     /* HTTP thread only */
+    char said[CUT_SIZE];
     int64_t pinged_ms;
     bool caught_up;
 };
@@ -54,6 +64,46 @@ static bool is_in_sync(const struct image *img, int32_t id)
     return true;
 }
 
+static void surveyed(void *arg, const struct reach *r)
+{
+    struct probes *p = arg;
+    const struct reach_cut *cut = reach_own_cut(r, p->from.self->id);
+    mutex_lock(&p->lock);
+    if (cut != NULL)
+        snprintf(p->cut, sizeof(p->cut), "Node %d does not reach the %s of node %d: %s.\n",
+                 cut->from, reach_port_name(cut), cut->to, cut->error);
+    else
+        p->linked = true;
+    mutex_unlock(&p->lock);
+    p->surveying = false;
+}
+
+static void survey(void *arg)
+{
+    thread_assert(&NET);
+    struct probes *p = arg;
+    reach_survey_own(&(struct reach_question){p->from.self->id, p->from.quorum, p->from.peers,
+                                              net_data_thread(p->from.net, 0), surveyed, p});
+}
+
+static void survey_start(struct probes *p)
+{
+    if (!atomic_exchange(&p->surveying, true))
+        net_call(net_data_thread(p->from.net, 0), survey, p);
+}
+
+/* Nothing waits here either: a probe starts the survey for the next one. */
+static const char *why_not_linked(struct probes *p)
+{
+    if (p->linked || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS)
+        return NULL;
+    survey_start(p);
+    mutex_lock(&p->lock);
+    memcpy(p->said, p->cut, sizeof(p->said));
+    mutex_unlock(&p->lock);
+    return p->said[0] != '\0' ? p->said : "The links to the other nodes are being tried.\n";
+}
+
 static const char *why_not_ready(struct probes *p)
 {
     const struct self *self = p->from.self;
@@ -66,7 +116,7 @@ static const char *why_not_ready(struct probes *p)
     if (!p->is_broker) {
         struct quorum_status status;
         quorum_status(p->from.quorum, &status);
-        return status.leader_id < 0 ? "The quorum has no leader.\n" : NULL;
+        return status.leader_id < 0 ? "The quorum has no leader.\n" : why_not_linked(p);
     }
     if (self->fenced || !self_has_lease(self))
         return "The broker has lost contact with the controller.\n";
@@ -74,7 +124,7 @@ static const char *why_not_ready(struct probes *p)
     p->caught_up = p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS ||
                    (img != NULL && is_in_sync(img, self->id));
     image_unref(img);
-    return p->caught_up ? NULL : "Replicas of this broker are not in sync yet.\n";
+    return p->caught_up ? why_not_linked(p) : "Replicas of this broker are not in sync yet.\n";
 }
 
 bool probes_serve(struct probes *p, struct answer *a)
@@ -94,15 +144,19 @@ struct probes *probes_new(const struct metrics_parts *from, bool is_broker)
     struct probes *p = mem_zalloc(sizeof(*p));
     p->from = *from;
     p->is_broker = is_broker;
+    mutex_init(&p->lock);
     return p;
 }
 
 void probes_started(struct probes *p)
 {
     p->started_ms = clock_monotonic_ms();
+    survey_start(p);
 }
 
 void probes_free(struct probes *p)
 {
+    if (p != NULL)
+        mutex_deinit(&p->lock);
     free(p);
 }

@@ -47,6 +47,7 @@ bool proxy_serves(int16_t api_key)
         API_DISCONNECT_USER,
         API_DESCRIBE_MIRRORS,
         API_DRAIN_BROKER,
+        API_CLUSTER_STATUS,
         API_LIST_EVENTS,
         API_EXPLAIN,
         API_INSPECT_BROKER,

@@ -10,6 +10,7 @@
 
 struct restart {
     const struct image *img;
+    const struct reach *reach;
     int32_t node_id;
     struct buffer *out;
     int in_the_way, pausing;
@@ -52,6 +53,34 @@ static void topics_check(struct restart *r)
     more_say(r, r->pausing, "pause");
 }
 
+/* Whether this is another node that is up. For one that only votes, only its answer shows that. */
+static bool remains(const struct restart *r, int32_t id)
+{
+    return id != r->node_id && (image_broker_here(r->img, id) ||
+                                (node_only_votes(r->img, id) && !reach_is_silent(r->reach, id)));
+}
+
+/* A node of an older version holds nothing up, because an upgrade needs restarts. */
+static bool links_check(const struct restart *r)
+{
+    int broken = 0;
+    FOR_EACH (n, r->reach->nodes.items, r->reach->nodes.count) {
+        if (n->answer == REACH_OLDER)
+            buffer_printf(r->out,
+                          "unknown   node %d has an older version, which cannot try its links\n",
+                          n->node_id);
+        if (n->answer == REACH_SILENT && remains(r, n->node_id) && broken++ < SHOWN_MAX)
+            buffer_printf(r->out, "wait      node %d could not be asked about its links: %s\n",
+                          n->node_id, n->error);
+    }
+    FOR_EACH (cut, r->reach->cuts.items, r->reach->cuts.count)
+        if (remains(r, cut->from) && remains(r, cut->to) && broken++ < SHOWN_MAX)
+            buffer_printf(r->out, "wait      node %d does not reach the %s of node %d: %s\n",
+                          cut->from, reach_port_name(cut), cut->to, cut->error);
+    more_say(r, broken, "are not reached");
+    return broken == 0;
+}
+
 /* Returns false if the other live voters are not a majority. A quorum of one or two voters always
  * loses its majority, so there all other voters being up is enough. */
 static bool quorum_check(struct restart *r, const struct quorum_member *members, int count)
@@ -61,8 +90,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     FOR_EACH (m, members, count) {
         voters += m->voter;
         votes = votes || (m->voter && m->node_id == r->node_id);
-        others += m->voter && m->node_id != r->node_id &&
-                  (image_broker_here(r->img, m->node_id) || node_only_votes(r->img, m->node_id));
+        others += m->voter && remains(r, m->node_id);
     }
     int needed = MIN(voters / 2 + 1, voters - 1);
     if (votes && voters <= 2)
@@ -84,21 +112,21 @@ static bool is_member(const struct quorum_member *members, int count, int32_t no
     return false;
 }
 
-bool restart_check(const struct image *img, const struct quorum_status *status,
-                   const struct quorum_member *members, int members_count, int32_t node_id,
-                   struct buffer *out)
+bool restart_check(const struct restart_facts *f, int32_t node_id, struct buffer *out)
 {
-    struct restart r = {.img = img, .node_id = node_id, .out = out};
-    if (image_find_broker(img, node_id) == NULL && !is_member(members, members_count, node_id)) {
+    struct restart r = {.img = f->img, .reach = f->reach, .node_id = node_id, .out = out};
+    if (image_find_broker(f->img, node_id) == NULL &&
+        !is_member(f->members, f->members_count, node_id)) {
         buffer_printf(out, "wait      there is no node %d\n", node_id);
         return false;
     }
-    if (status->leader_id < 0) {
+    if (f->status->leader_id < 0) {
         buffer_printf(out, "wait      the quorum has no leader\n");
         return false;
     }
     topics_check(&r);
-    bool may = quorum_check(&r, members, members_count) && r.in_the_way == 0;
+    bool may = quorum_check(&r, f->members, f->members_count) && r.in_the_way == 0;
+    may = links_check(&r) && may;
     buffer_printf(out, "node %-4d %s\n", node_id, may ? "may stop now" : "must not stop now");
     return may;
 }

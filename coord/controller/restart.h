@@ -3,13 +3,20 @@
  */
 #pragma once
 
+#include "coord/controller/reach.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/buffer.h"
 
-/* Returns true if no partition loses more replicas in sync than it can spare, and the quorum keeps
- * its majority. If a topic's own settings make it depend on this node, that does not count, because
- * waiting would not change it. Appends lines of text to `out` that name what is in the way, and
- * what will be missing. */
-bool restart_check(const struct image *img, const struct quorum_status *status,
-                   const struct quorum_member *members, int members_count, int32_t node_id,
-                   struct buffer *out);
+struct restart_facts {
+    const struct image *img;
+    const struct quorum_status *status;
+    const struct quorum_member *members;
+    int members_count;
+    const struct reach *reach; /* among the other nodes */
+};
+
+/* Returns true if no partition loses more replicas in sync than it can spare, the quorum keeps its
+ * majority, and the other nodes reach each other. If a topic's own settings make it depend on this
+ * node, that does not count, because waiting would not change it. Appends lines of text to `out`
+ * that name what is in the way, and what will be missing. */
+bool restart_check(const struct restart_facts *facts, int32_t node_id, struct buffer *out);

@@ -5,12 +5,19 @@ flexible 0+
 
 request
   restart_of  int32  tag=0 default=-1  # only whether this node may stop now
+  tries       bool   tag=5             # only try the links to these nodes
+  try_nodes   []int32  tag=6
   brief       bool   tag=10            # the text is not wanted
 
 response
   well           bool
   text           string
   error_code     int16        tag=0
+  tried_by       int32        tag=5 default=-1   # this node, if it has tried its links
+  cuts           []cut        tag=6              # those that failed
+    peer         int32
+    controller_port  bool
+    error        string
   node_id        int32        tag=10 default=-1  # of the node that answers
   controller_id  int32        tag=11 default=-1
   applied_index  int64        tag=12 default=-1

@@ -3,8 +3,8 @@
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/sizes.h"
 #include "broker/self.h"
-#include "coord/controller/restart.h"
 #include "coord/image/demotion.h"
+#include "coord/quorum/quorum.h"
 
 struct brokers {
     struct quorum_status status;
@@ -123,19 +123,16 @@ void route_drain(struct call *c)
 
 void route_restart_check(struct call *c)
 {
-    struct quorum_member *members = CALL_ARRAY(c, struct quorum_member, QUORUM_MEMBERS_MAX);
-    int count = quorum_members(c->parts->quorum, members, QUORUM_MEMBERS_MAX);
-    int32_t id = argument_number(c, "broker", 0, INT32_MAX);
-    struct quorum_status status;
-    struct buffer text = {0};
+    struct cluster_status_request in = {.restart_of = argument_number(c, "broker", 0, INT32_MAX)};
     if (!call_needs_cluster(c, ACL_DESCRIBE))
         return;
-    quorum_status(c->parts->quorum, &status);
+    const struct cluster_status_response *out = ask_here(c, API_CLUSTER_STATUS, &in);
+    if (out == NULL)
+        return;
     json_open(&c->out, '{');
-    put_bool(&c->out, "safe", restart_check(c->img, &status, members, count, id, &text));
-    json_key_text(&c->out, "text", buffer_slice(&text));
+    put_bool(&c->out, "safe", out->well);
+    json_key_text(&c->out, "text", out->text);
     json_close(&c->out, '}');
-    buffer_deinit(&text);
 }
 
 void route_openapi(struct call *c)

@@ -1,6 +1,7 @@
 /* ClusterStatus: a readable report of what this node knows about the cluster. */
 #include <sys/utsname.h>
 
+#include "broker/cluster/reach_survey.h"
 #include "broker/node.h"
 #include "broker/requests/request.h"
 #include "broker/why/causes.h"
@@ -36,28 +37,83 @@ static void causes_append(struct arena *arena, struct cluster_status_response *o
     buffer_deinit(&text);
 }
 
+/* `reach` is NULL for the report. A survey may take seconds, so a restart gets a new image. */
+static void text_fill(struct request *req, const struct reach *reach)
+{
+    const struct cluster_status_request *in = req->in;
+    struct cluster_status_response *out = req->out;
+    struct quorum_member *members = arena_need(&req->arena, sizeof(*members) * QUORUM_MEMBERS_MAX);
+    int count = quorum_members(req->node->quorum, members, QUORUM_MEMBERS_MAX);
+    struct image *img = quorum_image(req->node->quorum);
+    struct quorum_status status;
+    struct buffer text = {0};
+    quorum_status(req->node->quorum, &status);
+    struct restart_facts facts = {img, &status, members, count, reach};
+    out->well = reach == NULL ? report_write(req->image, &status, members, count, &text)
+                              : restart_check(&facts, in->restart_of, &text);
+    out->text = arena_copy(&req->arena, buffer_slice(&text));
+    buffer_deinit(&text);
+    image_unref(img);
+}
+
+static void cuts_fill(struct request *req, const struct reach *reach)
+{
+    struct cluster_status_response *out = req->out;
+    out->tried_by = req->node->self.id;
+    out->cuts = arena_need(&req->arena, sizeof(*out->cuts) * (reach->cuts.count + 1));
+    FOR_EACH (cut, reach->cuts.items, reach->cuts.count)
+        out->cuts[out->cuts_count++] = (struct cluster_status_cut){
+            .peer = cut->to,
+            .controller_port = cut->controller_port,
+            .error = arena_copy(&req->arena, slice_from_text(cut->error))};
+}
+
+static void links_tried(void *arg, const struct reach *reach)
+{
+    thread_assert(&NET);
+    struct request *req = arg;
+    const struct cluster_status_request *in = req->in;
+    if (!request_unhold(req))
+        return;
+    if (in->tries)
+        cuts_fill(req, reach);
+    else
+        text_fill(req, reach);
+    request_reply(req);
+}
+
+static void links_try(struct request *req, const struct cluster_status_request *in)
+{
+    thread_assert(&NET);
+    struct node *n = req->node;
+    struct reach_question q = {n->self.id, n->quorum, n->peers, req->thread, links_tried, req};
+    request_hold(req);
+    if (in->tries)
+        reach_try(&q, in->try_nodes, in->try_nodes_count);
+    else
+        reach_survey_without(&q, in->restart_of);
+}
+
 HANDLER(cluster_status)
 {
     thread_assert(&NET);
+    bool known = req->image != NULL && !slice_is_null(req->image->cluster_id);
     facts_fill(req, out);
-    if (in->brief) {
+    if (in->try_nodes_count > QUORUM_MEMBERS_MAX)
+        out->error_code = ERR_INVALID_REQUEST;
+    else if (in->tries && !known)
+        out->error_code = ERR_BROKER_NOT_AVAILABLE;
+    if (in->brief || out->error_code != ERR_NONE) {
         request_reply(req);
         return;
     }
-    out->text = SLICE("This node does not know its cluster yet.\n");
-    if (req->image != NULL && !slice_is_null(req->image->cluster_id)) {
-        struct quorum_member *members =
-            arena_need(&req->arena, sizeof(*members) * QUORUM_MEMBERS_MAX);
-        int count = quorum_members(req->node->quorum, members, QUORUM_MEMBERS_MAX);
-        struct quorum_status status;
-        struct buffer text = {0};
-        quorum_status(req->node->quorum, &status);
-        out->well = in->restart_of < 0
-                        ? report_write(req->image, &status, members, count, &text)
-                        : restart_check(req->image, &status, members, count, in->restart_of, &text);
-        out->text = arena_copy(&req->arena, buffer_slice(&text));
-        buffer_deinit(&text);
+    if (known && (in->tries || in->restart_of >= 0)) {
+        links_try(req, in);
+        return;
     }
+    out->text = SLICE("This node does not know its cluster yet.\n");
+    if (known)
+        text_fill(req, NULL);
     if (in->restart_of < 0)
         causes_append(&req->arena, out);
     request_reply(req);

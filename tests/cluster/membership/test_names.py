@@ -3,6 +3,7 @@
 Each case runs in namespaces of its own, as `python test_names.py CASE` under tests/lib/own_network.
 """
 import contextlib
+import http.client
 import os
 import pathlib
 import subprocess
@@ -20,6 +21,7 @@ from raw.records import batch
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 NODES = (1, 2, 3)
+HTTP_PORT = 9644
 
 
 def inside(case):
@@ -42,6 +44,10 @@ def test_controller_dies_and_returns_while_the_name_server_fails():
 
 def test_node_at_a_new_address_is_found_by_a_peer_with_an_old_answer():
     inside("new_address")
+
+
+def test_restart_check_and_readiness_see_a_cut_between_two_followers():
+    inside("cut_between_followers")
 
 
 # ---- inside
@@ -80,6 +86,7 @@ def named(folder, **harm):
             voters = ",".join(f"{n}@{name(n)}:{QUORUM_PORT}" for n in NODES)
             with open(path, "a", encoding="ascii") as f:
                 f.write(f"advertised.listeners=PLAINTEXT://{name(node)}:{CLIENT_PORT}\n"
+                        f"metrics.listener=http://{self.network.address(node)}:{HTTP_PORT}\n"
                         f"controller.quorum.voters={voters}\n")
             return path
 
@@ -143,6 +150,49 @@ def new_address(folder):
         cluster.stop(controller)
         cluster.controller()
         await_writes(cluster)
+
+
+def restart_check(cluster, node):
+    return subprocess.run(
+        [BINARY, "cluster", "restart-check", str(node), "-b", cluster.address(node)],
+        capture_output=True, text=True, check=False)
+
+
+def readiness(cluster, node):
+    with contextlib.closing(
+            http.client.HTTPConnection(cluster.network.address(node), HTTP_PORT, 30)) as conn:
+        conn.request("GET", "/readyz")
+        return conn.getresponse().read().decode()
+
+
+@contextlib.contextmanager
+def port_cut(cluster, sender, receiver, port):
+    rule = "to", cluster.network.address(receiver), "ipproto", "tcp", "dport", port, "unreachable"
+    ip("-n", f"node{sender}", "rule", "add", *rule)
+    yield
+    ip("-n", f"node{sender}", "rule", "del", *rule)
+
+
+def cut_between_followers(folder):
+    with named(folder) as (cluster, _):
+        controller = cluster.controller()
+        a, b = set(NODES) - {controller}
+        until(lambda: all(readiness(cluster, n) == "ok\n" for n in NODES), what="readiness")
+        until(lambda: restart_check(cluster, controller).returncode == 0, what="a safe restart")
+        cut = f"{a} does not reach the CONTROLLER port of node {b}"
+        with port_cut(cluster, a, b, 10092):
+            refused = restart_check(cluster, controller)
+            assert refused.returncode == 1 and cut in refused.stdout, refused
+            cluster.stop(b)
+            cluster.start(b)
+            until(lambda: cut in readiness(cluster, b), what="the reason")
+            until(lambda: readiness(cluster, a) == "ok\n", what="the readiness of its peer")
+        until(lambda: readiness(cluster, b) == "ok\n", what="readiness")
+        until(lambda: restart_check(cluster, controller).returncode == 0, what="a safe restart")
+        with port_cut(cluster, b, a, 9092):
+            refused = restart_check(cluster, controller)
+            assert refused.returncode == 1, refused
+            assert f"{b} does not reach the broker port of node {a}" in refused.stdout
 
 
 def main(case):

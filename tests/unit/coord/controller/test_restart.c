@@ -1,13 +1,17 @@
 /* Whether a node may stop now: whether the others can do without it, and whether waiting helps. */
 #include "balance_kit.h"
 
+#include "coord/controller/report.h"
 #include "coord/controller/restart.h"
 
 static const struct quorum_member VOTERS[] = {{1, true, "a:1"}, {2, true, "b:1"}, {3, true, "c:1"}};
 
+static struct reach reach;
+
 /* Three brokers, all of them voters. */
 static void begin(struct kit *k)
 {
+    reach_deinit(&reach);
     kit_init(k);
     kit_level(k, LEVEL_NOW);
     kit_brokers(k, 3);
@@ -17,7 +21,8 @@ static bool may_stop(struct kit *k, int voters, int32_t node_id, const char *wan
 {
     struct quorum_status status = {.leader_id = 1};
     struct buffer text = {0};
-    bool may = restart_check(kit_image(k), &status, VOTERS, voters, node_id, &text);
+    struct restart_facts facts = {kit_image(k), &status, VOTERS, voters, &reach};
+    bool may = restart_check(&facts, node_id, &text);
     buffer_append(&text, "", 1);
     if (strstr((const char *)text.data, wanted) == NULL)
         fail_msg("\"%s\" is not in: %s", wanted, (const char *)text.data);
@@ -69,9 +74,55 @@ static void the_quorum_keeps_its_majority(void **state)
     kit_deinit(&k);
 }
 
+static void the_others_must_reach_each_other(void **state)
+{
+    struct kit k;
+    (void)state;
+    begin(&k);
+    vec_push(&reach.cuts, ((struct reach_cut){2, 3, true, "refused"}));
+    assert_false(may_stop(&k, 3, 1, "2 does not reach the CONTROLLER port of node 3: refused\n"));
+    assert_true(may_stop(&k, 3, 3, "may stop"));
+    vec_push(&reach.nodes, ((struct reach_node){1, REACH_SILENT, "timeout"}));
+    assert_false(may_stop(&k, 3, 3, "node 1 could not be asked about its links: timeout\n"));
+    reach.nodes.items[0].answer = REACH_OLDER;
+    assert_true(may_stop(&k, 3, 3, "node 1 has an older version"));
+    kit_deinit(&k);
+}
+
+static void a_node_that_only_votes_counts_if_it_answers(void **state)
+{
+    struct kit k;
+    (void)state;
+    reach_deinit(&reach);
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 2);
+    set_broker(&k, 3, NODE_ONLY_VOTES, SLICE("true"));
+    vec_push(&reach.nodes, ((struct reach_node){3, REACH_SILENT, "refused"}));
+    assert_false(may_stop(&k, 3, 1, "1 other voter is up, 2 needed"));
+    reach.nodes.items[0].answer = REACH_TRIED;
+    assert_true(may_stop(&k, 3, 1, "may stop"));
+    kit_deinit(&k);
+}
+
+static void a_sick_peer_does_not_keep_a_node_from_being_ready(void **state)
+{
+    (void)state;
+    reach_deinit(&reach);
+    vec_push(&reach.cuts, ((struct reach_cut){1, 3, false, ""}));
+    assert_non_null(reach_own_cut(&reach, 1));
+    assert_null(reach_own_cut(&reach, 2));
+    vec_push(&reach.cuts, ((struct reach_cut){2, 3, false, ""}));
+    assert_null(reach_own_cut(&reach, 1));
+    assert_non_null(reach_own_cut(&reach, 3));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_others_must_reach_each_other),
+        cmocka_unit_test(a_node_that_only_votes_counts_if_it_answers),
+        cmocka_unit_test(a_sick_peer_does_not_keep_a_node_from_being_ready),
         cmocka_unit_test(a_replica_that_is_needed_holds_its_broker),
         cmocka_unit_test(what_no_waiting_changes_is_said_and_allowed),
         cmocka_unit_test(the_quorum_keeps_its_majority),

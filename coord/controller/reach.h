@@ -1,0 +1,44 @@
+/*
+ * Which nodes reached each other when they last tried (broker/cluster/reach_survey.h), and what
+ * follows from that. Pure.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/vec.h"
+
+#define REACH_ERROR_SIZE 120
+
+enum reach_answer {
+    REACH_SILENT, /* the node could not be asked */
+    REACH_OLDER,  /* its version cannot try */
+    REACH_TRIED,
+};
+
+struct reach_node {
+    int32_t node_id;
+    enum reach_answer answer;
+    char error[REACH_ERROR_SIZE]; /* why it is silent */
+};
+
+/* A new connection got no answer. */
+struct reach_cut {
+    int32_t from, to;
+    bool controller_port; /* else the listener between brokers */
+    char error[REACH_ERROR_SIZE];
+};
+
+struct reach {
+    VEC(struct reach_node) nodes; /* those that were asked */
+    VEC(struct reach_cut) cuts;
+};
+
+void reach_deinit(struct reach *r);
+/* A node that was not asked is silent, too. */
+bool reach_is_silent(const struct reach *r, int32_t node_id);
+/* Returns the first cut that keeps this node from being ready, or NULL. A peer that has a cut with
+ * a third node is the sick one, so its cuts do not count. */
+const struct reach_cut *reach_own_cut(const struct reach *r, int32_t node_id);
+const char *reach_port_name(const struct reach_cut *cut);
