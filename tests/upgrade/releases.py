@@ -5,6 +5,16 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 RELEASES = (HERE / "before").read_text().split()  # the newest first
+# The second release brought the client's commands and backups, the third the journal and tiers.
+FIRST, SECOND, THIRD = RELEASES[:-4:-1]
+
+
+def since(release):
+    return RELEASES[:RELEASES.index(release) + 1]
+
+
+def short(release):
+    return release[:7]
 
 
 def output(*words):

@@ -1,17 +1,20 @@
-"""A backup that the last release wrote is verified, linked and restored by today's version."""
+"""A backup that a release wrote is verified, linked and restored by today's version."""
 import subprocess
 
+import pytest
 from confluent_kafka import Producer
 
-from backups import BINARY, millrace, restore
+from backups import BINARY, lose_everything, millrace, restore
 from load import read_messages
-from millrace_cluster import SLOWER
-from releases import RELEASES, server
+from millrace_cluster import SLOWER, until
+from releases import SECOND, THIRD, server, short, since
+from tiers import Tier, tier_settings
 
 
-def test_backup_of_the_last_release(make_cluster, tmp_path):
+@pytest.mark.parametrize("release", since(SECOND), ids=short)
+def test_backup_of_a_release(make_cluster, tmp_path, release):
     cluster, old, new = make_cluster(0, log_segment_bytes=1 << 20), tmp_path / "a", tmp_path / "b"
-    released = server(RELEASES[0])
+    released = server(release)
     cluster.run("up", 1, env={"MILLRACE": released})
     cluster.create_topic("orders", 1, 1)
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "t"})
@@ -31,3 +34,26 @@ def test_backup_of_the_last_release(make_cluster, tmp_path):
         cluster.await_isr("orders", 1)
         found = read_messages(cluster.bootstrap(), "orders", 1, reset="earliest")
         assert [message.key() for message in found] == [b"a", b"b", b"c"]
+
+
+@pytest.mark.parametrize("release", since(THIRD), ids=short)
+def test_store_of_a_release_is_restored_once_its_cluster_is_gone(make_cluster, tmp_path, release):
+    store, backup = tmp_path / "store", tmp_path / "backup"
+    cluster = make_cluster(0, **tier_settings(store), remote_storage_restore_interval_ms=300,
+                           remote_storage_restore_key="a secret of this test")
+    cluster.run("up", 1, env={"MILLRACE": server(release)})
+    tier, points = Tier(cluster, store), set()
+    values = tier.fill(tier.create_topic("orders", replicas=1), 100)
+    tier.await_only_in_store("orders", 100)
+    subprocess.run([server(release), "backup", cluster.dir / "node-1/server.properties", backup],
+                   check=True)
+
+    def has_new_point():
+        points.update(path for path in store.glob("*/points/*") if path.suffix != ".tail")
+        return len(points) > 5
+    until(has_new_point, what="a new restore point")
+    for source in f"file://{store}", backup:
+        lose_everything(cluster)
+        millrace("restore", cluster, 1, source)
+        cluster.start(1)
+        assert [m.value() for m in read_messages(cluster.bootstrap(), "orders", 1)] == values

@@ -1,5 +1,6 @@
 """A cluster of each released version is upgraded node by node under load, rolled back, and upgraded
 again. While both versions run, they must derive the same metadata from the same log."""
+import os
 import subprocess
 import time
 
@@ -16,11 +17,12 @@ from millrace_cluster import SLOWER, ScriptFailed, until
 from queue_member import ACCEPT, Queue
 from raw import api, wire
 from raw.wire import Reader, Writer
-from releases import RELEASES, server
+from releases import RELEASES, server, short
 from same_metadata import assert_same_metadata
 
 LEVEL = "millrace.version"
 USERS_AND_EVENTS = 3  # the first level whose software has them, and the console
+QUEUES = 4  # the same for queues, and for the operator's commands without a node's file
 UNSUPPORTED_VERSION, INVALID_UPDATE_VERSION = 35, 95
 
 
@@ -132,7 +134,7 @@ def go_over(cluster, topic, load, admin, env):
             check_console(cluster, new, old)
 
 
-@pytest.fixture(params=RELEASES, ids=lambda release: release[:7])
+@pytest.fixture(params=RELEASES, ids=short)
 def before(request):
     """The environment that starts nodes of a released version."""
     return {"MILLRACE": server(request.param)}
@@ -154,8 +156,10 @@ def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster, before)
     with Load(cluster.bootstrap(), topic, 6, rate=200) as load:
         load.await_acks()
         go_over(cluster, topic, load, admin, None)
-        go_over(cluster, topic, load, admin, before)
-        go_over(cluster, topic, load, admin, None)
+        # Otherwise only one node goes back, in check_raise().
+        if before["MILLRACE"] == server(RELEASES[0]) or "MILLRACE_ROUNDS" in os.environ:
+            go_over(cluster, topic, load, admin, before)
+            go_over(cluster, topic, load, admin, None)
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(cluster.bootstrap(), topic, 6))
     check_raise(cluster, before)
@@ -195,10 +199,15 @@ def operate(cluster, node, *words, status=0):
 
 
 def check_command_line(cluster, old):
-    """An older broker serves the operator's commands only with its file."""
+    """Below the level QUEUES, a broker serves the operator's commands only with its file."""
     until(lambda: cluster.active(old) == cluster.active(1) == {1, 2, 3}, what="all brokers")
-    for words in ("status", "--full"), ("restart-check", "1"), ("drain", "1"), ("sql", "SELECT 1"):
-        assert "older Millrace" in operate(cluster, old, *words, status=1)
+    if levels(cluster, old)[0] >= QUEUES:
+        operate(cluster, old, "restart-check", "1", "--wait")
+        assert "42" in operate(cluster, old, "sql", "SELECT 6 * 7")
+    else:
+        for words in (("status", "--full"), ("restart-check", "1"), ("drain", "1"),
+                      ("sql", "SELECT 1")):
+            assert "older Millrace" in operate(cluster, old, *words, status=1)
     for node in 1, old:
         assert f"broker {old} knows" in operate(cluster, node, "upgrade", "--yes", status=1)
     assert command(cluster, "restart-check", "--wait", through=old).returncode == 0
@@ -215,7 +224,8 @@ def check_raise(cluster, before):
     cluster.start(3, env=before)
     assert raise_level(cluster, known) == INVALID_UPDATE_VERSION
     check_command_line(cluster, old=3)
-    check_no_queues(cluster)
+    if used < QUEUES:
+        check_no_queues(cluster)
     cluster.stop(3)
     cluster.start(3)
     assert f"from {used} to {known}" in operate(cluster, 1, "upgrade", "--dry-run")
@@ -245,7 +255,7 @@ def check_no_queues(cluster):
 
 
 def check_queue(cluster):
-    """The new level brings queues. The next upgrade, node by node, keeps their state."""
+    """Queues work at the new level. The next upgrade, node by node, keeps their state."""
     queue = Queue(cluster, "jobs")
     queue.produce(4)
     for node in cluster.ids():
