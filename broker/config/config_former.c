@@ -106,6 +106,26 @@ static const char *ignored_before(const struct config_given *g, const struct con
     return "it is out of range, so the nearest allowed number is used";
 }
 
+/* Templates for Kafka leave keys empty. Released versions ignored those with these beginnings. */
+static char *empty_before(const struct config_given *g, const struct config_name *name)
+{
+    static const char *const LATER[] = {"log.local.", "log.remote.", "remote.", "errors.",
+                                        "sasl.oauthbearer.allow."};
+    char text[200];
+    struct config defaults;
+    bool was_ignored = config_was_ignored(name->key);
+    FOR_EACH (start, LATER, ARRAY_COUNT(LATER))
+        was_ignored = was_ignored || strncmp(name->name, *start, strlen(*start)) == 0;
+    if (!was_ignored || *g->value != '\0' || config_is_text(name->key))
+        return NULL;
+    config_init(&defaults);
+    config_value_text(&defaults, name->key, text, sizeof(text));
+    config_deinit(&defaults);
+    LOG_WARN(CONFIG_UNEXPECTED, "key=%s value=\"\" meaning=\"the default %s is used\" where=%s",
+             g->name, text, g->where);
+    return mem_strdup(text);
+}
+
 char *config_former_value(const struct config *c, const struct config_given *g,
                           const struct config_name *name)
 {
@@ -119,7 +139,7 @@ char *config_former_value(const struct config *c, const struct config_given *g,
             meaning = f->meaning;
         }
     if (meaning == NULL)
-        return NULL;
+        return empty_before(g, name);
     LOG_WARN(CONFIG_UNEXPECTED, "key=%s value=\"%s\" meaning=\"%s\" where=%s", g->name,
              g->is_filled ? "[hidden]" : g->value, meaning, g->where);
     return mem_strdup(value);

@@ -9,7 +9,7 @@ import threading
 from commands import BINARY
 from millrace_cluster import SLOWER
 from ports import port_block
-from releases import RELEASES, server, sources
+from releases import RELEASES, SECOND, THIRD, server, sources
 
 LIMITS = {"INT32_MAX": 2**31 - 1, "INT32_MAX - 1": 2**31 - 2, "INT64_MAX": 2**63 - 1}
 IN_ANY_UNIT = [-2, -1, 0, 1, 2**31 - 1, 2**31]  # the first release checked no hours or minutes
@@ -91,3 +91,12 @@ def test_values_of_queues_that_a_release_ignored_are_warnings(tmp_path):
                     "group.share.assignors=my.Own", "group.streams.heartbeat.interval.ms=50000"):
         serves, log = start(BINARY, tmp_path, port, setting)
         assert serves and f"what you expect key={setting.split('=')[0]}" in log, log
+
+
+def test_empty_keys_of_kafka_that_a_release_ignored_are_warnings(tmp_path):
+    keys = re.findall(r'(?m)^(?:INT|BOOL)\(\w+, "((?:log\.local|log\.remote|remote|errors|'
+                      r'group\.share|group\.streams)\.[^"]+)"', sources(THIRD, "config.def"))
+    port, lines = port_block(), "".join(f"{key}=\n" for key in keys)
+    assert len(keys) > 50 and start(server(SECOND), tmp_path, port, lines)[0]
+    serves, log = start(BINARY, tmp_path, port, lines)
+    assert serves and "the default -2 is used" in log, log
