@@ -100,13 +100,18 @@ class Users(Container):
             with self.node(KAFKA_OPTS=self.options(), **more):
                 self.assertTrue(self.logs_in("ann", "pw"))
 
+    def test_a_user_without_a_password_is_left_out(self):
+        with self.node(KAFKA_CLIENT_USERS="ann", KAFKA_CLIENT_PASSWORDS="pw",
+                       KAFKA_INTER_BROKER_USER="admin"):
+            self.assertTrue(self.logs_in("ann", "pw"))
+            self.assertFalse(self.logs_in("admin", "pw"))
+
     def test_users_that_nothing_reads_stop_the_start(self):
         for name in ("KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG",
                      "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_SASL_JAAS_CONFIG",
                      "KAFKA_SASL_JAAS_CONFIG"):
             self.assertIn("listener.name.sasl_plaintext.plain.sasl.jaas.config",
                           self.refusal(**{name: ANN}))
-        self.assertIn("KAFKA_CLIENT_PASSWORDS", self.refusal(KAFKA_CLIENT_USERS="ann"))
         self.assertIn("jaas.conf", self.refusal(KAFKA_OPTS=self.options()))
         self.write("jaas.conf", f"KafkaServer {{ {ANN} }}")
         self.assertIn("semicolon", self.refusal(KAFKA_OPTS=self.options()))
