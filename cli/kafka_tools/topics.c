@@ -172,6 +172,9 @@ static int remove_topics(struct call *t)
     FOR_EACH (result, out.responses, out.responses_count)
         if (refused(result->error_code, result->error_message, result->name))
             status = STATUS_REFUSED;
+        else if (!slice_equals_text(result->name, call_value(t, "topic")))
+            say(STATUS_DONE, "deleted topic " SLICE_FMT ", which matches the expression %s",
+                SLICE_ARG(result->name), call_value(t, "topic"));
     return status;
 }
 
