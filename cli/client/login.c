@@ -134,7 +134,7 @@ SSL *login_tls(const struct login_rules *r, const struct channel *c)
     uint8_t address[16];
     FOR_EACH (it, r->settings->list.items, r->settings->list.count)
         if (strcmp(it->key, "ssl.endpoint.identification.algorithm") == 0)
-            any_name = strcasecmp(it->value, "https") != 0;
+            any_name = it->value[0] == '\0' || strcasecmp(it->value, "none") == 0;
     SSL *ssl = SSL_new(r->tls);
     CHECK(ssl != NULL && SSL_set_fd(ssl, c->fd) == 1);
     bool is_address =
@@ -212,6 +212,8 @@ int login_rules_read(struct login_rules *r, struct settings *s)
         protocol = "PLAINTEXT";
     bool encrypted = strcasecmp(protocol, "SSL") == 0 || strcasecmp(protocol, "SASL_SSL") == 0;
     bool sasl = strncasecmp(protocol, "SASL_", 5) == 0;
+    if (encrypted && setting_require_known(s, "ssl.endpoint.identification.algorithm") != 0)
+        return STATUS_USAGE;
     int status = encrypted ? tls_read(r, s) : STATUS_DONE;
     if (status == STATUS_DONE && sasl)
         status = settings_read_jaas(s);

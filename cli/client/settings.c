@@ -11,7 +11,8 @@
 #include "cli/output/say.h"
 #include "proto/client/aliases.h"
 
-/* Settings whose value is one of some words, in any letter case. */
+/* Settings whose value is one of some words, in any letter case. Their readers take any other
+ * word for the safest one. */
 static const char *const WORDS[][2] = {
     {"security.protocol", "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL"},
     {"ssl.endpoint.identification.algorithm", "https none"},
@@ -140,30 +141,54 @@ static int fill_in(struct settings *s, const struct setting *one)
     return status;
 }
 
+/* Says it with this status, if the value of a row of WORDS is none of them. */
+static int word_check(const struct settings *s, const char *const row[2], int status)
+{
+    const char *value = setting(s, row[0]);
+    if (value == NULL || is_one_of(row[1], value))
+        return STATUS_DONE;
+    if (strcmp(row[0], "auto.offset.reset") == 0 && strncmp(value, "by_duration:", 12) == 0)
+        return STATUS_DONE; /* the consumer refuses it */
+    return say(status, "%s=%s is not known. Use one of: %s", row[0], value, row[1]);
+}
+
+int setting_require_known(const struct settings *s, const char *key)
+{
+    FOR_EACH (row, WORDS, ARRAY_COUNT(WORDS))
+        if (strcmp((*row)[0], key) == 0)
+            return word_check(s, *row, STATUS_USAGE);
+    return STATUS_DONE;
+}
+
+static void quotes_drop(struct settings *s, const char *key)
+{
+    say(STATUS_DONE, "%s=%s counts as empty. Leave out the quotes", key, setting(s, key));
+    settings_put(s, key, "");
+}
+
 int settings_check(struct settings *s)
 {
     FOR_EACH (one, s->list.items, s->list.count)
         if (fill_in(s, one) != STATUS_DONE)
             return STATUS_USAGE;
+    if (setting_require_known(s, "security.protocol") != STATUS_DONE)
+        return STATUS_USAGE;
     FOR_EACH (key, NUMBERS, ARRAY_COUNT(NUMBERS)) {
         int64_t number = setting_number(s, *key, -1);
-        if (setting(s, *key) != NULL && (number < 0 || number > INT32_MAX))
-            return say(STATUS_USAGE, "%s=%s is not a whole number from 0 to %d", *key,
-                       setting(s, *key), INT32_MAX);
+        if (setting(s, *key) == NULL || (number >= 0 && number <= INT32_MAX))
+            continue;
+        say(STATUS_DONE, "%s=%s is not a whole number from 0 to %d, and is ignored", *key,
+            setting(s, *key), INT32_MAX);
+        settings_put(s, *key, "");
     }
     for (size_t i = 0; i < ARRAY_COUNT(WORDS); i++) {
         const char *value = setting(s, WORDS[i][0]);
         if (value != NULL && strcmp(WORDS[i][1], "true false") == 0 &&
-            is_one_of("t 1 f 0", value)) { /* as in librdkafka */
+            is_one_of("t 1 f 0", value)) /* as in librdkafka */
             settings_put(s, WORDS[i][0], is_one_of("t 1", value) ? "true" : "false");
-            continue;
-        }
-        bool by_duration =
-            value != NULL && strncmp(value, "by_duration:", 12) == 0 &&
-            strcmp(WORDS[i][0], "auto.offset.reset") == 0; /* the consumer refuses it */
-        if (value != NULL && !by_duration && !is_one_of(WORDS[i][1], value))
-            return say(STATUS_USAGE, "%s=%s is not known. Use one of: %s", WORDS[i][0], value,
-                       WORDS[i][1]);
+        else if (value != NULL && is_one_of("\"\" ''", value))
+            quotes_drop(s, WORDS[i][0]);
+        word_check(s, WORDS[i], STATUS_DONE);
     }
     return STATUS_DONE;
 }

@@ -27,9 +27,11 @@ bool setting_is_used(const char *key);
 int settings_read(struct settings *s, const char *path) MUST_CHECK;
 /* Reads ~/.config/millrace/NAME.properties. Returns an exit status. */
 int settings_read_profile(struct settings *s, const char *name) MUST_CHECK;
-/* Fills in the values of config.providers, and refuses values that are not understood. Returns an
- * exit status. */
+/* Fills in the values of config.providers, and warns of values that are not understood. One file
+ * serves many commands, so only a wrong security.protocol is refused. Returns an exit status. */
 int settings_check(struct settings *s) MUST_CHECK;
+/* Refuses a word that is not understood, for a command that depends on it. */
+int setting_require_known(const struct settings *s, const char *key) MUST_CHECK;
 /* Sets sasl.username and sasl.password from sasl.jaas.config, or from the section KafkaClient of
  * the JAAS file in KAFKA_OPTS, unless a user is set. Returns an exit status. */
 int settings_read_jaas(struct settings *s) MUST_CHECK;

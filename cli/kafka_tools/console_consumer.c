@@ -101,7 +101,8 @@ static int options_read(struct call *t, struct consumer *c)
         call_one_of(t, "from-beginning offset", 0) || partitions_read(t, c) ||
         call_number(t, "max-messages", -1, INT64_MAX, &c->wanted) ||
         call_number(t, "timeout-ms", -1, INT32_MAX, &c->timeout_ms) || start_read(t, c) ||
-        settings_check(s) || formatter_read(t, &c->formatter))
+        setting_require_known(s, "isolation.level") ||
+        setting_require_known(s, "auto.offset.reset") || formatter_read(t, &c->formatter))
         return STATUS_USAGE;
     if (include != NULL && !pattern_read(&c->include, slice_from_text(include)))
         return say(STATUS_USAGE, "\"%s\" is not a regular expression that can be used here",

@@ -162,7 +162,8 @@ static int settings_take(struct call *t)
     if (call_has(t, "request-required-acks"))
         settings_put(s, "acks", call_value(t, "request-required-acks"));
     t->cluster.wait_ms = setting_number(s, "max.block.ms", t->cluster.wait_ms);
-    return call_number(t, "max-block-ms", 0, INT32_MAX, &t->cluster.wait_ms) || settings_check(s)
+    return call_number(t, "max-block-ms", 0, INT32_MAX, &t->cluster.wait_ms) ||
+                   setting_require_known(s, "acks")
                ? STATUS_USAGE
                : STATUS_DONE;
 }

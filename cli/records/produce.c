@@ -19,6 +19,7 @@
 struct input {
     struct producer producer;
     bool json, nulls;
+    bool told_other_topic;
     struct slice delimiter, key_delimiter; /* the second one may be null */
     struct slice fixed_key;
     struct buffer headers;
@@ -103,8 +104,15 @@ static int object_take(struct input *in, struct slice line)
     buffer_append_slice(&headers, buffer_slice(&in->headers));
     const char *why = json_line_read(&arena, line, clock_wall_ms(), &headers, &record);
     if (why == NULL && !slice_is_null(record.topic) &&
-        !slice_equal(record.topic, in->producer.topic))
-        why = "its \"topic\" is another one";
+        !slice_equal(record.topic, in->producer.topic)) {
+        if (!in->told_other_topic)
+            say(STATUS_DONE,
+                "line %lld names another \"topic\". In such lines, that and the \"partition\" are "
+                "ignored",
+                (long long)in->line);
+        in->told_other_topic = true;
+        record.partition = -1;
+    }
     if (why == NULL && in->partition < 0 && record.partition >= in->producer.parts_count)
         why = "the topic has no such \"partition\"";
     int status = why != NULL ? say(STATUS_USAGE, "line %lld is not a JSON record: %s",

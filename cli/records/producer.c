@@ -105,9 +105,7 @@ static int rules_read(struct producer *p, const struct settings *s)
     p->by_crc = partitioner != NULL && strncmp(partitioner, "consistent", 10) == 0;
     if (partitioner != NULL && !p->by_crc && strncmp(partitioner, "murmur2", 7) != 0 &&
         strcmp(partitioner, "default") != 0)
-        return say(STATUS_USAGE,
-                   "partitioner=%s is not supported: use murmur2_random or consistent_random",
-                   partitioner);
+        say(STATUS_DONE, "partitioner=%s is not supported, so murmur2_random is used", partitioner);
     p->delivery_ms = setting_number(s, "delivery.timeout.ms", DELIVERY_MS);
     return STATUS_DONE;
 }

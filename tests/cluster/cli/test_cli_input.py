@@ -90,7 +90,6 @@ REFUSED = {
     '{"value":"x","headers":{"a":1}}': '"headers"',
     '{"value":"x",}': "not valid JSON",
     '[{"value":"x"}]': "is a list",
-    '{"value":"x","topic":"other"}': '"topic"',
     '{"value":"x","partition":70}': '"partition"',
     '{"value":"x","partition":"first"}': '"partition"',
     '{\n"value":"x"': "line 2",
@@ -164,10 +163,11 @@ def test_a_percent_sign_in_a_delimiter_is_text(node):
     assert run("consume", topic, "-e", "-K%", "-D%o", "-b", node.bootstrap()).stdout == "k%v%o"
 
 
-def test_a_partitioner_that_is_missing_here_stops_only_the_producer(node):
+def test_a_partitioner_that_is_missing_here_is_named_by_the_producer(node):
     words = "-X", "partitioner=fnv1a", "-b", node.bootstrap()
     assert run("topic", "list", *words).returncode == 0
-    assert run("produce", "any", *words, stdin="a\n").returncode == USAGE
+    done = run("produce", node.create_topic("any", replicas=1), *words, stdin="a\n")
+    assert done.returncode == 0 and "murmur2_random is used" in done.stderr
 
 
 def log_in(node, tmp_path, lines, encoding="utf-8", **variables):
@@ -209,14 +209,21 @@ def test_a_jaas_file_names_the_user(node, tmp_path):
 @pytest.mark.parametrize("lines, words", [
     (f'{ENV}{JAAS} username="ann" password="${{env:NOT_SET}}";', "${env:NOT_SET}"),
     (f'{JAAS} user="ann" password="p "', "semicolon"),
-    ("request.timeout.ms=30s", "whole number"), ("acks=alll", "acks=alll"),
-    ("enable.idempotence=no", "true false"), ("auto.offset.reset=first", "earliest"),
-    ("partitioner=java", "murmur2"),
+    ("security.protocol=TLS", "SASL_SSL"),
     ("security.protocol=SSL\nssl.truststore.location=/no/such.p12", "/no/such.p12"),
     ("security.protocol=SSL\nssl.crl.location=/no/such.crl", "/no/such.crl")])
 def test_what_a_file_cannot_mean_is_refused(node, tmp_path, lines, words):
     done = log_in(node, tmp_path, lines)
     assert done.returncode == USAGE and words in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize("line, words", [
+    ("request.timeout.ms=30s", "whole number"), ("acks=alll", "acks=alll"),
+    ("enable.idempotence=no", "true false"), ("auto.offset.reset=first", "earliest"),
+    ("partitioner=java", "murmur2")])
+def test_a_value_that_is_not_understood_is_named(node, line, words):
+    done = run("topic", "list", "-X", line, "-b", node.bootstrap())
+    assert done.returncode == 0 and words in done.stderr, done.stderr
 
 
 def test_an_address_that_asks_for_tls_needs_it(node):
