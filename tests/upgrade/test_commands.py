@@ -1,0 +1,139 @@
+"""Command lines run with each release and with today's program, against today's server. What worked
+goes on working, unless "Upgrading" in the manual names the change."""
+import collections
+import itertools
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from cluster_fixtures import clusters
+from commands import BINARY
+from millrace_cluster import ROOT, SLOWER
+from raw import api, records
+from releases import RELEASES, SECOND, output, server, short, since
+
+UPGRADING = " ".join((ROOT / "docs/operations.md").read_text()
+                     .split("\n## Upgrading")[1].split("\n## ")[0].split())
+TOOLS = ["topics", "configs", "consumer-groups", "console-consumer", "console-producer"]
+# Each line has a topic $T of its own, with the records a, b and c. $FILE is the node's file.
+PRELUDE = """m() { millrace "$@" -b $B; }
+k() { kafka-$1 "${@:2}" --bootstrap-server $B; }
+file() { printf '%s\\n' "$@" >client; }
+"""
+SHOW = "; m consume $T -e -f '%k=%s\\n'"
+RESET = "k consumer-groups --group $T --topic $T --reset-offsets --execute"
+IMAGE = ("MILLRACE_CONFIG=$PWD/image KAFKA_LOG_DIRS=$PWD/data KAFKA_SASL_ENABLED_MECHANISMS=PLAIN "
+         "KAFKA_LISTENERS=SASL_PLAINTEXT://$B docker-entrypoint configure")
+
+# These print what they printed. Text for people goes to /dev/null.
+KEPT = [
+    "m consume $T -e", "m consume $T -e -o 1 -c 1", "m consume $T -e --json",
+    "m consume $T -e -f '%t %p %o %T %s\\n'",
+    "m consume $T -g $T -c 3 -X auto.offset.reset=earliest",
+    "echo k:v | m produce $T -K: -z zstd -H a=b" + SHOW,
+    "m consume $T -e --json >all; m produce $T --json <all" + SHOW,
+    "m topic list $T --json", "m topic describe $T >/dev/null", "m topic grow $T 2 >/dev/null",
+    "m topic set $T retention.ms=-1 >/dev/null; m config get topic $T retention.ms --json",
+    "m topic empty $T --yes >/dev/null" + SHOW,
+    "m topic delete $T --yes >/dev/null; m topic list $T --json",
+    "m group list >/dev/null", "echo password | m user create $T >/dev/null",
+    "m cluster status >/dev/null", "m events >/dev/null", "m why topic $T >/dev/null",
+    "m cluster verify >/dev/null", "m transaction list >/dev/null",
+    "k topics --list --topic $T", "k console-consumer --topic $T --from-beginning --max-messages 3",
+    "echo d | k console-producer --topic $T" + SHOW, RESET + " --to-earliest >/dev/null",
+    "k configs --alter --topic $T --add-config retention.ms=-1 >/dev/null",
+    "millrace config $FILE --set num.partitions=7 | grep ^num.partitions",
+    "millrace --help >/dev/null", "millrace completion bash >/dev/null", IMAGE]
+
+# The same, and today's program warns with these words.
+WARNED = {
+    **{f"file '{setting}'; m topic list $T --json -F client; echo d | m produce $T -F client; "
+       "k topics --list --topic $T --command-config client; m consume $T -e -F client": setting
+       for setting in ('ssl.endpoint.identification.algorithm=""', "acks=all # safe", "acks=2",
+                       "partitioner=random", "partitioner=java", "request.timeout.ms=30s",
+                       "enable.idempotence=no", "isolation.level=committed",
+                       "auto.offset.reset=first")},
+    "m topic create $T-b >/dev/null; m consume $T -e --json | sed 's/\"offset\":[0-9]*,//' | "
+    "m produce $T-b --json; m consume $T-b -e": 'another "topic"',
+    "KAFKA_INTER_BROKER_USER=admin " + IMAGE: "KAFKA_INTER_BROKER_PASSWORD",
+    "KAFKA_CLIENT_USERS=ann " + IMAGE: "KAFKA_CLIENT_PASSWORDS",
+    "millrace config $FILE --set log.local.retention.ms= >/dev/null": "log.local.retention.ms"}
+
+DELETE = ("m topic create $T.log $T-log >/dev/null; k topics --delete --topic $T.log >/dev/null; "
+          "k topics --list | grep ^$T")
+# These differ from some release, and "Upgrading" has these words.
+CHANGED = {
+    DELETE: "`app-log`",
+    RESET + " --to-offset -1 >/dev/null; m consume $T -g $T -e": "`--to-offset -1`",
+    RESET + " --shift-by 1 >/dev/null": "`--shift-by`",
+    "printf 'k\\tv\\n' | k console-producer --topic $T --property parse.key=true "
+    "--property 'key.separator=\\t'" + SHOW: "`key.separator=\\t`",
+    "echo d | k console-producer --topic $T --producer-property acks=2": "`acks`",
+    "m consume $T -g $T -e -X auto.offset.reset=first": "`auto.offset.reset`",
+    "k consumer-groups --describe --group $T >/dev/null": "missing group",
+    "k topics --create --topic $T-b": "print what Kafka's tools print",
+    """echo '{"value":"x","partition":7}' | m produce $T --json""": "obeys `partition`",
+    """echo '{"value":"x","colour":1}' | m produce $T --json""": "unknown members",
+    """echo '{"key":"x"}' | m produce $T --json""": "missing `value`",
+    """echo '{"value":"x","timestamp":1700000000}' | m produce $T --json""": "in seconds",
+    "millrace config | grep num.flush.threads": "`num.flush.threads`"}
+
+Result = collections.namedtuple("Result", "status printed")
+
+
+@pytest.fixture(scope="module")
+def run(request, tmp_path_factory):
+    """run(line, release) returns its result and its standard error. No release: today's program."""
+    folder, numbers = tmp_path_factory.mktemp("commands"), itertools.count(1000)
+    for release in "today", *RELEASES:
+        home, today = folder / release, release == "today"
+        home.mkdir()
+        for name in "millrace", *(f"kafka-{tool}" for tool in TOOLS):
+            (home / name).symlink_to(pathlib.Path(BINARY if today else server(release)).resolve())
+        script = "deploy/docker-entrypoint"
+        (home / "docker-entrypoint").write_text(
+            (ROOT / script).read_text() if today else output("git", "show", f"{release}:{script}"))
+        (home / "docker-entrypoint").chmod(0o755)
+
+    def run_line(line, release="today"):
+        topic = node.create_topic(f"t{next(numbers)}", replicas=1)
+        with node.connect(1) as conn:
+            batch = records.batch([b"a", b"b", b"c"], timestamps=[now_ms] * 3)
+            assert api.produce(conn, topic, batch).error == 0
+        done = subprocess.run(
+            ["bash", "-eo", "pipefail", "-c", PRELUDE + line], cwd=folder / release, text=True,
+            env={**os.environ, "PATH": f"{folder / release}:{os.environ['PATH']}", "T": topic,
+                 "B": node.bootstrap(), "FILE": str(node.dir / "node-1/server.properties")},
+            stdin=subprocess.DEVNULL, capture_output=True, timeout=60 * SLOWER, check=False)
+        return Result(done.returncode, done.stdout.replace(topic, "T")), done.stderr
+
+    made, now_ms = clusters(folder, lambda: request.session.testsfailed), records.now_ms()
+    try:
+        node = next(made)(1, group_initial_rebalance_delay_ms=0)
+        yield run_line
+    finally:
+        next(made, None)
+
+
+@pytest.mark.parametrize("line", [*KEPT, *WARNED])
+def test_what_worked_with_a_release_works_and_prints_the_same(run, line):
+    before = {short(release): run(line, release) for release in RELEASES}
+    worked = {release: result for release, (result, _) in before.items() if result.status == 0}
+    assert worked, f"the line proves nothing: {before}"
+    today, said = run(line)
+    assert worked == dict.fromkeys(worked, today), said
+    assert WARNED.get(line, "") in said
+
+
+@pytest.mark.parametrize("line", CHANGED)
+def test_the_manual_names_what_has_changed(run, line):
+    today = run(line)[0]
+    assert any(run(line, release)[0] != today for release in reversed(since(SECOND)))
+    assert CHANGED[line] in UPGRADING
+
+
+def test_each_further_topic_that_an_expression_deletes_is_named(run):
+    said = run(DELETE)[1]
+    assert said.count("deleted topic") == 1 and "-log, which matches" in said
