@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 
@@ -151,6 +152,11 @@ static void count_partition(struct balance *b, int32_t t, int32_t index)
     }
 }
 
+static bool takes_none(const struct image *img, int32_t node_id)
+{
+    return cordon_is_whole(img, node_id) || broker_is_demoted(img, node_id);
+}
+
 void balance_init(struct balance *b, const struct image *img, const struct balance_sizes *sizes,
                   const struct partition_set *stuck, struct balance_moves *out)
 {
@@ -160,7 +166,8 @@ void balance_init(struct balance *b, const struct image *img, const struct balan
     FOR_EACH (broker, img->brokers, img->brokers_count) {
         int32_t id = (*broker)->node_id;
         bool drained = drain_is_wanted(img, id), active = image_broker_active(img, id) && !drained;
-        bool cordoned = cordon_is_whole(img, id);
+        bool cordoned = takes_none(img, id);
+        b->demoted = b->demoted || (active && broker_is_demoted(img, id));
         struct load l = {.node_id = id,
                          .rack = (*broker)->rack,
                          .active = active,
@@ -579,8 +586,8 @@ static int32_t marked(const struct image *img, const char *mark)
 {
     FOR_EACH (b, img->brokers, img->brokers_count) {
         int32_t id = (*b)->node_id;
-        if (image_broker_active(img, id) && !drain_is_wanted(img, id) &&
-            !cordon_is_whole(img, id) && slice_equals_text(mark_of(img, id), mark))
+        if (image_broker_active(img, id) && !drain_is_wanted(img, id) && !takes_none(img, id) &&
+            slice_equals_text(mark_of(img, id), mark))
             return id;
     }
     return -1;

@@ -9,9 +9,9 @@ struct load {
     struct slice rack;
     bool active; /* and not being drained */
     bool drained;
-    bool cordoned;
-    bool takes;  /* may get replicas: active, not cordoned, and copies to it make progress */
-    bool waited; /* not active, but has partitions that balancing waits for */
+    bool cordoned; /* or demoted */
+    bool takes;    /* may get replicas: active, not cordoned, and copies to it make progress */
+    bool waited;   /* not active, but has partitions that balancing waits for */
     int64_t replicas;
     int64_t leaders; /* preferred leaderships */
     int64_t bytes;
@@ -24,6 +24,7 @@ struct balance {
     const struct partition_set *stuck;
     struct balance_moves *out;
     int copying;        /* partitions that are getting new replicas now */
+    bool demoted;       /* a broker takes no replicas until it is well again */
     bool waiting;       /* a partition would move if all its replicas were in sync */
     int64_t *bytes;     /* sizes of all partitions, one topic after the other; NULL: not known */
     int64_t **of_topic; /* where each topic begins in `bytes` */

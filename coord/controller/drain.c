@@ -121,7 +121,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
                      !ids_contain(p->isr, p->isr_count, id));
         struct load *to = goes ? drain_target(d, t, id, &m) : NULL;
         b->out->left_out = b->out->left_out || (goes && to == NULL);
-        if (goes && to == NULL && !d->unasked && topic_follows_brokers(topic)) {
+        if (goes && to == NULL && !d->unasked && !b->demoted && topic_follows_brokers(topic)) {
             m.from = id;
             m.shrinks = true;
             continue;

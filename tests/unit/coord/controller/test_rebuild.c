@@ -1,6 +1,7 @@
 /* The cluster restores its safety: the copies of a lost broker, and separate racks. */
 #include "balance_kit.h"
 
+#include "coord/image/demotion.h"
 #include "coord/image/level.h"
 
 #define LOST_MS 1800000
@@ -148,6 +149,17 @@ static void only_what_fits_is_rebuilt(void **state)
     assert_int_equal(held(w, 4), 2);
 }
 
+static void demoted_broker_gets_no_replicas(void **state)
+{
+    struct world *w = *state = one_down("-----", 5000);
+    struct demote_broker c = {kit_broker(5), {DEMOTION_UNREACHED, 1, SLICE("cut"), SLICE_NULL}};
+    assert_int_equal(KIT_RUN(&w->k, demote_broker, &c), ERR_NONE);
+    int64_t before = held(w, 5);
+    pass(w, 20000);
+    assert_int_equal(held(w, 1), 0);
+    assert_int_equal(held(w, 5), before);
+}
+
 static void partition_without_a_leader_stays(void **state)
 {
     struct world *w = *state = world_new("----", 5000);
@@ -200,6 +212,7 @@ int main(void)
         TEST(rebuilding_can_be_switched_off),
         TEST(one_of_many_that_are_down_is_not_rebuilt),
         TEST(only_what_fits_is_rebuilt),
+        TEST(demoted_broker_gets_no_replicas),
         TEST(partition_without_a_leader_stays),
         TEST(copies_come_before_racks_and_racks_before_shares),
         TEST(topic_that_was_created_without_a_rack_gets_it_later),
