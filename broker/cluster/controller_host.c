@@ -332,6 +332,7 @@ struct controller_host *controller_host_start(const struct controller_host_parts
         .balance_interval_ms = BALANCE_MS,
         .balance_moves_max = (int)config_number(c, CONFIG_AUTO_BALANCE_MOVES),
         .disks_check_ms = config_number(c, CONFIG_AUTO_BALANCE_CHECK_S) * 1000,
+        .rebuild_after_ms = config_number(c, CONFIG_AUTO_BALANCE_REBUILD_S) * 1000,
     };
     h->parts = *parts;
     h->first_topics = (struct first_topics){.config = c, .quorum = parts->quorum};
