@@ -162,6 +162,7 @@ static void on_applied(void *arg, const struct image *img)
 {
     const struct node *n = arg;
     server_resize(n->server, node_network_threads(&n->config, img));
+    peers_look_up(n->peers, img);
     publisher_applied(n->publisher, img);
     tiering_wake(n->tiering);
     mirrors_apply(n->mirrors, img);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/net/tls.h"
+#include "coord/quorum/hosts.h"
 
 #define SINGLES_MAX 1024 /* on one thread */
 
@@ -32,6 +33,7 @@ struct peers_thread {
 struct peers {
     struct peers_parts parts;                     /* constant */
     struct peers_thread threads[NET_THREADS_MAX]; /* by the index of the network thread */
+    int64_t looked_up_epoch;                      /* peers_look_up() only */
 };
 
 struct peers *peers_start(const struct peers_parts *parts)
@@ -90,6 +92,22 @@ static const struct image_endpoint *endpoint_of(const struct peers *p, const str
     if (*p->parts.listener == '\0')
         return b->endpoints_count > 0 ? &b->endpoints[0] : NULL;
     return image_find_endpoint(b, slice_from_text(p->parts.listener));
+}
+
+void peers_look_up(struct peers *p, const struct image *img)
+{
+    int64_t known_epoch = p->looked_up_epoch;
+    FOR_EACH (b, img->brokers, img->brokers_count) {
+        const struct image_endpoint *e = (*b)->epoch > known_epoch ? endpoint_of(p, *b) : NULL;
+        if (e == NULL)
+            continue;
+        struct addresses numeric;
+        char *host = slice_to_text(e->host);
+        if (!hosts_numeric(host, e->port, &numeric))
+            hosts_look_up(p->parts.net->hosts, host, NULL);
+        free(host);
+        p->looked_up_epoch = MAX(p->looked_up_epoch, (*b)->epoch);
+    }
 }
 
 bool peers_connect(const struct peers *p, struct net_thread *thread, const struct image_broker *b,

@@ -36,6 +36,10 @@ void peers_stop(struct peers *p);
 /* Call it after the network threads have ended. `p` may be NULL. */
 void peers_free(struct peers *p);
 
+/* Looks up the names of brokers that registered since the last call. A node that only votes seldom
+ * connects to them, and would take a refusal at an old address for a death. One thread calls it. */
+void peers_look_up(struct peers *p, const struct image *img);
+
 /* Returns this thread's shared connection to a broker. Returns NULL if the metadata has no address
  * for it, or after peers_stop(). */
 struct client *peers_client(struct peers *p, struct net_thread *thread,

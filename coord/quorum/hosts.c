@@ -244,8 +244,9 @@ void hosts_look_up(struct hosts *h, const char *host, struct hosts_wait *wait)
 {
     mutex_lock(&h->lock);
     struct name *n = name_get(h, host);
-    n->of_node = (n->looking && n->of_node) || !wait->foreign;
-    list_push_back(&n->waits, &wait->link);
+    n->of_node = (n->looking && n->of_node) || wait == NULL || !wait->foreign;
+    if (wait != NULL)
+        list_push_back(&n->waits, &wait->link);
     if (!n->looking)
         look_up_begin(n);
     else if (is_slow(n))

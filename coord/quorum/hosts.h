@@ -41,7 +41,7 @@ struct hosts_wait {
     const char *error; /* the result: constant text, or NULL */
 };
 
-/* Starts a look-up of a name, unless one runs. */
+/* Starts a look-up of a name, unless one runs. `wait` may be NULL. */
 void hosts_look_up(struct hosts *h, const char *host, struct hosts_wait *wait);
 /* After this, wake() is not called. Returns false if it was called already. */
 bool hosts_cancel(struct hosts *h, struct hosts_wait *wait);
