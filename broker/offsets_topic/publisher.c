@@ -5,6 +5,7 @@
 
 #include "broker/offsets_topic/topic.h"
 #include "broker/offsets_topic/written.h"
+#include "coord/controller/own_topics.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/reads.h"
@@ -52,6 +53,7 @@ struct publisher {
     struct uuid topic_id;
     struct part *parts;
     int32_t parts_count;
+    int64_t grown_ms; /* when more replicas were last asked for */
 };
 
 /* --- One partition --- */
@@ -245,6 +247,30 @@ static void parts_reset(struct publisher *p, const struct image_topic *t)
     p->parts = t != NULL ? mem_zalloc(sizeof(*p->parts) * (size_t)p->parts_count) : NULL;
 }
 
+static void grown(void *arg, enum error_code err, struct slice value)
+{
+    (void)arg, (void)err, (void)value; /* a later image shows whether the replicas were added */
+}
+
+/* Adds replicas to the partitions that this node leads. Returns true if none needs any. */
+static bool topic_grow(struct publisher *p, const struct image_topic *t)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    bool due = now_ms - p->grown_ms >= RETRY_MS, done = true;
+    for (int32_t i = 0; i < t->partitions_count; i++) {
+        struct buffer command = {0};
+        if (t->partitions[i].leader != p->self->id || !own_topic_replicate(p->img, t, i, &command))
+            continue;
+        done = false;
+        if (due) {
+            p->grown_ms = now_ms;
+            quorum_submit(p->quorum, buffer_slice(&command), RETRY_MS, grown, NULL);
+        }
+        buffer_deinit(&command);
+    }
+    return done;
+}
+
 /* Returns false if something has to be tried again. */
 static bool round_run(struct publisher *p, const struct changed *changed)
 {
@@ -267,7 +293,7 @@ static bool round_run(struct publisher *p, const struct changed *changed)
         group_compare(p, part_of(p, id->key), id->key);
     FOR_EACH (part, p->parts, p->parts_count)
         done = part_end(part) && done;
-    return done;
+    return topic_grow(p, t) && done;
 }
 
 static void run(void *arg)

@@ -43,7 +43,6 @@ def shape(cluster):
     return {"voters": voters(cluster),
             "settings": {c["name"]: c["value"] for c in settings["results"][0]["configs"]},
             "in sync": {name: {len(p.isr) for p in all_} for name, all_ in topics.items()},
-            "preferred leaders": {name: {p.replicas[0] for p in all_}
-                                  for name, all_ in topics.items()},
+            "leaders of offsets": {p.replicas[0] for p in topics["__consumer_offsets"]},
             "partitions": {name: len(all_) for name, all_ in topics.items()},
             "coordinators": {cluster.coordinator(f"group-{n}") for n in range(30)}}
