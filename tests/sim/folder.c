@@ -228,7 +228,7 @@ bool folder_is_damaged(const struct folder *f, const struct folder_replica *whic
 bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which)
 {
     const struct replica_entry *e = find(f, which);
-    return e != NULL && e->never_found;
+    return e != NULL && e->never_found && e->unopened; /* after an error it needs a restart */
 }
 
 static bool is_intact(const struct log *log, struct segment *seg)
