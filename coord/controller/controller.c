@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "coord/controller/laggards.h"
+#include "coord/controller/overdue.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
@@ -61,6 +62,7 @@ struct controller {
     int64_t disks_ms; /* next check of disks while nothing is balanced */
     int uneven;       /* checks in a row that found the disks uneven */
     bool sizes_new;   /* the laggards were not updated with these sizes yet */
+    struct overdue overdue;
     struct laggards laggards;
     size_t laggards_told; /* number of stuck partitions at the last warning */
     struct absences absences;
@@ -93,6 +95,7 @@ void controller_free(struct controller *c)
     demotions_deinit(&c->demotions);
     balance_sizes_deinit(&c->sizes);
     laggards_deinit(&c->laggards);
+    overdue_deinit(&c->overdue);
     absences_deinit(&c->absences);
     free(c);
 }
@@ -145,6 +148,7 @@ void controller_activate(struct controller *c, const struct image *img, int64_t 
     c->disks_ms = now_ms + c->options.disks_check_ms;
     c->uneven = 0;
     laggards_deinit(&c->laggards);
+    overdue_deinit(&c->overdue);
     absences_deinit(&c->absences);
 }
 
@@ -713,6 +717,7 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
     }
     (void)fence_dead(c, img, now_ms, fx);
     drop_forgotten(c, img, now_ms);
+    overdue_tick(&c->overdue, img, now_ms, fx);
     if (demotions_tick(&c->demotions, img, now_ms, fx))
         c->rebalance_ms = MIN(c->rebalance_ms, now_ms + REJOIN_MS);
     if (now_ms >= c->balance_ms) {
