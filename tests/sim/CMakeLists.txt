@@ -30,7 +30,8 @@ add_dependencies(sim_world generated)
 add_executable(sim main.c)
 add_executable(sim_txn main.c)
 add_executable(sim_files files.c)
-foreach(program sim sim_txn sim_files)
+add_executable(sim_health health.c)
+foreach(program sim sim_txn sim_files sim_health)
   target_sources(${program} PRIVATE $<TARGET_OBJECTS:sim_world>)
   foreach(function thread_start pthread_join nanosleep clock_wall_ms clock_monotonic_ms
                    rng_system_uuid)
@@ -41,6 +42,7 @@ foreach(program sim sim_txn sim_files)
 endforeach()
 target_compile_definitions(sim PRIVATE MILLRACE_MUTANTS SIM_TXN=false)
 target_compile_definitions(sim_txn PRIVATE MILLRACE_MUTANTS SIM_TXN=true)
+target_compile_definitions(sim_health PRIVATE MILLRACE_MUTANTS)
 target_compile_definitions(sim_files PRIVATE MILLRACE_MUTANTS)
 
 # The quorum: all of coord/ except its sockets and its files. The simulation's own loop, disk and
@@ -111,6 +113,10 @@ endforeach()
 # other nodes, files and bits.
 add_test(NAME sim_files COMMAND sim_files --seeds 1 1560)
 set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 600)
+
+# 10 harms of 3 nodes, alone and among other faults.
+add_test(NAME sim_health_seeds COMMAND sim_health --seeds 1 60)
+set_tests_properties(sim_health_seeds PROPERTIES LABELS sim TIMEOUT 300)
 
 # These seeds also change users, ACLs and tokens.
 add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)

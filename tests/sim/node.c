@@ -322,6 +322,8 @@ static void hello_send(struct sim *s, int n)
         .want_shutdown = node->stopping && node_has_handed_over(s, n),
         .applied_index = node->reported ? node->applied_index : -1,
         .connection = node_connection(s, n)};
+    if (s->plan.measure != NULL)
+        s->plan.measure(s, n, m);
     post(s, m);
 }
 

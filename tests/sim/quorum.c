@@ -278,7 +278,8 @@ void quorum_step(struct sim *s)
 
 void quorum_init(struct sim *s)
 {
-    struct controller_options options = {.session_timeout_ms = s->plan.session_ms};
+    struct controller_options options = {.session_timeout_ms = s->plan.session_ms,
+                                         .judges_slowness = true};
     struct buffer form = {0};
     s->metadata = metadata_new();
     txn_load(s);

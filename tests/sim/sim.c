@@ -388,6 +388,8 @@ static void step(struct sim *s)
         net_step(s);
         operator_step(s);
     }
+    if (!s->healing && s->plan.step != NULL)
+        s->plan.step(s);
     quorum_step(s);
     if (s->beyond_promise)
         return;
@@ -465,7 +467,8 @@ bool sim_run(struct sim *s, uint64_t seed, const struct plan *plan)
 {
     bool over = false;
     sim_init(s, seed, plan);
-    for (s->now_ms = 1; s->now_ms < END_MS && s->failure[0] == 0 && !over; s->now_ms++) {
+    for (s->now_ms = 1; s->now_ms < END_MS + plan->more_ms && s->failure[0] == 0 && !over;
+         s->now_ms++) {
         step(s);
         if (!s->healing || !is_healthy(s))
             s->healthy_since_ms = s->now_ms;

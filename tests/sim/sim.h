@@ -70,6 +70,7 @@ enum fault {
     FAULT_KINDS
 };
 
+struct message;
 struct sim;
 
 /* The parameters of a seed; see plan.c. */
@@ -92,6 +93,10 @@ struct plan {
     /* Runs a fixed course of faults, a step each millisecond, until it returns true. Such a run may
      * lose nothing, and gets no operator's help. NULL: the faults end at FAULTS_UNTIL_MS. */
     bool (*script)(struct sim *s);
+    /* For health.c; both may be NULL. */
+    void (*step)(struct sim *s); /* each millisecond until the faults end */
+    void (*measure)(struct sim *s, int n, struct message *hello);
+    int64_t more_ms; /* the cluster may need so much longer than END_MS to be well again */
 };
 
 enum message_kind {
@@ -158,6 +163,9 @@ struct message {
     struct log_flush flush;
     struct controller_hello hello;
     struct image_endpoint endpoint;
+    struct health_report health;
+    struct health_folder folder;
+    struct health_link links[NODES_MAX];
     struct controller_answer answer;
     struct clock_vote time; /* a hello has only wall_ms */
     struct image *img;      /* holds a reference */

@@ -60,6 +60,16 @@ static void dead_voter_keeps_its_vote_where_nobody_can_take_it(void **state)
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
+static void sick_leader_hands_over_to_a_voter_that_is_well(void **state)
+{
+    (void)state;
+    struct voters_member m[] = {voter(1), voter(2), voter(3)};
+    m[0].leader = m[0].sick = m[1].sick = true;
+    expect(next(m, 3, 3), VOTERS_HAND_OVER, 3);
+    m[2].silent_ms = SILENT_MS;
+    expect(next(m, 3, 3), VOTERS_SETTLED, -1);
+}
+
 static void drained_voter_is_replaced_first_and_hands_its_leadership_over(void **state)
 {
     (void)state;
@@ -127,6 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(dead_voter_loses_its_vote_before_another_gets_one),
         cmocka_unit_test(dead_voter_keeps_its_vote_where_nobody_can_take_it),
+        cmocka_unit_test(sick_leader_hands_over_to_a_voter_that_is_well),
         cmocka_unit_test(drained_voter_is_replaced_first_and_hands_its_leadership_over),
         cmocka_unit_test(more_and_fewer_one_at_a_time),
         cmocka_unit_test(votes_spread_over_racks),
