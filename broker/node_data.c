@@ -11,11 +11,13 @@
 #include "broker/access/users/first_users.h"
 #include "broker/access/users/users_file.h"
 #include "broker/cluster/folders.h"
+#include "broker/cluster/wiring.h"
 #include "broker/config/node_settings.h"
 #include "coord/metadata/voters.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/logging.h"
 
+#define ROLE_WAIT_MS 500
 #define LOG_DIRS_MAX 32
 #define VOTERS_MAX   16
 
@@ -35,6 +37,12 @@ static int on_recovery_threads(void *arg)
     int threads = (int)node_setting_number(&n->config, img, CONFIG_RECOVERY_THREADS);
     image_unref(img);
     return threads;
+}
+
+static void on_roles_due(void *arg)
+{
+    const struct node *n = arg;
+    wiring_roles_due(n->wiring);
 }
 
 static struct age on_age(void *arg)
@@ -85,6 +93,7 @@ static int replicas_begin(struct node *n, char **dirs, int count,
         .log_dirs = (const char *const *)dirs,
         .log_dirs_count = count,
         .flush_threads = (int)config_number(&n->config, CONFIG_FLUSH_THREADS),
+        .role_wait_ms = ROLE_WAIT_MS,
         .open_files_max = (int)config_number(&n->config, CONFIG_OPEN_FILES),
         .reserve_bytes = config_number(&n->config, CONFIG_LOG_RESERVE),
         .checkpoint_interval_ms = config_number(&n->config, CONFIG_HW_CHECKPOINT_MS),
@@ -105,6 +114,7 @@ static int replicas_begin(struct node *n, char **dirs, int count,
         .callbacks = *callbacks,
     };
     options.callbacks.recovery_threads = on_recovery_threads;
+    options.callbacks.roles_due = on_roles_due;
     options.callbacks.age = on_age;
     return replicas_open(&options, &fs_real, &n->replicas) == ERR_NONE ? 0 : -EIO;
 }

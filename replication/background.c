@@ -1,11 +1,11 @@
 /*
- * The background thread of the replicas: ticks, checkpoints and retention.
+ * The background thread of the replicas gives them ticks. It waits for no disk: it asks the keeper
+ * of each log folder for checkpoints and retention.
  *
  * Only busy replicas get ticks. A replica is busy from any change until a tick finds that time
  * alone cannot change it any more. While no replica is busy, the checkpoints stay as they are.
  */
 #include "proto/base/clock.h"
-#include "replication/journal/writer.h"
 #include "replication/log/log_internal.h"
 #include "replication/partition/partition_retention.h"
 #include "replication/replicas_internal.h"
@@ -43,10 +43,7 @@ static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
            !partition_is_settled(e->base.partition, now_ms);
 }
 
-/* With `checkpointed`, the checkpoints were written since retention last ran. Only then may the
- * files of deleted segments be removed. Until then, the next start needs them to see why the log
- * begins later. */
-static void tick_one(struct replica *r, struct age age, bool checkpointed)
+static void tick_one(struct replica *r, struct age age)
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
@@ -60,10 +57,10 @@ static void tick_one(struct replica *r, struct age age, bool checkpointed)
         replica_effects(e, &fx);
         if (!e->flushing && flush_is_due(e))
             flush_queue(e);
-        int err = e->owner->dirs[e->log_dir].checkpoints_error;
-        if (checkpointed && (err == 0 || fs_is_full(err))) /* a full disk needs the room first */
-            log_remove_deleted(partition_log(r->partition), age.ms);
+        if (partition_log(r->partition)->deleted.count > 0)
+            atomic_store(&replica_log_dir(e)->has_deleted, true);
     }
+    atomic_store(&replica_log_dir(e)->changed, true);
     e->busy = false;
     if (needs_ticks(e, now_ms))
         replica_set_busy(e);
@@ -72,8 +69,7 @@ static void tick_one(struct replica *r, struct age age, bool checkpointed)
         (void)replica_remove(e);
 }
 
-/* Returns whether any replica was busy. */
-static bool tick_busy(struct replicas *rs, struct age age, bool checkpointed)
+static void tick_busy(struct replicas *rs, struct age age)
 {
     mutex_lock(&rs->busy_lock);
     struct replica_keys busy = rs->busy;
@@ -83,29 +79,10 @@ static bool tick_busy(struct replicas *rs, struct age age, bool checkpointed)
         const struct replica_key *key = &busy.keys.items[i];
         struct replica *r = replicas_find(rs, key->topic_id, key->index);
         if (r != NULL)
-            tick_one(r, age, checkpointed);
+            tick_one(r, age);
         replica_unref(r);
     }
-    bool any = busy.keys.count > 0;
     vec_deinit(&busy.keys);
-    return any;
-}
-
-static void retention_one(void *arg, struct replica *r)
-{
-    const struct age *age = arg;
-    mutex_lock(&r->lock);
-    if (r->partition != NULL && !atomic_load(&ENTRY(r)->owner->stopping)) {
-        struct log *log = partition_log(r->partition);
-        size_t segments = log->segments.count;
-        int gone = partition_apply_retention(r->partition, *age);
-        if (gone > 0 || log->segments.count != segments)
-            ENTRY(r)->as_closed = false;
-        if (gone > 0 && log->deleted.items[log->deleted.count - 1].segment->journaled)
-            writer_hurry(ENTRY(r)->owner->dirs[ENTRY(r)->log_dir].writer);
-        replica_changed(ENTRY(r));
-    }
-    mutex_unlock(&r->lock);
 }
 
 static int64_t tick_ms(struct replicas *rs)
@@ -124,33 +101,40 @@ static void first_tick_ask(void *arg, struct replica *r)
     mutex_unlock(&r->lock);
 }
 
+static void measure(void *rs)
+{
+    strays_measure(rs);
+}
+
 void background_run(void *arg)
 {
     struct replicas *rs = arg;
     int64_t checkpoint_ms = clock_monotonic_ms(), retention_ms = checkpoint_ms;
     int64_t strays_ms = checkpoint_ms;
-    bool changed = true; /* since the checkpoints were written */
     replicas_each(rs, first_tick_ask, NULL);
     while (!rest_for(&rs->rest, tick_ms(rs))) {
         int64_t now_ms = clock_monotonic_ms();
         struct age age = replicas_age(rs);
         bool asked = atomic_exchange(&rs->checkpoint_now, false);
-        changed = tick_busy(rs, age, false) || changed || asked;
-        reserve_tick(rs);
-        dirs_check(rs);
+        unsigned chores = 0;
+        tick_busy(rs, age);
         if (asked || now_ms - checkpoint_ms >= rs->options.checkpoint_interval_ms) {
             checkpoint_ms = now_ms;
-            dirs_glance(rs);
-            changed = changed && !checkpoints_write(rs);
-            changed = tick_busy(rs, age, true) || changed;
+            chores |= CHORE_CHECKPOINT;
         }
         if (now_ms - retention_ms >= rs->options.retention_check_interval_ms) {
             retention_ms = now_ms;
-            replicas_each(rs, retention_one, &age);
+            chores |= CHORE_RETENTION;
+        }
+        FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+            bool unwell = dir->suspect || dir->full || dir->failed || dir->outage.troubled;
+            if (asked)
+                atomic_store(&dir->changed, true);
+            keeper_ask(dir, chores | (unwell ? CHORE_CHECK : 0));
         }
         if (now_ms - strays_ms >= STRAYS_MS) {
             strays_ms = now_ms;
-            strays_measure(rs);
+            worker_add(&rs->measurer, measure, rs);
         }
     }
 }

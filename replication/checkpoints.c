@@ -243,6 +243,7 @@ void checkpoint_note(struct replica_entry *e)
     struct log *log = partition_log(p);
     int64_t start = log_start_offset(log), first = log_first_base_offset(log);
     int64_t recovery_point = log_tell_recovery_point(log);
+    e->start_unnoted = false;
     e->checkpointed = (struct checkpointed){.made_ms = e->checkpointed.made_ms,
                                             .made_in = e->checkpointed.made_in,
                                             .first_offset = recovery_point > first ? first : -1,
@@ -372,29 +373,34 @@ static void collect_if_here(void *arg, struct replica *r)
         collect(ENTRY(r), c);
 }
 
+bool checkpoints_write_in(struct log_dir *dir)
+{
+    struct replicas *rs = dir->owner;
+    struct collected c = {.log_dir = (int)(dir - rs->dirs)};
+    if (dir->failed)
+        return true; /* its checkpoints are still right for its replicas */
+    replicas_each(rs, collect_if_here, &c);
+    bool current = c.truncated.count == 0; /* a note may need another try */
+    FOR_EACH (e, dir->left_alone.items, (ptrdiff_t)dir->left_alone.count)
+        collect(*e, &c);
+    dir->checkpoints_error = 0;
+    bool all = file_write(rs, dir, CHECKPOINT_RECOVERY_POINTS, &c.recovery_points);
+    notes_end(&c, all);
+    all = file_write(rs, dir, CHECKPOINT_HIGH_WATERMARKS, &c.high_watermarks) && all;
+    all = file_write(rs, dir, CHECKPOINT_LOG_STARTS, &c.log_starts) && all;
+    all = file_write(rs, dir, CHECKPOINT_CLEANED_OFFSETS, &c.cleaned_offsets) && all;
+    /* The ids are written last, so that a new id is there only if the other files were written
+         * for its log. */
+    all = all && file_write(rs, dir, CHECKPOINT_IDS, &c.ids);
+    buffer_deinit(&c.ids.text);
+    return current && all;
+}
+
 bool checkpoints_write(struct replicas *rs)
 {
     bool current = true;
-    for (int i = 0; i < rs->dirs_count; i++) {
-        struct collected c = {.log_dir = i};
-        if (rs->dirs[i].failed)
-            continue; /* its checkpoints are still right for its replicas */
-        replicas_each(rs, collect_if_here, &c);
-        current = current && c.truncated.count == 0; /* a note may need another try */
-        FOR_EACH (e, rs->dirs[i].left_alone.items, (ptrdiff_t)rs->dirs[i].left_alone.count)
-            collect(*e, &c);
-        rs->dirs[i].checkpoints_error = 0;
-        bool all = file_write(rs, &rs->dirs[i], CHECKPOINT_RECOVERY_POINTS, &c.recovery_points);
-        notes_end(&c, all);
-        all = file_write(rs, &rs->dirs[i], CHECKPOINT_HIGH_WATERMARKS, &c.high_watermarks) && all;
-        all = file_write(rs, &rs->dirs[i], CHECKPOINT_LOG_STARTS, &c.log_starts) && all;
-        all = file_write(rs, &rs->dirs[i], CHECKPOINT_CLEANED_OFFSETS, &c.cleaned_offsets) && all;
-        /* The ids are written last, so that a new id is there only if the other files were written
-         * for its log. */
-        all = all && file_write(rs, &rs->dirs[i], CHECKPOINT_IDS, &c.ids);
-        current = current && all;
-        buffer_deinit(&c.ids.text);
-    }
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        current = checkpoints_write_in(dir) && current;
     return current;
 }
 

@@ -52,6 +52,7 @@ static bool checkpoint_step(struct closing *c, struct replica_entry *e)
 static void steps_run(void *arg)
 {
     struct closing *c = arg;
+    waiting_allow_begin(); /* the network threads have ended */
     for (size_t i; (i = atomic_fetch_add(&c->next, 1)) < c->replicas.count;) {
         struct replica *r = c->replicas.items[i];
         mutex_lock(&r->lock);
@@ -59,6 +60,7 @@ static void steps_run(void *arg)
             atomic_fetch_add(&c->failed, 1);
         mutex_unlock(&r->lock);
     }
+    waiting_allow_end();
 }
 
 static void step_all(struct closing *c, bool (*step)(struct closing *, struct replica_entry *))

@@ -81,6 +81,15 @@ int64_t cold_reads_bytes(const struct cold_reads *cold)
     return cold != NULL ? cold->bytes : 0;
 }
 
+int cold_reads_dir(const struct cold_reads *cold)
+{
+    int dir = replica_dir(cold->reads.items[0].r);
+    FOR_EACH (c, cold->reads.items, (ptrdiff_t)cold->reads.count)
+        if (replica_dir(c->r) != dir)
+            return -1;
+    return dir;
+}
+
 static void read_span(const struct cold_read *c, void (*act)(int fd, int64_t from, int64_t size))
 {
     const struct file_range *range = &c->read.range;

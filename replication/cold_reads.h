@@ -28,3 +28,5 @@ enum error_code cold_reads_try(struct cold_reads **cold, struct replica *r,
 int64_t cold_reads_bytes(const struct cold_reads *cold);
 /* Waits for the disk, and frees `cold`. NULL is allowed. Any thread. */
 void cold_reads_load(struct cold_reads *cold);
+/* The log folder of all its reads; -1: there are several. `cold` is not NULL. */
+int cold_reads_dir(const struct cold_reads *cold);

@@ -1,70 +1,92 @@
 /*
  * When a log folder fails, only its own replicas go offline.
  *
- * Any thread that meets an error in a log folder marks the folder as suspect. The background thread
- * also does so when it can no longer open a file in it for writing. It then tries to write to the
- * suspect folder. If that fails as well, the folder counts as failed until the process starts
- * again. All its replicas go offline at once, even idle ones, so that other nodes can lead them
- * before a client asks.
+ * Any thread that meets an error in a log folder marks the folder as suspect. Its keeper also does
+ * so when it can no longer open a file in it for writing. It then tries to write to the suspect
+ * folder. If that fails as well, the folder has failed. All its replicas go offline at once, even
+ * idle ones, so that other nodes can lead them before a client asks.
+ *
+ * If access was only denied, the folder is tried again, with growing pauses. After any other error
+ * the page cache may be wrong, and the folder stays failed until the process starts again.
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/rng.h"
+#include "proto/base/troubles.h"
+#include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
+#include "replication/upkeep/remover.h"
 
 #define PROBE_NAME ".millrace-probe"
 
-static int probe(const struct replicas *rs, const struct log_dir *dir)
+#define PAUSE_MIN_MS   500
+#define PAUSE_MAX_MS   8000
+#define WELL_MS        60000 /* after so long without a failure, the pauses begin anew */
+#define META_BYTES_MAX 65536
+
+struct left_behind {
+    struct list link;
+    char *path;
+    bool kept;
+};
+
+static int probe(const struct log_dir *dir)
 {
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/" PROBE_NAME, dir->path);
-    int err = fs_write_text(rs->fs, path, "it works\n");
+    int err = fs_write_text(dir->fs, path, "it works\n");
     if (err == 0)
-        err = rs->fs->remove(rs->fs->arg, path);
+        err = dir->fs->remove(dir->fs->arg, path);
     return fs_error_passes(err) ? 0 : err;
 }
 
 /* This does not touch the disk. A file system that is read-only or shut down refuses to open a file
  * for writing. */
-static int glance(const struct replicas *rs, const struct log_dir *dir)
+static int glance(const struct log_dir *dir)
 {
     char path[FS_PATH_MAX];
     struct fs_file file;
     snprintf(path, sizeof(path), "%s/meta.properties", dir->path);
-    int err = rs->fs->open(rs->fs->arg, path, FS_WRITE, &file);
+    int err = dir->fs->open(dir->fs->arg, path, FS_WRITE, &file);
     if (err == 0)
-        rs->fs->close(rs->fs->arg, file);
+        dir->fs->close(dir->fs->arg, file);
     return fs_error_passes(err) ? 0 : err;
 }
 
-struct failing {
-    int log_dir;
-};
+/* --- Failing --- */
 
-static void take_offline(void *arg, struct replica *r)
+static void take_offline(void *dir, struct replica *r)
 {
-    const struct failing *failing = arg;
-    struct replica_entry *e = ENTRY(r);
-    if (e->log_dir != failing->log_dir)
+    if (replica_log_dir(ENTRY(r)) != dir)
         return;
     mutex_lock(&r->lock);
     if (r->partition != NULL)
-        replica_offline(e, "its log folder failed");
+        replica_offline(ENTRY(r), "its log folder failed");
     mutex_unlock(&r->lock);
 }
 
-static void check(struct replicas *rs, int index)
+static void pause_begin(struct outage *o)
 {
-    struct log_dir *dir = &rs->dirs[index];
-    struct failing failing = {index};
-    int err = probe(rs, dir);
-    if (err == 0)
-        return;
+    o->pause_ms = MIN(MAX(2 * o->pause_ms, (int64_t)PAUSE_MIN_MS), (int64_t)PAUSE_MAX_MS);
+    o->retry_ms = clock_monotonic_ms() + o->pause_ms;
+}
+
+static void fail(struct log_dir *dir, int err)
+{
+    struct outage *o = &dir->outage;
     LOG_ERROR("a log folder failed", "dir=%s error=\"%s\" next=\"its replicas go offline\"",
               dir->path, strerror(-err));
+    o->error = err;
     dir->failed = true;
-    replicas_each(rs, take_offline, &failing);
+    replicas_each(dir->owner, take_offline, dir);
+    if (clock_monotonic_ms() - o->ended_ms > WELL_MS)
+        o->pause_ms = 0;
+    if (fs_is_denied(err))
+        pause_begin(o);
 }
 
 void dirs_suspect(struct replicas *rs, int dir, int err)
@@ -73,18 +95,146 @@ void dirs_suspect(struct replicas *rs, int dir, int err)
         atomic_store(&rs->dirs[dir].suspect, true);
 }
 
-void dirs_glance(struct replicas *rs)
+void dirs_glance(struct log_dir *dir)
 {
-    for (int i = 0; i < rs->dirs_count; i++) {
-        int err = rs->dirs[i].failed ? 0 : glance(rs, &rs->dirs[i]);
-        if (err != 0)
-            dirs_suspect(rs, i, err);
+    if (!dir->failed && glance(dir) != 0)
+        atomic_store(&dir->suspect, true);
+}
+
+/* --- Returning --- */
+
+bool dirs_leave_behind(struct log_dir *dir, const char *path, bool kept)
+{
+    mutex_lock(&dir->outage.lock);
+    bool failed = dir->failed;
+    if (failed) {
+        struct left_behind *left = mem_alloc(sizeof(*left));
+        *left = (struct left_behind){.path = mem_strdup(path), .kept = kept};
+        list_push_back(&dir->outage.left_behind, &left->link);
+    }
+    mutex_unlock(&dir->outage.lock);
+    return failed;
+}
+
+static void left_free(struct left_behind *left)
+{
+    free(left->path);
+    free(left);
+}
+
+void dirs_deinit(struct log_dir *dir)
+{
+    LIST_FOR_EACH (left, &dir->outage.left_behind, struct left_behind, link)
+        left_free(left);
+    mutex_deinit(&dir->outage.lock);
+}
+
+static bool left_retire(struct log_dir *dir, const struct left_behind *left)
+{
+    char name[FS_PATH_MAX];
+    partition_folder_name(left->path, rng_system_uuid(), left->kept ? "-stray" : "-delete", name);
+    int err = dir->fs->rename(dir->fs->arg, left->path, name);
+    if (err == 0 && !left->kept)
+        remover_add(dir->owner, mem_strdup(name));
+    return err == 0 || err == -ENOENT || !dirs_leave_behind(dir, left->path, left->kept);
+}
+
+/* Frees the names of the replicas that were removed meanwhile, and then ends the failure. */
+static bool failure_end(struct log_dir *dir)
+{
+    for (bool freed = true; freed;) {
+        mutex_lock(&dir->outage.lock);
+        struct list *link = list_pop_front(&dir->outage.left_behind);
+        dir->failed = link != NULL;
+        mutex_unlock(&dir->outage.lock);
+        if (link == NULL)
+            return true;
+        struct left_behind *left = CONTAINER_OF(link, struct left_behind, link);
+        freed = left_retire(dir, left);
+        left_free(left);
+    }
+    return false;
+}
+
+/* Another disk may have been mounted there, or none. */
+static bool is_same_disk(const struct log_dir *dir)
+{
+    char path[FS_PATH_MAX], *text;
+    snprintf(path, sizeof(path), "%s/meta.properties", dir->path);
+    bool same =
+        fs_read_text(dir->fs, path, &text, META_BYTES_MAX) == 0 && strstr(text, dir->id) != NULL;
+    free(text);
+    return same;
+}
+
+/* Its open files would keep the operator from unmounting the disk. */
+static void give_up(void *dir, struct replica *r)
+{
+    struct replica_entry *e = ENTRY(r);
+    if (replica_log_dir(e) != dir)
+        return;
+    mutex_lock(&r->lock);
+    loan_await_shown(e);
+    e->unopened = false;
+    replica_drop_unsynced(e);
+    mutex_unlock(&r->lock);
+}
+
+static void retry(struct log_dir *dir)
+{
+    struct outage *o = &dir->outage;
+    o->retry_ms = 0;
+    if (dir->disk.broken) {
+        replicas_each(dir->owner, give_up, dir);
+    } else if (is_same_disk(dir) && probe(dir) == 0 && failure_end(dir)) {
+        LOG_INFO("a log folder works again", "dir=%s next=\"its logs are recovered\"", dir->path);
+        o->ended_ms = clock_monotonic_ms();
+        replicas_roles_due(dir->owner);
+    } else {
+        pause_begin(o);
     }
 }
 
-void dirs_check(struct replicas *rs)
+/* --- Telling --- */
+
+struct cause {
+    const struct log_dir *dir;
+    int error;
+};
+
+static void cause_find(void *arg, struct replica *r)
 {
-    for (int i = 0; i < rs->dirs_count; i++)
-        if (atomic_exchange(&rs->dirs[i].suspect, false) && !rs->dirs[i].failed)
-            check(rs, i);
+    struct cause *cause = arg;
+    if (cause->error != 0 || replica_log_dir(ENTRY(r)) != cause->dir)
+        return;
+    mutex_lock(&r->lock);
+    cause->error = ENTRY(r)->disk_error;
+    mutex_unlock(&r->lock);
+}
+
+static void tell(struct log_dir *dir)
+{
+    struct troubles *troubles = dir->owner->options.troubles;
+    struct outage *o = &dir->outage;
+    bool full = replicas_folder_health(dir->owner, (int)(dir - dir->owner->dirs)).full;
+    struct cause cause = {dir, dir->failed ? o->error : full ? -ENOSPC : 0};
+    if (atomic_exchange(&o->troubled, false) && cause.error == 0)
+        replicas_each(dir->owner, cause_find, &cause);
+    if (cause.error != 0)
+        atomic_store(&o->troubled, true);
+    if (cause.error != o->told && cause.error != 0)
+        troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, strerror(-cause.error));
+    else if (cause.error != o->told)
+        troubles_clear(troubles, TROUBLE_FOLDER, -1, dir->path);
+    o->told = cause.error;
+}
+
+void dirs_check(struct log_dir *dir)
+{
+    int err = atomic_exchange(&dir->suspect, false) && !dir->failed ? probe(dir) : 0;
+    if (err != 0)
+        fail(dir, err);
+    else if (dir->outage.retry_ms != 0 && clock_monotonic_ms() >= dir->outage.retry_ms)
+        retry(dir);
+    tell(dir);
 }

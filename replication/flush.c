@@ -1,7 +1,7 @@
 /*
  * Group commit. A partition has one flush at a time, and what is appended meanwhile waits for the
- * next one. The flush threads flush several partitions in parallel. Small flushes go to the
- * journal of their log folder instead, which takes all that wait at once (journal/writer.h).
+ * next one. Each log folder has threads that flush several partitions in parallel. Small flushes go
+ * to the folder's journal instead, which takes all that wait at once (journal/writer.h).
  */
 #include <errno.h>
 #include <stdio.h>
@@ -14,17 +14,18 @@
 #include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
 
-static struct log_dir *dir_of(const struct replica_entry *e)
+static struct flushers *flushers_of(const struct replica_entry *e)
 {
-    return &e->owner->dirs[e->log_dir];
+    return &replica_log_dir(e)->flushers;
 }
 
+/* The replica does not move to another log folder until the flush has ended. */
 static void push_for_threads(struct replica_entry *e)
 {
-    struct replicas *rs = e->owner;
-    mutex_lock(&rs->flush_lock);
-    list_push_back(&rs->flush_queue, &e->flush_link);
-    mutex_unlock(&rs->flush_lock);
+    struct flushers *f = flushers_of(e);
+    mutex_lock(&f->lock);
+    list_push_back(&f->queue, &e->flush_link);
+    mutex_unlock(&f->lock);
 }
 
 /* Returns false if the journal takes the flush, or if one is under way, after which the next one
@@ -36,7 +37,7 @@ static bool push(struct replica_entry *e)
         return false;
     e->flushing = true;
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
-    if (e->base.partition != NULL && writer_take(dir_of(e)->writer, e))
+    if (e->base.partition != NULL && writer_take(replica_log_dir(e)->writer, e))
         return false;
     push_for_threads(e);
     return true;
@@ -64,7 +65,7 @@ bool flush_is_due(const struct replica_entry *e)
 void flush_queue(struct replica_entry *e)
 {
     if (push(e))
-        wakeup(wake_one, &e->owner->flush_work);
+        wakeup(wake_one, &flushers_of(e)->work);
 }
 
 static void follower_flushed(const struct replica_entry *e, const struct partition *p)
@@ -82,6 +83,11 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
 {
     struct partition *p = e->base.partition;
     struct partition_effects fx = {0};
+    if (loan_hides(e)) {
+        e->loan.flush = memcpy(mem_alloc(sizeof(*flush)), flush, sizeof(*flush));
+        e->loan.flush_error = sync_error;
+        return false;
+    }
     e->flushing = false;
     e->flushed_ms = clock_monotonic_ms();
     if (p == NULL) { /* the replica was removed meanwhile */
@@ -108,6 +114,12 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
     return err == ERR_NONE && (e->dirty || flush_is_due(e));
 }
 
+void flush_resume(struct replica_entry *e, struct log_flush *flush, int sync_error)
+{
+    if (flush_finish(e, flush, sync_error, false))
+        flush_queue(e);
+}
+
 bool flush_write_held(struct replica_entry *e)
 {
     struct log *log = partition_log(e->base.partition);
@@ -123,12 +135,12 @@ static struct log *begin(struct replica_entry *e, struct log_flush *flush, bool 
 {
     mutex_lock(&e->base.lock);
     struct partition *p = e->base.partition;
-    e->dirty = false;
+    e->dirty = loan_hides(e); /* then it is queued again when the loan ends */
     /* The log stays open during the flush. A replica goes offline only after it, and a removed one
      * keeps its log until the last reference is gone. */
     struct log *log = p != NULL ? partition_log(p) : NULL;
     if (log != NULL && !log_may_journal(log))
-        writer_prepare(dir_of(e)->writer, log);
+        writer_prepare(replica_log_dir(e)->writer, log);
     bool any = log != NULL && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
     if (!any) {
         /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
@@ -160,8 +172,9 @@ void flush_pass_on(struct replica_entry *e, struct log_flush *flush)
 {
     log_flush_drop(flush);
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
+    struct flushers *f = flushers_of(e);
     push_for_threads(e);
-    wakeup(wake_one, &e->owner->flush_work);
+    wakeup(wake_one, &f->work);
 }
 
 /* Returns true if the replica is in the queue again, and no thread was woken for it. */
@@ -182,72 +195,86 @@ static bool flush_one(struct replica_entry *e)
 
 static void flush_run(void *arg);
 
-static int thread_add(struct replicas *rs) HOLDS(rs->flush_lock)
+static int thread_add(struct log_dir *dir) HOLDS(dir->flushers.lock)
 {
     char name[32];
     pthread_t thread;
-    snprintf(name, sizeof(name), "flush-%zu", rs->flush_threads.count);
-    int rc = thread_start(&thread, &FLUSH, name, flush_run, rs);
+    snprintf(name, sizeof(name), "flush-%zu", dir->flushers.threads.count);
+    int rc = thread_start(&thread, &FLUSH, name, flush_run, dir);
     if (rc == 0)
-        vec_push(&rs->flush_threads, thread);
+        vec_push(&dir->flushers.threads, thread);
     return rc;
 }
 
 /* The last free thread starts another one, so that the next flush need not wait for this one. */
-static struct replica_entry *take(struct replicas *rs)
+static struct replica_entry *take(struct log_dir *dir)
 {
-    mutex_lock(&rs->flush_lock);
-    struct list *link = list_pop_front(&rs->flush_queue);
-    int count = (int)rs->flush_threads.count;
-    if (link != NULL && atomic_fetch_add(&rs->flush_threads_busy, 1) + 1 == count &&
+    const struct replicas *rs = dir->owner;
+    mutex_lock(&dir->flushers.lock);
+    struct list *link = list_pop_front(&dir->flushers.queue);
+    int count = (int)dir->flushers.threads.count;
+    if (link != NULL && atomic_fetch_add(&dir->flushers.busy, 1) + 1 == count &&
         count < rs->options.flush_threads && !atomic_load(&rs->stopping))
-        (void)thread_add(rs); /* the next flush tries again */
-    mutex_unlock(&rs->flush_lock);
+        (void)thread_add(dir); /* the next flush tries again */
+    mutex_unlock(&dir->flushers.lock);
     return link != NULL ? CONTAINER_OF(link, struct replica_entry, flush_link) : NULL;
 }
 
 static void flush_run(void *arg)
 {
-    struct replicas *rs = arg;
+    struct log_dir *dir = arg;
     for (bool again = false;;) {
-        while (!again && sem_wait(&rs->flush_work) != 0)
+        while (!again && sem_wait(&dir->flushers.work) != 0)
             CHECK(errno == EINTR);
-        struct replica_entry *e = take(rs);
+        struct replica_entry *e = take(dir);
         again = false;
         if (e == NULL) {
-            if (atomic_load(&rs->stopping))
+            if (atomic_load(&dir->owner->stopping))
                 return;
             continue;
         }
         again = flush_one(e);
         replica_unref(&e->base);
-        atomic_fetch_sub(&rs->flush_threads_busy, 1);
+        atomic_fetch_sub(&dir->flushers.busy, 1);
     }
+}
+
+static int start_in(struct log_dir *dir)
+{
+    mutex_init(&dir->flushers.lock);
+    list_init(&dir->flushers.queue);
+    sem_init(&dir->flushers.work, 0, 0);
+    mutex_lock(&dir->flushers.lock);
+    int rc = thread_add(dir);
+    mutex_unlock(&dir->flushers.lock);
+    return rc;
 }
 
 int flush_start(struct replicas *rs)
 {
-    mutex_init(&rs->flush_lock);
-    list_init(&rs->flush_queue);
-    sem_init(&rs->flush_work, 0, 0);
-    mutex_lock(&rs->flush_lock);
-    int rc = thread_add(rs);
-    mutex_unlock(&rs->flush_lock);
+    int rc = 0;
+    for (int i = 0; i < rs->dirs_count && rc == 0; i++)
+        rc = start_in(&rs->dirs[i]);
     return rc;
+}
+
+static void stop_in(struct log_dir *dir)
+{
+    writer_stop(dir->writer);
+    mutex_lock(&dir->flushers.lock);
+    size_t count = dir->flushers.threads.count; /* a node that stops starts no more */
+    mutex_unlock(&dir->flushers.lock);
+    for (size_t i = 0; i < count; i++)
+        sem_post(&dir->flushers.work);
+    for (size_t i = 0; i < count; i++)
+        pthread_join(dir->flushers.threads.items[i], NULL);
+    vec_deinit(&dir->flushers.threads);
+    sem_destroy(&dir->flushers.work);
+    mutex_deinit(&dir->flushers.lock);
 }
 
 void flush_stop(struct replicas *rs)
 {
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
-        writer_stop(dir->writer);
-    mutex_lock(&rs->flush_lock);
-    size_t count = rs->flush_threads.count; /* a node that stops starts no more */
-    mutex_unlock(&rs->flush_lock);
-    for (size_t i = 0; i < count; i++)
-        sem_post(&rs->flush_work);
-    for (size_t i = 0; i < count; i++)
-        pthread_join(rs->flush_threads.items[i], NULL);
-    vec_deinit(&rs->flush_threads);
-    sem_destroy(&rs->flush_work);
-    mutex_deinit(&rs->flush_lock);
+        stop_in(dir);
 }

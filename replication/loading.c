@@ -79,7 +79,7 @@ static int compare_made(struct replica_entry *e, const char *path)
 {
     struct uuid id;
     int64_t made_ms;
-    int err = partition_metadata_read(e->owner->fs, path, &id, &made_ms);
+    int err = partition_metadata_read(replica_log_dir(e)->fs, path, &id, &made_ms);
     if (err != 0 && err != -ENOENT && err != -EBADMSG)
         return err;
     take_made(e, err == 0, made_ms);
@@ -120,7 +120,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     int rc = log_config.identified ? 0 : compare_made(e, path);
     if (rc != 0)
         return fs_is_short(rc) ? ERR_REPLICA_NOT_AVAILABLE : ERR_KAFKA_STORAGE_ERROR;
-    enum error_code err = check_start(rs->fs, path, said);
+    enum error_code err = check_start(dir->fs, path, said);
     if (err == ERR_NONE)
         err = log_open(path, dir->fs, &log_config, e->base.topic_id, clean, said->recovery_point,
                        clock_wall_ms(), &log);
@@ -131,6 +131,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
         log_close(log);
         return err;
     }
+    (void)!log_store_lowered_start(log);
     struct partition_config kept = *config;
     kept.log.identified = false; /* a move opens another folder with these settings */
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
@@ -150,6 +151,8 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
 enum error_code replica_open_log(struct replica_entry *e, const struct partition_config *config)
 {
     enum error_code err = open_log(e, config);
+    if (err == ERR_NONE)
+        e->disk_error = 0;
     e->damaged = err == ERR_CORRUPT_MESSAGE;
     e->unopened = err == ERR_REPLICA_NOT_AVAILABLE;
     return err;
@@ -159,14 +162,26 @@ void replica_close_log(struct replica_entry *e)
 {
     struct partition *p = e->base.partition;
     checkpoint_note(e);
-    /* To open the log again makes its entries in the journal void. */
-    if ((e->unopened || e->damaged) && log_sync_journaled(partition_log(p)) != 0)
-        e->unopened = false;
+    const struct log *log = partition_log(p);
+    FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count) {
+        bool unsynced = (*seg)->journaled || (*seg)->end_offset > log->flushed_end_offset;
+        if (!unsynced || !(e->unopened || e->damaged))
+            continue;
+        segment_ref(*seg);
+        vec_push(&e->unsynced, *seg);
+    }
     e->was_open = true;
     e->closed_in_epoch = partition_leader_epoch(p);
     e->base.partition = NULL;
     log_close(partition_take_log(p));
     partition_free(p);
+}
+
+void replica_drop_unsynced(struct replica_entry *e)
+{
+    FOR_EACH (seg, e->unsynced.items, (ptrdiff_t)e->unsynced.count)
+        segment_unref(*seg);
+    vec_deinit(&e->unsynced);
 }
 
 /* Finds the last dash in <topic>-<index>. NULL: this is no partition's folder. */
@@ -496,6 +511,7 @@ static void dir_list(struct loading_dir *dir)
         rc = rs->fs->list(rs->fs->arg, log_dir->path, folder_found, dir);
     if (rc < 0) {
         LOG_ERROR("cannot read a log folder", "dir=%s error=\"%s\"", log_dir->path, strerror(-rc));
+        log_dir->outage.error = rc;
         log_dir->failed = true;
     }
     dir->loading->total += (int)dir->names.count;

@@ -133,7 +133,7 @@ int meta_properties_note_journal(struct log_dir *dir, int64_t id)
     struct replicas *rs = dir->owner;
     char path[FS_PATH_MAX], *text;
     file_path(dir, path);
-    mutex_lock(&rs->meta_lock);
+    mutex_lock(&dir->meta_lock);
     int64_t before = dir->journal_id;
     int err = read_checked(rs->fs, path, &text);
     dir->journal_id = id;
@@ -141,7 +141,7 @@ int meta_properties_note_journal(struct log_dir *dir, int64_t id)
         err = store(rs, dir, value_of(text, "cluster.id"), value_of(text, "directory.id"));
     if (err != 0)
         dir->journal_id = before;
-    mutex_unlock(&rs->meta_lock);
+    mutex_unlock(&dir->meta_lock);
     free(text);
     return err;
 }
@@ -198,8 +198,8 @@ bool replicas_are_of(struct replicas *rs, struct slice cluster_id)
 
 void replicas_note_cluster(struct replicas *rs, struct slice cluster_id)
 {
-    mutex_lock(&rs->meta_lock);
     for (int i = 0; i < rs->dirs_count; i++) {
+        mutex_lock(&rs->dirs[i].meta_lock);
         char path[FS_PATH_MAX], id[UUID_TEXT_SIZE], *text = reload(rs, &rs->dirs[i], path);
         if (text != NULL && slice_is_null(value_of(text, "cluster.id"))) {
             struct slice directory_id = value_of(text, "directory.id");
@@ -210,6 +210,6 @@ void replicas_note_cluster(struct replicas *rs, struct slice cluster_id)
             (void)write_checked(rs, &rs->dirs[i], text);
         }
         free(text);
+        mutex_unlock(&rs->dirs[i].meta_lock);
     }
-    mutex_unlock(&rs->meta_lock);
 }

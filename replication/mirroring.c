@@ -4,16 +4,13 @@
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/mending.h"
 
-enum error_code replica_mirror(struct replica *r, bool writes, replica_step *step, void *arg)
+static enum error_code step_run(struct replica *r, bool writes, replica_step *step, void *arg)
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
-    mutex_lock(&r->lock);
-    const struct log *log = e->closing ? NULL : replica_log(r);
-    if (log == NULL || (writes && atomic_load(&e->owner->dirs[e->log_dir].full))) {
-        mutex_unlock(&r->lock);
+    const struct log *log = e->closing || e->lacks_role ? NULL : replica_log(r);
+    if (log == NULL || (writes && atomic_load(&e->owner->dirs[e->log_dir].full)))
         return ERR_KAFKA_STORAGE_ERROR;
-    }
     int64_t start = log_start_offset(log);
     enum error_code err = step(arg, r->partition, &fx);
     if (log_start_offset(log) != start) { /* followers take it over, and a flush stores it */
@@ -26,6 +23,16 @@ enum error_code replica_mirror(struct replica *r, bool writes, replica_step *ste
         replica_offline(e, "append as mirror");
     else if (err == ERR_KAFKA_STORAGE_ERROR && log_met_full_disk(log))
         reserve_give(e->owner, e->log_dir);
+    return err;
+}
+
+enum error_code replica_mirror(struct replica *r, bool writes, replica_step *step, void *arg)
+{
+    mutex_lock(&r->lock);
+    bool lent = loan_begin_cut(ENTRY(r));
+    enum error_code err = step_run(r, writes, step, arg);
+    if (lent)
+        loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
     return err;
 }

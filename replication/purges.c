@@ -27,6 +27,7 @@ enum error_code replica_follow_purges(struct replica *r, const struct fetched *a
     if (answer->records.size == 0)
         return ERR_NONE;
     mutex_lock(&r->lock);
+    bool lent = loan_begin_cut(ENTRY(r));
     const struct log *log = ENTRY(r)->closing ? NULL : replica_log(r);
     enum error_code err =
         log != NULL ? purges_follow(r->partition, answer, purges, &fx) : ERR_REPLICA_NOT_AVAILABLE;
@@ -34,6 +35,8 @@ enum error_code replica_follow_purges(struct replica *r, const struct fetched *a
         replica_effects(ENTRY(r), &fx);
     if (log != NULL && err != ERR_NONE && log_is_failed(log))
         replica_offline(ENTRY(r), "copy anew");
+    if (lent)
+        loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
     *emptied = fx.cut;
     return err;

@@ -7,7 +7,7 @@
 #include "replication/replicas_internal.h"
 #include "replication/tier/reader.h"
 
-static struct replica_view view_of(struct replica *r)
+struct replica_view replica_view_locked(struct replica *r)
 {
     struct partition *p = r->partition;
     if (p == NULL)
@@ -33,7 +33,7 @@ static struct replica_view view_of(struct replica *r)
 struct replica_view replica_view(struct replica *r)
 {
     mutex_lock(&r->lock);
-    struct replica_view view = view_of(r);
+    struct replica_view view = loan_hides(ENTRY(r)) ? *ENTRY(r)->loan.view : replica_view_locked(r);
     mutex_unlock(&r->lock);
     return view;
 }

@@ -84,7 +84,7 @@ static void report_damaged(struct replica_entry *e, int64_t cleaned_offset, stru
     struct log_config config = log_config_default();
     config.cleaned_offset = cleaned_offset;
     replica_folder(e, path);
-    if (!e->told_damaged && log_peek(path, e->owner->fs, &config, &e->left_of_log) != 0)
+    if (!e->told_damaged && log_peek(path, replica_log_dir(e)->fs, &config, &e->left_of_log) != 0)
         return;
     e->told_damaged = true;
     out->condition = LOG_DAMAGED;
@@ -93,16 +93,17 @@ static void report_damaged(struct replica_entry *e, int64_t cleaned_offset, stru
         out->epochs[out->epochs_count++] = (struct log_report_epoch){e->left_of_log.last_epoch, 0};
 }
 
-void replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
+bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
                      struct log_report *out)
 {
     *out = (struct log_report){.node_id = rs->options.node_id, .condition = LOG_UNREADABLE};
     struct replica *r = replicas_find(rs, topic_id, index);
     if (r == NULL)
-        return;
+        return true;
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
-    bool damaged = r->partition == NULL && e->damaged && !rs->dirs[e->log_dir].failed;
+    bool known = !e->lacks_role && !loan_hides(e);
+    bool damaged = known && r->partition == NULL && e->damaged && !rs->dirs[e->log_dir].failed;
     int64_t cleaned_offset = e->checkpointed.cleaned_offset;
     if (r->partition != NULL)
         report_open(e, out);
@@ -110,6 +111,7 @@ void replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
     if (damaged)
         report_damaged(e, cleaned_offset, out);
     replica_unref(r);
+    return known;
 }
 
 /* --- Damaged logs --- */
@@ -123,6 +125,18 @@ bool replica_may_start_over(const struct replica_entry *e, const struct partitio
         return false;
     bool mendable = e->base.partition != NULL && !e->repair.hopeless;
     return e->damaged && !mendable && state->leader >= 0 && state->leader != self;
+}
+
+/* To open a log again makes its entries in the journal void. And only the files that were open tell
+ * whether the disk has lost a write. 0 or -errno. */
+static int sync_closed(struct replica_entry *e)
+{
+    int err = 0;
+    for (size_t i = 0; i < e->unsynced.count && err == 0; i++)
+        err = segment_settle(e->unsynced.items[i]);
+    if (e->damaged || !fs_is_full(err))
+        replica_drop_unsynced(e);
+    return err;
 }
 
 /* Opens the log again, as one of which no checkpoint knows anything. */
@@ -146,8 +160,9 @@ enum error_code replica_start_over(struct replica_entry *e, const struct partiti
     if (p != NULL)
         log_close(partition_take_log(p));
     partition_free(p);
+    (void)sync_closed(e);
     replica_folder(e, path);
-    int rc = partition_folder_set_aside(e->owner->fs, path, e->base.topic_id, aside);
+    int rc = partition_folder_set_aside(replica_log_dir(e)->fs, path, e->base.topic_id, aside);
     if (rc < 0) {
         LOG_ERROR("could not set a damaged log aside, the replica stays offline",
                   "dir=%s error=\"%s\"", path, strerror(-rc));
@@ -168,11 +183,12 @@ static bool may_salvage(const struct replica_entry *e, const struct partition_st
 /* Opens what is left of a damaged log, and sets the rest aside. */
 static enum error_code salvage(struct replica_entry *e, const struct partition_config *config)
 {
-    const struct fs *fs = e->owner->fs;
+    const struct fs *fs = replica_log_dir(e)->fs;
     char path[FS_PATH_MAX];
     struct partition_config salvaging = *config;
     struct checkpointed was = e->checkpointed;
     salvaging.log.salvage = true;
+    (void)sync_closed(e);
     replica_folder(e, path);
     /* With a new time of creation, the checkpoints of the damaged log do not count for this one. */
     int rc = fs->make_dir(fs->arg, path);
@@ -220,25 +236,42 @@ static enum error_code begin_anew(struct replica_entry *e, const struct partitio
     return err;
 }
 
-/* Opens the log after a shortage. A leader has forgotten its ISR proposals, which the controller
- * may still accept. So it stays offline until the partition has a new leader epoch. */
-static enum error_code open_again(struct replica_entry *e, const struct partition_state *state,
-                                  const struct partition_config *config) HOLDS(e->base.lock)
+/* A leader has forgotten its ISR proposals, which the controller may still accept. So it stays
+ * offline until the partition has a new leader epoch. */
+static bool may_open_again(const struct replica_entry *e, const struct partition_state *state)
+{
+    bool led = e->was_open && state->leader == e->owner->options.node_id &&
+               state->leader_epoch <= e->closed_in_epoch;
+    return e->unopened && !led && !replica_log_dir(e)->failed && !(e->never_found && state->sure);
+}
+
+/* Opens the log after a shortage or a denied access. */
+static enum error_code open_again(struct replica_entry *e, const struct partition_config *config)
+    HOLDS(e->base.lock)
 {
     struct replicas *rs = e->owner;
     const struct log_dir *dir = &rs->dirs[e->log_dir];
-    bool led = e->was_open && state->leader == rs->options.node_id &&
-               state->leader_epoch <= e->closed_in_epoch;
-    if (led || dir->failed || (e->never_found && state->sure))
+    int rc = sync_closed(e), denials = dir->disk.denials;
+    if (rc != 0) {
+        e->disk_error = rc;
+        e->unopened = fs_is_full(rc);
         return ERR_KAFKA_STORAGE_ERROR;
+    }
     enum error_code err = replica_open_log(e, config);
+    bool denied = dir->disk.denials != denials && !dir->disk.broken;
     if (err == ERR_NONE && e->never_found && log_note_loss(partition_log(e->base.partition)) != 0)
         LOG_WARN("could not note that a log was missing", "topic=%s partition=%d", e->topic,
                  e->base.index);
     e->never_found = e->never_found && err != ERR_NONE;
     if (err == ERR_KAFKA_STORAGE_ERROR)
-        e->unopened = dir->full || reserve_help(rs, e->log_dir);
+        e->unopened = denied || dir->full || reserve_help(rs, e->log_dir);
     return err;
+}
+
+bool replica_may_recover(const struct replica_entry *e, const struct partition_state *state)
+{
+    return !e->removed &&
+           (replica_may_start_over(e, state) || may_salvage(e, state) || may_open_again(e, state));
 }
 
 enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
@@ -250,7 +283,7 @@ enum error_code replica_recover(struct replica_entry *e, const struct partition_
     else if (!e->removed && may_salvage(e, state))
         err = salvage(e, config);
     if (!e->removed && e->unopened)
-        err = open_again(e, state, config);
+        err = may_open_again(e, state) ? open_again(e, config) : ERR_KAFKA_STORAGE_ERROR;
     if (e->base.partition != NULL && state->sure) {
         e->doubtful = false;
         log_forget_loss(partition_log(e->base.partition));

@@ -17,6 +17,7 @@ void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_
 bool replicas_miss_any(struct replicas *rs);
 
 /* Describes the replica's log. The partition has no leader, and the replica knows that. The first
- * report of a damaged log reads all of it. */
-void replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
+ * report of a damaged log reads all of it. Returns false if replicas_apply() has to be repeated
+ * first, because the replica waited for its disk. */
+bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
                      struct log_report *out);

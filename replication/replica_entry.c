@@ -38,7 +38,8 @@ struct replica_entry *replica_entry_new(struct replicas *rs, int log_dir, struct
     e->wanted_dir = e->former_dir = -1;
     e->flushed_ms = clock_monotonic_ms();
     e->topic = slice_to_text(topic);
-    mutex_init(&e->base.lock);
+    mutex_init_brief(&e->base.lock);
+    loan_init(&e->loan);
     mutex_init(&e->base.rules_lock);
     list_init(&e->waiters);
     list_init(&e->followers);
@@ -86,6 +87,8 @@ static int give_up_name(struct replica_entry *e) HOLDS(e->base.lock)
     char path[FS_PATH_MAX], aside[FS_PATH_MAX];
     if (e->retired)
         return 0;
+    if (e->loan.kind != LOAN_NONE)
+        return -EBUSY;
     replica_folder(e, path);
     int err = moves_retire(e);
     if (err == 0)
@@ -96,14 +99,13 @@ static int give_up_name(struct replica_entry *e) HOLDS(e->base.lock)
                  atomic_load(&e->owner->loaded)
                      ? "the metadata has no such replica on this node"
                      : "the replica in another log folder has more records");
-    /* No new replica is created in a log folder that has failed. */
-    e->retired = err == 0 || atomic_load(&e->owner->dirs[e->log_dir].failed);
+    /* No new replica is created in a log folder that has failed. Before it returns, the name is
+     * freed. */
+    e->retired = err == 0 || dirs_leave_behind(replica_log_dir(e), path, e->kept_aside);
     return e->retired ? 0 : err;
 }
 
-/* Ends writing to the log, because its file names may soon belong to another replica. Threads that
- * use the log may still read and sync the files that they have open. */
-static void leave_log(struct replica_entry *e) HOLDS(e->base.lock)
+void replica_leave_log(struct replica_entry *e)
 {
     e->removed = true;
     waiters_wake_all(e, ERR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -125,12 +127,14 @@ static void entry_free(struct replica_entry *e)
                  e->base.index, strerror(-err));
     partition_free(e->base.partition);
     partition_free(e->left);
+    replica_drop_unsynced(e);
     move_free(e->move, false);
     FOR_EACH (folder, e->folders.items, (ptrdiff_t)e->folders.count)
-        remover_add(e->owner->remover, e->owner->fs, *folder);
+        remover_add(e->owner, *folder);
     vec_deinit(&e->folders);
     buffer_deinit(&e->repair.records);
     traffic_unref(&e->owner->traffics, e->traffic);
+    loan_deinit(&e->loan);
     mutex_deinit(&e->base.lock);
     mutex_deinit(&e->base.rules_lock);
     free(e->topic);
@@ -166,10 +170,13 @@ bool replica_remove(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
     bool again = e->removed;
-    if (!again)
-        leave_log(e);
+    if (!again) {
+        replica_leave_log(e);
+        (void)loan_await(e);
+    }
     int err = give_up_name(e);
     replica_set_busy(e);
+    atomic_store(&replica_log_dir(e)->changed, true);
     mutex_unlock(&e->base.lock);
     if (err == 0)
         entry_forget(e);

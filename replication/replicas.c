@@ -52,24 +52,35 @@ void replica_effects(struct replica_entry *e, const struct partition_effects *fx
         up->propose_isr(up->arg, &fx->proposal);
 }
 
+/* Whether the log's files are sound, so that it may be opened again as after a crash. */
+static bool may_return(const struct replica_entry *e, const struct log *log)
+{
+    const struct log_dir *dir = replica_log_dir(e);
+    return !e->damaged &&
+           (log_is_interrupted(log) || (fs_is_denied(e->disk_error) && !dir->disk.broken));
+}
+
 void replica_offline(struct replica_entry *e, const char *reason)
 {
     struct replicas *rs = e->owner;
-    if (e->doomed && e->flushing)
-        return; /* it goes offline when the flush ends */
+    bool in_use = e->flushing || e->loan.waits;
+    if (e->doomed && in_use)
+        return; /* it goes offline when that use ends */
     LOG_ERROR("a replica is offline, its log failed", "topic=%s partition=%d dir=%s reason=\"%s\"",
               e->topic, e->base.index, rs->dirs[e->log_dir].path, reason);
     waiters_wake_all(e, ERR_KAFKA_STORAGE_ERROR);
     dirs_suspect(rs, e->log_dir, -EIO);
-    if (e->flushing) {
-        e->doomed = true; /* a flush thread is using the log's files */
+    if (in_use) {
+        e->doomed = true; /* another thread is using the log's files */
         return;
     }
     const struct replicas_callbacks *up = &rs->options.callbacks;
     const struct partition *p = e->base.partition;
     const struct log *log = partition_log(e->base.partition);
     e->doomed = false;
-    e->unopened = log_is_interrupted(log) && !e->damaged;
+    e->disk_error = log_is_failed(log) ? log_failure(log) : replica_log_dir(e)->outage.error;
+    atomic_store(&replica_log_dir(e)->outage.troubled, true);
+    e->unopened = may_return(e, log);
     if (e->unopened && log_met_full_disk(log))
         reserve_give(rs, e->log_dir);
     /* The fetcher may wait for a flush that will not come. */
@@ -81,9 +92,7 @@ void replica_offline(struct replica_entry *e, const char *reason)
         up->replica_failed(up->arg, e->base.topic_id, e->base.index, false);
 }
 
-/* Call this after a call that may have written to the log. A log that only met a full disk stays
- * online. The replica's lock is held. */
-static void check_log(struct replica_entry *e, enum error_code err, const char *doing)
+void replica_check_log(struct replica_entry *e, enum error_code err, const char *doing)
 {
     if (err != ERR_KAFKA_STORAGE_ERROR)
         return;
@@ -115,8 +124,13 @@ static bool is_known(const struct replica *r, const struct batch_header *header)
 
 static void replicas_free(struct replicas *rs)
 {
-    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) {
         worker_deinit(&dir->prober);
+        worker_deinit(&dir->keeper);
+        worker_deinit(&dir->roles);
+        worker_deinit(&dir->cleaner);
+    }
+    worker_deinit(&rs->measurer);
     loading_free(rs->loading);
     MAP_FOR_EACH (entry, &rs->table)
         replica_unref(&((struct replica_entry *)entry->value)->base);
@@ -124,12 +138,17 @@ static void replicas_free(struct replicas *rs)
     map_deinit(&rs->wanted_dirs);
     for (int i = 0; i < rs->dirs_count; i++) {
         writer_free(rs->dirs[i].writer);
+        worker_deinit(&rs->dirs[i].remover);
+        mutex_deinit(&rs->dirs[i].meta_lock);
         free(rs->dirs[i].path);
         FOR_EACH (path, rs->dirs[i].undeleted.items, rs->dirs[i].undeleted.count)
             free(*path);
         vec_deinit(&rs->dirs[i].undeleted);
         checkpoints_deinit(&rs->dirs[i]);
+        dirs_deinit(&rs->dirs[i]);
     }
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) /* each of them may close files of the others */
+        worker_stop(&dir->disk.closer);
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         disk_deinit(&dir->disk);
     free(rs->dirs);
@@ -137,7 +156,6 @@ static void replicas_free(struct replicas *rs)
     traffics_deinit(&rs->traffics);
     vec_deinit(&rs->busy.keys);
     mutex_deinit(&rs->busy_lock);
-    mutex_deinit(&rs->meta_lock);
     mutex_deinit(&rs->lock);
     free(rs);
 }
@@ -162,9 +180,9 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     rs->fs = &rs->file_table;
     rs->dirs_count = options->log_dirs_count;
     rs->dirs = mem_zalloc((size_t)rs->dirs_count * sizeof(*rs->dirs));
-    mutex_init(&rs->lock);
+    mutex_init_brief(&rs->lock);
     mutex_init(&rs->busy_lock);
-    mutex_init(&rs->meta_lock);
+    worker_init(&rs->measurer, "strays");
     rs->ticking = true;
     traffics_init(&rs->traffics);
     for (int i = 0; i < rs->dirs_count; i++) {
@@ -180,6 +198,14 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
         disk_init(&dir->disk, rs->fs);
         dir->fs = &dir->disk.fs;
         worker_init(&dir->prober, "probe");
+        worker_init(&dir->keeper, "keeper");
+        worker_init(&dir->roles, "roles");
+        worker_init(&dir->remover, "remover");
+        worker_init(&dir->cleaner, "compactor");
+        mutex_init(&dir->meta_lock);
+        mutex_init(&dir->outage.lock);
+        list_init(&dir->outage.left_behind);
+        dir->changed = true;
     }
     bool usable;
     rs->loading = loading_new(rs, &usable);
@@ -206,12 +232,11 @@ bool replicas_load(struct replicas *rs)
     rs->cleaner = cleaner_start(rs, &rs->options.cleaner);
     rs->scrubber = scrubber_start(rs, &rs->options.scrubber);
     rs->mover = mover_start(rs, &rs->options.mover);
-    rs->remover = remover_start(rs->fs);
-    FOR_EACH (dir, rs->dirs, rs->dirs_count)
-        while (dir->undeleted.count > 0)
-            remover_add(rs->remover, rs->fs, dir->undeleted.items[--dir->undeleted.count]);
     CHECK(thread_start(&rs->background, &BACKGROUND, "replicas", background_run, rs) == 0);
     atomic_store(&rs->loaded, true);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        while (dir->undeleted.count > 0)
+            remover_add(rs, dir->undeleted.items[--dir->undeleted.count]);
     return true;
 }
 
@@ -254,7 +279,7 @@ bool replicas_works(struct replicas *rs, struct uuid topic_id, int32_t index)
     if (r == NULL)
         return false;
     mutex_lock(&r->lock);
-    bool works = r->partition != NULL;
+    bool works = r->partition != NULL || ENTRY(r)->loan.hidden != NULL;
     mutex_unlock(&r->lock);
     replica_unref(r);
     return works;
@@ -444,25 +469,7 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
     mutex_lock(&e->base.rules_lock);
     e->base.rules = config->rules;
     mutex_unlock(&e->base.rules_lock);
-    struct partition_effects fx = {0};
-    mutex_lock(&e->base.lock);
-    err = replica_recover(e, state, config);
-    if (e->base.partition == NULL) {
-        err = err == ERR_REPLICA_NOT_AVAILABLE ? err : ERR_KAFKA_STORAGE_ERROR;
-    } else {
-        partition_configure(e->base.partition, config);
-        e->write_caching = config->write_caching;
-        if (e->write_caching) /* what counts without a flush has to outlive the process */
-            (void)!log_write_held(partition_log(e->base.partition));
-        err = partition_apply(e->base.partition, state, clock_monotonic_ms(), &fx);
-        replica_effects(e, &fx);
-        if (partition_role(e->base.partition) == PARTITION_LEADER)
-            waiters_wake_low_watermark(e, partition_low_watermark(e->base.partition));
-        check_log(e, err, "taking over a role");
-    }
-    if (state->isr_count < MIN(config->min_insync_replicas, state->replicas_count))
-        waiters_wake(e, WAIT_HIGH_WATERMARK, ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
-    mutex_unlock(&e->base.lock);
+    err = replica_take_role(e, state, config);
     replica_unref(&e->base);
     return err;
 }
@@ -505,7 +512,7 @@ enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t
     *out = (struct partition_append_result){.base_offset = -1};
     mutex_lock(&r->lock);
     enum error_code err = none_here(r);
-    if (ENTRY(r)->closing)
+    if (ENTRY(r)->closing || ENTRY(r)->lacks_role || loan_hides(ENTRY(r)))
         err = ERR_NOT_LEADER_OR_FOLLOWER;
     else if (r->partition != NULL && (!disk_is_full(r) || is_known(r, header)))
         err = check != NULL ? check(arg, r->partition) : ERR_NONE;
@@ -515,7 +522,7 @@ enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t
         err = partition_append(r->partition, batch, size, header, acks, clock_wall_ms(), out, &fx);
         out->cuts = ENTRY(r)->cuts;
         replica_effects(ENTRY(r), &fx);
-        check_log(ENTRY(r), err, "append");
+        replica_check_log(ENTRY(r), err, "append");
     }
     mutex_unlock(&r->lock);
     return err;
@@ -562,7 +569,7 @@ enum error_code replica_delete_records(struct replicas *rs, struct replica *r, i
         if (err == ERR_NONE)
             waiters_wake(ENTRY(r), WAIT_APPENDED_DATA, ERR_NONE);
         store_start(ENTRY(r));
-        check_log(ENTRY(r), err, "delete records");
+        replica_check_log(ENTRY(r), err, "delete records");
     }
     mutex_unlock(&r->lock);
     return err;
@@ -575,14 +582,17 @@ enum error_code replica_fetched(struct replicas *rs, struct replica *r,
     struct partition_effects fx = {0};
     *flush_pending = false;
     mutex_lock(&r->lock);
+    bool lent = loan_begin_cut(ENTRY(r));
     enum error_code err = none_here(r);
     if (r->partition != NULL && !ENTRY(r)->closing &&
         (answer->records.size == 0 || !disk_is_full(r))) {
         err = partition_fetched(r->partition, answer, clock_wall_ms(), &fx);
         *flush_pending = (fx.appended && !ENTRY(r)->write_caching) || store_start(ENTRY(r));
         replica_effects(ENTRY(r), &fx);
-        check_log(ENTRY(r), err, "append as follower");
+        replica_check_log(ENTRY(r), err, "append as follower");
     }
+    if (lent)
+        loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
     return err;
 }
@@ -601,27 +611,38 @@ static void close_unloaded(struct replicas *rs)
     replicas_free(rs);
 }
 
-void replicas_close(struct replicas *rs)
+static void close_loaded(struct replicas *rs)
 {
-    if (rs == NULL)
-        return;
-    if (!atomic_load(&rs->loaded)) {
-        close_unloaded(rs);
-        return;
-    }
     atomic_store(&rs->stopping, true);
     rest_end(&rs->rest);
     pthread_join(rs->background, NULL);
     mover_stop(rs->mover);
     cleaner_stop(rs->cleaner);
     scrubber_stop(rs->scrubber);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+        worker_stop(&dir->keeper);
+        worker_stop(&dir->roles);
+    }
     flush_stop(rs);
-    remover_stop(rs->remover);
-    rs->remover = NULL;
+    remover_stop(rs);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        worker_stop(&dir->remover);
     rest_deinit(&rs->rest);
     bool clean = closing_run(rs);
     checkpoints_write(rs);
     if (clean)
         clean_markers_write(rs);
     replicas_free(rs);
+}
+
+void replicas_close(struct replicas *rs)
+{
+    if (rs == NULL)
+        return;
+    waiting_allow_begin(); /* the network threads have ended */
+    if (atomic_load(&rs->loaded))
+        close_loaded(rs);
+    else
+        close_unloaded(rs);
+    waiting_allow_end();
 }

@@ -36,11 +36,13 @@ struct replicas_callbacks {
     void (*fetch_for_repair)(void *arg, struct uuid topic_id, int32_t partition, int32_t leader,
                              int64_t offset);
     /* Reports a broken replica. With `serves` false, its disk failed, and it stays offline until
-     * the process starts again. With `serves` true, it has damaged records but still serves. It
+     * replicas_apply() succeeds. With `serves` true, it has damaged records but still serves. It
      * then leaves the ISR only if other members remain, and it is repaired or fetched anew when the
      * metadata allows that. Called on any thread, maybe with a partition's lock held, so it must
      * only enqueue. */
     void (*replica_failed)(void *arg, struct uuid topic_id, int32_t partition, bool serves);
+    /* Roles that replicas_apply() has refused may be possible now. Called like replica_failed(). */
+    void (*roles_due)(void *arg);
     /* How many threads may open the logs of one log folder. Called again and again while
      * replicas_load() runs. NULL: options.recovery_threads is used. */
     int (*recovery_threads)(void *arg);
@@ -64,7 +66,8 @@ struct replicas_options {
     struct uuid incarnation; /* id of this process, for the clean-shutdown markers */
     const char *const *log_dirs;
     int log_dirs_count;
-    int flush_threads;              /* num.flush.threads: at most so many */
+    int flush_threads;              /* num.flush.threads: at most so many for each log folder */
+    int64_t role_wait_ms;           /* replicas_apply() waits so long for a disk; 0: no limit */
     int recovery_threads;           /* num.recovery.threads.per.data.dir; 0: 2 */
     int64_t progress_ms;            /* interval of log lines during a long start; 0: 5000 */
     int64_t close_ms;               /* time for closing the logs cleanly; 0: 20000 */
@@ -138,8 +141,8 @@ bool replicas_are_of(struct replicas *rs, struct slice cluster_id);
 void replicas_note_cluster(struct replicas *rs, struct slice cluster_id);
 
 /* Creates the replica if it is missing, and makes it leader or follower.
- *   ERR_REPLICA_NOT_AVAILABLE  not possible now, because the name of its folder is not free yet or
- *                              there is no file descriptor for its log. Try again soon
+ *   ERR_REPLICA_NOT_AVAILABLE  not possible now, because the name of its folder is not free yet,
+ *                              its disk is slow, or no file descriptor is left. Try again soon
  *   other errors               the replica cannot take its role; after a full disk, it may later */
 enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct uuid topic_id,
                                int32_t index, const struct partition_state *state,

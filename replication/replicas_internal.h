@@ -11,6 +11,7 @@
 #include "proto/base/vec.h"
 #include "replication/disk/disk.h"
 #include "replication/disk/worker.h"
+#include "replication/loan.h"
 #include "replication/log/file_cache.h"
 #include "replication/replicas.h"
 #include "replication/upkeep/repair.h"
@@ -52,14 +53,21 @@ struct replica_entry {
     int64_t flushed_ms; /* when the last flush ended */
     bool dirty;         /* something was appended since the running flush began */
     struct list flush_link;
-    bool doomed;       /* it goes offline when the running flush ends */
+    struct loan loan;
+    bool lacks_role;            /* the role of the last replicas_apply() still waits for the disk */
+    enum error_code role_error; /* roles.c: the result of the folder's thread */
+    bool start_unnoted;         /* retention has deleted segments since checkpoint_note() */
+    /* Segments of the closed log, with references. They are synced before it is opened again. */
+    VEC(struct segment *) unsynced;
+    int disk_error;    /* -errno that has taken it offline; 0: none is known */
+    bool doomed;       /* it goes offline when the running flush and loan end */
     bool damaged;      /* its log cannot be opened, or a bad batch was found in it */
     bool lost;         /* it is damaged, because its log folder is gone */
     bool never_found;  /* the metadata counted on it, but the start found no log */
     bool doubtful;     /* it is reported as LOG_DOUBTFUL, until the metadata is sure of it */
     bool told_damaged; /* it was reported as LOG_DAMAGED; only for replicas_apply()'s thread */
     struct log_peek left_of_log; /* likewise: what was reported */
-    /* A shortage kept its log from opening, or closed it. The next replicas_apply() tries again. */
+    /* Its log is closed for a shortage or a denied access. replicas_apply() tries to open it. */
     bool unopened;
     bool was_open; /* its log was closed while the node ran, so the last clean stop says nothing */
     int32_t closed_in_epoch; /* the leader epoch at that time */
@@ -96,18 +104,47 @@ enum checkpoint_file {
     CHECKPOINT_FILES_COUNT,
 };
 
+struct flushers {
+    struct mutex lock;
+    struct list queue;      /* guarded by lock */
+    VEC(pthread_t) threads; /* guarded by lock */
+    sem_t work;
+    atomic_int busy;
+};
+
+/* dirs.c. Only for the keeper, once the logs are loaded. */
+struct outage {
+    atomic_int error; /* -errno with which the folder has failed; any thread reads it */
+    int64_t retry_ms; /* when it is tried again; 0: never */
+    int64_t pause_ms, ended_ms;
+    int told;                /* -errno in the node's troubles; 0: none */
+    atomic_bool troubled;    /* that is to be checked; any thread */
+    struct mutex lock;       /* taken last */
+    struct list left_behind; /* guarded by lock */
+};
+
+enum chore { CHORE_CHECK = 1, CHORE_CHECKPOINT = 2, CHORE_RETENTION = 4 };
+
 struct log_dir {
     struct replicas *owner; /* constant */
     struct writer *writer;  /* constant; NULL: journals are switched off */
-    int64_t journal_id;     /* as meta.properties names it; 0: none. Guarded by owner->meta_lock */
+    int64_t journal_id;     /* as meta.properties names it; 0: none. Guarded by meta_lock */
+    struct mutex meta_lock; /* held while meta.properties is changed; taken alone */
     char *path;
     const struct fs *fs; /* constant: that of `disk` */
     struct disk disk;
-    struct worker prober;
+    struct flushers flushers;
+    struct worker prober, keeper, roles, remover, cleaner;
+    atomic_uint chores;      /* enum chore: what the keeper was asked for */
+    atomic_bool changed;     /* a replica was busy since the checkpoints were written */
+    atomic_bool has_deleted; /* a log has deleted segments, whose files are still there */
+    atomic_int overdue_loans;
+    atomic_bool compacts; /* its cleaner has work */
+    struct outage outage;
     atomic_bool probing;
     atomic_bool avoided;  /* replicas_folder_avoid() */
-    atomic_bool failed;   /* permanently; written while loading and by the background thread */
-    atomic_bool suspect;  /* an operation in it failed; the background thread will check it */
+    atomic_bool failed;   /* written while loading and by the keeper */
+    atomic_bool suspect;  /* an operation in it failed; the keeper will check it */
     atomic_bool full;     /* a write met a full disk; appends are refused until there is room */
     atomic_bool cordoned; /* takes no new replicas */
     bool is_new;          /* its meta.properties named no cluster when this process started */
@@ -156,13 +193,6 @@ struct replicas {
     struct map table;  /* struct replica_key -> struct replica_entry, each with a reference */
 
     struct traffics traffics;
-    struct mutex meta_lock; /* held while a meta.properties is changed; taken alone */
-
-    struct mutex flush_lock;
-    struct list flush_queue; /* guarded by flush_lock */
-    sem_t flush_work;
-    VEC(pthread_t) flush_threads; /* guarded by flush_lock */
-    atomic_int flush_threads_busy;
 
     struct loading *loading;    /* NULL: loading is done */
     _Atomic bool load_canceled; /* no further log shall be opened */
@@ -175,9 +205,10 @@ struct replicas {
     struct replica_keys busy;
 
     pthread_t background;
-    struct rest rest;        /* pauses of the background thread */
-    struct mover *mover;     /* NULL: there is only one log folder */
-    struct remover *remover; /* NULL: the logs are not loaded yet */
+    struct rest rest;                 /* pauses of the background thread */
+    struct mover *mover;              /* NULL: there is only one log folder */
+    _Atomic int64_t removes_until_ms; /* remover.c; 0: no limit */
+    struct worker measurer;           /* runs strays_measure() */
     /* Guarded by lock. Log folders for replicas that do not exist yet: struct replica_key -> index
      * + 1. */
     struct map wanted_dirs;
@@ -199,6 +230,22 @@ static inline struct replica_key replica_key(struct uuid topic_id, int32_t index
 
 #define ENTRY(r) CONTAINER_OF(r, struct replica_entry, base)
 
+static inline struct log_dir *replica_log_dir(const struct replica_entry *e)
+{
+    return &e->owner->dirs[e->log_dir];
+}
+
+/* roles.c. The part of replicas_apply() for a replica that exists. No lock is held. */
+enum error_code replica_take_role(struct replica_entry *e, const struct partition_state *state,
+                                  const struct partition_config *config) MUST_CHECK;
+void replicas_roles_due(const struct replicas *rs);
+
+/* reads.c. The replica's lock is held. */
+struct replica_view replica_view_locked(struct replica *r);
+
+/* keeper.c. Any thread; it does not wait. */
+void keeper_ask(struct log_dir *dir, unsigned chores);
+
 /* prefetch.c */
 /* Notes where the replica's parts are in memory. Its lock is held, and it has a partition. */
 void replica_note_places(struct replica_entry *e);
@@ -209,6 +256,12 @@ void replica_prefetch(const struct replica_entry *e);
 void replica_effects(struct replica_entry *e, const struct partition_effects *fx);
 /* Call this after a change of the log that has no effects. The replica's lock is held. */
 void replica_changed(struct replica_entry *e);
+/* Call this after a call that may have written to the log. A log that only met a full disk stays
+ * online. The replica's lock is held. */
+void replica_check_log(struct replica_entry *e, enum error_code err, const char *doing);
+/* Ends writing to the log, because its file names may soon belong to another replica. Threads that
+ * use the log may still read and sync the files that they have open. The replica's lock is held. */
+void replica_leave_log(struct replica_entry *e);
 /* Removes a replica, because the metadata says so. Returns false if its folder could not be
  * renamed. Its name is not free then, and this function has to be called again. */
 bool replica_remove(struct replica_entry *e);
@@ -249,6 +302,7 @@ enum error_code replica_open_log(struct replica_entry *e,
 /* Closes the log, which takes the replica offline. What the checkpoints say about it is kept. The
  * replica's lock is held. */
 void replica_close_log(struct replica_entry *e);
+void replica_drop_unsynced(struct replica_entry *e);
 
 /* recovering.c. Sets a damaged log's folder aside as <name>.<id>-stray and begins with an empty
  * log. The replica's lock is held, and no other thread uses the log. */
@@ -257,6 +311,8 @@ enum error_code replica_start_over(struct replica_entry *e,
 /* A damaged log is replaced by an empty one only when no other node relies on it: another replica
  * leads, and this one is neither in the ISR nor eligible until it has caught up again. */
 bool replica_may_start_over(const struct replica_entry *e, const struct partition_state *state);
+/* Whether replica_recover() would use the disk. */
+bool replica_may_recover(const struct replica_entry *e, const struct partition_state *state);
 /* Gives an offline replica a log again, as far as its state allows. The replica's lock is held. */
 enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
                                 const struct partition_config *config)
@@ -301,6 +357,8 @@ void flush_queue(struct replica_entry *e);
 struct log *flush_begin(struct replica_entry *e, struct log_flush *flush);
 void flush_journaled(struct replica_entry *e, struct log_flush *flush, bool holds);
 void flush_pass_on(struct replica_entry *e, struct log_flush *flush);
+/* Ends a flush whose sync has ended while a loan hid the partition. The replica's lock is held. */
+void flush_resume(struct replica_entry *e, struct log_flush *flush, int sync_error);
 /* Writes the batches that wait in memory, if necessary with the reserve's room. Returns false if
  * the disk is full all the same. The replica's lock is held. */
 bool flush_write_held(struct replica_entry *e);
@@ -310,11 +368,15 @@ bool flush_is_due(const struct replica_entry *e);
 
 /* dirs.c. An operation in this log folder failed with `err`. Any thread. */
 void dirs_suspect(struct replicas *rs, int dir, int err);
+/* Notes the folder of a removed replica, which could not be renamed. Returns false unless the log
+ * folder has failed. Any thread. */
+bool dirs_leave_behind(struct log_dir *dir, const char *path, bool kept);
+void dirs_deinit(struct log_dir *dir);
 /* Called periodically: notices a failed log folder even when nothing is written to it. */
-void dirs_glance(struct replicas *rs);
-/* Takes replicas offline whose log folder can no longer be written. Runs on the background
- * thread. */
-void dirs_check(struct replicas *rs);
+void dirs_glance(struct log_dir *dir);
+/* Takes the replicas offline if the folder can no longer be written, and lets them return when it
+ * can. Tells the node's troubles. Both run on the folder's keeper. */
+void dirs_check(struct log_dir *dir);
 
 /* reserve.c; any thread. Creates the reserve file in each log folder that has room for it. */
 void reserve_open(struct replicas *rs);
@@ -323,8 +385,8 @@ void reserve_give(struct replicas *rs, int dir);
 /* A write failed, maybe because the disk is full. Returns true if the reserve was freed now, so
  * that the write should be tried again. */
 bool reserve_help(struct replicas *rs, int dir) MUST_CHECK;
-/* Called periodically: creates the reserves again where there is room. */
-void reserve_tick(struct replicas *rs);
+/* Called periodically: creates the reserve again if there is room. */
+void reserve_tick(struct log_dir *dir);
 
 /* checkpoints.c */
 /* Reads the checkpoint files of a log folder. After an -errno, none of its logs may be opened,
@@ -350,6 +412,7 @@ void checkpoints_forget(struct log_dir *dir);
 /* Writes the checkpoint files that have changed, in every log folder. Returns whether all are
  * up to date now. */
 bool checkpoints_write(struct replicas *rs);
+bool checkpoints_write_in(struct log_dir *dir);
 void checkpoints_deinit(struct log_dir *dir);
 /* Writes the clean-shutdown marker into every log folder that has not failed. */
 void clean_markers_write(struct replicas *rs);

@@ -75,7 +75,7 @@ void reserve_give(struct replicas *rs, int index)
     if (rs->options.reserve_bytes <= 0 || atomic_exchange(&dir->full, true))
         return;
     file_path(dir, path);
-    int err = rs->fs->remove(rs->fs->arg, path);
+    int err = dir->fs->remove(dir->fs->arg, path);
     LOG_ERROR("the disk of a log folder is full",
               "dir=%s reserve=%s next=\"appends are refused until there is free space\"", dir->path,
               err == 0 ? "given up" : "none");
@@ -90,16 +90,14 @@ bool reserve_help(struct replicas *rs, int index)
     return true;
 }
 
-void reserve_tick(struct replicas *rs)
+void reserve_tick(struct log_dir *dir)
 {
-    for (int i = 0; i < rs->dirs_count; i++) {
-        struct log_dir *dir = &rs->dirs[i];
-        if (!atomic_load(&dir->full) || !has_room(rs, dir))
-            continue;
-        hold(rs, dir);
-        atomic_store(&dir->full, false);
-        LOG_INFO("a log folder has room again", "dir=%s", dir->path);
-    }
+    if (!atomic_load(&dir->full) || !has_room(dir->owner, dir))
+        return;
+    hold(dir->owner, dir);
+    atomic_store(&dir->full, false);
+    LOG_INFO("a log folder has room again", "dir=%s", dir->path);
+    replicas_roles_due(dir->owner);
 }
 
 void replicas_disk_full(struct replicas *rs, const char *path)

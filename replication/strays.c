@@ -108,7 +108,7 @@ static void stray_delete(struct replicas *rs, const char *path)
         return;
     }
     LOG_INFO("deleting what was set aside of a deleted topic", "dir=%s", path);
-    remover_add(rs->remover, rs->fs, mem_strdup(name));
+    remover_add(rs, mem_strdup(name));
 }
 
 void strays_delete(struct replicas *rs, bool (*deleted)(void *arg, struct uuid topic_id), void *arg)

@@ -127,7 +127,8 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
     buffer_append_slice(&t->records, kept);
     t->answer.records = buffer_slice(&t->records);
     replica_mark_truncating(replica, true);
-    offload_run(p->fetchers->parts.net->offload, truncation_run, t);
+    offload_run(offload_for(p->fetchers->parts.net->offload, replica_dir(replica)), truncation_run,
+                t);
     return FETCHED_FLUSHING;
 }
 

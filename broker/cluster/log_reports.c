@@ -96,7 +96,8 @@ static void send_logs(struct log_reports *r, const struct image *img,
     buffer_deinit(&command);
 }
 
-/* Returns false if the image wants no report of this replica. */
+/* Returns false if the image wants no report of this replica, or if its role comes later. It is then
+ * noted again. */
 static bool describe(const struct log_reports *r, const struct image *img, struct key key,
                      struct command_log *out)
 {
@@ -107,8 +108,7 @@ static bool describe(const struct log_reports *r, const struct image *img, struc
         return false;
     *out = (struct command_log){
         .topic_id = key.topic_id, .partition = key.index, .leader_epoch = p->leader_epoch};
-    replicas_report(r->parts.replicas, key.topic_id, key.index, &out->report);
-    return true;
+    return replicas_report(r->parts.replicas, key.topic_id, key.index, &out->report);
 }
 
 void log_reports_turn(struct log_reports *r, const struct image *img)

@@ -40,6 +40,7 @@ struct wiring {
     struct inbox inbox;
     pthread_t thread;
     _Atomic bool stopping;
+    _Atomic bool roles_due; /* what was refused is applied without a pause */
     struct mutex lock;
     bool open;             /* guarded by lock: the logs are loaded, and images are applied */
     struct image *newest;  /* guarded by lock; NULL: it was taken */
@@ -171,6 +172,10 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
 static void refused_turn(struct wiring *w)
 {
     struct refused *refused = &w->refused;
+    if (atomic_exchange(&w->roles_due, false)) {
+        refused->next_ms = 0;
+        refused->pause_ms = REFUSED_PAUSE_MIN_MS;
+    }
     if (refused->topics.count == 0 || clock_monotonic_ms() < refused->next_ms)
         return;
     struct refused now = *refused;
@@ -519,6 +524,12 @@ void wiring_published(struct wiring *w, struct image *img)
     image_unref(skipped);
     if (!stopping)
         nudge(w);
+}
+
+void wiring_roles_due(struct wiring *w)
+{
+    atomic_store(&w->roles_due, true);
+    nudge(w);
 }
 
 void wiring_open(struct wiring *w)

@@ -56,5 +56,7 @@ void wiring_propose_isr(struct wiring *w, const struct isr_proposal *proposal);
 /* Returns how often the ISR of a partition that this node leads has become smaller and larger. Any
  * thread. */
 void wiring_isr_changes(const struct wiring *w, int64_t *shrinks, int64_t *expands);
+/* The callback replicas_callbacks.roles_due. Any thread. */
+void wiring_roles_due(struct wiring *w);
 /* The callback replicas_callbacks.replica_failed. Any thread. */
 void wiring_replica_failed(struct wiring *w, struct uuid topic_id, int32_t partition, bool serves);

@@ -246,7 +246,7 @@ static void begin(struct copy *c, int64_t offset) ON(NET)
     *b = (struct beginning){.ms = ms, .key = c->key, .replica = r, .offset = offset};
     copy_rest(c, REQUEST_MS);
     replica_mark_truncating(r, true);
-    offload_run(ms->parts.net->offload, begin_run, b);
+    offload_run(offload_for(ms->parts.net->offload, replica_dir(r)), begin_run, b);
 }
 
 /* --- Needs --- */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "proto/base/thread.h"
+#include "proto/base/vec.h"
+#include "proto/base/waiting.h"
 
 #define THREADS_MAX 8
 
@@ -20,6 +22,7 @@ struct offload {
     struct list queue; /* struct work.link */
     int unfinished;    /* in the queue, or running */
     bool stopped;
+    VEC(struct offload *) dirs; /* constant once it is stopped */
     int count, count_max;
     pthread_t threads[];
 };
@@ -73,8 +76,21 @@ void offload_run(struct offload *o, void (*fn)(void *arg), void *arg)
         pthread_cond_signal(&o->more);
     }
     mutex_unlock(&o->lock);
-    if (!queued)
-        fn(arg);
+    if (queued)
+        return;
+    waiting_allow_begin();
+    fn(arg);
+    waiting_allow_end();
+}
+
+struct offload *offload_for(struct offload *o, int dir)
+{
+    mutex_lock(&o->lock);
+    while (!o->stopped && (int)o->dirs.count <= dir)
+        vec_push(&o->dirs, offload_new_with(o->count_max));
+    struct offload *found = dir < 0 || o->stopped ? o : o->dirs.items[dir];
+    mutex_unlock(&o->lock);
+    return found;
 }
 
 void offload_stop(struct offload *o)
@@ -88,12 +104,17 @@ void offload_stop(struct offload *o)
     mutex_unlock(&o->lock);
     for (int i = 0; i < count; i++)
         pthread_join(o->threads[i], NULL);
+    for (size_t i = 0; i < o->dirs.count; i++)
+        offload_stop(o->dirs.items[i]);
 }
 
 void offload_free(struct offload *o)
 {
     if (o == NULL)
         return;
+    for (size_t i = 0; i < o->dirs.count; i++)
+        offload_free(o->dirs.items[i]);
+    vec_deinit(&o->dirs);
     pthread_cond_destroy(&o->more);
     mutex_deinit(&o->lock);
     free(o);

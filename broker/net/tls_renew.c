@@ -16,7 +16,7 @@
 #define LOOK_MS 2000
 
 /* The parts of a node own their struct tls. Metrics find them here. */
-static struct mutex all_lock = {PTHREAD_MUTEX_INITIALIZER};
+static struct mutex all_lock = {.m = PTHREAD_MUTEX_INITIALIZER};
 static struct tls *all; /* guarded by all_lock */
 
 /* --- Would it work? --- */

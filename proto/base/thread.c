@@ -19,6 +19,7 @@ struct thread_role NET = {"net"}, QUORUM = {"quorum"}, FLUSH = {"flush"},
                    BACKGROUND = {"background"};
 
 static _Thread_local struct thread_role *role_now;
+static _Thread_local int brief_locks;
 
 struct thread_start_arg {
     struct thread_role *role;
@@ -29,6 +30,16 @@ struct thread_start_arg {
 void thread_set_role(struct thread_role *role)
 {
     role_now = role;
+}
+
+bool thread_has_role(const struct thread_role *role)
+{
+    return role_now == role;
+}
+
+int thread_brief_locks(void)
+{
+    return brief_locks;
 }
 
 void thread_assert(struct thread_role *role)
@@ -110,6 +121,13 @@ bool rest_until(struct rest *r, int64_t until_us)
 void mutex_init(struct mutex *m)
 {
     CHECK(pthread_mutex_init(&m->m, NULL) == 0);
+    m->brief = false;
+}
+
+void mutex_init_brief(struct mutex *m)
+{
+    mutex_init(m);
+    m->brief = true;
 }
 
 void mutex_deinit(struct mutex *m)
@@ -120,10 +138,12 @@ void mutex_deinit(struct mutex *m)
 TS_(no_thread_safety_analysis) void mutex_lock(struct mutex *m)
 {
     CHECK(pthread_mutex_lock(&m->m) == 0);
+    brief_locks += m->brief;
 }
 
 TS_(no_thread_safety_analysis) void mutex_unlock(struct mutex *m)
 {
+    brief_locks -= m->brief;
     CHECK(pthread_mutex_unlock(&m->m) == 0);
 }
 

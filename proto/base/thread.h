@@ -31,6 +31,7 @@ struct TS_(capability("thread")) thread_role {
 
 struct TS_(capability("mutex")) mutex {
     pthread_mutex_t m;
+    bool brief; /* constant */
 };
 
 extern struct thread_role NET, QUORUM, FLUSH, BACKGROUND;
@@ -40,6 +41,9 @@ extern struct thread_role NET, QUORUM, FLUSH, BACKGROUND;
 
 /* Gives the calling thread its role. Call it once, first thing in the thread. */
 void thread_set_role(struct thread_role *role);
+bool thread_has_role(const struct thread_role *role);
+/* How many brief locks the calling thread holds. */
+int thread_brief_locks(void);
 /* Stops the process unless the calling thread has this role. */
 void thread_assert(struct thread_role *role) TS_(assert_capability(*role));
 
@@ -48,6 +52,8 @@ int thread_start(pthread_t *thread, struct thread_role *role, const char *name, 
                  void *arg) MUST_CHECK;
 
 void mutex_init(struct mutex *m);
+/* For a lock that network threads take, near code that uses a disk: see waiting.h. */
+void mutex_init_brief(struct mutex *m);
 void mutex_deinit(struct mutex *m);
 void mutex_lock(struct mutex *m) TS_(acquire_capability(*m));
 void mutex_unlock(struct mutex *m) TS_(release_capability(*m));

@@ -1,31 +1,134 @@
 /* See disk.h. */
 #include "replication/disk/disk.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "proto/base/clock.h"
+#include "proto/base/waiting.h"
+
+#define SMALL_BYTES (64 << 10) /* to free so much takes no longer than to change a name */
 
 static struct meter_call *begin(struct disk *d)
 {
     return meter_begin(&d->meter, clock_monotonic_us());
 }
 
+static int note(struct disk *d, int err)
+{
+    if (err == 0)
+        return err;
+    if (fs_is_full(err))
+        atomic_store(&d->meter.full_us, clock_monotonic_us());
+    if (fs_is_denied(err))
+        atomic_fetch_add(&d->denials, 1);
+    if (err == -EIO)
+        atomic_store(&d->broken, true);
+    return err;
+}
+
 static int end(struct disk *d, struct meter_call *call, int err)
 {
     meter_end(call);
-    if (err != 0 && fs_is_full(err))
-        atomic_store(&d->meter.full_us, clock_monotonic_us());
-    return err;
+    return note(d, err);
 }
 
 static int disk_sync(void *arg, struct fs_file file)
 {
     struct disk *d = arg;
+    bool unlocked = waiting_begin(WAITING_SURELY);
     int64_t began_us = clock_monotonic_us();
     struct meter_call *call = meter_begin(&d->meter, began_us);
-    int err = d->below->sync(d->below->arg, file);
+    int err = end(d, call, d->below->sync(d->below->arg, file));
     if (err == 0)
         meter_synced(&d->meter, began_us, clock_monotonic_us());
-    return end(d, call, err);
+    else
+        atomic_store(&d->broken, true);
+    waiting_end(unlocked);
+    return err;
 }
+
+static int disk_sync_dir(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    bool unlocked = waiting_begin(WAITING_SURELY);
+    struct meter_call *call = begin(d);
+    int err = end(d, call, d->below->sync_dir(d->below->arg, path));
+    waiting_end(unlocked);
+    return err;
+}
+
+/* --- Calls that free a file --- */
+
+struct last_close {
+    const struct fs *fs;
+    struct fs_file file;
+};
+
+static void last_close_run(void *arg)
+{
+    struct last_close *c = arg;
+    c->fs->close(c->fs->arg, c->file);
+    free(c);
+}
+
+static void disk_later(void *arg, void (*run)(void *job), void *job)
+{
+    struct disk *d = arg;
+    worker_add(&d->closer, run, job);
+}
+
+/* A flush thread counts as well, because commits wait for it. */
+static bool frees_later(const struct disk *d)
+{
+    return d->below->unlinked_bytes != NULL &&
+           (waiting_holds_others_up() || thread_has_role(&FLUSH));
+}
+
+static void disk_close(void *arg, struct fs_file file)
+{
+    struct disk *d = arg;
+    if (!frees_later(d) || d->below->unlinked_bytes(d->below->arg, file) <= SMALL_BYTES) {
+        d->below->close(d->below->arg, file);
+        return;
+    }
+    struct last_close *c = mem_alloc(sizeof(*c));
+    *c = (struct last_close){d->below, file};
+    disk_later(d, last_close_run, c);
+}
+
+/* Opens a file that is about to lose its name, if this thread must not free it. */
+static bool keep(const struct disk *d, const char *path, struct fs_file *file)
+{
+    return frees_later(d) && d->below->open(d->below->arg, path, FS_READ, file) == 0;
+}
+
+static int disk_remove(void *arg, const char *path)
+{
+    struct disk *d = arg;
+    struct fs_file file;
+    bool unlocked = waiting_begin(WAITING_MAYBE), kept = keep(d, path, &file);
+    int err = note(d, d->below->remove(d->below->arg, path));
+    if (kept)
+        disk_close(d, file);
+    waiting_end(unlocked);
+    return err;
+}
+
+static int disk_rename(void *arg, const char *from, const char *to)
+{
+    struct disk *d = arg;
+    struct fs_file file;
+    bool unlocked = waiting_begin(WAITING_MAYBE), kept = keep(d, to, &file);
+    struct meter_call *call = begin(d);
+    int err = end(d, call, d->below->rename(d->below->arg, from, to));
+    if (kept)
+        disk_close(d, file);
+    waiting_end(unlocked);
+    return err;
+}
+
+/* --- Other calls --- */
 
 static int disk_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
@@ -45,15 +148,11 @@ static int disk_write(void *arg, struct fs_file file, const struct iovec *parts,
 static int disk_truncate(void *arg, struct fs_file file, int64_t size)
 {
     struct disk *d = arg;
+    bool unlocked = waiting_begin(WAITING_MAYBE);
     struct meter_call *call = begin(d);
-    return end(d, call, d->below->truncate(d->below->arg, file, size));
-}
-
-static int disk_rename(void *arg, const char *from, const char *to)
-{
-    struct disk *d = arg;
-    struct meter_call *call = begin(d);
-    return end(d, call, d->below->rename(d->below->arg, from, to));
+    int err = end(d, call, d->below->truncate(d->below->arg, file, size));
+    waiting_end(unlocked);
+    return err;
 }
 
 static int disk_make_dir(void *arg, const char *path)
@@ -63,29 +162,13 @@ static int disk_make_dir(void *arg, const char *path)
     return end(d, call, d->below->make_dir(d->below->arg, path));
 }
 
-static int disk_sync_dir(void *arg, const char *path)
-{
-    struct disk *d = arg;
-    struct meter_call *call = begin(d);
-    return end(d, call, d->below->sync_dir(d->below->arg, path));
-}
-
-static void disk_close(void *arg, struct fs_file file)
-{
-    struct disk *d = arg;
-    d->below->close(d->below->arg, file);
-}
-
-static int disk_remove(void *arg, const char *path)
-{
-    struct disk *d = arg;
-    return d->below->remove(d->below->arg, path);
-}
-
 static int64_t disk_read(void *arg, struct fs_file file, void *out, size_t size, int64_t position)
 {
     struct disk *d = arg;
-    return d->below->read(d->below->arg, file, out, size, position);
+    bool unlocked = waiting_begin(WAITING_MAYBE);
+    int64_t got = d->below->read(d->below->arg, file, out, size, position);
+    waiting_end(unlocked);
+    return got;
 }
 
 static void disk_uncache(void *arg, struct fs_file file, int64_t position, int64_t size)
@@ -122,7 +205,8 @@ static int disk_list(void *arg, const char *path, int (*each)(void *each_arg, co
                      void *each_arg)
 {
     struct disk *d = arg;
-    return d->below->list(d->below->arg, path, each, each_arg);
+    int result = d->below->list(d->below->arg, path, each, each_arg);
+    return fs_is_denied(result) ? note(d, result) : result;
 }
 
 static int64_t disk_free_bytes(void *arg, const char *path)
@@ -158,12 +242,15 @@ void disk_init(struct disk *d, const struct fs *below)
                         .size = disk_size,
                         .list = disk_list,
                         .free_bytes = disk_free_bytes,
-                        .written_ms = disk_written_ms};
+                        .written_ms = disk_written_ms,
+                        .later = disk_later};
     d->below = below;
+    worker_init(&d->closer, "closer");
     meter_init(&d->meter, clock_monotonic_us());
 }
 
 void disk_deinit(struct disk *d)
 {
+    worker_deinit(&d->closer);
     meter_deinit(&d->meter);
 }

@@ -1,16 +1,24 @@
 /*
  * The file operations of one log folder. They call those of another table, and measure the ones
  * that a commit may need. Freeing a large file takes long on a good disk, and is not measured.
+ *
+ * The kernel frees a file when it has no name and is closed. If the caller would hold others up
+ * (proto/base/waiting.h), a thread of the disk does that close. So such a caller may remove and
+ * replace files: it only changes their names.
  */
 #pragma once
 
 #include "replication/disk/meter.h"
+#include "replication/disk/worker.h"
 #include "replication/log/fs.h"
 
 struct disk {
     struct fs fs;           /* constant */
     const struct fs *below; /* constant */
     struct meter meter;
+    struct worker closer;
+    atomic_int denials; /* how many calls have failed with fs_is_denied() */
+    atomic_bool broken; /* a sync has failed, or the device has: the page cache may be wrong */
 };
 
 void disk_init(struct disk *d, const struct fs *below);

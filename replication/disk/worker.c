@@ -33,17 +33,23 @@ static void worker_run(void *worker)
         job->run(job->arg);
 }
 
-void worker_deinit(struct worker *w)
+void worker_stop(struct worker *w)
 {
     mutex_lock(&w->lock);
     w->stopping = true;
     bool started = w->started;
+    w->started = false;
     pthread_cond_signal(&w->changed);
     mutex_unlock(&w->lock);
     if (started)
         pthread_join(w->thread, NULL);
     else
         worker_run(w);
+}
+
+void worker_deinit(struct worker *w)
+{
+    worker_stop(w);
     pthread_cond_destroy(&w->changed);
     mutex_deinit(&w->lock);
 }

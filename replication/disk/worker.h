@@ -14,7 +14,8 @@ struct worker {
 };
 
 void worker_init(struct worker *w, const char *name);
-/* Waits until all jobs are done, also those that they add. */
+/* Both wait until all jobs are done. Jobs that come after the stop run in worker_deinit(). */
+void worker_stop(struct worker *w);
 void worker_deinit(struct worker *w);
 /* Never waits for a job. Any thread, with any lock. */
 void worker_add(struct worker *w, void (*run)(void *arg), void *arg);

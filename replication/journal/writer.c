@@ -118,8 +118,10 @@ static void add(struct writer *w, struct replica_entry *e)
 
 static void check_replica(void *arg, struct replica *r)
 {
-    (void)arg;
+    if (replica_log_dir(ENTRY(r)) != arg)
+        return;
     mutex_lock(&r->lock);
+    loan_await_shown(ENTRY(r));
     if (r->partition != NULL) {
         log_check_journaled(partition_log(r->partition));
         if (log_is_failed(partition_log(r->partition)))
@@ -132,7 +134,7 @@ static void drain_end(struct writer *w)
 {
     w->draining = false;
     if (journal_drain_end(w->journal, &w->drain) != 0)
-        replicas_each(w->dir->owner, check_replica, NULL);
+        replicas_each(w->dir->owner, check_replica, w->dir);
 }
 
 /* Begins, speeds up and ends drains. Returns for how long there is nothing to do about them. */
@@ -162,9 +164,10 @@ static int64_t drains_keep(struct writer *w)
 static void write_held(void *arg, struct replica *r)
 {
     struct log_dir *dir = arg;
-    int index = (int)(dir - dir->owner->dirs);
+    if (replica_log_dir(ENTRY(r)) != dir)
+        return;
     mutex_lock(&r->lock);
-    if (r->partition != NULL && ENTRY(r)->log_dir == index)
+    if (r->partition != NULL)
         (void)flush_write_held(ENTRY(r)); /* the drain meets an error that stays */
     mutex_unlock(&r->lock);
 }

@@ -434,39 +434,64 @@ static enum error_code swap_failed(struct compaction *c, struct log *log, int er
     return ERR_KAFKA_STORAGE_ERROR;
 }
 
+static bool may_swap(const struct compaction *c, const struct log *log)
+{
+    return find_group(c, log) >= 0 && !is_compared(log) && !log->config.tier.enabled;
+}
+
+static enum error_code swap_canceled(struct compaction *c, struct log *log, bool noted)
+{
+    int err = noted ? compact_swap_end(c->fs, c->dir) : 0;
+    if (err != 0)
+        return swap_failed(c, log, err, true);
+    c->given_up = true;
+    drop_cleaned(c);
+    return ERR_NONE;
+}
+
+static void swap_in_memory(struct compaction *c, struct log *log)
+{
+    size_t at = (size_t)find_group(c, log);
+    log->swaps++;
+    log_purges_count(log, c->filter.purged_end_offset);
+    segment_renamed(c->cleaned);
+    c->cleaned->created_ms = c->parts.items[c->group_end - 1].segment->created_ms;
+    atomic_store(&c->cleaned->named, true);
+    for (size_t i = c->group_begin; i < c->group_end; i++) {
+        segment_unref(log->segments.items[at]);
+        vec_remove(&log->segments, at);
+    }
+    vec_insert(&log->segments, at, c->cleaned);
+    c->cleaned = NULL;
+}
+
+/* Other threads may use the log during each sync. So files and memory change between two syncs. */
 enum error_code compaction_swap(struct compaction *c, struct log *log)
 {
-    ptrdiff_t at = find_group(c, log);
-    const struct part *last = &c->parts.items[c->group_end - 1];
-    struct compact_note note = {.base = c->cleaned->base_offset,
-                                .end = last->end_offset,
-                                .has_txns = c->cleaned->txns.entries.count > 0};
-    if (at < 0 || is_compared(log) || log->config.tier.enabled) {
-        c->given_up = true;
-        drop_cleaned(c);
-        return ERR_NONE;
-    }
+    struct segment *cleaned = c->cleaned;
+    struct compact_note note = {.base = cleaned->base_offset,
+                                .end = c->parts.items[c->group_end - 1].end_offset,
+                                .has_txns = cleaned->txns.entries.count > 0};
+    if (!may_swap(c, log))
+        return swap_canceled(c, log, false);
     bool noted = false;
     int err = log_leave_journal(log);
     if (err == 0)
         err = log_purges_note(log, c->filter.purged_end_offset);
     if (err == 0)
-        err = compact_swap_files(c->fs, c->dir, &note, &noted);
+        err = compact_swap_note(c->fs, c->dir, &note, &noted);
+    if (err == 0 && !may_swap(c, log))
+        return swap_canceled(c, log, true);
+    if (err == 0)
+        err = compact_swap_names(c->fs, c->dir, &note);
+    if (err == 0) {
+        swap_in_memory(c, log);
+        err = compact_swap_end(c->fs, c->dir);
+    }
     if (err != 0)
         return swap_failed(c, log, err, noted);
-
-    log->swaps++;
-    segment_renamed(c->cleaned);
-    c->cleaned->created_ms = last->segment->created_ms;
-    atomic_store(&c->cleaned->named, true);
-    for (size_t i = c->group_begin; i < c->group_end; i++) {
-        segment_unref(log->segments.items[at]);
-        vec_remove(&log->segments, (size_t)at);
-    }
-    vec_insert(&log->segments, (size_t)at, c->cleaned);
     log_remove_snapshots(log, note.base + 1, note.end);
-    summary_store(log, c->cleaned);
-    c->cleaned = NULL;
+    summary_store(log, cleaned);
     return ERR_NONE;
 }
 

@@ -45,7 +45,12 @@ struct compact_note {
     int has_txns; /* the new segment has a transaction index */
 };
 
-/* Notes the swap and does it. 0 or -errno; then *noted tells whether the note may be on disk. If
- * so, the new files must not be removed, and the log must not be used until it is opened again. */
-int compact_swap_files(const struct fs *fs, const char *dir, const struct compact_note *note,
-                       bool *noted) MUST_CHECK;
+/* The steps of a swap. Each returns 0 or -errno. *noted tells whether the note may be on disk. After
+ * an error with a note, the new files must stay, and the log must be opened again. */
+int compact_swap_note(const struct fs *fs, const char *dir, const struct compact_note *note,
+                      bool *noted) MUST_CHECK;
+/* It changes only names, and syncs nothing. */
+int compact_swap_names(const struct fs *fs, const char *dir,
+                       const struct compact_note *note) MUST_CHECK;
+/* Removes the note. Without the step before, that cancels the swap. */
+int compact_swap_end(const struct fs *fs, const char *dir) MUST_CHECK;

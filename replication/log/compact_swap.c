@@ -62,9 +62,9 @@ static int forget_note(const struct swap *swap)
     return err == 0 ? swap->fs->sync_dir(swap->fs->arg, swap->dir) : err;
 }
 
-/* Does steps 2 to 4. Each of them may have been done already. */
-static int swap_files(const struct swap *swap)
+int compact_swap_names(const struct fs *fs, const char *dir, const struct compact_note *note)
 {
+    const struct swap *swap = &(struct swap){fs, dir, *note};
     char path[FS_PATH_MAX + 48];
     int err = swap->fs->list(swap->fs->arg, swap->dir, remove_old, (void *)swap);
     if (err == 0 && !swap->note.has_txns) {
@@ -79,11 +79,20 @@ static int swap_files(const struct swap *swap)
         err = put_in_place(swap, ".index");
     if (err == 0)
         err = put_in_place(swap, ".timeindex");
-    if (err == 0)
-        err = put_in_place(swap, ".log");
-    if (err == 0)
-        err = swap->fs->sync_dir(swap->fs->arg, swap->dir);
-    return err == 0 ? forget_note(swap) : err;
+    return err == 0 ? put_in_place(swap, ".log") : err;
+}
+
+int compact_swap_end(const struct fs *fs, const char *dir)
+{
+    int err = fs->sync_dir(fs->arg, dir);
+    return err == 0 ? forget_note(&(struct swap){.fs = fs, .dir = dir}) : err;
+}
+
+/* Does steps 2 to 4. Each of them may have been done already. */
+static int swap_files(const struct swap *swap)
+{
+    int err = compact_swap_names(swap->fs, swap->dir, &swap->note);
+    return err == 0 ? compact_swap_end(swap->fs, swap->dir) : err;
 }
 
 /* Returns 0 if the file exists, -ENOENT if not, or another -errno if that is unknown. */
@@ -96,17 +105,16 @@ static int find_file(const struct fs *fs, const char *path)
     return err;
 }
 
-int compact_swap_files(const struct fs *fs, const char *dir, const struct compact_note *note,
-                       bool *noted)
+int compact_swap_note(const struct fs *fs, const char *dir, const struct compact_note *note,
+                      bool *noted)
 {
-    struct swap swap = {.fs = fs, .dir = dir, .note = *note};
     char path[FS_PATH_MAX], text[96];
     snprintf(path, sizeof(path), "%s/" COMPACT_SWAP_FILE, dir);
     snprintf(text, sizeof(text), "0\n%" PRId64 " %" PRId64 " %d\n", note->base, note->end,
              note->has_txns);
     int err = fs_write_text(fs, path, text);
     *noted = err == 0 || find_file(fs, path) != -ENOENT;
-    return err != 0 ? err : swap_files(&swap);
+    return err;
 }
 
 /* --- When the log is opened --- */

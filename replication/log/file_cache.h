@@ -7,6 +7,8 @@
  * Only idle files are closed. So if more files are in use at the same time, their number may exceed
  * the limit. A file with unsynced bytes is synced before it is closed, because a write error would
  * not be reported after it is opened again. If that sync fails, the error is kept with the file.
+ * A thread of the file's disk does that sync (fs->later). Only if the limit is exceeded by half,
+ * the caller has to, so that the node keeps descriptors for its connections.
  *
  * Any thread may call these functions; a lock inside is held briefly. The cache is
  * reference-counted: its creator and every file in it have a reference.
@@ -26,11 +28,11 @@ struct cached_file {
     struct fs_file file;
     const struct fs *fs; /* the owner may set it at first; NULL: the table of the cache */
     int users;
-    bool dirty;     /* written since the last sync began */
-    bool evicting;  /* some thread syncs it alone, in order to close or to settle it */
-    int syncs;      /* running calls of file_cache_sync() */
-    int sync_error; /* error of such a sync alone; all later syncs fail with it */
-    int any_error;  /* the first error of any sync */
+    bool dirty;                 /* written since the last sync began */
+    struct lone_sync *evicting; /* some thread syncs it, in order to close or to settle it */
+    int syncs;                  /* running calls of file_cache_sync() */
+    int sync_error;             /* error of such a sync alone; all later syncs fail with it */
+    int any_error;              /* the first error of any sync */
 };
 
 /* The caller owns the reference. open_max >= 1. */

@@ -31,6 +31,11 @@ bool fs_error_passes(int err)
     return fs_is_full(err) || fs_is_short(err);
 }
 
+bool fs_is_denied(int err)
+{
+    return err == -EACCES || err == -EPERM || err == -EROFS;
+}
+
 int fs_error_final(int err)
 {
     return fs_error_passes(err) ? -EIO : err;
@@ -259,6 +264,13 @@ static int64_t real_free_bytes(void *arg, const char *path)
     return statvfs(path, &st) == 0 ? (int64_t)st.f_bavail * (int64_t)st.f_frsize : -errno;
 }
 
+static int64_t real_unlinked_bytes(void *arg, struct fs_file file)
+{
+    struct stat st;
+    (void)arg;
+    return fstat(file.fd, &st) == 0 && st.st_nlink == 0 ? (int64_t)st.st_blocks * S_BLKSIZE : 0;
+}
+
 const struct fs fs_real = {
     .open = real_open,
     .close = real_close,
@@ -278,6 +290,7 @@ const struct fs fs_real = {
     .list = real_list,
     .free_bytes = real_free_bytes,
     .written_ms = real_written_ms,
+    .unlinked_bytes = real_unlinked_bytes,
 };
 
 int fs_read_text(const struct fs *fs, const char *path, char **text, size_t size_max)

@@ -73,6 +73,10 @@ struct fs {
     int64_t (*free_bytes)(void *arg, const char *path);
     /* Returns when the file was last written, by the wall clock. */
     int64_t (*written_ms)(void *arg, const char *path);
+    /* These two may be NULL. The first returns the disk space of a file that has no name any more,
+     * else 0. The second runs a job on a thread that may wait for this disk. */
+    int64_t (*unlinked_bytes)(void *arg, struct fs_file file);
+    void (*later)(void *arg, void (*run)(void *job), void *job);
 };
 
 /* The operating system's files. `arg` is NULL or a file cache. When no file descriptor is left, the
@@ -84,6 +88,8 @@ extern const struct fs fs_real;
 bool fs_is_full(int err);  /* the disk or the quota is full */
 bool fs_is_short(int err); /* no file descriptor or memory is left, or a read would wait */
 bool fs_error_passes(int err);
+/* The owner, the mode or the mount forbids the access. Nothing is broken. */
+bool fs_is_denied(int err);
 /* For an error in the middle of a change: an error that may pass becomes -EIO, others stay. */
 int fs_error_final(int err);
 

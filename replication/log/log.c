@@ -135,6 +135,8 @@ enum error_code log_disk_error(struct log *log, const char *what, int err)
                   log->dir, what, strerror(-err));
     if (passes)
         log->refused = err;
+    else if (log->failure == 0 || fs_is_denied(log->failure))
+        log->failure = err;
     log->failed = log->failed || !passes;
     log->interrupted = log->interrupted && passes;
     return ERR_KAFKA_STORAGE_ERROR;
@@ -166,6 +168,11 @@ bool log_met_full_disk(const struct log *log)
 bool log_is_failed(const struct log *log)
 {
     return log->failed;
+}
+
+int log_failure(const struct log *log)
+{
+    return log->failure;
 }
 
 bool log_is_uncleanable(const struct log *log)

@@ -124,6 +124,7 @@ void log_configure(struct log *log, const struct log_config *config);
 /* A write, truncation or sync has failed permanently. The log refuses everything until it is opened
  * again. */
 bool log_is_failed(const struct log *log);
+int log_failure(const struct log *log); /* its -errno; 0 after a shortage */
 /* It has failed only because a shortage stopped a change half way. The disk works, so the log may
  * be opened again at once. */
 bool log_is_interrupted(const struct log *log);

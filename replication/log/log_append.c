@@ -7,6 +7,7 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/base/waiting.h"
 
 void log_clear_marks(struct log *log)
 {
@@ -122,9 +123,7 @@ static int put_epochs(struct log *log)
     return err;
 }
 
-/* A stored start above the log's end is harmless until the log grows. So it is replaced only now,
- * and a full disk refuses this append instead of the node's start. */
-static int store_lowered_start(struct log *log)
+int log_store_lowered_start(struct log *log)
 {
     if (!log->start_lowered)
         return 0;
@@ -140,8 +139,11 @@ static enum error_code write_batches(struct log *log, const uint8_t *bytes, size
 {
     int cut_error = 0;
     int err = put_epochs(log);
-    if (err == 0)
-        err = store_lowered_start(log);
+    if (err == 0 && log->start_lowered) { /* the earlier try has failed */
+        waiting_allow_begin();
+        err = log_store_lowered_start(log);
+        waiting_allow_end();
+    }
     if (err == 0)
         err = segment_write(log_active(log), bytes, size, &cut_error);
     if (err == 0) {

@@ -89,6 +89,7 @@ struct log {
     /* How often it was truncated; a flush that began before the last truncation does not count. */
     int64_t truncations;
     bool failed;      /* everything is refused */
+    int failure;      /* -errno of it; one that is not fs_is_denied() stays */
     bool interrupted; /* it has failed only because of a shortage */
     /* -errno of the last refused write that may succeed later; 0: a write has succeeded since. */
     int refused;
@@ -191,6 +192,9 @@ int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms) MU
 /* Stores the log start in its file. Nothing happens if the log has begun anew, which shows in
  * `lives`. Any thread. 0 or -errno. */
 int log_store_start(struct log *log, int64_t start_offset, int64_t lives) MUST_CHECK;
+/* Replaces a stored start that is above the log's end. It is harmless until the log grows, so
+ * only an append has to fail with this call. 0 or -errno. */
+int log_store_lowered_start(struct log *log) MUST_CHECK;
 /* Begins a new life of the log: other threads that are storing an old log start do not finish it.
  * The lock is held. */
 void log_begin_life(struct log *log);

@@ -51,10 +51,11 @@ int log_write_held(struct log *log)
     return held_end(log_active(log));
 }
 
-int log_sync_journaled(struct log *log)
+/* Segments may be added during the syncs. */
+static int sync_journaled(struct log *log)
 {
-    FOR_EACH (item, log->segments.items, (ptrdiff_t)log->segments.count) {
-        struct segment *seg = *item;
+    for (size_t i = 0; i < log->segments.count; i++) {
+        struct segment *seg = log->segments.items[i];
         int err = seg->journaled ? segment_settle(seg) : 0;
         if (err != 0)
             return fs_error_final(err);
@@ -70,7 +71,7 @@ int log_leave_journal(struct log *log)
         return 0;
     log->leaves_journal = true; /* after an error, the mark may be there or not */
     log_mark_path(log->dir, log->journal_mark, path);
-    int err = MUTANT(MUTANT_MARK_GOES_UNSYNCED) ? 0 : log_sync_journaled(log);
+    int err = MUTANT(MUTANT_MARK_GOES_UNSYNCED) ? 0 : sync_journaled(log);
     if (err == 0)
         err = log->fs->remove(log->fs->arg, path);
     if (err == 0 || err == -ENOENT)

@@ -29,9 +29,8 @@ void log_join_journal(struct log *log, int64_t mark);
 void log_hold_appends(struct log *log, bool holds);
 /* Ends that, and writes what waits. 0 or -errno; it then goes on waiting. */
 int log_write_held(struct log *log) MUST_CHECK;
-/* Syncs the segments whose records may be only in the journal. 0 or -errno, which is final. */
-int log_sync_journaled(struct log *log) MUST_CHECK;
-/* The same, and removes the mark durably. All entries of this log are void then. 0 or -errno. */
+/* Syncs the segments whose records may be only in the journal, and removes the mark durably. All
+ * entries of this log are void then. 0 or -errno. */
 int log_leave_journal(struct log *log) MUST_CHECK;
 /* Makes the log fail if the journal could not sync one of its segments. */
 void log_check_journaled(struct log *log);

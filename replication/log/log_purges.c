@@ -31,8 +31,11 @@ int log_purges_store(struct log *log, int64_t end_offset)
 
 int log_purges_note(struct log *log, int64_t end_offset)
 {
-    int err = log_purges_store(log, MAX(log_purges(log).end_offset, end_offset));
-    if (err == 0 && end_offset > 0 && !MUTANT(MUTANT_PURGES_NOT_COUNTED))
+    return log_purges_store(log, MAX(log_purges(log).end_offset, end_offset));
+}
+
+void log_purges_count(struct log *log, int64_t end_offset)
+{
+    if (end_offset > 0 && !MUTANT(MUTANT_PURGES_NOT_COUNTED))
         log->purges.count = log->purges.count % INT32_MAX + 1;
-    return err;
 }

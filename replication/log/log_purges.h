@@ -23,3 +23,5 @@ int log_purges_store(struct log *log, int64_t end_offset) MUST_CHECK;
 /* Call it before a compacted segment is swapped in. end_offset is that of the last tombstone or
  * marker that was purged from it; 0: none. 0 or -errno. */
 int log_purges_note(struct log *log, int64_t end_offset) MUST_CHECK;
+/* Call it with the same offset at the moment of the swap, so that followers notice it. */
+void log_purges_count(struct log *log, int64_t end_offset);

@@ -711,7 +711,7 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
     log->config = *config;
     log->txns_from = log->epochs_doubted = INT64_MAX;
     log->doubted_offset = -1;
-    mutex_init(&log->start_lock);
+    mutex_init_brief(&log->start_lock);
     log_path(log, LOG_EPOCHS_FILE, path);
     epochs_init(&log->epochs, fs, path);
     bool again = false;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "proto/base/logging.h"
+#include "proto/base/waiting.h"
 #include "replication/log/log_internal.h"
 
 int log_delete_first(struct log *log, int64_t now_ms)
@@ -104,13 +105,13 @@ int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct l
                  base, size, reason);
         size_bytes -= size;
         gone++;
+        /* Readers may come during the next sync. */
+        int64_t first = log->segments.items[0]->base_offset;
+        log->start_offset = MAX(log->start_offset, first);
+        epochs_truncate_start(&log->epochs, log->start_offset);
     }
-    if (gone == 0)
-        return 0;
-    int64_t first = log->segments.items[0]->base_offset;
-    log->start_offset = MAX(log->start_offset, first);
-    log_remove_snapshots(log, 0, first);
-    epochs_truncate_start(&log->epochs, log->start_offset);
+    if (gone > 0)
+        log_remove_snapshots(log, 0, log->segments.items[0]->base_offset);
     return gone;
 }
 
@@ -125,10 +126,13 @@ void log_remove_deleted(struct log *log, int64_t now_ms)
             i++;
             continue;
         }
-        if (segment_remove_deleted(deleted->segment) != 0)
-            LOG_WARN("could not remove a deleted segment",
-                     "segment=%s next=\"it is deleted at the next start\"", deleted->segment->path);
-        segment_unref(deleted->segment);
+        struct segment *seg = deleted->segment;
         vec_remove(&log->deleted, i);
+        bool unlocked = waiting_begin(WAITING_SURELY);
+        if (segment_remove_deleted(seg) != 0)
+            LOG_WARN("could not remove a deleted segment",
+                     "segment=%s next=\"it is deleted at the next start\"", seg->path);
+        segment_unref(seg);
+        waiting_end(unlocked);
     }
 }

@@ -37,7 +37,7 @@ struct segment *segment_new_with(const struct fs *fs, const char *folder, int64_
     seg->log.file = FS_FILE_NONE;
     seg->log.fs = fs->files != NULL ? fs : NULL;
     seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
-    mutex_init(&seg->lock);
+    mutex_init_brief(&seg->lock);
     atomic_init(&seg->refs, 1);
     atomic_init(&seg->named, false);
     atomic_init(&seg->sealed, false);

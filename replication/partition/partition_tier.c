@@ -63,14 +63,22 @@ int64_t partition_stored_start_offset(const struct partition *p)
 }
 
 /* Whether the log has other records than the store where that ends. */
-static bool contradicts(const struct partition *p)
+static bool contradicts(const struct partition *p, const struct partition_tier *head)
 {
-    int64_t end = p->tier.end_offset;
-    if (p->tier.last_epoch < 0 || p->log->epochs_unsure || end <= log_start_offset(p->log) ||
+    int64_t end = head->end_offset;
+    if (head->last_epoch < 0 || p->log->epochs_unsure || end <= log_start_offset(p->log) ||
         end > log_end_offset(p->log))
         return false;
     int32_t own = log_epoch_at(p->log, end - 1);
-    return own >= 0 && own != p->tier.last_epoch;
+    return own >= 0 && own != head->last_epoch;
+}
+
+bool partition_tier_starts_over(const struct partition *p, const struct partition_state *state)
+{
+    const struct partition_tier *head =
+        state->tier.version > p->tier.version ? &state->tier : &p->tier;
+    bool leads = state->leader == p->node_id;
+    return contradicts(p, head) || (leads && log_end_offset(p->log) < head->end_offset);
 }
 
 enum error_code tier_apply(struct partition *p, const struct partition_state *state,
@@ -90,9 +98,8 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
         return ERR_NONE;
     /* What the store has was committed. After an unclean election, the leader goes on there. */
     bool leads = state->leader == p->node_id;
-    bool lacks = contradicts(p) || (leads && log_end_offset(p->log) < p->tier.end_offset);
     enum error_code err = ERR_NONE;
-    if (lacks && !MUTANT(MUTANT_TIER_HISTORY_IGNORED))
+    if (partition_tier_starts_over(p, state) && !MUTANT(MUTANT_TIER_HISTORY_IGNORED))
         err = leads ? partition_begin_anew(p, p->tier.end_offset, "store_has_more", fx)
                     : partition_start_over(p, p->tier.end_offset, "store_has_other_records", fx);
     if (err != ERR_NONE)

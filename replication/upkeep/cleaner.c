@@ -14,6 +14,8 @@
 #include "replication/replicas_internal.h"
 
 #define MAP_LOAD 0.9 /* log.cleaner.io.buffer.load.factor */
+#define HUNG_MS  10000
+#define LOOK_MS  1000
 
 struct cleaner {
     struct replicas *replicas;                                   /* constant */
@@ -21,6 +23,8 @@ struct cleaner {
     _Atomic int64_t backoff_ms, map_bytes_max, bytes_per_second; /* struct cleaner_options */
     pthread_t thread;
     struct rest rest;
+    struct rest working; /* is cut when a compaction has ended */
+    atomic_int result;   /* of the last one */
     _Atomic bool stopping;
 };
 
@@ -68,6 +72,8 @@ struct choice {
 static void consider(void *arg, struct replica *r)
 {
     struct choice *choice = arg;
+    if (replica_log_dir(ENTRY(r))->compacts)
+        return;
     mutex_lock(&r->lock);
     (void)may_purge(choice->cleaner, r); /* it notes since when a replica is down */
     struct log *log = moves(r) ? NULL : log_of(r);
@@ -87,12 +93,14 @@ static int swap(struct work *work)
 {
     struct replica *r = work->replica;
     mutex_lock(&r->lock);
+    loan_begin(ENTRY(r), LOAN_SHARED);
     struct log *log = log_of(r);
     enum error_code err = log != NULL ? compaction_swap(work->compaction, log) : ERR_NONE;
     ENTRY(r)->as_closed = false;
     replica_changed(ENTRY(r));
-    if (err != ERR_NONE && log_is_failed(log))
+    if (err != ERR_NONE && log_of(r) != NULL && log_is_failed(log))
         replica_offline(ENTRY(r), "compaction");
+    loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
     return err == ERR_NONE ? 0 : -EIO;
 }
@@ -102,9 +110,10 @@ static void finish(struct work *work, int err, int64_t started_ms)
     struct replica *r = work->replica;
     struct compact_stats stats;
     mutex_lock(&r->lock);
-    struct log *log = log_of(r);
-    compaction_end(work->compaction, log, &stats);
+    loan_begin(ENTRY(r), LOAN_SHARED);
+    compaction_end(work->compaction, log_of(r), &stats);
     replica_changed(ENTRY(r));
+    loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
     if (err == 0)
         LOG_INFO("compacted",
@@ -150,6 +159,36 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
     return err;
 }
 
+struct job {
+    struct cleaner *cleaner;
+    struct log_dir *dir;
+    struct replica *replica; /* with a reference */
+    int64_t now_ms;
+};
+
+static void job_run(void *arg)
+{
+    struct job *job = arg;
+    job->cleaner->result = compact_replica(job->cleaner, job->replica, job->now_ms);
+    replica_unref(job->replica);
+    job->dir->compacts = false;
+    rest_cut(&job->cleaner->working);
+    free(job);
+}
+
+/* Takes over the reference. Returns 0 if the next log may follow at once. */
+static int job_await(struct cleaner *cleaner, struct replica *r, int64_t now_ms)
+{
+    struct log_dir *dir = replica_log_dir(ENTRY(r));
+    struct job *job = mem_alloc(sizeof(*job));
+    *job = (struct job){cleaner, dir, r, now_ms};
+    dir->compacts = true;
+    worker_add(&dir->cleaner, job_run, job);
+    while (dir->compacts && meter_read(&dir->disk.meter, clock_monotonic_us()).stalled_ms < HUNG_MS)
+        (void)rest_for(&cleaner->working, LOOK_MS);
+    return dir->compacts ? 0 : cleaner->result;
+}
+
 static void cleaner_run(void *arg)
 {
     struct cleaner *cleaner = arg;
@@ -160,9 +199,7 @@ static void cleaner_run(void *arg)
         struct choice choice = {.cleaner = cleaner, .now_ms = now_ms, .ratio = -1};
         if (age.expires)
             replicas_each(cleaner->replicas, consider, &choice);
-        int err =
-            choice.replica != NULL ? compact_replica(cleaner, choice.replica, now_ms) : -ENOENT;
-        replica_unref(choice.replica);
+        int err = choice.replica != NULL ? job_await(cleaner, choice.replica, now_ms) : -ENOENT;
         stop = err != 0 ? rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms))
                         : atomic_load(&cleaner->stopping);
     }
@@ -199,6 +236,7 @@ struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options 
     cleaner->replica_wait_ms = options->replica_wait_ms;
     options_take(cleaner, options);
     rest_init(&cleaner->rest);
+    rest_init(&cleaner->working);
     CHECK(thread_start(&cleaner->thread, &BACKGROUND, "cleaner", cleaner_run, cleaner) == 0);
     return cleaner;
 }
@@ -210,6 +248,9 @@ void cleaner_stop(struct cleaner *cleaner)
     atomic_store(&cleaner->stopping, true);
     rest_end(&cleaner->rest);
     pthread_join(cleaner->thread, NULL);
+    FOR_EACH (dir, cleaner->replicas->dirs, cleaner->replicas->dirs_count)
+        worker_stop(&dir->cleaner);
+    rest_deinit(&cleaner->working);
     rest_deinit(&cleaner->rest);
     free(cleaner);
 }

@@ -1,5 +1,6 @@
 /*
- * The cleaner thread compacts the node's logs one at a time, the dirtiest first.
+ * The cleaner thread compacts the node's logs one at a time, the dirtiest first. A thread of the
+ * log's folder does the work. If that disk hangs, the logs of other folders get their turn.
  *
  * Lock: it takes only a partition's lock, and does not hold it while it reads and writes records.
  */

@@ -160,6 +160,7 @@ void replica_mend(struct replica *r)
     struct replica_entry *e = ENTRY(r);
     struct segment *seg;
     mutex_lock(&r->lock);
+    loan_await_shown(e);
     int found = damaged_segment(r, &seg);
     struct repair repair = e->repair;
     e->repair.records = (struct buffer){0};

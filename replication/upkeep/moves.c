@@ -11,6 +11,7 @@
 #include "proto/base/logging.h"
 #include "replication/journal/writer.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/partition_metadata.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas_internal.h"
@@ -256,6 +257,7 @@ static int64_t copy_piece(struct replica_entry *e, struct move *move)
 {
     struct piece piece;
     mutex_lock(&e->base.lock);
+    loan_await_shown(e);
     bool online = ask(e, move, &piece);
     mutex_unlock(&e->base.lock);
     return online ? take(e, move, &piece) : -ENODEV;
@@ -279,7 +281,7 @@ static int64_t flushes_take(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
     e->flush_reserved = true;
-    while (e->flushing) {
+    while (e->flushing || loan_hides(e)) {
         struct timespec pause = {.tv_nsec = 1000000};
         mutex_unlock(&e->base.lock);
         nanosleep(&pause, NULL);
@@ -296,6 +298,7 @@ static int64_t flushes_take(struct replica_entry *e)
 static void flushes_return(struct replica_entry *e, const char *failed)
 {
     mutex_lock(&e->base.lock);
+    loan_await_shown(e);
     e->flushing = false;
     if (e->base.partition != NULL && (e->doomed || failed != NULL))
         replica_offline(e, failed != NULL ? failed : "flush");
@@ -334,12 +337,16 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
 {
     struct piece piece;
     char path[FS_PATH_MAX];
+    const struct log *old = e->base.partition->log;
+    /* Appends go on during this sync. So log_succeed() must find it done. */
+    if (old->knows_purges && log_purges_store(move->copy->log, old->purges.end_offset) != 0)
+        return NULL;
     int64_t bytes = 1, copied = 0;
     while (bytes > 0 && copied < NEAR_BYTES) {
         bytes = ask(e, move, &piece) ? take(e, move, &piece) : -ENODEV;
         copied += bytes;
     }
-    if (bytes != 0 || !may_swap(e, move))
+    if (bytes != 0 || e->removed || !may_swap(e, move))
         return NULL;
     struct log *log = e->base.partition->log;
     folder_in(e, move->dir, path);
@@ -408,7 +415,12 @@ static bool change_places(struct replica_entry *e, struct move *move)
     struct log *before = NULL, *now = NULL;
     if (come_near(e, move, flushed) == 0) {
         mutex_lock(&e->base.lock);
-        before = swap(e, move);
+        /* Another borrower may wait for the flushes, which this thread has. */
+        if (e->loan.kind == LOAN_NONE && e->base.partition != NULL) {
+            loan_begin(e, LOAN_SHARED);
+            before = swap(e, move);
+            loan_end(e);
+        }
         now = before != NULL ? e->base.partition->log : NULL;
         if (before != NULL)
             e->move = NULL;

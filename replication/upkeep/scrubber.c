@@ -219,6 +219,7 @@ static bool is_urgent(const struct scrubber *s, struct replica *r)
     mutex_lock(&r->lock);
     struct log *log = replica_log(r);
     bool urgent = log != NULL && (ENTRY(r)->damaged || next_segment(s, r, true, 0) != NULL);
+    urgent = urgent || loan_hides(ENTRY(r)); /* that is not known now */
     if (log != NULL && !urgent)
         log->doubted = false;
     mutex_unlock(&r->lock);

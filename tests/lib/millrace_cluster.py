@@ -15,6 +15,7 @@ from raw.wire import Closed, Connection
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = str(ROOT / "deploy" / "cluster")
 SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # multiplies timeouts (sanitizers)
+os.environ.setdefault("MILLRACE_TEST_WAITS", "1")  # nodes check proto/base/waiting.h
 BROKEN = re.compile(r"Sanitizer:|runtime error:|broken invariant")
 
 

@@ -624,9 +624,9 @@ static void load(void *cold)
 static bool load_start(struct request *req, struct fetch_state *st, const struct fetch_round *round)
 {
     thread_assert(&NET);
-    struct offload *offload = req->parts->net->offload;
     if (round->cold == NULL)
         return false;
+    struct offload *offload = offload_for(req->parts->net->offload, cold_reads_dir(round->cold));
     if (st->replica_id >= 0 || (st->loads >= LOADS_USUAL && round->bytes > 0)) {
         offload_run(offload, load, round->cold);
         return false;

@@ -290,9 +290,9 @@ static void load_for_request(void *arg)
 static bool load_start(struct request *req, struct fetch_state *st, const struct fetch_round *round)
     ON(NET)
 {
-    struct offload *offload = req->parts->net->offload;
     if (st->cold == NULL)
         return false;
+    struct offload *offload = offload_for(req->parts->net->offload, cold_reads_dir(st->cold));
     if (round->records > 0) {
         offload_run(offload, load, st->cold);
         return false;

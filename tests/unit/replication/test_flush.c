@@ -97,9 +97,9 @@ static void what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_appe
 
 static size_t threads_of(struct replicas *rs)
 {
-    mutex_lock(&rs->flush_lock);
-    size_t count = rs->flush_threads.count;
-    mutex_unlock(&rs->flush_lock);
+    mutex_lock(&rs->dirs[0].flushers.lock);
+    size_t count = rs->dirs[0].flushers.threads.count;
+    mutex_unlock(&rs->dirs[0].flushers.lock);
     return count;
 }
 

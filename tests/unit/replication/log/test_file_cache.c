@@ -169,15 +169,19 @@ static void a_flush_hears_of_the_error_that_another_sync_was_told(void **state)
     assert_int_equal(err, -EIO);
 }
 
-static void a_file_is_not_freed_under_the_thread_that_syncs_it(void **state)
+static void a_removed_file_is_closed_by_the_thread_that_syncs_it(void **state)
 {
     (void)state;
     pthread_t thread = eviction_begin();
+    struct fs_file file = files[0].file;
     file_cache_remove(faults.fs.files, &files[0]);
-    bool waited = ended;
+    files[0] = (struct cached_file){.file = FS_FILE_NONE}; /* as if it were freed */
+    bool kept_open = fs_real.size(NULL, file) >= 0 || ended;
     rest_end(&goes_on);
     pthread_join(thread, NULL);
-    assert_true(waited);
+    assert_true(kept_open);
+    assert_int_equal(files[0].any_error, 0);
+    assert_int_equal(file_cache_open_count(faults.fs.files), 1); /* the other file */
 }
 
 int main(void)
@@ -186,7 +190,7 @@ int main(void)
         CACHE_TEST(the_file_used_least_recently_is_closed),
         CACHE_TEST(files_in_use_stay_open),
         CACHE_TEST(a_flush_hears_of_the_error_that_another_sync_was_told),
-        CACHE_TEST(a_file_is_not_freed_under_the_thread_that_syncs_it),
+        CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it),
         CACHE_TEST(unsynced_bytes_are_synced_before_the_file_is_closed),
         CACHE_TEST(an_error_of_that_sync_is_not_lost),
         CACHE_TEST(a_missing_file_leaves_nothing_behind),
