@@ -159,7 +159,7 @@ static void outcome_note(struct link *l, int err, const struct broker_hello_resp
         l->parts.listeners_count > 0 ? ERR_BROKER_ID_NOT_REGISTERED : ERR_INCONSISTENT_CLUSTER_ID;
     if (err != 0)
         troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address,
-                      err == -EPROTO ? client_reason(l->hello_client) : strerror(-err));
+                      client_error_text(l->hello_client, err));
     else if (r->error_code != ERR_NONE && r->error_code != expected)
         troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address, error_name(r->error_code));
     else

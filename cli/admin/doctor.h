@@ -21,7 +21,7 @@ void doctor_cause(struct doctor *d, const struct cause_row *row);
 /* Writes the keys "node" and "peer". */
 void doctor_cause_json(struct buffer *b, const struct cause_row *row);
 
-/* Asks without printing anything. 0 or -errno. A connection that fails is closed and set to NULL. */
+/* Asks without printing. 0 or -errno. A connection that fails is closed and set to NULL. */
 int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, const void *in,
                void *out, int64_t timeout_ms) MUST_CHECK;
 /* How long to wait for an answer that may be large. It is short once something is wrong. */

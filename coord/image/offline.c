@@ -67,7 +67,7 @@ static void replica_print(const struct image *img, const struct image_partition 
     else if (!image_broker_active(img, node_id))
         buffer_printf(out, "%s", member_state(img, p, node_id));
     else if (r->condition == LOG_UNREADABLE)
-        buffer_printf(out, "its disk has failed");
+        buffer_printf(out, "it cannot read its log");
     else
         buffer_printf(out, "%sup to offset %lld",
                       r->condition == LOG_DAMAGED ? "damaged, "

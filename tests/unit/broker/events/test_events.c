@@ -7,6 +7,7 @@
 
 #include "broker/events/events.h"
 #include "broker/events/from_images.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"
 
@@ -113,6 +114,19 @@ static void a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them(
                          image_find_topic(before, SLICE("t4"))->partitions[i].leader == 1);
     assert_int_equal(find("", "t", -1), 0);
     image_unref(before);
+}
+
+static void a_demotion_is_named_with_its_cause(void **state)
+{
+    (void)state;
+    kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3);
+    struct image *before = metadata_image(k.m);
+    struct demote_broker c = {kit_broker(1), {DEMOTION_STUCK, 1, SLICE("/a is full"), SLICE_NULL}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    record_since(before);
+    newest_says("health", "Broker 1: it is demoted, because /a is full.");
+    newest_says("isr",
+                "Topic t, partition 0: broker 1 left the ISR, because broker 1 was demoted.");
 }
 
 static void a_slow_follower_and_an_unclean_election_are_named(void **state)
@@ -268,6 +282,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them),
+        TEST(a_demotion_is_named_with_its_cause),
         TEST(a_slow_follower_and_an_unclean_election_are_named),
         TEST(a_kind_that_floods_the_table_pushes_out_only_itself),
         TEST(a_damaged_file_is_begun_anew),
