@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures how long a producer's writes stall when a node of Millrace or Apache Kafka fails.
 
-usage: failover [--targets millrace,kafka] [--rounds 50] [--cases kill-leader,…]
+usage: failover [--targets millrace,kafka] [--rounds 50] [--cases 'kill-leader,full:*,…']
 
 There are three nodes, six partitions with three replicas each, and a producer with acks=all. In
 each round one node fails, writes resume, the node returns, and all replicas catch up. A round gives
@@ -10,10 +10,16 @@ another node reports leaders and ISRs without the failed node. Prints a table an
 
 When a node goes silent (freeze, cut), the producer waits for socket.timeout.ms, which is 2 s here
 and a minute by default. librdkafka sends nothing to a new leader until it gives up on the old one.
+
+Cases with a colon are the harms of tests/harms; --cases '*:*' runs just these. They need root. The
+producer has its default timeouts there. They give the longest time in which some partition
+acknowledged nothing, and the p50 before the harm and after 10 s of it. Apache Kafka runs
+full:broker and one-way:broker.
 """
 import argparse
+import contextlib
+import fnmatch
 import pathlib
-import shutil
 import statistics
 import sys
 import tempfile
@@ -22,12 +28,15 @@ import time
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
+import failover_harms
 from kafka_cluster import KafkaCluster
 from load import Load
 from network import HOME, Network
 from nodes import Nodes
 from raw import api, groups
 from raw.wire import DESCRIBE_QUORUM, Closed, Connection, Writer
+from rig import DISK_MB, HARMS, Rig
+from slow_disk import SlowDisk
 
 PARTITIONS, RATE = 6, 600
 GROUP = "failover-group"
@@ -64,7 +73,33 @@ class Kafka(KafkaCluster):
         self.down()
 
 
+class KafkaRig(Kafka):
+    """Has the same disks as a Rig."""
+    plain_brokers = Rig.plain_brokers
+
+    def __init__(self, folder, network, binary, **_how):
+        super().__init__(folder, network, binary)
+        self.disks = {}
+
+    def _format_storage(self):
+        for node in self.nodes():
+            folder = self._node_folder(node)
+            self.disks[node] = SlowDisk(folder, folder / "data", DISK_MB, 4096)
+            (folder / "data" / "lost+found").rmdir()
+        super()._format_storage()
+
+    def controller(self):
+        with Connection(self.address(1), timeout_s=5) as conn:
+            return until(lambda: quorum_leader(conn), 60, "a controller")
+
+    def end(self):
+        super().end()
+        for disk in self.disks.values():
+            disk.unmount()
+
+
 TARGETS = {"millrace": Millrace, "kafka": Kafka}
+RIGS = {"millrace": Rig, "kafka": KafkaRig}
 
 
 def until(look, timeout_s, what):
@@ -81,11 +116,10 @@ def until(look, timeout_s, what):
 
 
 class Target:
-    def __init__(self, name, binary, folder, network):
-        self.network = network
-        self.cluster = TARGETS[name](folder, network, binary)
+    def __init__(self, cluster):
+        self.cluster, self.network = cluster, cluster.network
         self.cluster.up(3)
-        self.admin = AdminClient({"bootstrap.servers": self.cluster.bootstrap()})
+        self.admin = AdminClient({"bootstrap.servers": self.cluster.bootstrap(), "log_level": 2})
 
     def create(self, topic):
         spec = NewTopic(topic, PARTITIONS, 3, config={"min.insync.replicas": "2"})
@@ -219,28 +253,58 @@ def print_table(results, cases, rounds):
         print(f"{case:20}{text}")
 
 
+@contextlib.contextmanager
+def started(kind, network, args, **how):
+    """Yields a new Target. A measurement that fails is reported, and the next one goes on."""
+    with tempfile.TemporaryDirectory(prefix="failover-", dir=args.dir) as folder:
+        cluster = kind(pathlib.Path(folder), network, args.binary, **how)
+        with contextlib.ExitStack() as stack:
+            stack.callback(cluster.end)
+            target = Target(cluster)
+            try:
+                yield target
+            except (TimeoutError, AssertionError) as err:
+                print(f"failover: {kind.__name__}: {err}", file=sys.stderr)
+
+
+def measure_harm(name, case, network, args):
+    harm, victim = case.split(":")
+    figures = []
+    for number in range(args.harm_rounds):
+        with started(RIGS[name], network, args, two_disks=victim == "disk",
+                     named=HARMS[harm].named) as target:
+            figures.append(failover_harms.one_round(target, case))
+            print(f"  {case} {number}: %.0f ms; p50 %.1f ms, then %.1f ms" % figures[-1],
+                  file=sys.stderr, flush=True)
+    return figures
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--targets", default=",".join(TARGETS))
     parser.add_argument("--rounds", type=int, default=50)
-    parser.add_argument("--cases", default=",".join(CASES))
+    parser.add_argument("--harm-rounds", type=int, default=1, help="about 25 s each")
+    parser.add_argument("--cases", default="*")
     parser.add_argument("--dir", help="where the data goes (default: the temporary folder)")
     parser.add_argument("--binary", required=True)
     args = parser.parse_args()
-    cases, results, network = args.cases.split(","), {}, Network((1, 2, 3))
-    for name in args.targets.split(","):
-        folder = pathlib.Path(tempfile.mkdtemp(prefix=f"failover-{name}-", dir=args.dir))
-        target, results[name] = Target(name, args.binary, folder, network), {}
-        try:
-            for case in cases:
-                results[name][case] = measure(target, case, args.rounds)
-        except (TimeoutError, AssertionError) as err:
-            print(f"failover: {name}: {err}", file=sys.stderr)
-        finally:
-            target.cluster.end()
-            shutil.rmtree(folder, ignore_errors=True)
-    print_table(results, cases, args.rounds)
+    cases = [case for pattern in args.cases.split(",")
+             for case in fnmatch.filter(CASES + failover_harms.CASES, pattern)
+             or parser.error(f"no case is {pattern}")]
+    failures, harms = [c for c in cases if c in CASES], [c for c in cases if c not in CASES]
+    results, network = {name: {} for name in args.targets.split(",")}, Network((1, 2, 3))
+    if failures:
+        for name in results:
+            with started(TARGETS[name], network, args) as target:
+                for case in failures:
+                    results[name][case] = measure(target, case, args.rounds)
+        print_table(results, failures, args.rounds)
+    if harms:
+        for name in results:
+            results[name] = {case: measure_harm(name, case, network, args) for case in harms
+                             if name == "millrace" or case in failover_harms.OF_KAFKA}
+        failover_harms.print_table(results, harms, args.harm_rounds)
 
 
 if __name__ == "__main__":
