@@ -1,6 +1,7 @@
 """A light and steady producer, group and transaction. All are librdkafka with its own timeouts."""
 import collections
 import itertools
+import os
 import statistics
 import threading
 import time
@@ -19,6 +20,8 @@ PLAIN, ATOMIC = "plain", "atomic"  # the topics
 GROUP, TRANSACTION = 0, 1  # kinds of coordinators
 PAUSE_S = 0.25  # between two commits
 ABORT_EVERY = 5
+DEBUG = os.environ.get("MILLRACE_CLIENT_DEBUG")  # librdkafka's `debug`, such as protocol,eos
+LOGGING = {"debug": DEBUG} if DEBUG else {"log_level": 2}
 
 Step = collections.namedtuple("Step", "partition begin_s end_s")
 
@@ -47,14 +50,14 @@ class Writer(Load):
 
     def __init__(self, bootstrap, topic=PLAIN):
         super().__init__(bootstrap, topic, PARTITIONS, RATE, Producer(
-            {"bootstrap.servers": bootstrap, "enable.idempotence": True, "log_level": 2}))
+            {"bootstrap.servers": bootstrap, "enable.idempotence": True, **LOGGING}))
 
     @property
     def steps(self):
         return [Step(a.partition, a.sent_s, a.acked_s) for a in list(self.acks)]
 
     def p50_ms(self, begin_s, end_s):
-        times = [s.end_s - s.begin_s for s in self.steps if begin_s <= s.end_s < end_s]
+        times = [s.end_s - s.begin_s for s in self.steps if begin_s <= s.begin_s < end_s]
         return 1000 * statistics.median(times or [float("inf")])
 
 
@@ -65,7 +68,7 @@ class Reader(threading.Thread):
         super().__init__(name="group", daemon=True)
         self.key, self.steps, self.seen, self.committed, self.errors = key, [], [], {}, []
         self.stopping, self.lock = threading.Event(), threading.Lock()
-        self.consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": key, "log_level": 2,
+        self.consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": key, **LOGGING,
                                   "enable.auto.commit": False, "auto.offset.reset": "earliest"})
         self.watch = Watch(types.SimpleNamespace(
             bootstrap=bootstrap, name=key, stopping=self.stopping, lock=self.lock,
@@ -103,7 +106,7 @@ class Transactions(threading.Thread):
         self.key, self.steps, self.committed, self.errors = key, [], [], []
         self.stopping = threading.Event()
         self.producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": key,
-                                  "log_level": 2})
+                                  **LOGGING})
 
     def run(self):
         self._insist(self.producer.init_transactions)
