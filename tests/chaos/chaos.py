@@ -248,6 +248,7 @@ def one_round(args, seed, seconds, folder):
     around = Surroundings(seed, args.surroundings)
     network = Network(range(1, around.count() + 2))
     cluster = Nodes(folder, network, args.binary, around.command, around.count() + 1, **BUSY)
+    cluster.named = "dns" in around.names
     print(f"seed {seed}: {around.count()} nodes, with {around}, {seconds:.0f} s of faults",
           flush=True)
     history, wrong = None, []

@@ -1,10 +1,13 @@
-"""Faults of the nodes' surroundings (surroundings.py): disks, wires and clocks."""
+"""Faults of the nodes' surroundings (surroundings.py): disks, links, names and clocks."""
 import random
 import threading
 import time
 
+import harms
 from disks import freeze
+from nodes import CLIENT_PORT, QUORUM_PORT
 
+HARM_TIMES = 2  # a harm lasts longer than other faults, so that the node is often demoted
 SLOW_BYTES = 200 << 10  # per second
 LATE_S = (0.01, 0.15)
 # Backward jumps stay below message.timestamp.after.max.ms (one hour). Otherwise the node would
@@ -21,7 +24,10 @@ class Mishaps:
         self.full = set()
 
     def kinds(self):
-        names = {"disks": ("power", "dark", "full disk", "slow disk"),
+        names = {"disks": ("power", "dark", "full disk", "slow disk", "frozen", "read only",
+                           "wrong owner"),
+                 "syncs": ("hung syncs", "slow syncs", "fitful syncs"),
+                 "filters": ("port", "port", "loss"), "dns": ("no names",),
                  "wires": ("late", "hold", "break"), "clocks": ("clock", "clock", "wrong start")}
         return [kind for name in sorted(self.around.names & set(names)) for kind in names[name]]
 
@@ -33,6 +39,11 @@ class Mishaps:
             self.around.tell_wire(node, "flow")
         for node in list(self.full):
             self._make_room(node)
+
+    @staticmethod
+    def _suffer(harm, length_s):
+        with harm:
+            time.sleep(HARM_TIMES * length_s)
 
     # ---- disks
 
@@ -79,6 +90,50 @@ class Mishaps:
             self.around.throttle(victim, SLOW_BYTES)
             time.sleep(length_s)
             self.around.throttle(victim, 0)
+
+    def _frozen(self, victim, length_s):
+        self._suffer(harms.frozen(self.around.disks[victim]), length_s)
+
+    def _hung_syncs(self, victim, length_s):
+        self._suffer(self.around.disks[victim].waiting(), length_s)
+
+    def _slow_syncs(self, victim, length_s):
+        self._suffer(self.around.disks[victim].slow(self.random.choice((0.05, 0.5))), length_s)
+
+    def _fitful_syncs(self, victim, length_s):
+        self._suffer(harms.on_and_off(self.around.disks[victim].waiting, length_s, length_s / 2),
+                     2 * length_s)
+
+    def _lose_folder(self, victim, harm, length_s):
+        """The node may stop, because the folder has its metadata."""
+        self.cluster.wanted_down.add(victim)
+        self._suffer(harm, length_s)
+        self.cluster.kill(victim)
+        self.cluster.spawn(victim)
+
+    def _read_only(self, victim, length_s):
+        harm = harms.read_only(self.around.disks[victim], lambda: self.cluster.kill(victim))
+        self._lose_folder(victim, harm, length_s)
+
+    def _wrong_owner(self, victim, length_s):
+        self._lose_folder(victim, harms.wrong_owner(self.cluster.data(victim)), length_s)
+
+    # ---- filters and names
+
+    def _port(self, victim, length_s):
+        links = self.random.choice((harms.links_to, harms.links_from))(victim, self.cluster.ids())
+        port = self.random.choice((CLIENT_PORT, QUORUM_PORT))
+        self._suffer(harms.port_cut(links, port), length_s)
+
+    def _loss(self, victim, length_s):
+        self._suffer(harms.lossy(victim, self.cluster.ids()), length_s)
+
+    def _no_names(self, victim, length_s):
+        how = self.random.choice(({"delay_s": 2}, {"fails": True}))
+        with harms.bad_names(self.around.name_server, self.cluster.ids(), **how):
+            self.cluster.kill(victim)
+            time.sleep(HARM_TIMES * length_s)
+        self.cluster.spawn(victim)
 
     # ---- wires
 

@@ -19,7 +19,13 @@ SETTINGS = {  # quicker than the defaults, so that more happens in a minute
 }
 
 
+def name_of(node):
+    return f"node{node}.test"
+
+
 class Nodes(Cluster):
+    named = False  # a name server knows the nodes
+
     def __init__(self, folder, network, binary, under=(), spare=None, **settings):
         """under(node) returns a prefix for the server's command line. `spare` is the network node
         reserved for the guest: a broker that is not a voter, and that joins and leaves."""
@@ -53,7 +59,7 @@ class Nodes(Cluster):
 
     def host(self, node):
         """Returns the name or address by which others find the node."""
-        return self.network.address(node)
+        return name_of(node) if self.named else self.network.address(node)
 
     def log_dirs(self, node):
         return [self.data(node)]

@@ -1,6 +1,7 @@
 """The setup of a round, drawn from its seed and limited to what this machine supports: the number
 of nodes, failing disks, bad connections, jumping clocks, operator actions, the consumer group
 protocol, and Apache Kafka's Java clients."""
+import contextlib
 import os
 import pathlib
 import random
@@ -10,14 +11,17 @@ import sys
 import tempfile
 
 import disks
+import harms
 import javaproducer
 from disks import Disk
+from slow_disk import SlowDisk
 
 DISK_MB = 400
 FAKETIME = pathlib.Path("/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1")
 THROTTLE = pathlib.Path("/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device")
 PORTS = "{ 9092, 10092 }"
-NAMES = ("five", "disks", "wires", "clocks", "operators", "modern", "java")
+NAMES = ("five", "disks", "wires", "clocks", "operators", "modern", "java", "syncs", "filters",
+         "dns")
 
 
 def disks_work():
@@ -30,6 +34,10 @@ def nft(node, *words):
                    stderr=subprocess.DEVNULL)
 
 
+class JournaledSlowDisk(SlowDisk):
+    FORMAT = ()  # a power cut needs the journal
+
+
 class Surroundings:
     def __init__(self, seed, wanted=()):
         """`wanted` is a subset of NAMES. If it is empty, the seed decides."""
@@ -39,12 +47,15 @@ class Surroundings:
         if not FAKETIME.exists():
             self.names.discard("clocks")
         if shutil.which("nft") is None:
-            self.names.discard("wires")
+            self.names -= {"wires", "filters"}
         if not javaproducer.is_there():
             self.names.discard("java")
         if "disks" in self.names and not disks_work():
             self.names.discard("disks")
+        if "disks" not in self.names or not os.path.exists("/dev/fuse"):
+            self.names.discard("syncs")
         self.folder, self.disks, self.wires = None, {}, {}
+        self.name_server, self.parts = None, contextlib.ExitStack()
 
     def __str__(self):
         return ", ".join(sorted(self.names - {"five"})) or "nothing more"
@@ -54,8 +65,14 @@ class Surroundings:
 
     def make(self, folder, nodes):
         self.folder = pathlib.Path(folder)
+        if "dns" in self.names:
+            with_guest = range(1, self.count() + 2)
+            self.name_server = self.parts.enter_context(harms.names_served(self.folder, with_guest))
         for node in nodes:
-            if "disks" in self.names:
+            if "syncs" in self.names:
+                home = self.folder / f"node-{node}"
+                self.disks[node] = JournaledSlowDisk(home, home / "data", DISK_MB)
+            elif "disks" in self.names:
                 self.disks[node] = Disk(self.folder / f"disk-{node}.img",
                                         self.folder / f"node-{node}" / "data", DISK_MB)
             if "wires" in self.names:
@@ -69,13 +86,15 @@ class Surroundings:
             wire.wait()
         for disk in self.disks.values():
             disk.unmount()
+        self.parts.close()
         self._remove_faketime_files()
 
     def command(self, node):
         """Returns the prefix for the server's command line."""
+        user = harms.UNPRIVILEGED if "disks" in self.names else []
         if "clocks" not in self.names:
-            return []
-        return ["sh", "-c", 'echo $$ >>"$0"; exec "$@"', str(self.folder / "pids"),
+            return user
+        return [*user, "sh", "-c", 'echo $$ >>"$0"; exec "$@"', str(self.folder / "pids"),
                 "env", f"LD_PRELOAD={FAKETIME}", "FAKETIME_DONT_FAKE_MONOTONIC=1",
                 f"FAKETIME_TIMESTAMP_FILE={self._clock(node)}", "FAKETIME_CACHE_DURATION=1"]
 

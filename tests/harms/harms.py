@@ -4,14 +4,18 @@ Syncs that hang or are slow are `waiting` and `slow` of a SlowDisk.
 """
 import contextlib
 import itertools
+import os
 import subprocess
+import sys
 import threading
 
 from disks import run
-from network import Network
+from name_server import NameServer
+from network import HOME, Network
+from nodes import name_of
 
-# Under this prefix a program of root obeys the owners of files, like that of any other user.
-UNPRIVILEGED = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"]
+# Under this prefix a program of root can change only its own files, like that of any other user.
+UNPRIVILEGED = ["setpriv", "--bounding-set=-all,+dac_read_search", "--inh-caps=-all"]
 STRANGER = 65534
 TABLES = itertools.count()
 
@@ -96,6 +100,22 @@ def port_cut(links, port):
 def lossy(node, nodes, percent=20):
     return dropped(links_to(node, nodes) + links_from(node, nodes),
                    f"numgen random mod 100 < {percent}")
+
+
+# ---- names
+
+@contextlib.contextmanager
+def names_served(folder, nodes):
+    """Yields a name server, which this process and its children ask for the nodes' names."""
+    assert os.path.realpath("/proc/1/exe") == os.path.realpath(sys.executable), \
+        "only own_network keeps the mount from the rest of the machine"
+    names = {name_of(node): Network.address(node) for node in nodes}
+    with NameServer(folder, Network.address(HOME), names) as server:
+        run("mount", "--bind", folder / "resolv.conf", "/etc/resolv.conf")
+        try:
+            yield server
+        finally:
+            run("umount", "/etc/resolv.conf")
 
 
 @contextlib.contextmanager

@@ -2,17 +2,13 @@
 import contextlib
 import dataclasses
 import json
-import os
 import re
 import subprocess
 import typing
 
 import harms
 from commands import await_voters
-from disks import run
 from harms import links_from, links_to
-from name_server import NameServer
-from network import HOME
 from nodes import CLIENT_PORT, QUORUM_PORT, Nodes
 from slow_disk import SlowDisk
 
@@ -30,9 +26,6 @@ class Rig(Nodes):
         self.disks = {}  # by node: that of its last log folder
         self.parts = contextlib.ExitStack()
 
-    def host(self, node):
-        return f"node{node}.test" if self.named else super().host(node)
-
     def log_dirs(self, node):
         return [self.data(node), *([self.data(node).with_name("second")] * self.two_disks)]
 
@@ -42,18 +35,10 @@ class Rig(Nodes):
                 self.disks[node] = SlowDisk(folder.parent, folder, DISK_MB, 4096)
                 self.parts.callback(self.disks[node].unmount)
         if self.named:
-            self._serve_names()
+            self.names = self.parts.enter_context(harms.names_served(self.dir, self.ids()))
         super().up()
         await_voters(self, 3)
         return self
-
-    def _serve_names(self):
-        assert os.getpid() == 1, "only own_network keeps the mount from the rest of the machine"
-        self.names = self.parts.enter_context(NameServer(
-            self.dir, self.network.address(HOME),
-            {self.host(node): self.network.address(node) for node in self.ids()}))
-        run("mount", "--bind", self.dir / "resolv.conf", "/etc/resolv.conf")
-        self.parts.callback(run, "umount", "/etc/resolv.conf")
 
     def end(self):
         super().end()
