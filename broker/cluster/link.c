@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/cluster/drained_id.h"
 #include "broker/cluster/health_reports.h"
 #include "broker/cluster/trouble_reports.h"
 #include "coord/controller/report.h"
@@ -201,7 +202,7 @@ static void hello_answered(void *arg, int err, const void *response)
                       : config_number(l->parts.config, CONFIG_HEARTBEAT_MS);
     } else if (err == 0 && r->error_code == ERR_BROKER_ID_NOT_REGISTERED) {
         atomic_store(&l->parts.self->fenced, true);
-        if (!l->outside)
+        if (!drained_id_take(&l->parts) && !l->outside)
             LOG_INFO("this broker was drained and is unregistered, it may be stopped",
                      "node_id=%d way_back=\"millrace cluster drain FILE %d --cancel\"",
                      l->parts.self->id, l->parts.self->id);

@@ -1,4 +1,5 @@
 """Removing a broker permanently: it is drained, then unregistered. Also when that is refused."""
+import shutil
 import subprocess
 import time
 
@@ -116,3 +117,19 @@ def test_c61_drain_is_refused_where_the_others_cannot_carry_it(make_cluster):
     assert done.returncode == 1, done.stdout
     assert "has 4 replicas, and without broker 4 there are only 3" in done.stderr
     assert cluster.active(1) == {1, 2, 3, 4}
+
+
+def test_only_an_empty_folder_takes_a_fully_drained_id(make_cluster):
+    cluster = make_cluster(2)
+    topic = cluster.create_topic("again", PARTITIONS, 1)
+    assert drain(cluster, 2).returncode == 0
+    for starts in 1, 2:
+        until(lambda n=starts: cluster.log(2).count("this broker was drained") == n,
+              what="its refusal")
+        assert cluster.active(1) == {1}
+        cluster.stop(2)
+        if starts == 2:
+            shutil.rmtree(cluster.data(2))
+        cluster.start_only(2)
+    until(lambda: cluster.active(1) == {1, 2}, what="the new broker")
+    until(lambda: carried(cluster, topic, 2) > 0, what="replicas for it")
