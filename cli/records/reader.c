@@ -251,7 +251,7 @@ static int part_take(struct reader *r, struct reader_part *part,
         part->unreadable = true;
         say(STATUS_DONE,
             "waiting for " SLICE_FMT "-%d: broker %d cannot read offset %lld from its disk or its "
-                                     "store. See millrace doctor",
+            "store. See millrace doctor",
             SLICE_ARG(part->topic), part->partition, part->leader, (long long)part->position);
     }
     if (in->error_code != ERR_NONE && error_is_retriable(in->error_code)) {
