@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import pytest
+from confluent_kafka import Producer
 
 from load import Load, check_history, read_all
 from millrace_cluster import until
@@ -15,12 +16,13 @@ from raw.records import batch, batches
 NOT_LEADER, TIMED_OUT, PREFERRED_NOT_AVAILABLE, NOT_NEEDED = 6, 7, 80, 84
 SYNC_MS = 100
 PADDING = bytes(50000)  # too large for the journal, and a follower fetches one at a time
+SETTINGS = {"replica_fetch_max_bytes": 60000, "auto_balance": "false",
+            "broker_slow_detection_enable": "false"}
 
 
 @pytest.fixture(scope="module")
 def settings():
-    return {"replica_fetch_max_bytes": 60000, "auto_leader_rebalance_enable": "false",
-            "auto_balance": "false"}
+    return {**SETTINGS, "auto_leader_rebalance_enable": "false"}
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -49,22 +51,25 @@ def values(cluster, topic, partition=0):
     return [v.rstrip(b"\0") for b in batches(found.records or b"") for v in b.values()]
 
 
+def run_ahead(cluster, conn, topic, count):
+    """Slows the followers of partition 0, and returns what the leader then acknowledges."""
+    for node in (2, 3):
+        delay = pathlib.Path(os.environ["SLOW_SYNCS"], f"{topic}-0.{cluster.pid(node)}")
+        delay.write_bytes(bytes(SYNC_MS))
+    acked = [b"%d" % i for i in range(count)]
+    for each in [batch([value + PADDING]) for value in acked]:
+        assert api.produce(conn, topic, each, acks=1).error == 0
+    return acked
+
+
 @contextlib.contextmanager
 def followers_behind(cluster, topic, count=15):
     """Yields a connection to the leader, which is `count` slow syncs ahead. All records must be
     there afterwards."""
     create(cluster, topic)
-    files = [pathlib.Path(os.environ["SLOW_SYNCS"], f"{topic}-0.{cluster.pid(n)}") for n in (2, 3)]
-    acked = [b"%d" % i for i in range(count)]
-    records = [batch([value + PADDING]) for value in acked]
-    for file in files:
-        file.write_bytes(bytes(SYNC_MS))
     with cluster.connect(1, timeout_s=60) as conn:
-        for each in records:
-            assert api.produce(conn, topic, each, acks=1).error == 0
+        acked = run_ahead(cluster, conn, topic, count)
         yield conn
-    for file in files:
-        file.unlink()
 
     def commit_one():
         with cluster.connect(cluster.leader(topic)) as conn:
@@ -85,8 +90,7 @@ def test_election_waits_for_the_successor_and_answers_when_it_leads(shared):
 
 
 def test_automatic_election_waits_for_the_successor(make_cluster):
-    cluster = make_cluster(3, replica_fetch_max_bytes=60000, auto_balance="false",
-                           leader_imbalance_check_interval_seconds=1)
+    cluster = make_cluster(3, **SETTINGS, leader_imbalance_check_interval_seconds=1)
     with followers_behind(cluster, "returned", 30) as conn:
         prefer(conn, "returned", [2, 1, 3])
         cluster.await_leader("returned", other_than=1)
@@ -127,6 +131,24 @@ def test_idempotent_producer_goes_on_through_elections(shared):
             print(f"the pause took {load.longest_gap(begin, time.monotonic())[1] * 1000:.0f} ms")
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(shared.bootstrap(), "steady", 2))
+
+
+def test_transaction_that_ends_during_a_handover_gets_its_marker(shared):
+    producer = Producer({"bootstrap.servers": shared.bootstrap(), "transactional.id": "ends"})
+    producer.init_transactions(60)
+    create(shared, "marked")
+    producer.begin_transaction()
+    producer.produce("marked", b"inside", partition=0)
+    assert producer.flush(60) == 0
+    with shared.connect(1, timeout_s=60) as conn:
+        run_ahead(shared, conn, "marked", 30)
+        prefer(conn, "marked", [2, 1, 3])
+        assert admin.elect_preferred(conn, "marked", [0], 1000) == {0: TIMED_OUT}
+    producer.commit_transaction(60)
+    shared.await_leader("marked", other_than=1)
+    with shared.connect(2) as conn:
+        until(lambda: b"inside" in (api.fetch(conn, [("marked", 0, 0)], isolation=1)
+                                    .partitions[0].records or b""), what="the committed record")
 
 
 def test_election_is_called_off_if_the_successor_stands_still(shared):
