@@ -5,7 +5,6 @@
 #include "broker/cluster/fetchers.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/net/offload.h"
@@ -37,7 +36,6 @@ struct peer {
     struct flushes flushes;  /* guarded by the fetchers' lock; the NET thread has not seen them */
     /* NET thread only */
     struct client *client; /* NULL: the leader's address is not known yet */
-    char address[280];     /* of the client, for people */
     struct event *timer;
     struct fetcher *fetcher;
     bool stopped;
@@ -197,13 +195,14 @@ static size_t records_bytes(const struct fetch_response *r)
 static void outcome_note(const struct peer *p, int err, enum error_code code) ON(NET)
 {
     struct troubles *t = p->fetchers->parts.self->troubles;
-    if (code == ERR_NONE)
+    if (code == ERR_NONE) {
         troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
-    else if (err != -ECANCELED)
-        troubles_note(t, TROUBLE_FETCH, p->node_id, p->address,
-                      err == 0         ? error_name(code)
-                      : err == -EPROTO ? client_reason(p->client)
-                                       : strerror(-err));
+    } else if (err != -ECANCELED && p->client != NULL) {
+        char address[280];
+        client_address(p->client, address, sizeof(address));
+        troubles_note(t, TROUBLE_FETCH, p->node_id, address,
+                      err == 0 ? error_name(code) : client_error_text(p->client, err));
+    }
 }
 
 static void answered(void *arg, int err, const void *response)
@@ -424,10 +423,6 @@ static void leader_connect(struct peer *p, const struct image_broker *leader) ON
     const struct fetchers_parts *parts = &p->fetchers->parts;
     troubles_clear(parts->self->troubles, TROUBLE_FETCH, p->node_id, NULL);
     peers_connect(parts->peers, p->thread, leader, "millrace-fetcher", &p->client);
-    FOR_EACH (e, leader->endpoints, leader->endpoints_count) {
-        if (slice_equals_text(e->listener, parts->config->inter_broker_listener))
-            snprintf(p->address, sizeof(p->address), SLICE_FMT ":%d", SLICE_ARG(e->host), e->port);
-    }
 }
 
 static void assignment_run(void *arg)
