@@ -138,7 +138,8 @@ static void problem_put(struct verdict *v, struct problem p)
         arena_printf(v->arena, SLICE_FMT ". " SLICE_FMT, SLICE_ARG(p.clause), SLICE_ARG(p.advice)));
 }
 
-/* The sentence about the cluster gets what comes before the error. */
+/* The sentence about the cluster gets what comes before the error. Many troubles have one cause, so
+ * it gets a trouble only if it has nothing else. */
 static void cause_put(struct verdict *v, const struct image *img, const struct cause_row *row)
 {
     struct slice text = arena_printf(v->arena, SLICE_FMT, SLICE_ARG(row->text));
@@ -150,6 +151,8 @@ static void cause_put(struct verdict *v, const struct image *img, const struct c
         .subject = arena_printf(v->arena, "%d", node),
         .clause = arena_printf(v->arena, "%.*s",
                                colon != NULL ? (int)(colon - begin) : (int)text.size, begin)};
+    if (v->clauses > 0 && !cause_is_demotion(row))
+        v->clauses = CLAUSES_MAX;
     sentence_put(v, p, text);
 }
 

@@ -2,6 +2,7 @@
 import json
 import re
 import signal
+import socket
 import subprocess
 
 from commands import BINARY, command
@@ -51,6 +52,24 @@ def test_a_shared_address_is_named_everywhere_until_it_is_corrected(cluster):
     advertise(cluster, 2, cluster.address(2))
     until(lambda: run(cluster.bootstrap(), "doctor").returncode == 0, 40)
     assert "a trouble ended kind=cluster" in cluster.log(1)
+
+
+def test_a_demotion_is_shown_everywhere_with_one_cause(cluster):
+    first = cluster.address(1)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        cluster.create_topic("orders", 3)
+        advertise(cluster, 2, address)
+        status = told(first, ["cluster", "status"], "broker 2 is demoted: ")
+        cause = re.search("broker 2 is demoted: (.*)", status.stdout)[1]
+        for words in "doctor", "why broker 2", "why topic orders":
+            assert told(first, words.split(), cause).returncode == 1
+        told(first, ["cluster", "status"], f"cannot reach the broker port of node 2 at {address}")
+        overview = Api(cluster).get("cluster")
+        assert [broker["id"] for broker in overview["brokers"] if broker["demoted"]] == [2]
+        assert "broker 2 is demoted" in overview["health"]["sentence"].lower()
+        found = scrape(cluster, cluster.controller(), "?collect=millrace_broker")
+        assert value(found, "millrace_broker_demoted", broker="2") == 1
 
 
 def test_doctor_checks_the_others_while_its_first_broker_hangs(cluster):
