@@ -1,6 +1,7 @@
 /* See drain.h. */
 #include "replication/journal/drain.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -25,9 +26,12 @@ static void drain_run(struct drain *d, bool may_pause)
         if (may_pause && !atomic_load(&d->hurries) && !atomic_load(&d->awaited))
             usleep((useconds_t)pause_of_drain_us(sync_us, d->segments.count));
         int64_t began_us = clock_monotonic_us();
-        int none = 0, err = fs_error_final(segment_settle(seg));
+        int none = 0, err = segment_settle(seg);
         sync_us = clock_monotonic_us() - began_us;
-        atomic_compare_exchange_strong(&d->error, &none, err);
+        if (fs_is_full(err))
+            atomic_store(&d->full, true);
+        else
+            atomic_compare_exchange_strong(&d->error, &none, err);
         if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
             rest_cut(d->waiting);
     }
@@ -54,15 +58,21 @@ bool drain_is_done(const struct drain *d)
     return atomic_load(&d->done) == d->segments.count;
 }
 
-int drain_finish(struct drain *d, int threads)
+int drain_await(struct drain *d, int threads)
 {
     (void)drain_help(d, threads);
     drain_run(d, false);
     FOR_EACH (thread, d->threads.items, (ptrdiff_t)d->threads.count)
         pthread_join(*thread, NULL);
     vec_deinit(&d->threads);
+    return d->error == 0 && d->full ? -ENOSPC : d->error;
+}
+
+int drain_finish(struct drain *d, int threads)
+{
+    int err = drain_await(d, threads);
     drain_drop(d);
-    return atomic_load(&d->error);
+    return err;
 }
 
 void drain_drop(struct drain *d)

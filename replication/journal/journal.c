@@ -282,6 +282,15 @@ static void block_write(struct journal *j)
     buffer_clear(&j->block);
 }
 
+static void drain_later(struct journal *j, struct segment *seg)
+{
+    if (seg->drain == j->drains)
+        return;
+    seg->drain = j->drains;
+    segment_ref(seg);
+    vec_push(&j->segments, seg);
+}
+
 bool journal_add(struct journal *j, const struct log_flush *flush)
 {
     if (flush->mark == 0 || journal_is_broken(j))
@@ -307,11 +316,7 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
     seg->piled_bytes += (int64_t)entry.batches.size;
     if (j->fullest == NULL || seg->piled_bytes > j->fullest->piled_bytes)
         j->fullest = seg;
-    if (seg->drain != j->drains) {
-        seg->drain = j->drains;
-        segment_ref(seg);
-        vec_push(&j->segments, seg);
-    }
+    drain_later(j, seg);
     return true;
 }
 
@@ -396,7 +401,12 @@ int journal_drainers(const struct journal *j)
 int journal_drain_end(struct journal *j, struct drain *drain)
 {
     atomic_fetch_add(&j->counts->of[JOURNAL_SEGMENT_SYNCS], (int64_t)drain->segments.count);
-    int sync_error = drain_finish(drain, 0);
+    int sync_error = drain_await(drain, 0);
+    for (size_t i = 0; fs_is_full(sync_error) && i < drain->segments.count; i++)
+        drain_later(j, drain->segments.items[i]);
+    drain_drop(drain);
+    if (fs_is_full(sync_error))
+        return sync_error;
     struct journal_header h = j->header;
     h.first_number = j->drained.next_number;
     if (sync_error != 0 && !MUTANT(MUTANT_FAILED_DRAIN_COUNTS)) {

@@ -14,6 +14,7 @@
 
 #define DISK_SHARE 16        /* the journal takes at most this part of the free space */
 #define BYTES_MIN  (1 << 20) /* a smaller one is not begun */
+#define RETRY_MS   1000      /* after a drain that found the disk full */
 #define IDLE_MS    3600000
 
 struct taken {
@@ -43,8 +44,9 @@ struct writer {
     struct pauses pauses;
     bool draining;
     struct drain drain;
-    int64_t bytes; /* the journal's largest size */
-    bool holds;    /* appends may wait in memory */
+    int64_t retry_ms; /* no drain begins before this time */
+    int64_t bytes;    /* the journal's largest size */
+    bool holds;       /* appends may wait in memory */
     /* When `holds` and `gathers` were decided, and the counts then. */
     int64_t paced_ms, paced_entries, paced_syncs;
 };
@@ -133,8 +135,14 @@ static void check_replica(void *arg, struct replica *r)
 static void drain_end(struct writer *w)
 {
     w->draining = false;
-    if (journal_drain_end(w->journal, &w->drain) != 0)
+    int err = journal_drain_end(w->journal, &w->drain);
+    if (fs_is_full(err)) {
+        reserve_give(w->dir->owner, (int)(w->dir - w->dir->owner->dirs));
+        w->retry_ms = clock_monotonic_ms() + RETRY_MS;
+        writer_hurry(w);
+    } else if (err != 0) {
         replicas_each(w->dir->owner, check_replica, w->dir);
+    }
 }
 
 /* Begins, speeds up and ends drains. Returns for how long there is nothing to do about them. */
@@ -144,6 +152,8 @@ static int64_t drains_keep(struct writer *w)
         drain_end(w);
     if (!w->draining) {
         int64_t now_ms = clock_monotonic_ms(), due_ms = journal_drain_due_ms(w->journal);
+        if (now_ms < w->retry_ms)
+            return w->retry_ms - now_ms;
         bool hurried = atomic_exchange(&w->hurried, false) && due_ms != INT64_MAX;
         if (due_ms > now_ms && !hurried)
             return MIN(due_ms - now_ms, IDLE_MS);

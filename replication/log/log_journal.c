@@ -58,7 +58,7 @@ static int sync_journaled(struct log *log)
         struct segment *seg = log->segments.items[i];
         int err = seg->journaled ? segment_settle(seg) : 0;
         if (err != 0)
-            return fs_error_final(err);
+            return err;
         seg->journaled = seg->holds = false;
     }
     return 0;

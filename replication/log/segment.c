@@ -447,9 +447,11 @@ int segment_sync(struct segment *seg)
 int segment_settle(struct segment *seg)
 {
     int err = MUTANT(MUTANT_HELD_STAYS_UNWRITTEN) ? 0 : held_end(seg);
+    if (fs_is_full(err)) /* memory still has the batches */
+        return err;
     if (err != 0)
         file_cache_fail(seg->files, &seg->log, fs_error_final(err));
-    return file_cache_settle(seg->files, &seg->log);
+    return fs_error_final(file_cache_settle(seg->files, &seg->log));
 }
 
 int segment_rename_deleted(struct segment *seg)

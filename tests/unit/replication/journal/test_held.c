@@ -85,13 +85,40 @@ static void a_drain_that_cannot_write_them_keeps_the_entries(void **state)
     (void)state;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
-    fail_once_at(0, -ENOSPC);
+    fail_once_at(0, -EIO);
     writer_hurry(rs->dirs[0].writer);
     gate_await(&gate.failed_calls, 1);
     lose_power(rs);
     rs = start();
     assert_whole(rs, 0, end);
     replicas_close(rs);
+}
+
+static void a_drain_that_finds_no_room_for_them_tries_again(void **state)
+{
+    (void)state;
+    for (int room_comes = 0; room_comes < 2; room_comes++) {
+        struct replicas *rs = start();
+        struct replica *r = leader(rs, 0);
+        const struct journal_counts *counts = writer_counts(rs, 0);
+        int64_t end = three_held(rs, r), tries = counts->of[JOURNAL_SEGMENT_SYNCS];
+        fail_once_at(0, -ENOSPC);
+        atomic_store(&fail_once.lasting, true);
+        writer_hurry(rs->dirs[0].writer);
+        AWAIT(counts->of[JOURNAL_SEGMENT_SYNCS] >= tries + 2 || counts->of[JOURNAL_FAILED]);
+        assert_int_equal(counts->of[JOURNAL_FAILED], 0);
+        assert_true(counts->of[JOURNAL_USED_BYTES] > 0);
+        assert_true(replica_view(r).online);
+        if (room_comes) {
+            atomic_store(&fail_once.lasting, false);
+            AWAIT(counts->of[JOURNAL_USED_BYTES] == 0);
+            end = journaled(rs, r);
+        }
+        lose_power(rs);
+        rs = start();
+        assert_whole(rs, 0, end);
+        replicas_close(rs);
+    }
 }
 
 static struct log_read read_from(struct replica *r, int64_t offset, int32_t memory_max)
@@ -326,6 +353,7 @@ int main(void)
         cmocka_unit_test(only_a_busy_folder_with_much_room_holds_appends),
         JOURNAL_TEST(they_outlive_the_process_and_the_power),
         JOURNAL_TEST(a_drain_writes_them_before_their_entries_go),
+        JOURNAL_TEST(a_drain_that_finds_no_room_for_them_tries_again),
         JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),
         JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file),
         JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them),
