@@ -66,7 +66,8 @@ int compaction_map(struct compaction *c) MUST_CHECK;
 /* Writes the next group's new segment, without the lock. Returns 1 if it should be swapped in now,
  * 0 if no group is left, or -errno. */
 int compaction_clean(struct compaction *c) MUST_CHECK;
-/* Swaps the new segment in. The lock is held and `log` is open. ERR_NONE is also returned if the
+/* Swaps the new segment in. `log` is open. The lock is held, but may be released during the syncs,
+ * for appends, reads and flushes. ERR_NONE is also returned if the
  * log has changed meanwhile: the round is then given up. After ERR_KAFKA_STORAGE_ERROR the round is
  * given up as well, and if the log has failed, its next opening finishes the swap. */
 enum error_code compaction_swap(struct compaction *c, struct log *log) MUST_CHECK;
