@@ -24,6 +24,8 @@ static const struct rule RULES[] = {
     {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
      "its port refuses connections, so its process has ended", .if_reason = "nobody_listens_there"},
     {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
+     "its metadata is old: {cause}", .if_reason = "stale_metadata"},
+    {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
      .reason = "{reason}"},
     {"this node is the active controller", "controller", "broker",
      .details = "it became the active controller in term {term}"},

@@ -60,13 +60,16 @@ def move(cluster, topic, replicas):
 
 def test_the_log_lines_that_become_events_exist():
     rules = ROOT / "broker/events/from_log.c"
-    source = "".join(path.read_text() for folder in ("broker", "coord", "replication")
+    source = "".join(path.read_text() for folder in ("broker", "coord", "proto", "replication")
                      for path in (ROOT / folder).rglob("*.c") if path != rules)
     found = re.findall(r'^    \{("[^"]+"),(.*?)\},$', rules.read_text(), re.M | re.S)
     assert len(found) > 15
     for words, texts in found:
-        line = re.search(rf"LOG_\w+\(\s*{re.escape(words)},.*?;", source, re.S)
-        assert line and all(f"{key}=" in line[0] for key in re.findall(r"\{(\w+)\}", texts)), words
+        reason = "".join(re.findall(r'if_reason = "(\w+)"', texts))
+        lines = re.findall(rf"LOG_\w+\(\s*{re.escape(words)},.*?;", source, re.S)
+        lines = [line for line in lines if reason in line]
+        keys = re.findall(r"\{(\w+)\}", texts)
+        assert lines and all(f"{key}=" in line for line in lines for key in keys), words
 
 
 @pytest.mark.parametrize("is_journal", [True, False])
