@@ -4,7 +4,7 @@
  * table of hosts, shows a broken link as a trouble, and tells the peer where this node is.
  *
  * If a member does not answer under its name, it is greeted where its own last hello came from.
- * That may be a proxy or a gateway. So the table takes the address only if the member answers there.
+ * That may be a proxy or a gateway. So the table takes it only if the member answers there.
  *
  * A firewall may close the port between nodes without a vote. These greet each other only at first,
  * and after a hello from a new address.

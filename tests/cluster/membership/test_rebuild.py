@@ -45,7 +45,8 @@ def test_racks_that_are_set_later_are_repaired_and_doctor_agrees(make_cluster):
         cluster.await_isr("early", 2)
         cluster.stop(node)
         cluster.start(node, env={"KAFKA_BROKER_RACK": rack})
-    until(lambda: all(sorted(RACKS[n] for n in r) == ["a", "b"] for r in replicas(cluster, "early")),
+    until(lambda: all(sorted(RACKS[n] for n in r) == ["a", "b"]
+                      for r in replicas(cluster, "early")),
           what="separate racks")
     assert "rack" not in doctor(cluster).stdout.replace(str(cluster.dir), "")
 
