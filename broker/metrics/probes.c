@@ -6,6 +6,7 @@
 #include "broker/cluster/reach_survey.h"
 #include "broker/net/net.h"
 #include "broker/self.h"
+#include "coord/image/demotion.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
@@ -27,7 +28,7 @@ struct probes {
     struct mutex lock;
     char cut[CUT_SIZE]; /* guarded by lock; what the last survey found */
     /* HTTP thread only */
-    char said[CUT_SIZE];
+    char said[CUT_SIZE + DEMOTION_CAUSE_SIZE];
     int64_t pinged_ms;
     bool caught_up;
 };
@@ -99,9 +100,20 @@ static const char *why_not_linked(struct probes *p)
         return NULL;
     survey_start(p);
     mutex_lock(&p->lock);
-    memcpy(p->said, p->cut, sizeof(p->said));
+    memcpy(p->said, p->cut, sizeof(p->cut));
     mutex_unlock(&p->lock);
     return p->said[0] != '\0' ? p->said : "The links to the other nodes are being tried.\n";
+}
+
+/* A broker with one bad folder of several still serves the others. */
+static const char *why_demoted(struct probes *p, const struct image *img)
+{
+    const struct image_broker *b = img != NULL ? image_find_broker(img, p->from.self->id) : NULL;
+    if (b == NULL || b->demotion.kind == DEMOTION_NONE || !slice_is_null(b->demotion.partitions))
+        return NULL;
+    snprintf(p->said, sizeof(p->said), "The broker is demoted: " SLICE_FMT ".\n",
+             SLICE_ARG(b->demotion.cause));
+    return p->said;
 }
 
 static const char *why_not_ready(struct probes *p)
@@ -123,7 +135,10 @@ static const char *why_not_ready(struct probes *p)
     struct image *img = quorum_image(p->from.quorum);
     p->caught_up = p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS ||
                    (img != NULL && is_in_sync(img, self->id));
+    const char *demoted = why_demoted(p, img);
     image_unref(img);
+    if (demoted != NULL)
+        return demoted;
     return p->caught_up ? why_not_linked(p) : "Replicas of this broker are not in sync yet.\n";
 }
 

@@ -2,6 +2,7 @@
 #include "coord/controller/restart.h"
 
 #include "coord/controller/report.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/topic_config.h"
@@ -22,7 +23,9 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
     const struct image_partition *p = &topic->partitions[index];
     if (!ids_contain(p->isr, p->isr_count, r->node_id))
         return; /* it is not in the ISR, so no write depends on it */
-    int others = p->isr_count - 1, spare = p->replicas_count - 1;
+    int others = 0, spare = p->replicas_count - 1;
+    FOR_EACH (id, p->isr, p->isr_count)
+        others += *id != r->node_id && demotion_of(r->img, topic->id, index, *id) != DEMOTION_STUCK;
     if (others < MIN(min_isr, spare)) {
         if (r->in_the_way++ < SHOWN_MAX)
             buffer_printf(r->out,
@@ -81,6 +84,13 @@ static bool links_check(const struct restart *r)
     return broken == 0;
 }
 
+/* The disk with its metadata may be the one that hangs. */
+static bool is_stuck(const struct image *img, int32_t node_id)
+{
+    const struct image_broker *b = image_find_broker(img, node_id);
+    return b != NULL && b->demotion.kind == DEMOTION_STUCK;
+}
+
 /* Returns false if the other live voters are not a majority. A quorum of one or two voters always
  * loses its majority, so there all other voters being up is enough. */
 static bool quorum_check(struct restart *r, const struct quorum_member *members, int count)
@@ -90,7 +100,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     FOR_EACH (m, members, count) {
         voters += m->voter;
         votes = votes || (m->voter && m->node_id == r->node_id);
-        others += m->voter && remains(r, m->node_id);
+        others += m->voter && remains(r, m->node_id) && !is_stuck(r->img, m->node_id);
     }
     int needed = MIN(voters / 2 + 1, voters - 1);
     if (votes && voters <= 2)

@@ -67,6 +67,11 @@ def test_the_examples_ask_for_a_login_and_for_acls(closed):
         api.metadata(conn, [])
 
 
+def test_nodes_try_their_links_for_a_restart_check(closed):
+    until(lambda: millrace("cluster", "restart-check", closed.file(2)).stdout ==
+          "node 2    may stop now\n", what="a safe restart")
+
+
 def test_after_a_failover_a_removed_acl_stays_removed_and_the_others_stay(closed, load):
     with closed.connect(1) as admin:
         create_acls(admin, acl("alice", "DESCRIBE", "TOPIC", "gone"),

@@ -193,6 +193,8 @@ def cut_between_followers(folder):
             refused = restart_check(cluster, controller)
             assert refused.returncode == 1, refused
             assert f"{b} does not reach the broker port of node {a}" in refused.stdout
+            with port_cut(cluster, controller, a, 9092):
+                until(lambda: "is demoted: " in readiness(cluster, a), 60, "the demotion")
 
 
 def main(case):

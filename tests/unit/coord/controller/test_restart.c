@@ -3,6 +3,7 @@
 
 #include "coord/controller/report.h"
 #include "coord/controller/restart.h"
+#include "coord/image/demotion.h"
 
 static const struct quorum_member VOTERS[] = {{1, true, "a:1"}, {2, true, "b:1"}, {3, true, "c:1"}};
 
@@ -117,9 +118,24 @@ static void a_sick_peer_does_not_keep_a_node_from_being_ready(void **state)
     assert_non_null(reach_own_cut(&reach, 3));
 }
 
+static void a_stuck_broker_is_not_counted_on(void **state)
+{
+    struct kit k;
+    (void)state;
+    begin(&k);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 3), 2), ERR_NONE);
+    struct demote_broker c = {kit_broker(3), {DEMOTION_STUCK, 1, SLICE("full"), SLICE_NULL}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    assert_false(may_stop(&k, 3, 2, "quorum: 1 other voter is up, 2 needed"));
+    assert_false(may_stop(&k, 3, 1, "t-0: 0 other replicas are in sync"));
+    assert_true(may_stop(&k, 3, 3, "may stop"));
+    kit_deinit(&k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stuck_broker_is_not_counted_on),
         cmocka_unit_test(the_others_must_reach_each_other),
         cmocka_unit_test(a_node_that_only_votes_counts_if_it_answers),
         cmocka_unit_test(a_sick_peer_does_not_keep_a_node_from_being_ready),
