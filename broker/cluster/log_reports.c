@@ -96,8 +96,8 @@ static void send_logs(struct log_reports *r, const struct image *img,
     buffer_deinit(&command);
 }
 
-/* Returns false if the image wants no report of this replica, or if its role comes later. It is then
- * noted again. */
+/* Returns false if the image wants no report of this replica, or if its role comes later. It is
+ * then noted again. */
 static bool describe(const struct log_reports *r, const struct image *img, struct key key,
                      struct command_log *out)
 {

@@ -45,8 +45,8 @@ struct compact_note {
     int has_txns; /* the new segment has a transaction index */
 };
 
-/* The steps of a swap. Each returns 0 or -errno. *noted tells whether the note may be on disk. After
- * an error with a note, the new files must stay, and the log must be opened again. */
+/* The steps of a swap. Each returns 0 or -errno. *noted tells whether the note may be on disk.
+ * After an error with a note, the new files must stay, and the log must be opened again. */
 int compact_swap_note(const struct fs *fs, const char *dir, const struct compact_note *note,
                       bool *noted) MUST_CHECK;
 /* It changes only names, and syncs nothing. */

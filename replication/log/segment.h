@@ -161,7 +161,8 @@ bool segment_indexes_are_stored(const struct segment *seg);
 int segment_sync(struct segment *seg) MUST_CHECK;
 
 /* Like file_cache_settle(), and held batches are written first. After fs_is_full(), they found no
- * room, and the call may be repeated. After another error, all later syncs fail. Any thread, no lock. */
+ * room, and the call may be repeated. After another error, all later syncs fail. Any thread, no
+ * lock. */
 int segment_settle(struct segment *seg) MUST_CHECK;
 
 /* Syncs only the indexes, which were stored before. Any thread, no lock. */

@@ -8,8 +8,8 @@
 
 struct replicas;
 
-/* Deletes `folder`, which is in a log folder, later. While the logs are not loaded, it is deleted at
- * once. Takes ownership of the string, which is on the heap. Any thread. */
+/* Deletes `folder`, which is in a log folder, later. While the logs are not loaded, it is deleted
+ * at once. Takes ownership of the string, which is on the heap. Any thread. */
 void remover_add(struct replicas *rs, char *folder);
 /* The node stops: no deletion begins later than two seconds from now. */
 void remover_stop(struct replicas *rs);

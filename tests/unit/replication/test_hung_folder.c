@@ -1,5 +1,5 @@
-/* The disk of one log folder hangs, or denies access. Whatever does not need it goes on. A test that
- * waits for the disk by mistake is ended by an alarm. */
+/* The disk of one log folder hangs, or denies access. Whatever does not need it goes on. A test
+ * that waits for the disk by mistake is ended by an alarm. */
 #include <sys/stat.h>
 
 #include "replicas_fixture.h"
