@@ -5,6 +5,7 @@
 #include "replication/upkeep/mending.h"
 
 static enum error_code step_run(struct replica *r, bool writes, replica_step *step, void *arg)
+    HOLDS(r->lock)
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
