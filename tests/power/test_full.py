@@ -28,12 +28,11 @@ def write(cluster, node, topic, size=100):
 
 
 def create_on(cluster, node, name):
-    """A topic of one partition that this node leads, with a few records."""
-    others = [n for n in cluster.ids() if n != node]
-    spec = api.topic_spec(name, -1, -1, assignments=[(0, [node, *others])])
+    """A topic of one partition with a few records. No other node can take it over."""
+    spec = api.topic_spec(name, -1, -1, assignments=[(0, [node])])
     with cluster.connect(node) as conn:
         assert api.create_topics(conn, [spec])[name].error == 0
-    cluster.await_isr(name, 3)
+    cluster.await_isr(name, 1)
     for _ in range(20):
         assert write(cluster, node, name) == 0
     return name
@@ -65,13 +64,15 @@ def test_a_full_disk_refuses_and_recovers_by_itself(powered):
     victim = cluster.controller()
     topic = cluster.create_topic("full", PARTITIONS, min_insync_replicas="2")
     trimmed, spare = (create_on(cluster, victim, name) for name in ("trimmed", "spare"))
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
     with Load(cluster.bootstrap(), topic, PARTITIONS, delivery_timeout_ms=120000) as load:
         load.await_acks(time.monotonic(), 60)
         disks[victim].fill()
         until(lambda: write(cluster, victim, trimmed, 40000) == STORAGE_ERROR,
               what="a refused record")
+        until(lambda: all(victim not in p.isr for p in cluster.seen_by(victim, topic).values()),
+              what="its demotion")
         check_what_is_told(cluster, victim)
+        admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
         check_what_goes_on(cluster, victim, admin, trimmed, spare)
         cluster.kill(victim)
         cluster.start(victim)
