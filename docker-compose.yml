@@ -32,7 +32,7 @@ x-broker: &broker
     secrets: {condition: service_completed_successfully}
   networks: [millrace]
   restart: unless-stopped
-  stop_grace_period: 40s
+  stop_grace_period: 60s
   healthcheck: # it answers a Metadata request and knows a controller
     test: [CMD, docker-healthcheck]
     interval: 5s
