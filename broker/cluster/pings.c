@@ -6,11 +6,12 @@
 #include <stdlib.h>
 
 #include "coord/controller/health.h"
-#include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "proto/base/clock.h"
 
-#define SELDOM_MS 900
-#define OFTEN_MS  100
+#define SELDOM_MS           900
+#define VERSION_WITH_TARGET 5 /* of ApiVersions: only the broker that is meant accepts it */
+#define OFTEN_MS            100
 
 struct pinged {
     struct pings *all;
@@ -36,7 +37,9 @@ static void trouble_tell(const struct pinged *peer, int err) ON(NET)
     struct troubles *t = peer->all->parts.self->troubles;
     char where[QUORUM_ADDRESS_SIZE];
     client_address(peer->client, where, sizeof(where));
-    if (err != 0)
+    if (err == -EREMCHG)
+        troubles_note(t, TROUBLE_BROKER_PORT, peer->node_id, where, "another broker answers there");
+    else if (err != 0)
         troubles_note(t, TROUBLE_BROKER_PORT, peer->node_id, where,
                       client_error_text(peer->client, err));
     else if (__builtin_popcount(peer->losses) >= HEALTH_LOSSES)
@@ -54,12 +57,14 @@ static bool is_silence(int err)
 
 static void answered(void *arg, int err, const void *response)
 {
-    (void)response;
+    const struct api_versions_response *r = response;
     thread_assert(&NET);
     struct pinged *peer = arg;
     peer->under_way = false;
     if (err == -ECANCELED)
         return;
+    if (err == 0 && r->error_code == ERR_REBOOTSTRAP_REQUIRED)
+        err = -EREMCHG;
     if (!is_silence(err)) {
         peer->unanswered_ms = 0;
         peer->losses = peer->losses << 1 | (client_retransmissions(peer->client) > peer->resent);
@@ -85,7 +90,7 @@ static void pinged_free(struct pinged *peer) ON(NET)
     free(peer);
 }
 
-static void ping(struct pings *p, const struct image_broker *b) ON(NET)
+static void ping(struct pings *p, const struct image *img, const struct image_broker *b) ON(NET)
 {
     struct pinged *peer = pinged_get(p, b);
     if (peer->under_way ||
@@ -93,12 +98,17 @@ static void ping(struct pings *p, const struct image_broker *b) ON(NET)
         return;
     struct api_versions_request in;
     api_versions_request_init(&in);
+    in.client_software_name = SLICE("millrace");
+    in.client_software_version = SLICE("ping");
+    in.cluster_id = img->cluster_id;
+    in.node_id = b->node_id;
+    int16_t version = b->level >= LEVEL_DEMOTIONS ? VERSION_WITH_TARGET : 0;
     peer->under_way = true;
     peer->resent = client_retransmissions(peer->client);
     if (peer->unanswered_ms == 0)
         peer->unanswered_ms = p->sent_ms;
     client_log_nothing(peer->client);
-    client_send(peer->client, API_API_VERSIONS, 0, &in, p->parts.stall_ms, answered, peer);
+    client_send(peer->client, API_API_VERSIONS, version, &in, p->parts.stall_ms, answered, peer);
 }
 
 /* A peer that is only fenced keeps its losses, which may be the cause. */
@@ -110,7 +120,7 @@ static void absent_drop(struct pings *p, const struct image *img) ON(NET)
         if (b == NULL || b->epoch != peer->epoch) {
             vec_remove(&p->peers, i);
             pinged_free(peer);
-        } else if (!image_broker_active(img, peer->node_id)) {
+        } else if (!image_broker_here(img, peer->node_id)) {
             peer->unanswered_ms = 0;
             troubles_clear(p->parts.self->troubles, TROUBLE_BROKER_PORT, peer->node_id, NULL);
         }
@@ -128,8 +138,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     p->sent_ms = clock_monotonic_ms();
     absent_drop(p, img);
     FOR_EACH (b, img->brokers, img->brokers_count)
-        if ((*b)->node_id != p->parts.self->id && image_broker_active(img, (*b)->node_id))
-            ping(p, *b);
+        if ((*b)->node_id != p->parts.self->id && image_broker_here(img, (*b)->node_id))
+            ping(p, img, *b);
     image_unref(img);
     if (p->often)
         event_add(p->timer, &(struct timeval){.tv_usec = OFTEN_MS * 1000});

@@ -44,6 +44,7 @@ def test_a_shared_address_is_named_everywhere_until_it_is_corrected(cluster):
     assert doctor.returncode == 1 and doctor.stdout.count(cause) == 1
     assert "broker 2 answers" not in doctor.stdout and "broker 2 has" not in doctor.stdout
     assert cause in cluster.log(2)
+    told(third, ["cluster", "status"], "broker 2 is demoted: ")
     overview = Api(cluster, 3).get("cluster")
     assert any(cause in problem["sentence"] for problem in overview["problems"])
     until(lambda: value(scrape(cluster, 1), "millrace_troubles", kind="cluster") == 1)
