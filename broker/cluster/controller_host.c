@@ -33,6 +33,7 @@ struct controller_host {
     struct controller *controller; /* guarded by lock */
     struct clocks clocks;          /* guarded by lock */
     bool active;                   /* guarded by lock */
+    _Atomic int64_t term;          /* in which it became active; written under lock */
     bool stopped;                  /* guarded by lock */
 };
 
@@ -116,8 +117,9 @@ static void probe_run(void *arg)
 static void effects_run(struct controller_host *h, struct controller_effects *fx)
 {
     for (size_t i = 0; i < fx->commands.count; i++)
-        quorum_submit(h->parts.quorum, buffer_slice(&fx->commands.items[i]), COMMAND_TIMEOUT_MS,
-                      command_done, h);
+        quorum_submit_in_term(h->parts.quorum, atomic_load(&h->term),
+                              buffer_slice(&fx->commands.items[i]), COMMAND_TIMEOUT_MS,
+                              command_done, h);
     for (size_t i = 0; i < fx->probes.count; i++)
         probe_start(h, fx->probes.items[i], false);
     controller_effects_deinit(fx);
@@ -142,7 +144,8 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     h->ticked_ms = clock_monotonic_ms();
     mutex_lock(&h->lock);
     bool active = h->active;
-    if (active && img != NULL)
+    /* Brokers that are silent here may have found another controller. */
+    if (active && img != NULL && quorum_leads_surely(h->parts.quorum))
         controller_tick(h->controller, img, h->ticked_ms, &fx);
     mutex_unlock(&h->lock);
     if (fx.sizes_wanted && !h->asks_sizes) {
@@ -182,8 +185,9 @@ void controller_host_status_changed(struct controller_host *h)
     quorum_status(h->parts.quorum, &status);
     struct image *img = quorum_image(h->parts.quorum);
     bool leads = status.leader && img != NULL && !h->stopped;
-    bool activate = leads && !h->active;
+    bool activate = leads && (!h->active || status.term != atomic_load(&h->term));
     if (activate) {
+        atomic_store(&h->term, status.term);
         controller_activate(h->controller, img, clock_monotonic_ms());
         clocks_activate(&h->clocks, clock_monotonic_ms());
     }

@@ -160,6 +160,11 @@ typedef void quorum_done(void *arg, enum error_code err, struct slice value);
 void quorum_submit(struct quorum *q, struct slice command, int64_t timeout_ms, quorum_done *done,
                    void *arg);
 
+/* The same for a decision of the active controller of this term. It times out as soon as this node
+ * no longer leads in that term, because it rests on what a former controller has heard. */
+void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command, int64_t timeout_ms,
+                           quorum_done *done, void *arg);
+
 /* The answer to callbacks.forward(). err: ERR_NONE, ERR_NOT_CONTROLLER (the batch was certainly not
  * appended), or another error (the result is unknown). */
 void quorum_forwarded(struct quorum *q, int64_t sequence, enum error_code err, int64_t index,

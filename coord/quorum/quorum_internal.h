@@ -48,6 +48,7 @@ struct submission {
     struct quorum *q;
     struct buffer command;
     int64_t deadline_ms;
+    int64_t term;      /* it is valid only while this node leads in this term; 0: always */
     quorum_done *done; /* NULL: it timed out and was answered */
     void *arg;
 };

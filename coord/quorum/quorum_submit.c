@@ -129,10 +129,12 @@ static void own_encode(struct quorum *q)
     buffer_deinit(&nothing);
 }
 
-static void own_expire(struct own_batch *own, int64_t now_ms)
+static void own_expire(struct quorum *q, int64_t now_ms)
 {
+    struct own_batch *own = &q->own;
     LIST_FOR_EACH (s, &own->submissions, struct submission, link) {
-        if (now_ms < s->deadline_ms || s->done == NULL)
+        bool deposed = s->term != 0 && s->term != (int64_t)q->lead_term;
+        if ((now_ms < s->deadline_ms && !deposed) || s->done == NULL)
             continue;
         submission_answer(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
         own->stale = true;
@@ -237,7 +239,7 @@ static void own_send(struct quorum *q)
                      q->options.callbacks.forward != NULL;
     if (!q->ready && !elsewhere)
         return;
-    own_expire(own, clock_monotonic_ms());
+    own_expire(q, clock_monotonic_ms());
     if (own->stale)
         own_encode(q);
     if (q->ready) {
@@ -521,7 +523,14 @@ static void submission_arrived(struct inbox_message *message)
 void quorum_submit(struct quorum *q, struct slice command, int64_t timeout_ms, quorum_done *done,
                    void *arg)
 {
+    quorum_submit_in_term(q, 0, command, timeout_ms, done, arg);
+}
+
+void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command, int64_t timeout_ms,
+                           quorum_done *done, void *arg)
+{
     struct submission *s = mem_zalloc(sizeof(*s));
+    s->term = term;
     s->message.run = submission_arrived;
     s->q = q;
     s->deadline_ms = clock_monotonic_ms() + timeout_ms;
@@ -575,7 +584,7 @@ void submit_tick(struct quorum *q)
             submission_free(s);
         }
     }
-    own_expire(&q->own, now_ms);
+    own_expire(q, now_ms);
     if (!q->own.active && list_is_empty(&q->queue))
         uv_timer_stop(&q->submit_timer);
 }

@@ -219,6 +219,28 @@ static void a_command_that_timed_out_does_not_happen_after_later_ones(void **unu
     cluster_deinit(&c);
 }
 
+static void a_decision_of_a_controller_counts_only_while_it_leads(void **unused)
+{
+    (void)unused;
+    struct cluster c;
+    struct buffer command = {0};
+    struct quorum_status status;
+    struct waiter w;
+    form(&c);
+    struct cluster_node *follower = &c.nodes[(cluster_leader(&c) + 1) % 3];
+    quorum_status(follower->q, &status);
+    retention_command(&command, "60000");
+    waiter_init(&w, 1);
+    quorum_submit_in_term(follower->q, status.term, buffer_slice(&command), WAIT_MS, waiter_done,
+                          &w);
+    waiter_wait(&w);
+    assert_int_equal(w.err, ERR_REQUEST_TIMED_OUT);
+    assert_int_equal(allocate_many(follower, 1), 0);
+    assert_false(has_retention(follower, "60000"));
+    buffer_deinit(&command);
+    cluster_deinit(&c);
+}
+
 /* Commands that are submitted while a batch is in flight go into the next batch together. */
 static void a_command_that_is_awaited_happens_without_those_that_timed_out(void **unused)
 {
@@ -478,6 +500,7 @@ int main(void)
         cmocka_unit_test(the_first_command_after_a_pause_does_not_wait_for_a_heartbeat),
         cmocka_unit_test(a_new_cluster_begins_with_the_settings_of_its_first_node),
         cmocka_unit_test(an_answer_that_was_lost_does_not_apply_a_batch_twice),
+        cmocka_unit_test(a_decision_of_a_controller_counts_only_while_it_leads),
         cmocka_unit_test(a_command_that_timed_out_does_not_happen_after_later_ones),
         cmocka_unit_test(a_command_that_is_awaited_happens_without_those_that_timed_out),
         cmocka_unit_test(goes_on_after_the_leader_died_and_takes_it_back),
