@@ -16,7 +16,7 @@ import traceback
 from millrace_cluster import SLOWER, until
 from network import Network
 from raw.wire import Closed
-from rig import DEMOTED, HARMS, WELL, Rig, partner
+from rig import DEMOTED, FENCED, HARMS, WELL, Rig, partner
 from traffic import ATOMIC, GROUP, PLAIN, TRANSACTION, Traffic, coordinator
 
 GAP_S = 20  # generous, but below replica.lag.time.max.ms; tests/bench/failover judges the speed
@@ -27,7 +27,8 @@ CELL_S = 420
 
 
 def say(text):
-    print(f"  {datetime.datetime.now(datetime.timezone.utc):%T.%f}"[:-3], text, flush=True)
+    now = f"{datetime.datetime.now(datetime.timezone.utc):%T.%f}"[:-3]
+    print(f"  {now} {text}\n", end="", flush=True)
 
 
 class Cell:
@@ -148,7 +149,11 @@ def harmed(harm, victim, new_rig):
         say("the node is started again")
         rig.start(cell.node)
     rig.wanted_down.clear()
-    return cell.heals()
+    cell.heals()
+    healthy = "|".join(str(node) for node in rig.ids() if node not in blamed)
+    cell.expect("no healthy node lost its roles",
+                lambda: rig.logged(rf"({DEMOTED}|{FENCED}) node_id=({healthy})\b"))
+    return cell.findings
 
 
 def nobody_leaves(cell, slow_nodes):
@@ -230,6 +235,9 @@ def main():
     for number in (signal.SIGALRM, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
     signal.alarm(CELL_S * SLOWER)
+    # The load is light. If other tests took its CPU, all disks would be slow, and none stand out.
+    with contextlib.suppress(PermissionError):
+        os.nice(-5)
     status = 1
     try:
         status = int(bool(run(*sys.argv[1:])))

@@ -14,6 +14,7 @@ from slow_disk import SlowDisk
 
 DISK_MB = 512
 DEMOTED, WELL = "demoting a broker", "a demoted broker is well again"
+FENCED = "this broker is fenced"
 
 
 class Rig(Nodes):
