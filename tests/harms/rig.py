@@ -20,7 +20,8 @@ FENCED = "this broker is fenced"
 class Rig(Nodes):
     def __init__(self, folder, network, binary, two_disks=False, named=False, settings=None):
         """With `named`, nodes and clients find the nodes through a name server."""
-        super().__init__(folder, network, binary, lambda node: harms.UNPRIVILEGED)
+        # As with deploy/cluster, setsid gives each node a share of the CPU of its own.
+        super().__init__(folder, network, binary, lambda node: ["setsid", *harms.UNPRIVILEGED])
         self.settings = {"default.replication.factor": 3, "min.insync.replicas": 2,
                          **(settings or {})}
         self.two_disks, self.named = two_disks, named

@@ -92,6 +92,7 @@ class SlowDisk(Disk):
         """Ends with the mount, or with the test. The second thread answers while the disk waits:
         each loop mount on this machine asks for the attributes of all images."""
         parent = os.getppid()
+        os.setsid()  # gives it a share of the CPU of its own, and Ctrl-C leaves it to the test
         os.closerange(3, device)
         os.closerange(device + 1, os.sysconf("SC_OPEN_MAX"))
         self.device, self.file = device, os.open(self.image, os.O_RDWR)
