@@ -52,7 +52,7 @@ static void folders_watch(struct health_reports *h)
             troubles_set(t, TROUBLE_SYNCS, -1, f.path, "writes or syncs hang");
         else
             troubles_clear(t, TROUBLE_SYNCS, -1, f.path);
-        /* A lone broker gets no advice, and must not take one large sync for a hung disk either. */
+        /* A lone broker gets no advice. The probe tells one large sync from a hung disk. */
         if (h->advice.measure || MIN(f.stalled_ms, f.sync_age_ms) >= 2 * PROBE_MS)
             replicas_folder_probe(h->parts->replicas, i);
     }

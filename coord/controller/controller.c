@@ -25,7 +25,7 @@
 /* Disks must be uneven in this many checks in a row. Retention and bursts of writes make them
  * uneven for a while. */
 #define UNEVEN_CHECKS 3
-/* After its demotion, a broker has this time to join the ISRs. Then it gets its leaderships back. */
+/* After its demotion, a broker has this time to join the ISRs. Then it leads again. */
 #define REJOIN_MS 5000
 /* Most elections in one command, so that a log entry stays small. */
 #define REBALANCE_MAX 1000

@@ -27,8 +27,9 @@ struct watched {
     struct slice partitions;
     struct progress log, roles;
     int64_t heard_ms;
-    int64_t inactive_ms;         /* the last time at which it was fenced or silent */
-    int64_t quick_ms;            /* the last time at which nothing was found */
+    int64_t inactive_ms; /* the last time at which it was fenced or silent */
+    int64_t judged_ms;
+    int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
     uint64_t folders;            /* of the last verdict */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
@@ -59,7 +60,7 @@ static struct watched *watched_get(struct demotions *d, const struct image_broke
     struct watched *w = mem_zalloc(sizeof(*w));
     w->seen.node_id = b->node_id;
     w->epoch = b->epoch;
-    w->heard_ms = w->inactive_ms = w->quick_ms = w->sick_ms = now_ms;
+    w->heard_ms = w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
     return w;
@@ -114,7 +115,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
         return (struct health_advice){0};
     struct watched *w = watched_get(d, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
-        w->inactive_ms = w->quick_ms = w->sick_ms = now_ms;
+        w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
         w->log.behind = w->roles.behind = false;
     }
     if (!image_broker_active(img, node_id))
@@ -148,6 +149,20 @@ static bool covers(const struct image_demotion *now, const struct image_demotion
            (!slice_is_null(next->partitions) && slice_equal(now->partitions, next->partitions));
 }
 
+/* Slowness counts only if it is seen most of the time, since single measurements scatter. */
+static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t now_ms)
+{
+    int64_t passed_ms = now_ms - w->judged_ms;
+    w->judged_ms = now_ms;
+    if (v->kind != DEMOTION_SLOW) {
+        w->slow_ms = MAX(w->slow_ms - 2 * passed_ms, (int64_t)0);
+        return;
+    }
+    w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)SLOW_LASTS_MS);
+    if (w->slow_ms < (w->seen.demoted == DEMOTION_SLOW ? SLOW_LASTS_MS / 2 : SLOW_LASTS_MS))
+        v->kind = DEMOTION_NONE;
+}
+
 /* Returns false if the demotion stays as it is. */
 static bool demotion_next(struct watched *w, const struct image_demotion *now,
                           const struct health_verdict *v, int64_t now_ms,
@@ -159,13 +174,11 @@ static bool demotion_next(struct watched *w, const struct image_demotion *now,
                                     .cause = v->kind != DEMOTION_NONE ? slice_from_text(v->cause)
                                                                       : SLICE_NULL,
                                     .partitions = some ? w->partitions : SLICE_NULL};
-    if (v->kind == DEMOTION_NONE)
-        w->quick_ms = now_ms;
     if (some && w->listed != v->folders)
         return false;
     if (now->kind == DEMOTION_NONE) {
         next->count = now_ms - w->sick_ms < DEMOTION_FORGET_MS ? MIN(now->count, 1000) + 1 : 1;
-        return v->kind > DEMOTION_SLOW || now_ms - w->quick_ms >= SLOW_LASTS_MS;
+        return v->kind != DEMOTION_NONE;
     }
     if (!covers(now, next))
         return true;
@@ -233,7 +246,9 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         const struct image_broker *b = image_find_broker(img, seen->node_id);
         struct health_verdict verdict = health_judge(&view, seen);
         d->suspect |= verdict.suspect;
-        ends |= verdict_follow(watched_get(d, b, now_ms), b, &verdict, now_ms, fx);
+        struct watched *w = watched_get(d, b, now_ms);
+        slowness_weigh(w, &verdict, now_ms);
+        ends |= verdict_follow(w, b, &verdict, now_ms, fx);
     }
     vec_deinit(&heard);
     return ends;

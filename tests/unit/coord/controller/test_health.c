@@ -152,6 +152,21 @@ static void old_measurements_of_peers_only_raise_a_suspicion(void **state)
     assert_string_equal(after(w, STEP_MS), "slow,,");
 }
 
+static void single_measurements_neither_hide_slowness_nor_prolong_it(void **state)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 24; i++) {
+        w->of[1].sync_us = i % 8 == 7 ? 0 : 500000;
+        pass(w, STEP_MS);
+    }
+    assert_string_equal(after(w, 0), "slow,,");
+    for (int i = 0; i < 24; i++) {
+        w->of[1].sync_us = i % 8 == 7 ? 500000 : 0;
+        pass(w, STEP_MS);
+    }
+    assert_string_equal(after(w, 0), ",,");
+}
+
 static void the_judging_of_slowness_can_be_off(void **state)
 {
     struct world *w = *state;
@@ -221,6 +236,7 @@ int main(void)
         TEST(a_hung_folder_counts_but_not_one_large_sync),
         TEST(a_harm_of_all_or_most_demotes_nobody),
         TEST(old_measurements_of_peers_only_raise_a_suspicion),
+        TEST(single_measurements_neither_hide_slowness_nor_prolong_it),
         TEST(the_judging_of_slowness_can_be_off),
         TEST(one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still),
         TEST(a_broker_that_applies_no_metadata_is_fenced),
