@@ -1,6 +1,7 @@
 """Grows one node into three, as the manual says, and describes the result."""
 import json
 import pathlib
+import subprocess
 
 import manual
 from commands import BINARY, voters
@@ -32,6 +33,11 @@ def grow(cluster):
     until(lambda: cluster.active(1) == {1, 2, 3}, what="three brokers")
     for command in replicate:
         manual.run(command, cluster, 1, words)
+
+
+def doctor(cluster, node=1):
+    return subprocess.run([BINARY, "doctor", "-b", cluster.address(node)], capture_output=True,
+                          text=True, timeout=60, check=False).stdout
 
 
 def shape(cluster):

@@ -4,7 +4,7 @@ import shutil
 import pytest
 
 from commands import await_voters, command
-from growing import name_three_voters
+from growing import doctor, name_three_voters
 from millrace_cluster import until
 from raw import api
 from raw.records import batch
@@ -67,6 +67,10 @@ def test_two_clusters_with_one_id_both_say_so_and_keep_their_data(make_cluster, 
     cluster.start_only(1)
     await_line(cluster, 1, SECOND)
     until(lambda: f"node 1 {SECOND}" in cluster.log(2) + cluster.log(3), what="the other side")
+    for node in (1, 2, 3) if first_size == 1 else (2, 3):  # one of three voters does not serve
+        until(lambda n=node: SECOND in doctor(cluster, n), what=f"the finding of node {node}")
+        status = command(cluster, "status", through=node)
+        assert status.returncode == 1 and SECOND in status.stdout
     assert has_orders(cluster, 1) and cluster.active(2) == {2, 3}
 
     for node in 2, 3:

@@ -1,8 +1,6 @@
 """A cluster that grew equals one that began at that size."""
-import subprocess
-
-from commands import BINARY, await_voters, command, voters
-from growing import grow, name_three_voters, shape
+from commands import await_voters, command, voters
+from growing import doctor, grow, name_three_voters, shape
 from millrace_cluster import until
 from queue_member import Queue
 from raw import api
@@ -13,11 +11,6 @@ def use(cluster, group):
     """Uses each internal topic."""
     Queue(cluster, group, 3, topic="orders")
     until(lambda: cluster.seen_by(1, "__consumer_offsets"), what="the topic of offsets")
-
-
-def doctor(cluster):
-    return subprocess.run([BINARY, "doctor", "-b", cluster.address(1)], capture_output=True,
-                          text=True, timeout=60, check=False).stdout
 
 
 def test_cluster_that_grew_by_the_manual_equals_one_that_began_with_three(make_cluster):
