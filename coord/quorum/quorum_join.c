@@ -18,7 +18,7 @@
  *     folder was last used
  *
  * A voter that lost its disk does not know any more how it voted. So its old Raft id is never used
- * again. transport.h describes the messages. 
+ * again. transport.h describes the messages.
  *
  * If the file sets cluster.id, an earlier cluster may have had the same id and the same Raft ids.
  * So the new log gets a random mark, as after a restore, and no node takes the two for one.
