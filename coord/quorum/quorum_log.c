@@ -317,6 +317,13 @@ int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
  */
 void log_turn(const struct quorum *q)
 {
+    static const char WITH_ERRNO[] = "write failed: -";
+    if (strncmp(q->io.errmsg, WITH_ERRNO, strlen(WITH_ERRNO)) == 0) {
+        char text[RAFT_ERRMSG_BUF_SIZE + 128];
+        snprintf(text, sizeof(text), "%s (%s)", q->io.errmsg,
+                 strerror((int)strtol(q->io.errmsg + strlen(WITH_ERRNO), NULL, 10)));
+        write_failed(q, text);
+    }
     if (strncmp(q->io.errmsg, "write failed", 12) == 0 ||
         strncmp(q->io.errmsg, "short write", 11) == 0)
         write_failed(q, q->io.errmsg);
