@@ -97,6 +97,8 @@ class Cell:
     def clients_go_on(self, timeout_s=GAP_S):
         now_s = time.monotonic()
         self.expect("all clients go on", lambda: self.traffic.stuck(now_s), timeout_s)
+        self.expect("the coordinator returns the new offsets", self.traffic.reader.unconfirmed,
+                    timeout_s)
 
     def untold(self, nodes, harm):
         """A node that has stopped can tell the cause only in its log."""

@@ -90,6 +90,13 @@ class Reader(threading.Thread):
             except KafkaException as e:
                 self.errors.append(str(e))
 
+    def unconfirmed(self):
+        """Returns the commits that a new member would not be told."""
+        with self.lock:
+            committed = dict(self.committed)
+        told = self.watch.ask()
+        return {p: offset for p, offset in committed.items() if told.get(p, -1) < offset}
+
     def _commit(self, fresh):
         for done in self.consumer.commit(asynchronous=False) if fresh else ():
             if done.error is None and done.partition in fresh:
