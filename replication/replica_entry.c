@@ -117,6 +117,13 @@ void replica_leave_log(struct replica_entry *e)
     e->base.partition = NULL;
 }
 
+/* The journal would wait for room for the held batches, and so keep a deleted file on the disk. */
+static void held_give_up(const struct log *log)
+{
+    if (fs_is_full(held_end(log_active(log))))
+        held_drop(log_active(log));
+}
+
 static void entry_free(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
@@ -125,6 +132,8 @@ static void entry_free(struct replica_entry *e)
     if (err != 0)
         LOG_WARN("could not remove a log folder", "topic=%s partition=%d error=\"%s\"", e->topic,
                  e->base.index, strerror(-err));
+    if (err == 0 && e->left != NULL && !e->kept_aside)
+        held_give_up(partition_log(e->left));
     partition_free(e->base.partition);
     partition_free(e->left);
     replica_drop_unsynced(e);

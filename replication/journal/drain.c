@@ -2,6 +2,7 @@
 #include "replication/journal/drain.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -28,6 +29,8 @@ static void drain_run(struct drain *d, bool may_pause)
         int64_t began_us = clock_monotonic_us();
         int none = 0, err = segment_settle(seg);
         sync_us = clock_monotonic_us() - began_us;
+        if (d->unwritten != NULL)
+            d->unwritten[i] = fs_is_full(err);
         if (fs_is_full(err))
             atomic_store(&d->full, true);
         else
@@ -80,4 +83,6 @@ void drain_drop(struct drain *d)
     FOR_EACH (seg, d->segments.items, (ptrdiff_t)d->segments.count)
         segment_unref(*seg);
     vec_deinit(&d->segments);
+    free(d->unwritten);
+    d->unwritten = NULL;
 }

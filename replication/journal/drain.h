@@ -23,6 +23,7 @@ struct drain {
     atomic_bool awaited; /* somebody needs its end, so it does not pause; any thread sets it */
     atomic_int error;    /* the first one, but for this: */
     atomic_bool full;    /* held batches found no room */
+    bool *unwritten;     /* for each segment, whether its batches found none; may be NULL */
 };
 
 /* Starts threads until `threads` of them work on it. Returns false if none could be started. */

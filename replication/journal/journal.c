@@ -383,7 +383,7 @@ int64_t journal_drain_due_ms(const struct journal *j)
 void journal_drain_begin(struct journal *j, struct drain *drain)
 {
     CHECK(j->commit.entries == 0);
-    *drain = (struct drain){0};
+    *drain = (struct drain){.unwritten = mem_zalloc(j->segments.count * sizeof(bool))};
     j->drained = j->ring;
     FOR_EACH (seg, j->segments.items, (ptrdiff_t)j->segments.count)
         vec_push(&drain->segments, *seg);
@@ -403,7 +403,8 @@ int journal_drain_end(struct journal *j, struct drain *drain)
     atomic_fetch_add(&j->counts->of[JOURNAL_SEGMENT_SYNCS], (int64_t)drain->segments.count);
     int sync_error = drain_await(drain, 0);
     for (size_t i = 0; fs_is_full(sync_error) && i < drain->segments.count; i++)
-        drain_later(j, drain->segments.items[i]);
+        if (drain->unwritten[i]) /* another one may be deleted, and has to free its room */
+            drain_later(j, drain->segments.items[i]);
     drain_drop(drain);
     if (fs_is_full(sync_error))
         return sync_error;

@@ -84,5 +84,5 @@ int journal_drainers(const struct journal *j);
 void journal_drain_begin(struct journal *j, struct drain *drain);
 /* Finishes the drain, and frees the room of its blocks. Returns 0, or -errno of a segment's sync.
  * All entries are then kept for the next start, and the caller uses log_check_journaled().
- * After fs_is_full(), nothing has failed: the next drain takes these segments as well. */
+ * After fs_is_full(), nothing has failed: the next drain takes the unwritten segments, too. */
 int journal_drain_end(struct journal *j, struct drain *drain) MUST_CHECK;

@@ -140,5 +140,8 @@ int held_end(struct segment *seg)
 
 void held_drop(struct segment *seg)
 {
-    piece_leave(seg, atomic_exchange(&seg->held, NULL));
+    mutex_lock(&seg->lock);
+    struct held_piece *piece = atomic_exchange(&seg->held, NULL);
+    mutex_unlock(&seg->lock);
+    piece_leave(seg, piece);
 }

@@ -31,5 +31,5 @@ int64_t held_unwritten_from(struct segment *seg);
  * still held. */
 int held_write(struct segment *seg) MUST_CHECK;
 int held_end(struct segment *seg) MUST_CHECK;
-/* Frees the piece without a write, because the segment's last reference is gone. */
+/* Frees the piece without a write, because nobody will read the segment again. */
 void held_drop(struct segment *seg);

@@ -121,6 +121,37 @@ static void a_drain_that_finds_no_room_for_them_tries_again(void **state)
     }
 }
 
+static atomic_bool no_room;
+
+static int write_if_room(void *arg, struct fs_file file, const struct iovec *parts, int count,
+                         int64_t position)
+{
+    return no_room ? -ENOSPC : fail_write(arg, file, parts, count, position);
+}
+
+/* The disk gets the room of a deleted file only when that is closed. */
+static void such_a_drain_keeps_no_file_of_a_removed_replica_open(void **state)
+{
+    (void)state;
+    disk.fs.write = write_if_room;
+    struct replicas *rs = start();
+    int64_t end = three_held(rs, leader(rs, 0));
+    journaled(rs, leader(rs, 1));
+    journaled(rs, leader(rs, 2));
+    hold_next(leader(rs, 2));
+    acked(rs, leader(rs, 2));
+    no_room = true;
+    for (int32_t index = 1; index <= 2; index++) {
+        replicas_remove(rs, topic_t, index);
+        AWAIT(file_cache_open_count(rs->fs->files) == 3 - index);
+    }
+    lose_power(rs);
+    no_room = false;
+    rs = start();
+    assert_whole(rs, 0, end);
+    replicas_close(rs);
+}
+
 static struct log_read read_from(struct replica *r, int64_t offset, int32_t memory_max)
 {
     struct replica_read in = {.current_leader_epoch = -1,
@@ -354,6 +385,7 @@ int main(void)
         JOURNAL_TEST(they_outlive_the_process_and_the_power),
         JOURNAL_TEST(a_drain_writes_them_before_their_entries_go),
         JOURNAL_TEST(a_drain_that_finds_no_room_for_them_tries_again),
+        JOURNAL_TEST(such_a_drain_keeps_no_file_of_a_removed_replica_open),
         JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),
         JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file),
         JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them),
