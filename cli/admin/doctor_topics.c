@@ -57,8 +57,8 @@ static void racks_check(struct doctor *d, const struct metadata_response *m)
 {
     struct spread_brokers brokers = {0};
     struct doctor_names names = {
-        .hint =
-            "If `millrace move list` shows no move, use `millrace move start` to separate them."};
+        .hint = "If `millrace move list` shows no move, run `millrace move start TOPIC --to "
+                "BROKERS`. Let the racks take turns in that list, or give --plan."};
     FOR_EACH (b, m->brokers, m->brokers_count)
         spread_add(&brokers, b->node_id, b->rack);
     FOR_EACH (topic, m->topics, m->topics_count) {

@@ -66,6 +66,7 @@ struct controller {
     struct laggards laggards;
     size_t laggards_told; /* number of stuck partitions at the last warning */
     struct absences absences;
+    int level;             /* of the metadata, at the last look */
     const char *hindrance; /* of rebuilding, as it was last logged; NULL: none */
 };
 
@@ -147,6 +148,7 @@ void controller_activate(struct controller *c, const struct image *img, int64_t 
     c->rebalance_ms = now_ms + c->options.rebalance_interval_ms;
     c->disks_ms = now_ms + c->options.disks_check_ms;
     c->uneven = 0;
+    c->level = level_of(img);
     laggards_deinit(&c->laggards);
     overdue_deinit(&c->overdue);
     absences_deinit(&c->absences);
@@ -520,6 +522,18 @@ static void absences_follow(struct controller *c, const struct image *img, int64
         unsettle(img, c->absences.missed, fx);
 }
 
+/* The software of lower levels left replicas in one rack when racks were set later. */
+static void upgrade_follow(struct controller *c, const struct image *img,
+                           struct controller_effects *fx)
+{
+    int before = c->level;
+    c->level = level_of(img);
+    if (before >= LEVEL_DEMOTIONS || c->level < LEVEL_DEMOTIONS || !balance_lacks_racks(img))
+        return;
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        unsettle(img, (*b)->node_id, fx);
+}
+
 static void rebuild(struct controller *c, const struct image *img, bool sized,
                     struct controller_effects *fx)
 {
@@ -665,8 +679,10 @@ static void replicas_move(struct controller *c, const struct image *img, int64_t
                           struct controller_effects *fx)
 {
     bool enabled = c->options.balance_enabled;
-    if (enabled)
+    if (enabled) {
         absences_follow(c, img, now_ms, fx);
+        upgrade_follow(c, img, fx);
+    }
     bool sized = sizes_known(c, img, now_ms, fx);
     laggards_follow(c, img, now_ms);
     size_t before = fx->commands.count;

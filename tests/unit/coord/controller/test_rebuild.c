@@ -14,11 +14,11 @@ struct world {
 };
 
 /* `racks` has a letter for each broker; "-" is no rack. Each has 100 GB of free space. */
-static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
+static struct world *world_at_level(int level, const char *racks, int64_t rebuild_after_ms)
 {
     struct world *w = mem_zalloc(sizeof(*w));
     kit_init(&w->k);
-    kit_level(&w->k, LEVEL_NOW);
+    kit_level(&w->k, level);
     for (int32_t id = 1; racks[id - 1] != '\0'; id++) {
         char rack[] = {racks[id - 1], '\0'};
         join(&w->k, id, rack[0] != '-' ? rack : NULL);
@@ -34,6 +34,11 @@ static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
                                                        .rebuild_after_ms = rebuild_after_ms});
     controller_activate(w->c, kit_image(&w->k), w->now_ms);
     return w;
+}
+
+static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
+{
+    return world_at_level(LEVEL_NOW, racks, rebuild_after_ms);
 }
 
 static int world_free(void **state)
@@ -200,6 +205,21 @@ static void replicas_that_an_operator_put_into_one_rack_stay(void **state)
     assert_int_equal(pass(w, LOST_MS), 0);
 }
 
+static void racks_from_before_an_upgrade_are_repaired_once_when_it_ends(void **state)
+{
+    struct world *w = *state = world_at_level(4, "aabb", LOST_MS);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
+    assert_int_equal(pass(w, 20000), 0);
+    struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, SLICE("5")};
+    struct alter_resource upgrade = {
+        .kind = RESOURCE_FEATURE, .name = FEATURES_RESOURCE, .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(&w->k, alter_resource, &upgrade), ERR_NONE);
+    pass(w, 20000);
+    assert_false(balance_lacks_racks(kit_image(&w->k)));
+    assert_int_equal(kit_topic_on(&w->k, "b", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
+    assert_int_equal(pass(w, 20000), 0);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, world_free)
 
 int main(void)
@@ -217,6 +237,7 @@ int main(void)
         TEST(copies_come_before_racks_and_racks_before_shares),
         TEST(topic_that_was_created_without_a_rack_gets_it_later),
         TEST(replicas_that_an_operator_put_into_one_rack_stay),
+        TEST(racks_from_before_an_upgrade_are_repaired_once_when_it_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
