@@ -302,6 +302,8 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     out->lease_ms =
         (int32_t)controller_lease_ms(config_number(h->parts.config, CONFIG_SESSION_TIMEOUT_MS),
                                      config_number(h->parts.config, CONFIG_QUORUM_ELECTION_MS));
+    if (answer.advice.no_lease)
+        out->lease_ms = 0;
 }
 
 void controller_host_connection_lost(struct controller_host *h, uint64_t connection)

@@ -126,7 +126,7 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
 bool health_reports_take(struct health_reports *h, const struct broker_hello_response *r)
 {
     bool changed = h->advice.folders != (uint64_t)r->sick_folders;
-    h->advice = (struct health_advice){r->measure, (uint64_t)r->sick_folders};
+    h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
     for (int i = 0; changed && i < folders_count(h); i++)
         replicas_folder_avoid(h->parts->replicas, i,
                               (h->advice.folders & health_folder_bit(i)) != 0);

@@ -179,7 +179,7 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
         return peer_connect(p, thread, b, peer) ? peer->client : NULL;
     }
     int err = peer->client != NULL ? client_error(peer->client) : 0;
-    if (err == -ECONNRESET || (err != 0 && peer->by_controller))
+    if (err == -ECONNRESET || err == -ETIMEDOUT || (err != 0 && peer->by_controller))
         peer->by_controller = !peer->by_controller;
     if (peer_connect(p, thread, b, peer))
         return peer->client;

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "broker/cluster/peers.h"
+#include "coord/controller/controller.h"
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
 
@@ -12,7 +14,8 @@
 
 struct peer {
     int32_t node_id;
-    int64_t heard; /* index of the newest image that it has confirmed, -1: none */
+    int64_t heard;       /* index of the newest image that it has confirmed, -1: none */
+    int64_t relieved_ms; /* since when it is awaited although it is relieved; 0: it is not */
     bool asking;
     bool failed; /* the failure is logged once, until the broker answers */
 };
@@ -107,6 +110,25 @@ static bool may_speak(const struct takeover *t, const struct image_broker *b)
     return b->node_id != t->parts.self->id && !b->fenced && !b->shutting_down;
 }
 
+/* Returns true if the wait for a relieved broker ends now. */
+static bool lease_outlast(struct takeover *t, struct peer *p, const struct image *img)
+{
+    const struct config *c = t->parts.config;
+    if (p->heard >= t->wanted || !broker_is_relieved(img, p->node_id)) {
+        p->relieved_ms = 0;
+        return false;
+    }
+    int64_t now_ms = clock_monotonic_ms();
+    if (p->relieved_ms == 0)
+        p->relieved_ms = now_ms;
+    again_after(t, RETRY_MS);
+    if (now_ms - p->relieved_ms <= controller_lease_ms(config_number(c, CONFIG_SESSION_TIMEOUT_MS),
+                                                       config_number(c, CONFIG_QUORUM_ELECTION_MS)))
+        return false;
+    p->heard = t->wanted;
+    return true;
+}
+
 static void ask_all(struct takeover *t)
 {
     thread_assert(&NET);
@@ -123,12 +145,21 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     thread_assert(&NET);
-    ask_all(arg);
+    struct takeover *t = arg;
+    struct image *img = quorum_image(t->parts.quorum);
+    bool grown = false;
+    FOR_EACH (p, t->peers.items, t->peers.count)
+        grown |= lease_outlast(t, p, img);
+    image_unref(img);
+    ask_all(t);
+    if (grown)
+        t->heard(t->arg);
 }
 
 void takeover_ask(struct takeover *t, int64_t index)
 {
     t->wanted = MAX(t->wanted, index);
+    again_after(t, RETRY_MS);
     ask_all(t);
 }
 

@@ -7,7 +7,8 @@
  * joined, still takes itself for the coordinator until it has applied the change. It would return
  * older offsets than those that are committed here by then. So this node asks all brokers to wait
  * for the image in which the slot moved (AwaitImage). It repeats this for a broker that neither
- * answers nor is fenced.
+ * answers nor is fenced. A demoted broker may be out of reach, but its lease ends unless it knows
+ * that it has no slots. So it is awaited only for the time of a lease.
  */
 #pragma once
 

@@ -26,6 +26,7 @@ struct watched {
     uint64_t listed;
     struct slice partitions;
     struct progress log, roles;
+    int64_t relieved_index; /* the first image in which it was seen relieved; 0: it is not */
     int64_t heard_ms;
     int64_t inactive_ms; /* the last time at which it was fenced or silent */
     int64_t judged_ms;
@@ -116,6 +117,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     struct watched *w = watched_get(d, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
         w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
+        w->relieved_index = 0;
         w->log.behind = w->roles.behind = false;
     }
     if (!image_broker_active(img, node_id))
@@ -126,7 +128,14 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
-    return (struct health_advice){d->suspect, w->folders == HEALTH_ALL_FOLDERS ? 0 : w->folders};
+    if (!broker_is_relieved(img, node_id))
+        w->relieved_index = 0;
+    else if (w->relieved_index == 0)
+        w->relieved_index = img->index;
+    return (struct health_advice){.measure = d->suspect,
+                                  .folders = w->folders == HEALTH_ALL_FOLDERS ? 0 : w->folders,
+                                  .no_lease = w->relieved_index > 0 &&
+                                              report->roles_index < w->relieved_index};
 }
 
 /* --- Commands --- */

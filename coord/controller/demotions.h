@@ -31,6 +31,7 @@ struct health_report {
 struct health_advice {
     bool measure;     /* probe the folders, and ping often */
     uint64_t folders; /* list their partitions, and put no new replicas there */
+    bool no_lease;    /* see broker_is_relieved() */
 };
 
 struct controller_effects;

@@ -28,6 +28,15 @@ enum demotion_kind {
 const char *demotion_name(enum demotion_kind kind);
 /* Whether all replicas of this broker are demoted, or some. */
 bool broker_is_demoted(const struct image *img, int32_t node_id);
+/* Whether it is demoted, and has given up all coordinator slots. It gets no lease until it knows
+ * that. So the new coordinators need not reach it (broker/coordinators/takeover.h). */
+static inline bool broker_is_relieved(const struct image *img, int32_t node_id)
+{
+    for (int i = 0; i < COORDINATOR_SLOTS; i++)
+        if (img->slots[i].node_id == node_id)
+            return false;
+    return broker_is_demoted(img, node_id);
+}
 enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
                                int32_t node_id);
 /* Whether a replica has to stay out of an ISR that has `others` members without it. */

@@ -198,6 +198,17 @@ static void a_broker_that_applies_no_metadata_is_fenced(void **state)
     assert_true(broker(w, 3)->fenced);
 }
 
+static void a_demoted_broker_has_no_lease_until_it_knows_it(void **state)
+{
+    struct world *w = *state;
+    w->of[3].full = w->of[3].stale = true;
+    assert_string_equal(after(w, 500), ",,stuck");
+    assert_true(w->of[3].advice.no_lease);
+    w->of[3].stale = false;
+    assert_string_equal(after(w, STEP_MS), ",,stuck");
+    assert_false(w->of[3].advice.no_lease);
+}
+
 static void one_end_of_a_cut_link_gives_way(void **state)
 {
     struct world *w = *state;
@@ -240,6 +251,7 @@ int main(void)
         TEST(the_judging_of_slowness_can_be_off),
         TEST(one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still),
         TEST(a_broker_that_applies_no_metadata_is_fenced),
+        TEST(a_demoted_broker_has_no_lease_until_it_knows_it),
         TEST(one_end_of_a_cut_link_gives_way),
         TEST(a_link_that_is_cut_both_ways_costs_one_broker),
         TEST(lost_packets_demote_the_broker_that_all_bad_links_share),
