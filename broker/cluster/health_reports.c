@@ -59,7 +59,7 @@ static void folders_watch(struct health_reports *h)
 }
 
 /* Requests that wait on a broker without roles may never end, and a network thread may hang in a
- * write. Clients would wait for their timeouts. A closed connection makes them ask another broker. */
+ * write. Clients would wait for their timeouts. A closed connection sends them elsewhere. */
 static void clients_release(struct health_reports *h)
 {
     const struct self *self = h->parts->self;
