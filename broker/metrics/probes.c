@@ -106,10 +106,24 @@ static const char *why_not_linked(struct probes *p)
 }
 
 /* A broker with one bad folder of several still serves the others. */
+static bool is_wholly_demoted(const struct image_broker *b)
+{
+    return b->demotion.kind != DEMOTION_NONE && slice_is_null(b->demotion.partitions);
+}
+
+static bool any_serves(const struct image *img)
+{
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if (image_broker_here(img, (*b)->node_id) && !is_wholly_demoted(*b))
+            return true;
+    return false;
+}
+
+/* If all disks are full, clients still need a way in, to read and to make room. */
 static const char *why_demoted(struct probes *p, const struct image *img)
 {
     const struct image_broker *b = img != NULL ? image_find_broker(img, p->from.self->id) : NULL;
-    if (b == NULL || b->demotion.kind == DEMOTION_NONE || !slice_is_null(b->demotion.partitions))
+    if (b == NULL || !is_wholly_demoted(b) || !any_serves(img))
         return NULL;
     snprintf(p->said, sizeof(p->said), "The broker is demoted: " SLICE_FMT ".\n",
              SLICE_ARG(b->demotion.cause));

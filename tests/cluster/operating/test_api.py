@@ -429,6 +429,19 @@ def probe(api, path):
         return answer.status
 
 
+def test_demoted_brokers_stay_ready_while_no_other_is_better(make_cluster):
+    """No disk has room for this reserve. Clients must still get in, to read and to delete."""
+    cluster = make_cluster(3, log_dir_reserve_bytes=1 << 60)
+    apis = [Api(cluster, node) for node in cluster.ids()]
+    until(lambda: all(b["demoted"] for api in apis for b in api.all("brokers")))
+    until(lambda: all(probe(api, "/readyz") == 200 for api in apis), what="three ready brokers")
+    cluster.stop(3)
+    with open(cluster.dir / "node-3" / "server.properties", "a", encoding="utf-8") as file:
+        print("log.dir.reserve.bytes=0", file=file)
+    cluster.start(3)
+    until(lambda: [probe(api, "/readyz") for api in apis] == [503, 503, 200])
+
+
 def test_a_node_without_a_quorum_lives_but_is_not_ready(shared, api):
     shared.pause(2)
     shared.pause(3)
