@@ -90,7 +90,11 @@ static bool is_excluded(const struct image *img, const struct image_topic *topic
     enum demotion_kind kind = demotion_of(img, topic->id, index, node_id);
     if (kind == DEMOTION_NONE || ids_contain(p->isr, p->isr_count, node_id))
         return false;
-    return demotion_excludes(kind, demotion_of(img, topic->id, index, p->leader), p->isr_count,
+    int others = 0; /* a slow replica may take the place of a stuck one */
+    FOR_EACH (id, p->isr, p->isr_count)
+        others +=
+            kind == DEMOTION_STUCK || demotion_of(img, topic->id, index, *id) != DEMOTION_STUCK;
+    return demotion_excludes(kind, demotion_of(img, topic->id, index, p->leader), others,
                              (int)topic_config_number(img, topic, "min.insync.replicas", NULL));
 }
 

@@ -96,6 +96,21 @@ static void a_slow_replica_helps_out_while_another_is_down(void **state)
     kit_deinit(&k);
 }
 
+static void a_slow_replica_takes_the_place_of_a_stuck_one(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    demote(&k, 1, DEMOTION_SLOW);
+    demote(&k, 3, DEMOTION_STUCK);
+    EXPECT(&k, "t", 2, 2, 3);
+    assert_int_equal(absent(&k), 0);
+    assert_int_equal(kit_isr(&k, "t", IDS(2, 3, 1), 3), ERR_NONE);
+    EXPECT(&k, "t", 2, 2, 1);
+    assert_int_equal(absent(&k), 4);
+    kit_deinit(&k);
+}
+
 static void an_unreached_broker_follows_and_leads_only_as_the_last(void **state)
 {
     (void)state;
@@ -139,6 +154,7 @@ int main(void)
         cmocka_unit_test(a_stuck_broker_gives_up_all_roles_until_it_is_well),
         cmocka_unit_test(slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum),
         cmocka_unit_test(a_slow_replica_helps_out_while_another_is_down),
+        cmocka_unit_test(a_slow_replica_takes_the_place_of_a_stuck_one),
         cmocka_unit_test(an_unreached_broker_follows_and_leads_only_as_the_last),
         cmocka_unit_test(one_of_two_disks_demotes_only_its_replicas),
     };
