@@ -66,7 +66,8 @@ static void hello_now(void *arg);
  * that the controller still hears what is wrong with it. */
 static void leader_guess(struct link *l, struct quorum_status *status)
 {
-    if (status->term != l->term || status->leader_id != l->named_id) {
+    bool leads = status->leader && quorum_leads_surely(l->parts.quorum);
+    if (leads || status->term != l->term || status->leader_id != l->named_id) {
         l->term = status->term;
         l->named_id = status->leader_id;
         l->lost_ms = l->guesses = 0;
@@ -125,6 +126,14 @@ static void lost_note(struct link *l)
     image_unref(img);
 }
 
+/* The leader that this node knows may only need time to begin. A guess could then go to a dead
+ * voter, and the session would end before that hello does. */
+static bool is_wrong_node(const struct link *l, const struct broker_hello_response *r)
+{
+    bool confirmed = l->guesses == 0 && !l->own && r->leader_id == l->controller_id;
+    return r->error_code == ERR_NOT_CONTROLLER && !confirmed;
+}
+
 static void hello_after(struct link *l, int64_t delay_ms)
 {
     struct timeval after = {.tv_sec = delay_ms / 1000, .tv_usec = delay_ms % 1000 * 1000};
@@ -180,7 +189,7 @@ static void hello_answered(void *arg, int err, const void *response)
         return;
     }
     outcome_note(l, err, r);
-    if (err == 0 ? r->error_code == ERR_NOT_CONTROLLER : l->guesses > 0)
+    if (err == 0 ? is_wrong_node(l, r) : l->guesses > 0)
         lost_note(l);
     else
         l->lost_ms = 0;

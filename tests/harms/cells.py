@@ -211,6 +211,24 @@ def waits_longer(new_rig):
     return cell.heals()
 
 
+def slow_election(new_rig):
+    """A broker that looks for a controller tries node 2 first, and would wait for it."""
+    rig = new_rig(settings={"controller.quorum.election.timeout.ms": 2000,
+                            "broker.session.timeout.ms": 5000})
+    while (node := rig.controller()) != 2:
+        rig.stop(node)
+        rig.start(node)
+    silent = "fencing a broker node_id={} reason=session_timeout"
+    with rig.disks[1].slow(0.45), rig.disks[3].slow(0.45):
+        rig.pause(2)
+        with contextlib.suppress(AssertionError):  # slow voters may elect nobody for long
+            until(lambda: rig.logged(silent.format(2)), GAP_S)
+    until(lambda: rig.logged(silent.format(2)), HEAL_S, "the next controller")
+    rig.resume(2)
+    assert not rig.logged(silent.format("[13]")), "a healthy broker was fenced"
+    return rig.faults()
+
+
 CELLS = {
     **{f"{name}:{victim}": functools.partial(harmed, harm, victim)
        for name, harm in HARMS.items() for victim in harm.victims},
@@ -219,6 +237,7 @@ CELLS = {
     "smallest-isr:minimum": functools.partial(smallest_isr, 3, 3),
     "smallest-isr:two": functools.partial(smallest_isr, 2, 1),
     "waits-longer": waits_longer,
+    "slow-election": slow_election,
 }
 
 
