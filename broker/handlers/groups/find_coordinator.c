@@ -60,6 +60,10 @@ static struct found find(struct request *req, int8_t key_type, struct slice key)
     if (req->image == NULL)
         return f;
     int32_t owner = req->image->slots[image_slot_of(key)].node_id;
+    const struct self *self = &req->node->self;
+    int64_t session_ms = config_number(&req->node->config, CONFIG_SESSION_TIMEOUT_MS);
+    if (owner == self->id && !self_lease_may_return(self, session_ms) && !self_has_lease(self))
+        return f; /* its metadata may stand still, and only another broker knows the owner */
     const struct image_broker *b = owner >= 0 ? image_find_broker(req->image, owner) : NULL;
     if (b == NULL || !request_endpoint(req, b, &f.host, &f.port))
         return f;
