@@ -15,9 +15,11 @@ struct health_reports {
     int64_t session_ms;
     struct pings *pings;
     struct health_advice advice;
-    int64_t probed_ms;
-    bool serves;    /* it has had a lease since its clients were last sent away */
-    int8_t demoted; /* in the image whose roles it has taken over */
+    int64_t probed_ms, turned_ms;
+    int64_t needed_ms; /* the last time at which clients had no better broker to go to */
+    bool stale;        /* the controller has fenced it, and knows that its metadata is old */
+    bool serves;       /* it has had a lease since its clients were last sent away */
+    int8_t demoted;    /* in the image whose roles it has taken over */
 };
 
 struct health_reports *health_reports_start(const struct link_parts *parts)
@@ -58,19 +60,30 @@ static void folders_watch(struct health_reports *h)
     }
 }
 
+/* Without a quorum no broker has a lease, so clients may as well wait here. And a process that was
+ * paused gets the time to learn what has happened. */
+static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    bool paused = now_ms - h->turned_ms >= h->session_ms;
+    h->turned_ms = now_ms;
+    if (leased || paused || pings_most_are_down(h->pings))
+        h->needed_ms = now_ms;
+    return h->stale || now_ms - h->needed_ms >= h->session_ms;
+}
+
 /* Requests that wait on a broker without roles may never end, and a network thread may hang in a
  * write. Clients would wait for their timeouts. A closed connection sends them elsewhere. */
-static void clients_release(struct health_reports *h)
+static void clients_release(struct health_reports *h) ON(NET)
 {
     const struct self *self = h->parts->self;
     struct image *img = wiring_image(h->parts->wiring);
     const struct image_broker *b = img != NULL ? image_find_broker(img, self->id) : NULL;
     int8_t demoted = b != NULL ? b->demotion.kind : DEMOTION_NONE;
-    bool alone = img == NULL || img->brokers_count < 2;
     image_unref(img);
     bool leased = self_has_lease(self);
-    bool replaced = h->serves && !leased && !self_lease_may_return(self, h->session_ms);
-    if ((replaced || demoted > h->demoted) && !alone && !atomic_load(&self->resigned)) {
+    bool replaced = is_replaced(h, leased) && h->serves;
+    if ((replaced || demoted > h->demoted) && !atomic_load(&self->resigned)) {
         LOG_INFO("closing the connections of clients", "reason=%s",
                  replaced ? "no_lease" : "demoted");
         h->parts->disconnect(h->parts->arg);
@@ -125,6 +138,7 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
 
 bool health_reports_take(struct health_reports *h, const struct broker_hello_response *r)
 {
+    h->stale = r->fenced && r->lease_ms == 0;
     bool changed = h->advice.folders != (uint64_t)r->sick_folders;
     h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
     for (int i = 0; changed && i < folders_count(h); i++)

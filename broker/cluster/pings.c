@@ -10,7 +10,8 @@
 #include "proto/base/clock.h"
 
 #define SELDOM_MS           900
-#define VERSION_WITH_TARGET 5 /* of ApiVersions: only the broker that is meant accepts it */
+#define VERSION_WITH_TARGET 5   /* of ApiVersions: only the broker that is meant accepts it */
+#define DOWN_MS             400 /* by this time TCP has sent a lost ping again */
 #define OFTEN_MS            100
 
 struct pinged {
@@ -19,6 +20,7 @@ struct pinged {
     int64_t epoch;
     struct client *client;
     bool under_way;
+    bool cut;              /* not even its machine has taken the last pings */
     int64_t unanswered_ms; /* when the oldest ping without an answer was sent; 0: none */
     uint32_t resent;       /* client_retransmissions() when the last ping was sent */
     uint32_t losses;       /* one bit for each of the last HEALTH_PINGS answers */
@@ -65,6 +67,7 @@ static void answered(void *arg, int err, const void *response)
         return;
     if (err == 0 && r->error_code == ERR_REBOOTSTRAP_REQUIRED)
         err = -EREMCHG;
+    peer->cut = err == -EHOSTUNREACH || err == -ENETUNREACH || (peer->cut && err == -ETIMEDOUT);
     if (!is_silence(err)) {
         peer->unanswered_ms = 0;
         peer->losses = peer->losses << 1 | (client_retransmissions(peer->client) > peer->resent);
@@ -150,6 +153,20 @@ void pings_turn(struct pings *p, bool often)
     p->often = often;
     if (clock_monotonic_ms() - p->sent_ms >= (often ? OFTEN_MS : SELDOM_MS))
         event_active(p->timer, EV_TIMEOUT, 0);
+}
+
+bool pings_most_are_down(struct pings *p)
+{
+    size_t down = 0;
+    int64_t now_ms = clock_monotonic_ms();
+    FOR_EACH (each, p->peers.items, p->peers.count) {
+        struct pinged *peer = *each;
+        if (peer->unanswered_ms == 0 || now_ms - peer->unanswered_ms < DOWN_MS)
+            continue;
+        peer->cut |= client_retransmissions(peer->client) > peer->resent;
+        down += !peer->cut;
+    }
+    return 2 * down >= p->peers.count;
 }
 
 void pings_report(const struct pings *p, struct arena *arena, struct broker_hello_request *in)
