@@ -11,8 +11,9 @@
  * back, and the offset where that log began:
  *
  *   t 0 6x-Xc0SbQnG3lTzVqWq5mA
- *   t 0 log 1766404183297:500       made (partition.metadata), offset of the first segment; -1
- *                                   if no record was on disk: then the log may begin anywhere
+ *   t 0 log 1766404183297:500:520   made (partition.metadata), offset of the first segment; -1
+ *                                   if no record was on disk: then the log may begin anywhere;
+ *                                   and the log start once more, which earlier versions leave out
  *
  * Earlier versions ignore the second line, and leave it out when they write the file. So if the
  * line is there, it was true when the other checkpoints were written.
@@ -206,18 +207,24 @@ struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic
     char id[UUID_TEXT_SIZE];
     const char *known = checkpoint_id(dir, topic, index);
     const char *log = line_find(&dir->ids, topic, index, LINE_OF_LOG);
-    int64_t made_ms = 0, first_offset = INT64_MAX;
+    int64_t made_ms = 0, first_offset = INT64_MAX, repeated = INT64_MAX;
     uuid_to_text(topic_id, id);
-    if (log != NULL && sscanf(log, "%" SCNd64 ":%" SCNd64, &made_ms, &first_offset) != 2)
+    if (log != NULL &&
+        sscanf(log, "%" SCNd64 ":%" SCNd64 ":%" SCNd64, &made_ms, &first_offset, &repeated) < 2)
         first_offset = INT64_MAX;
     if (known != NULL && strcmp(known, id) != 0)
         return (struct checkpointed){.first_offset = INT64_MAX};
+    /* After a clean stop this overrules the log's own file, and it has no checksum. So one wrong
+     * bit must not delete records. */
+    int64_t log_start = checkpoint_find(&dir->log_starts, topic, index);
+    if (dir->closed_by[0] != '\0' && repeated >= 0)
+        log_start = MIN(log_start, repeated);
     return (struct checkpointed){
         .first_offset = first_offset,
         .made_ms = made_ms,
         .recovery_point = checkpoint_find(&dir->recovery_points, topic, index),
         .high_watermark = checkpoint_find(&dir->high_watermarks, topic, index),
-        .log_start = checkpoint_find(&dir->log_starts, topic, index),
+        .log_start = log_start,
         .cleaned_offset = checkpoint_find(&dir->cleaned_offsets, topic, index)};
 }
 
@@ -313,8 +320,8 @@ static void collect(struct replica_entry *e, struct collected *c)
     c->ids.count++;
     if (said.first_offset == INT64_MAX)
         return; /* the replica is offline, and its log was never identified */
-    buffer_printf(&c->ids.text, "%s %" PRId32 LINE_OF_LOG " %" PRId64 ":%" PRId64 "\n", e->topic,
-                  e->base.index, said.made_ms, said.first_offset);
+    buffer_printf(&c->ids.text, "%s %" PRId32 LINE_OF_LOG " %" PRId64 ":%" PRId64 ":%" PRId64 "\n",
+                  e->topic, e->base.index, said.made_ms, said.first_offset, said.log_start);
     c->ids.count++;
 }
 

@@ -1,6 +1,7 @@
 #include <sys/stat.h>
 
 #include "replicas_fixture.h"
+#include "replication/reads.h"
 
 static void checkpoint_text(const char *name, char out[4096])
 {
@@ -89,6 +90,20 @@ static void a_high_watermark_above_the_log_is_cut_to_it(void **state)
     rs = replicas_start();
     struct replica *r = replicas_find(rs, topic_t, 0);
     assert_int_equal(watermark_of(r), 10);
+    replica_unref(r);
+    replicas_close(rs);
+}
+
+static void a_wrong_log_start_in_the_checkpoint_deletes_nothing(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    fill(rs);
+    replicas_close(rs);
+    checkpoint_put("log-start-offset-checkpoint", "0\n1\nt 0 5\n");
+    rs = replicas_start();
+    struct replica *r = replicas_find(rs, topic_t, 0);
+    assert_int_equal(replica_view(r).log_start_offset, 0);
     replica_unref(r);
     replicas_close(rs);
 }
@@ -426,6 +441,7 @@ int main(void)
         REPLICAS_TEST(the_marker_names_the_process_that_closed_the_data),
         REPLICAS_TEST(checkpoints_are_written_while_it_runs),
         REPLICAS_TEST(a_high_watermark_above_the_log_is_cut_to_it),
+        REPLICAS_TEST(a_wrong_log_start_in_the_checkpoint_deletes_nothing),
         REPLICAS_TEST(a_lost_or_damaged_checkpoint_means_zero),
         REPLICAS_TEST(a_checkpoint_that_cannot_be_read_now_is_not_taken_for_none),
         REPLICAS_TEST(a_stop_that_could_not_flush_is_not_clean),
