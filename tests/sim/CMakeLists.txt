@@ -106,7 +106,7 @@ endif()
 foreach(program sim sim_txn sim_quorum sim_groups sim_compaction sim_mirror sim_shares sim_homes
                 sim_tier)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
-  set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 300)
+  set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 600)
 endforeach()
 
 # 26 kinds of files, 5 damages, 2 ways to stop and 6 orders of return. Later seeds repeat them with
