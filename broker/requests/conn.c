@@ -346,7 +346,7 @@ void conns_disconnect(struct conns *all)
 {
     mutex_lock(&all->sockets_lock);
     LIST_FOR_EACH (c, &all->sockets, struct conn, socket_link)
-        if (!listener_is_controller(c->listener))
+        if (!listener_is_controller(c->listener) && !atomic_load(&c->administers))
             shutdown(c->fd, SHUT_RDWR);
     mutex_unlock(&all->sockets_lock);
 }

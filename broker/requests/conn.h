@@ -103,8 +103,9 @@ struct conn {
     struct tls_conn *tls; /* NULL: a plain connection */
     struct proxy *proxy;  /* not NULL: there is no socket (proxy.h) */
     struct output output;
-    struct charge charge;   /* for the answers that the client has not taken */
-    _Atomic bool of_broker; /* its newest request is one that brokers send to each other */
+    struct charge charge;     /* for the answers that the client has not taken */
+    _Atomic bool of_broker;   /* its newest request is one that brokers send to each other */
+    _Atomic bool administers; /* its newest request changes topics, settings or the like */
 
     struct read_ahead ahead;
     struct charge ahead_charge; /* for the large buffer of TLS */
@@ -183,8 +184,8 @@ void conn_note_large(struct conn *c, struct request *req) ON(NET);
 /* Closes the user's connections that are between two threads, when they arrive. Call it before a
  * pass over all threads, which would miss them. Any thread. */
 void conns_bar(struct conns *all, struct slice user);
-/* Ends all connections but those of the CONTROLLER listener, even if their threads hang. Any
- * thread. */
+/* Ends the connections of clients and followers, even if their threads hang. An administrator waits
+ * for the answer, because until then the change may still take effect. Any thread. */
 void conns_disconnect(struct conns *all);
 /* Closes the connection now and abandons its parked requests. `reason` goes into the log line. With
  * NULL nothing is logged, for example when the client left. */

@@ -180,6 +180,12 @@ static bool is_of_broker(struct request *req)
            access_is_replica(req, id);
 }
 
+static bool administers(const struct handler *h)
+{
+    enum acl_operation op = h->needs[0].operation;
+    return op == ACL_CREATE || op == ACL_DELETE || op == ACL_ALTER || op == ACL_ALTER_CONFIGS;
+}
+
 static void client_id_note(struct conn *c, struct slice id)
 {
     size_t room = sizeof(c->client_id);
@@ -246,6 +252,7 @@ void dispatch(struct request *req)
     if (!decode(req, &reader))
         return;
     atomic_store_explicit(&req->conn->of_broker, is_of_broker(req), memory_order_relaxed);
+    atomic_store_explicit(&req->conn->administers, administers(req->handler), memory_order_relaxed);
     if (!request_charge(req, reader.items)) {
         request_refuse(req, NO_MEMORY_REASON);
         return;

@@ -8,6 +8,7 @@ import subprocess
 import pytest
 from network import Network
 from raw import api
+from raw.wire import Closed
 
 import txn
 from millrace_cluster import until
@@ -119,9 +120,19 @@ def mend_and_settle(cluster, node, name):
     command of the node is pending."""
     mend(cluster, node)
     cluster.wanted_down.discard(node)
-    with cluster.connect(node) as conn:
-        spec = api.topic_spec(name, 1, 3)
-        until(lambda: api.create_topics(conn, [spec])[name].error in (0, EXISTS), what="a command")
+
+    def create():
+        with cluster.connect(node) as conn:
+            return api.create_topics(conn, [api.topic_spec(name, 1, 3)])[name].error in (0, EXISTS)
+    until(create, what="a command")
+
+
+def fails(request):
+    """A node that is cut off answers with an error, or sends its clients away before that."""
+    try:
+        return request() != 0
+    except Closed:
+        return True
 
 
 @pytest.fixture
@@ -142,7 +153,7 @@ def test_end_that_timed_out_does_not_end_the_next_transaction(cluster, cut):
         assert producer.add(topic, (partition,)) == 0
         assert producer.produce(topic, b"first", partition).error == 0
         cut_off(cluster, node)
-        assert producer.end(commit=True) != 0
+        assert fails(lambda: producer.end(commit=True))
         replaced(cluster, node, producer.txn_id)
         producer.move()
         until(lambda: producer.end(commit=True) == 0, what="the end of the first")
@@ -164,7 +175,7 @@ def test_start_that_timed_out_does_not_fence_the_producer(cluster, cut):
     txn_id = coordinated_by(cluster, node)
     with cluster.connect(node) as conn:
         cut_off(cluster, node)
-        assert api.init_producer_id(conn, 4, txn_id).error != 0
+        assert fails(lambda: api.init_producer_id(conn, 4, txn_id).error)
     replaced(cluster, node, txn_id)
     with txn.Raw(cluster, txn_id) as producer:
         assert producer.add(topic, (partition,)) == 0
