@@ -11,7 +11,8 @@
 
 #define SELDOM_MS           900
 #define VERSION_WITH_TARGET 5   /* of ApiVersions: only the broker that is meant accepts it */
-#define DOWN_MS             400 /* by this time TCP has sent a lost ping again */
+#define DOWN_MS             400 /* by this time the peer's machine has acknowledged a ping */
+#define BUSY_STALLS         15  /* a peer that gets its pings may be busy for so many stall times */
 #define OFTEN_MS            100
 
 struct pinged {
@@ -20,6 +21,8 @@ struct pinged {
     int64_t epoch;
     struct client *client;
     bool under_way;
+    int64_t sent_ms;
+    bool refused;          /* the last ping ended with another error than a timeout */
     bool cut;              /* not even its machine has taken the last pings */
     int64_t unanswered_ms; /* when the oldest ping without an answer was sent; 0: none */
     uint32_t resent;       /* client_retransmissions() when the last ping was sent */
@@ -68,6 +71,7 @@ static void answered(void *arg, int err, const void *response)
     if (err == 0 && r->error_code == ERR_REBOOTSTRAP_REQUIRED)
         err = -EREMCHG;
     peer->cut = err == -EHOSTUNREACH || err == -ENETUNREACH || (peer->cut && err == -ETIMEDOUT);
+    peer->refused = is_silence(err) && err != -ETIMEDOUT;
     if (!is_silence(err)) {
         peer->unanswered_ms = 0;
         peer->losses = peer->losses << 1 | (client_retransmissions(peer->client) > peer->resent);
@@ -107,6 +111,7 @@ static void ping(struct pings *p, const struct image *img, const struct image_br
     in.node_id = b->node_id;
     int16_t version = b->level >= LEVEL_DEMOTIONS ? VERSION_WITH_TARGET : 0;
     peer->under_way = true;
+    peer->sent_ms = p->sent_ms;
     peer->resent = client_retransmissions(peer->client);
     if (peer->unanswered_ms == 0)
         peer->unanswered_ms = p->sent_ms;
@@ -151,6 +156,9 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 void pings_turn(struct pings *p, bool often)
 {
     p->often = often;
+    FOR_EACH (peer, p->peers.items, p->peers.count)
+        if ((*peer)->under_way && clock_monotonic_ms() - (*peer)->sent_ms >= DOWN_MS)
+            (*peer)->cut = !client_has_delivered((*peer)->client);
     if (clock_monotonic_ms() - p->sent_ms >= (often ? OFTEN_MS : SELDOM_MS))
         event_active(p->timer, EV_TIMEOUT, 0);
 }
@@ -163,7 +171,6 @@ bool pings_most_are_down(struct pings *p)
         struct pinged *peer = *each;
         if (peer->unanswered_ms == 0 || now_ms - peer->unanswered_ms < DOWN_MS)
             continue;
-        peer->cut |= client_retransmissions(peer->client) > peer->resent;
         down += !peer->cut;
     }
     return 2 * down >= p->peers.count;
@@ -176,6 +183,9 @@ void pings_report(const struct pings *p, struct arena *arena, struct broker_hell
     FOR_EACH (each, p->peers.items, p->peers.count) {
         const struct pinged *peer = *each;
         int64_t silent_ms = peer->unanswered_ms != 0 ? now_ms - peer->unanswered_ms : 0;
+        /* If the busiest broker gave way, the next one would become the busiest. */
+        if (!peer->refused && !peer->cut && silent_ms < BUSY_STALLS * p->parts.stall_ms)
+            silent_ms = 0;
         if (silent_ms >= OFTEN_MS || peer->losses != 0)
             in->links[in->links_count++] =
                 (struct broker_hello_link){.peer = peer->node_id,

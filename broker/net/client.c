@@ -8,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -261,6 +262,12 @@ void client_on_lost(struct client *c, void (*lost)(void *arg), void *arg)
 {
     c->lost = lost;
     c->lost_arg = arg;
+}
+
+bool client_has_delivered(const struct client *c)
+{
+    int waiting;
+    return c->fd >= 0 && !c->connecting && ioctl(c->fd, TIOCOUTQ, &waiting) == 0 && waiting == 0;
 }
 
 int client_error(const struct client *c)

@@ -29,6 +29,8 @@ bool client_is(const struct client *c, const char *host, int32_t port);
 void client_address(const struct client *c, char *out, size_t size);
 /* How many segments TCP has sent again on the current connection; 0 without one. */
 uint32_t client_retransmissions(const struct client *c) ON(NET);
+/* Whether it is connected, and the other machine has acknowledged all that was sent. */
+bool client_has_delivered(const struct client *c) ON(NET);
 /* Why the last request had no answer, as -errno; 0 after an answer. -ECONNRESET: the other side
  * closed the connection, for example because it does not serve the request there. */
 int client_error(const struct client *c) ON(NET);

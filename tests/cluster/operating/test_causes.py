@@ -57,8 +57,9 @@ def test_a_shared_address_is_named_everywhere_until_it_is_corrected(cluster):
 
 def test_a_demotion_is_shown_everywhere_with_one_cause(cluster):
     first = cluster.address(1)
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        address = f"127.0.0.1:{silent.getsockname()[1]}"
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
         cluster.create_topic("orders", 3)
         advertise(cluster, 2, address)
         status = told(first, ["cluster", "status"], "broker 2 is demoted: ")
