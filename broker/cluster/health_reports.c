@@ -100,7 +100,7 @@ void health_reports_turn(struct health_reports *h)
         folders_watch(h);
     }
     if (atomic_load(&h->parts->self->broker_epoch) >= 0)
-        pings_turn(h->pings, h->advice.measure);
+        pings_turn(h->pings, h->advice.measure || (h->serves && !self_has_lease(h->parts->self)));
     clients_release(h);
 }
 

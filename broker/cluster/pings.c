@@ -9,6 +9,7 @@
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
 
+#define UNUSED_MS           10000 /* without a topic, no write waits for a link */
 #define SELDOM_MS           900
 #define VERSION_WITH_TARGET 5   /* of ApiVersions: only the broker that is meant accepts it */
 #define DOWN_MS             400 /* by this time the peer's machine has acknowledged a ping */
@@ -159,7 +160,10 @@ void pings_turn(struct pings *p, bool often)
     FOR_EACH (peer, p->peers.items, p->peers.count)
         if ((*peer)->under_way && clock_monotonic_ms() - (*peer)->sent_ms >= DOWN_MS)
             (*peer)->cut = !client_has_delivered((*peer)->client);
-    if (clock_monotonic_ms() - p->sent_ms >= (often ? OFTEN_MS : SELDOM_MS))
+    struct image *img = quorum_image(p->parts.quorum);
+    int64_t pause_ms = img != NULL && img->topics_count > 0 ? SELDOM_MS : UNUSED_MS;
+    image_unref(img);
+    if (clock_monotonic_ms() - p->sent_ms >= (often ? OFTEN_MS : pause_ms))
         event_active(p->timer, EV_TIMEOUT, 0);
 }
 
