@@ -166,7 +166,7 @@ function(finds_mutants program)
     set_tests_properties(sim_finds_mutant_${mutant} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
 endfunction()
-finds_mutants(sim 1-4 2-11 3-48 4-68 5-44 6-73 7-1 8-43 10-1 11-1 13-1 15-7 16-1 17-134 27-3 29-6
+finds_mutants(sim 1-4 2-11 3-48 4-68 5-44 6-73 7-1 8-43 10-1 11-1 13-1 15-7 16-1 17-1017 27-3 29-6
               31-148 32-49 33-4 35-51 36-11 37-7 38-86 42-5 48-171 49-138 51-23 53-29 54-59 55-122
               75-7 90-1 91-3 92-1 93-21 94-51 95-31 96-3 98-1 190-3 191-3 192-7)
 finds_mutants(sim_files 41-53 43-53 50-11 56-131 97-133)
