@@ -71,6 +71,7 @@ def test_a_full_disk_refuses_and_recovers_by_itself(powered):
               what="a refused record")
         until(lambda: all(victim not in p.isr for p in cluster.seen_by(victim, topic).values()),
               what="its demotion")
+        until(lambda: "closing the connections of clients" in cluster.log(victim))
         check_what_is_told(cluster, victim)
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
         check_what_goes_on(cluster, victim, admin, trimmed, spare)

@@ -22,7 +22,8 @@ pytestmark = pytest.mark.skipif(not os.path.exists("/dev/fuse"), reason="this ke
 def slow(tmp_path):
     """Yields (a cluster that is not up yet, the disk with the logs of node 1)."""
     cluster = Cluster(tmp_path / "cluster", log_dirs="logs", metadata_log_dir="metadata",
-                      num_network_threads=1, log_dir_reserve_bytes=4096)
+                      num_network_threads=1, log_dir_reserve_bytes=4096,
+                      broker_slow_detection_enable="false")
     disk = SlowDisk(tmp_path, cluster.dir / "node-1" / "logs", 256)
     try:
         yield cluster, disk
@@ -79,6 +80,7 @@ def test_a_consumer_of_a_backlog_holds_up_no_other_client_of_its_partition(slow,
 
 def test_a_follower_with_a_backlog_goes_on_with_its_other_partitions(slow):
     cluster, disk = slow
+    cluster.settings["broker.session.timeout.ms"] = 60000  # node 1 shall not be demoted
     cluster.up(3)
     for topic in ("behind", "busy"):
         create(cluster, topic, 1, 2)
