@@ -4,7 +4,7 @@ import pytest
 import programs
 
 programs.need_go()
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.long
 
 SCENARIOS = [
     *programs.RECORDS,

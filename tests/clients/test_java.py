@@ -1,4 +1,4 @@
-"""Apache Kafka's Java client, 4.4.0 (nightly also 3.9.1). One process runs all scenarios."""
+"""Apache Kafka's Java client, 4.4.0 (3.9.1 is a long test). One process runs all scenarios."""
 import pytest
 
 import jvm
@@ -56,7 +56,7 @@ def test_java(lines, name):
     programs.expect_pass(lines, name)
 
 
-@pytest.mark.nightly
+@pytest.mark.long
 @pytest.mark.parametrize("name", COMMON)
 def test_java3(lines_of_3, name):
     programs.expect_pass(lines_of_3, name)

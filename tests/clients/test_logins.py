@@ -70,7 +70,7 @@ def lines_of(logins, tmp_path_factory):
 
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("client", ["java", "kafkajs", *(
-    pytest.param(client, marks=pytest.mark.nightly) for client in ("franz", "sarama"))])
+    pytest.param(client, marks=pytest.mark.long) for client in ("franz", "sarama"))])
 def test_a_program_logs_in(lines_of, client, name):
     programs.expect_pass(lines_of(client), f"{client}-{name}")
 

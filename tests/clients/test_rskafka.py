@@ -4,7 +4,7 @@ import pytest
 import programs
 
 programs.need("cargo", "cc")
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.long
 
 SCENARIOS = [
     *programs.RECORDS,

@@ -12,8 +12,3 @@ set_tests_properties(docker_cluster PROPERTIES LABELS docker COST 1000 TIMEOUT 1
 add_test(NAME docker_kubernetes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes)
 set_tests_properties(docker_kubernetes PROPERTIES LABELS docker TIMEOUT 240 SKIP_RETURN_CODE 77
   ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
-if(NIGHTLY)
-  add_test(NAME docker_testcontainers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --testcontainers)
-  set_tests_properties(docker_testcontainers PROPERTIES LABELS nightly TIMEOUT 2400
-    SKIP_RETURN_CODE 77)
-endif()

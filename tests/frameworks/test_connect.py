@@ -54,7 +54,7 @@ def test_lines_go_from_file_to_file_while_a_broker_and_the_worker_are_killed(mak
     assert {cleanup_policy(cluster, topic) for topic in TOPICS.values()} == {"compact"}
 
 
-@pytest.mark.nightly
+@pytest.mark.long
 def test_offsets_of_stopped_connectors_are_told_and_taken_back(make_cluster, tmp_path):
     cluster = make_cluster(3, **SETTINGS)
     cluster.create_topic("lines", 1)

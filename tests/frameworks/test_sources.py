@@ -12,7 +12,7 @@ from ports import port_block
 from raw import groups
 from raw.wire import Connection
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.long
 
 SECURITY = "org.apache.kafka.common.security"
 SCRAM, PLAIN = f"{SECURITY}.scram.ScramLoginModule", f"{SECURITY}.plain.PlainLoginModule"

@@ -127,7 +127,7 @@ def test_a_streams_group_counts_and_joins_exactly_although_its_coordinator_is_ki
     assert [sum(column) for column in zip(*until(lambda: tasks(cluster)))] == [4 + 3, 3]
 
 
-@pytest.mark.nightly
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["classic", "streams"])
 def test_counts_stay_exact_when_the_application_is_killed_and_begins_anew_elsewhere(
         cluster, start, labels, protocol):

@@ -1,6 +1,6 @@
 """Decides which tests tests/run runs, and in which order.
 
-    plan.py BUILD_DIR main|all [arguments of ctest]
+    plan.py BUILD_DIR main|all|long [arguments of ctest]
 
 It writes one ctest file for the tests of all builds, and gives the chosen ones the label `chosen`.
 It prints what they need: their builds, `python` for tests/requirements.txt, and `tools` for the
@@ -11,6 +11,7 @@ import pathlib
 import re
 import sys
 
+import long_tests
 import sanitized
 from ctests import adding, names_of, setting, tests_of
 
@@ -32,7 +33,7 @@ def all_tests(build):
     plain = list(tests_of(build / "gcc"))
     again = [dataclasses.replace(test, name=f"{test.name}_again_{number}", twin=test.name)
              for test in plain if test.name in REPEATED for number in (1, 2)]
-    return plain, [*again, *sanitized.tests(build, plain)]
+    return plain, [*again, *long_tests.tests(build), *sanitized.tests(build, plain)]
 
 
 def is_main(test):
@@ -53,9 +54,14 @@ def expected_s(tests):
 def choose(build, scope, arguments, tests):
     selected = names_of(build, arguments)
     matching = [test for test in tests if test.name in selected]
+    long = [test for test in matching if "long" in test.labels]
+    matching = [test for test in matching if "long" not in test.labels]
+    is_asked = any(ASKING.match(word) for word in arguments)
+    if scope == "long" or (is_asked and not matching):
+        return long
     if scope == "all":
         return matching
-    if any(ASKING.match(word) for word in arguments):
+    if is_asked:
         return [test for test in matching if test.twin not in selected]
     return [test for test in matching if is_main(test)]
 

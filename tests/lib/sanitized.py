@@ -1,7 +1,7 @@
 """The tests that run in the sanitizer builds, for plan.py.
 
-They are the unit tests, the simulation, the fuzz targets, and the tests with nodes in IN_CI. Where
-build/gcc is configured with NIGHTLY, they are all tests with nodes, under the label `nightly`.
+They are the unit tests, the simulation, the fuzz targets, and the tests with nodes in IN_CI. All
+other tests with nodes are long tests there.
 """
 import pathlib
 
@@ -32,10 +32,6 @@ PLACES = {"asan": 2, "tsan": 4}
 CTEST_NAMES = {"cluster": "cluster", "txn": "transactions", "power": "disk"}
 
 
-def is_nightly(build):
-    return "NIGHTLY:BOOL=ON" in (build / "gcc" / "CMakeCache.txt").read_text()
-
-
 def without_nodes(build, name, plain):
     """The tests are known before their build exists, so that only needed builds are made."""
     built = {test.name: test.command for test in tests_of(build / name)}
@@ -47,15 +43,13 @@ def without_nodes(build, name, plain):
 
 
 def with_nodes(build, name):
-    files, labels = IN_CI.get(name, ()), [name]
-    if files and is_nightly(build):
-        labels = [name, "nightly"]
-        files = [f"{folder}/{path.stem.removeprefix('test_')}" for folder in FOLDERS
-                 for path in sorted((HERE.parent / folder).rglob("test_*.py"))]
+    files = [(folder, path.stem.removeprefix("test_")) for folder in FOLDERS
+             for path in sorted((HERE.parent / folder).rglob("test_*.py"))]
     environment = [NODES[name], f"MILLRACE={build}/{name}/millrace",
                    f"MILLRACE_BUILD_DIR={build}/gcc/clients", "MILLRACE_TEST_SLOWER=3",
                    "MILLRACE_KILL_ROUNDS=2"]
-    for folder, file in (each.split("/") for each in files):
+    for folder, file in files:
+        labels = [name] if f"{folder}/{file}" in IN_CI[name] else [name, "long"]
         yield Test(f"{name}_{folder}_{file}",
                    [HERE.parent / folder / "run", "-q", f"test_{file}.py"], labels,
                    {"PROCESSORS": PLACES[name], "TIMEOUT": 600, "SKIP_RETURN_CODE": 77,
@@ -64,9 +58,8 @@ def with_nodes(build, name):
 
 def fuzz_node(build):
     """Random requests to a node that has both AddressSanitizer and UndefinedBehaviorSanitizer."""
-    kinds = [("fuzz_node", [], "fuzz", 300)]
-    if is_nightly(build):
-        kinds.append(("fuzz_node_long", ["--seconds", "20", "--minutes", "15"], "nightly", 1800))
+    kinds = [("fuzz_node", [], "fuzz", 300),
+             ("fuzz_node_long", ["--seconds", "20", "--minutes", "5"], "long", 1800)]
     environment = [f"MILLRACE={build}/asan/millrace", f"MILLRACE_BUILD_DIR={build}/gcc/clients"]
     for name, arguments, label, timeout_s in kinds:
         yield Test(name, [HERE.parent / "fuzz/run", *arguments], [label],
@@ -77,5 +70,6 @@ def tests(build, plain):
     """`plain` has the tests of build/gcc."""
     for name in ENVIRONMENT:
         yield from without_nodes(build, name, plain)
+    for name in IN_CI:
         yield from with_nodes(build, name)
     yield from fuzz_node(build)

@@ -6,9 +6,12 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from xml.etree import ElementTree
 
 import plan
-from ctests import names_of
+import sanitized
+import summary
+from ctests import Test, adding, names_of
 
 GCC = pathlib.Path(sys.argv.pop(1)).resolve()
 PLACES = 4  # on two cores
@@ -20,10 +23,9 @@ class Plan(unittest.TestCase):
     def setUpClass(cls):
         cls.build = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         (cls.build / "gcc").mkdir()
-        (cls.build / "gcc/CMakeCache.txt").touch()
         (cls.build / "gcc/CTestTestfile.cmake").write_text(f'subdirs("{GCC}")\n')
         cls.plain, added = plan.all_tests(cls.build)
-        cls.tests = [test for test in cls.plain + added if "nightly" not in test.labels]
+        cls.tests = [test for test in cls.plain + added if "long" not in test.labels]
 
     def chosen(self, scope, *arguments):
         """Returns the tests that ctest then runs, and what they need."""
@@ -51,14 +53,41 @@ class Plan(unittest.TestCase):
             "asan_unit_proto_crc32c", "tsan_cluster_kill", "clang_fuzz_records", "asan_sim_seeds",
             "fuzz_node", "cluster_kill_again_2"}, names)
 
+    def test_long_runs_what_all_leaves_out(self):
+        in_ci, long = self.chosen("all")[0], self.chosen("long")[0]
+        self.assertEqual(long, names_of(self.build, []) - in_ci)
+        self.assertLessEqual({"store_garage", "fuzz_node_long", "tsan_cluster_acls"}, long)
+        for sanitizer, files in sanitized.IN_CI.items():
+            self.assertLessEqual({f"{sanitizer}_{file.replace('/', '_')}" for file in files}, in_ci)
+
     def test_a_name_finds_any_test_and_needs_only_its_build(self):
         for name, needs in (("unit_proto_crc32c", ["gcc"]), ("cluster_rolling", ["gcc", "python"]),
                             ("docker_cluster", ["gcc", "python", "tools"]),
+                            ("store_garage", ["gcc", "python", "tools"]),
                             ("tsan_unit_proto_crc32c", ["python", "tools", "tsan"])):
             self.assertEqual(self.chosen("main", "-R", name + "$"), ({name}, needs))
 
     def test_main_tests_fit_their_time(self):
         self.assertLess(self.expected_s(filter(plan.is_main, self.tests)), MAIN_S_MAX)
+
+
+class Summary(unittest.TestCase):
+    def test_it_names_what_did_not_run_and_ends_with_the_causes_of_failures(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        scripts = {"whole": "echo skipped: no root; exit 77",
+                   "part": "echo 'SKIPPED [1] a.py:3: no npm'; echo figure: 7",
+                   "red": "echo 'E  assert 1 == 2'; printf '\\033\\377'; seq 500; exit 1"}
+        tests = [Test(name, ["sh", "-c", script], [], {"SKIP_RETURN_CODE": 77})
+                 for name, script in scripts.items()] + [Test("unbuilt", [folder / "no"], [], {})]
+        (folder / "CTestTestfile.cmake").write_text("".join(map(adding, tests)))
+        subprocess.run(["ctest", "-Q", "--output-junit", "results.xml"], cwd=folder, check=False)
+        results = ElementTree.parse(folder / "results.xml").findall("testcase")
+        lines = list(summary.summary(results, {"part", "slow"}))
+        self.assertEqual(lines[:4], ["figure: 7", "skipped: whole: no root",
+                                     "skipped: part: [1] a.py:3: no npm",
+                                     "left out (tests/run --long): slow"])
+        self.assertEqual(lines[5:45], ["E  assert 1 == 2", *map(str, range(462, 501))])
+        self.assertEqual(lines[-1], "\nfailed: red unbuilt")
 
 
 if __name__ == "__main__":

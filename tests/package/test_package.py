@@ -107,4 +107,4 @@ if __name__ == "__main__":
     if not roots.are_possible():
         print("skipped: this machine lets nobody mount an overlay")
         sys.exit(SKIPPED)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -145,15 +145,6 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
   set_tests_properties(${program}_found_${seed} PROPERTIES LABELS sim TIMEOUT 120)
 endforeach()
 
-option(NIGHTLY "Register the tests that need minutes" OFF)
-if(NIGHTLY)
-  add_test(NAME sim_many_fresh_seeds
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --seeds 10000 --jobs 2
-                   --build ${CMAKE_BINARY_DIR})
-  # It computes for about 45 minutes, so it gets two cores to itself.
-  set_tests_properties(sim_many_fresh_seeds PROPERTIES LABELS nightly PROCESSORS 4 TIMEOUT 3600)
-endif()
-
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
 function(finds_mutants program)

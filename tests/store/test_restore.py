@@ -35,6 +35,6 @@ def test_a_compacted_topic_comes_back(make_cluster, store):
 
 make = base.make
 test_damage = base.test_damage_and_wrong_keys_are_named
-if os.environ.get("MILLRACE_S3") == "garage":  # nightly
+if os.environ.get("MILLRACE_S3") == "garage":  # a long test
     test_twice = base.test_a_cluster_comes_back_twice_with_whole_transactions_and_its_placement
     test_replaced = base.test_a_rehearsal_writes_nothing_and_a_replaced_cluster_deletes_nothing

@@ -5,13 +5,3 @@ set_tests_properties(upgrade PROPERTIES
   TIMEOUT 1200
   SKIP_RETURN_CODE 77
   ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
-if(NIGHTLY)
-  add_test(NAME upgrade_long
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_closing.py test_upgrade.py)
-  set_tests_properties(upgrade_long PROPERTIES
-    LABELS nightly
-    TIMEOUT 1800
-    SKIP_RETURN_CODE 77
-    ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients;\
-MILLRACE_ROUNDS=1")
-endif()

@@ -68,7 +68,7 @@ def test_an_open_cluster_is_upgraded_and_closed_without_a_failed_record(tmp_path
         check(cluster, anonymous, alice)
 
 
-@pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="nightly: many restarts")
+@pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="upgrade_long runs it")
 def test_a_cluster_that_asks_for_certificates_is_upgraded_and_gets_logins_and_acls(tmp_path):
     """The earlier version supports client certificates, but no logins or ACLs."""
     with machines(tmp_path, "SSL") as cluster:

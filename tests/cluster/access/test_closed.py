@@ -123,7 +123,7 @@ def test_an_administrator_who_is_locked_out_gets_a_new_password_on_a_node(closed
     assert closed.active(2)
 
 
-@pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="nightly: many restarts")
+@pytest.mark.skipif("MILLRACE_ROUNDS" not in os.environ, reason="cluster_closed_long runs it")
 def test_the_authority_is_replaced_in_three_rounds(closed):
     def restart_with(name, text_for):
         for node in closed.ids():

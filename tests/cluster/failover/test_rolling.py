@@ -1,6 +1,6 @@
 """Rolling restarts and briefly paused nodes, under producers that retry.
 
-MILLRACE_ROUNDS multiplies the number of rounds and topics. The nightly run has many.
+MILLRACE_ROUNDS multiplies the number of rounds and topics. The long test has many.
 """
 import collections
 import contextlib

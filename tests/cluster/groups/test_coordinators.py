@@ -1,6 +1,6 @@
 """Groups whose coordinator dies, stops or is paused: OffsetFetch returns what was committed.
 
-MILLRACE_ROUNDS multiplies the number of rounds. The nightly run has many.
+MILLRACE_ROUNDS multiplies the number of rounds. The long test has many.
 """
 import os
 import random

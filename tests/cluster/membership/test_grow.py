@@ -1,4 +1,4 @@
-"""Nightly: under load, three brokers become six, and three voters become five and three again.
+"""Under load, three brokers become six, and three voters become five and three again.
 
 MILLRACE_GROW_MB is the amount of data to move (default 60). The printed latencies are meaningful
 only with hundreds of MB on an idle machine."""

@@ -1,0 +1,50 @@
+"""The tests that take too long for CI. `tests/run --long` runs them; sanitized.py adds its own."""
+import pathlib
+import shlex
+
+from ctests import Test
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+TIMEOUT_S = 7200
+MOVING = "cluster/run -q test_moving.py test_mirror.py"
+# name: (how many of ctest's four places it takes, its command in tests/)
+LONG = {
+    # Other software.
+    "clients_java3": (2, "clients/run -q -m long test_java.py"),
+    "clients_cli_with_kafka": (2, "MILLRACE_TEST_TARGET=kafka clients/run -q test_cli.py "
+                                  "test_cli_access.py test_cli_operating.py"),
+    "sidebyside_kafka": (2, "clients/sidebyside/run -q --kafka --every-version"),
+    "frameworks_long": (2, "frameworks/run -q -m long"),
+    "frameworks_move_three_nodes": (2, "MILLRACE_KAFKA_NODES=3 frameworks/run -q test_move.py"),
+    "cluster_moving_from_kafka": (2, f"MILLRACE_SOURCE=kafka {MOVING}"),
+    "cluster_moving_from_kafka_3_0": (2, f"MILLRACE_SOURCE=kafka-3.0 {MOVING}"),
+    "store_garage": (1, "MILLRACE_S3=garage store/run -q"),
+    "docker_testcontainers": (2, "docker/run --testcontainers"),
+    # Other systems.
+    "package_builds": (4, "python3 -B package/test_builds.py"),
+    "package_libraft": (4, "python3 -B package/test_libraft.py"),
+    "package_arm64": (4, "MILLRACE_BUILD_DIR={gcc} package/arm64"),
+    # More cases. sim_files has every order in which the nodes of test_every_file.py can return.
+    "cluster_closed_long": (1, "MILLRACE_ROUNDS=1 cluster/run -q test_closed.py"),
+    "cluster_grow_long": (1, "MILLRACE_GROW_MB=400 cluster/run -q test_grow.py"),
+    "cluster_multiples_all": (1, "MILLRACE_CASES=. cluster/run -q test_multiples.py"),
+    **{f"cluster_every_file_{stop}":
+       (1, f"MILLRACE_CASES=^{stop}:.*:{order} cluster/run -q test_every_file.py")
+       for stop, order in (("killed", 123), ("stopped", 231))},
+    "harms_all": (1, "harms/run --jobs 3"),
+    "upgrade_long": (1, "MILLRACE_ROUNDS=1 upgrade/run -q test_closing.py test_upgrade.py"),
+    # More rounds.
+    **{f"cluster_{name}_long": (1, f"MILLRACE_ROUNDS=10 cluster/run -q test_{name}.py")
+       for name in ("coordinators", "rolling", "strangers")},
+    "cluster_kill_long": (1, "MILLRACE_KILL_ROUNDS=30 cluster/run -q test_kill.py"),
+    "sim_many_fresh_seeds": (4, "sim/run --seeds 1000 --jobs 2 --build {gcc}"),
+}
+
+
+def tests(build):
+    gcc = build / "gcc"
+    for name, (places, line) in LONG.items():
+        yield Test(name, ["env", *(word.format(gcc=gcc) for word in shlex.split(line))], ["long"], {
+            "PROCESSORS": places, "TIMEOUT": TIMEOUT_S, "SKIP_RETURN_CODE": 77,
+            "WORKING_DIRECTORY": TESTS,
+            "ENVIRONMENT": [f"MILLRACE={gcc}/millrace", f"MILLRACE_BUILD_DIR={gcc}/clients"]})
