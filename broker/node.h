@@ -6,9 +6,9 @@
 
 #include <stdatomic.h>
 
-#include "broker/access/acl/permits.h"
-#include "broker/cluster/barrier.h"
-#include "broker/config/config.h"
+#include "broker/core/access/acl/permits.h"
+#include "broker/core/cluster/barrier.h"
+#include "broker/core/config/config.h"
 #include "broker/self.h"
 #include "broker/service.h"
 #include "coord/quorum/quorum.h"

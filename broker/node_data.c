@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/access/users/first_users.h"
-#include "broker/access/users/users_file.h"
-#include "broker/cluster/folders.h"
-#include "broker/cluster/wiring.h"
-#include "broker/config/node_settings.h"
+#include "broker/core/access/users/first_users.h"
+#include "broker/core/access/users/users_file.h"
+#include "broker/core/cluster/folders.h"
+#include "broker/core/cluster/wiring.h"
+#include "broker/core/config/node_settings.h"
 #include "coord/metadata/voters.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/logging.h"

@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "broker/net/net.h"
+#include "broker/core/net/net.h"
 #include "proto/base/logging.h"
 
 #define NEWS_INTERVAL_MS 5000

@@ -4,10 +4,10 @@
 #include <strings.h>
 
 #include "broker/console/console.h"
-#include "broker/inspect/inspector.h"
-#include "broker/metrics/probes.h"
-#include "broker/metrics/scrape.h"
 #include "broker/node.h"
+#include "broker/observe/inspect/inspector.h"
+#include "broker/observe/metrics/probes.h"
+#include "broker/observe/metrics/scrape.h"
 #include "proto/base/logging.h"
 
 #define BODY_BYTES_MAX (2 << 20) /* a message of the usual largest size fits, also in base64 */

@@ -1,7 +1,7 @@
 /* The program's entry. cli/commands.c has the table of its commands. */
 #include <openssl/crypto.h>
 
-#include "broker/config/config_foreign.h"
+#include "broker/core/config/config_foreign.h"
 #include "cli/cli.h"
 #include "cli/kafka_tools/kafka_names.h"
 #include "cli/node/storage_command.h"

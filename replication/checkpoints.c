@@ -26,8 +26,8 @@
 #include "proto/base/buffer.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
 
 #define CHECKPOINT_BYTES_MAX (64u << 20)

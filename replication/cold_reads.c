@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "proto/base/clock.h"
-#include "replication/log/page_cache.h"
+#include "replication/log/files/page_cache.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/first_read.h"
 

@@ -17,7 +17,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 #include "proto/base/troubles.h"
-#include "replication/log/partition_metadata.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/remover.h"
 

@@ -8,7 +8,7 @@
  * A partition can be in two log folders, because it was being moved or because one of the folders
  * was missing for a while. The log that goes further, by leader epoch and then by offset, has
  * everything that ever counted. It is used. The other one is deleted if the first one has all of
- * its records, and is set aside otherwise. An unfinished copy is continued (moves.h).
+ * its records, and is set aside otherwise. An unfinished copy is continued (disk_moves.h).
  *
  * A partition whose log is damaged below its recovery point is in the table without a log. Its data
  * is kept and never served. When another replica leads, it is fetched anew (recovering.h).
@@ -24,10 +24,10 @@
 #include "proto/base/mutant.h"
 #include "replication/journal/replay.h"
 #include "replication/journal/writer.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_start.h"
-#include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
 
 #define THREADS_A_DIR     2 /* default of num.recovery.threads.per.data.dir */

@@ -5,14 +5,14 @@
  * with the majority's. It does not before it has heard that time once since its start. From then on
  * it knows the time by its monotonic clock, also without a controller.
  *
- * If most clocks jump together, or the only one does, log/age_clock.h ignores that for an hour.
+ * If most clocks jump together, or the only one does, age_clock.h ignores that for an hour.
  *
  * In all functions, now_ms is the monotonic clock and wall_ms this node's wall clock.
  */
 #pragma once
 
 #include "proto/base/clock_vote.h"
-#include "replication/log/age_clock.h"
+#include "replication/log/cleanup/age_clock.h"
 
 /* All zero: the node has just started. */
 struct node_clock {

@@ -2,7 +2,7 @@
 #include "replication/reads.h"
 
 #include "replication/journal/writer.h"
-#include "replication/log/log_doubt.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas_internal.h"
 #include "replication/tier/reader.h"

@@ -8,9 +8,9 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
-#include "replication/log/log_doubt.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/partition_metadata.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas_internal.h"
 

@@ -17,10 +17,10 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 #include "replication/journal/writer.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
-#include "replication/upkeep/moves.h"
+#include "replication/upkeep/disk_moves.h"
 #include "replication/upkeep/remover.h"
 
 void replica_folder(const struct replica_entry *e, char path[FS_PATH_MAX])

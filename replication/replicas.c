@@ -15,7 +15,7 @@
 #include "replication/journal/writer.h"
 #include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
-#include "replication/upkeep/moves.h"
+#include "replication/upkeep/disk_moves.h"
 #include "replication/upkeep/remover.h"
 
 #define REPLICAS_CACHED 32 /* so few stay in the processor's cache */

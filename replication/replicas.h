@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "replication/log/age_clock.h"
+#include "replication/log/cleanup/age_clock.h"
 #include "replication/partition/partition.h"
 #include "replication/traffic.h"
 #include "replication/upkeep/cleaner.h"

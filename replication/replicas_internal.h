@@ -12,7 +12,7 @@
 #include "replication/disk/disk.h"
 #include "replication/disk/worker.h"
 #include "replication/loan.h"
-#include "replication/log/file_cache.h"
+#include "replication/log/files/file_cache.h"
 #include "replication/replicas.h"
 #include "replication/upkeep/repair.h"
 #include "replication/upkeep/scrub.h"
@@ -226,7 +226,7 @@ static inline struct replica_key replica_key(struct uuid topic_id, int32_t index
     return (struct replica_key){topic_id, index, 0};
 }
 
-#define FUTURE_FOLDER "-future" /* end of the folder name of a copy that moves here: moves.h */
+#define FUTURE_FOLDER "-future" /* end of the folder name of a copy that moves here: disk_moves.h */
 
 #define ENTRY(r) CONTAINER_OF(r, struct replica_entry, base)
 

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "broker/cluster/peers.h"
-#include "broker/requests/proxy.h"
+#include "broker/core/cluster/peers.h"
+#include "broker/core/requests/proxy.h"
 #include "broker/self.h"
 #include "proto/base/clock.h"
 
@@ -306,7 +306,7 @@ static void caught_up(void *arg, enum error_code err, struct slice value)
     sem_post(f->landed);
 }
 
-/* A command that changes nothing, as in broker/requests/catch_up.c. */
+/* A command that changes nothing, as in broker/core/requests/catch_up.c. */
 bool ask_catch_up(struct call *c)
 {
     struct flight f = {.landed = &c->woken};

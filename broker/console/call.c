@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/access/acl/permits.h"
-#include "broker/access/principal.h"
 #include "broker/console/login.h"
+#include "broker/core/access/acl/permits.h"
+#include "broker/core/access/principal.h"
 #include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"

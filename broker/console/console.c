@@ -5,14 +5,14 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "broker/access/principal.h"
-#include "broker/cluster/wiring.h"
 #include "broker/console/arguments.h"
 #include "broker/console/ask.h"
 #include "broker/console/files.h"
 #include "broker/console/guard.h"
 #include "broker/console/login.h"
 #include "broker/console/url.h"
+#include "broker/core/access/principal.h"
+#include "broker/core/cluster/wiring.h"
 
 #define PREFIX       "/api/v1/"
 #define STOP_LOOK_US 2000

@@ -1,7 +1,7 @@
 /* The console: its pages, and the API below /api/v1. */
 #pragma once
 
-#include "broker/http/http.h"
+#include "broker/core/http/http.h"
 
 struct access_settings;
 struct console;

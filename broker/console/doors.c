@@ -3,9 +3,9 @@
 
 #include <strings.h>
 
-#include "broker/access/sasl/sasl.h"
-#include "broker/config/config_access.h"
-#include "broker/requests/server.h"
+#include "broker/core/access/sasl/sasl.h"
+#include "broker/core/config/config_access.h"
+#include "broker/core/requests/server.h"
 #include "proto/base/logging.h"
 
 static bool is_word(const char *text, const char *word)

@@ -4,15 +4,15 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "broker/access/oauth/provider.h"
-#include "broker/access/principal.h"
-#include "broker/access/principal_rules.h"
-#include "broker/access/sasl/sasl.h"
 #include "broker/console/attempts.h"
 #include "broker/console/doors.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/sessions.h"
-#include "broker/requests/login_failures.h"
+#include "broker/core/access/oauth/provider.h"
+#include "broker/core/access/principal.h"
+#include "broker/core/access/principal_rules.h"
+#include "broker/core/access/sasl/sasl.h"
+#include "broker/core/requests/login_failures.h"
 #include "broker/self.h"
 #include "coord/image/image_access.h"
 #include "proto/base/base64.h"

@@ -1,4 +1,4 @@
-/* The node gives this table to broker/requests, which so needs to know no handler. */
+/* The node gives this table to broker/core/requests, which so needs to know no handler. */
 #include "broker/handlers/handlers.h"
 
 #define API(name, key, flags) void handle_##name(struct request *req);

@@ -1,5 +1,5 @@
 /* millrace acl */
-#include "broker/access/acl/authorizer.h"
+#include "broker/core/access/acl/authorizer.h"
 #include "cli/admin/acl_words.h"
 #include "proto/base/json.h"
 

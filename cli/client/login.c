@@ -10,7 +10,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "broker/net/tls_pack.h"
+#include "broker/core/net/tls_pack.h"
 #include "cli/output/say.h"
 #include "proto/base/rng.h"
 #include "proto/client/sasl_client.h"

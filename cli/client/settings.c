@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/access/sasl/jaas_file.h"
-#include "broker/config/properties.h"
-#include "broker/config/providers.h"
+#include "broker/core/access/sasl/jaas_file.h"
+#include "broker/core/config/properties.h"
+#include "broker/core/config/providers.h"
 #include "cli/output/say.h"
 #include "proto/client/aliases.h"
 

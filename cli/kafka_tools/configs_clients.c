@@ -1,5 +1,5 @@
 /* kafka-configs for users, clients and addresses: quotas and passwords. */
-#include "broker/access/users/scram_keys.h"
+#include "broker/core/access/users/scram_keys.h"
 #include "cli/kafka_tools/configs.h"
 #include "cli/kafka_tools/print.h"
 #include "proto/base/rng.h"

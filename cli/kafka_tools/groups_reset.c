@@ -2,7 +2,7 @@
  * partition. */
 #include <ctype.h>
 
-#include "broker/config/properties.h"
+#include "broker/core/config/properties.h"
 #include "cli/kafka_tools/groups.h"
 #include "cli/kafka_tools/print.h"
 #include "proto/base/clock.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/config/properties.h"
+#include "broker/core/config/properties.h"
 #include "cli/kafka_tools/tool.h"
 
 static const struct tool_option EVERYWHERE[] = {

@@ -1,12 +1,12 @@
-/* millrace backup, restore and tier verify. The work is done in broker/backup/. */
+/* millrace backup, restore and tier verify. The work is done in broker/features/backup/. */
 #include <sys/stat.h>
 
-#include "broker/backup/backup.h"
-#include "broker/backup/from_store.h"
-#include "broker/backup/tier_verify.h"
-#include "broker/backup/verify.h"
+#include "broker/core/requests/descriptors.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/backup/from_store.h"
+#include "broker/features/backup/tier_verify.h"
+#include "broker/features/backup/verify.h"
 #include "broker/node.h"
-#include "broker/requests/descriptors.h"
 #include "cli/commands.h"
 #include "cli/node/folder_owner.h"
 #include "cli/node/knock.h"

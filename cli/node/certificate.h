@@ -1,7 +1,7 @@
 /* Makes X.509 certificates with P-256 keys. */
 #pragma once
 
-#include "broker/net/tls_pack.h"
+#include "broker/core/net/tls_pack.h"
 #include "proto/base/buffer.h"
 
 #define CERTIFICATE_AUTHORITY_DAYS (20 * 365)

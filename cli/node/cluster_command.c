@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "broker/net/tls.h"
+#include "broker/core/net/tls.h"
 #include "broker/node.h"
 #include "cli/admin/operate.h"
 #include "cli/commands.h"

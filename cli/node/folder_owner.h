@@ -1,7 +1,7 @@
 /* Commands that write to a node's folder must leave files that the node can use. */
 #pragma once
 
-#include "broker/config/config.h"
+#include "broker/core/config/config.h"
 
 /* If root calls it, new files belong to the owner of the node's folder from now on. Root can still
  * read everything, such as its own backup. Another user is refused, after a line on standard error.

@@ -4,7 +4,7 @@
 #include <openssl/err.h>
 #include <signal.h>
 
-#include "broker/config/config.h"
+#include "broker/core/config/config.h"
 #include "cli/client/channel.h"
 #include "proto/messages.h"
 

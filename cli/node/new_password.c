@@ -10,7 +10,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "broker/config/properties.h"
+#include "broker/core/config/properties.h"
 #include "coord/image/image_access.h"
 #include "proto/base/rng.h"
 

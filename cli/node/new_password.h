@@ -1,7 +1,7 @@
 /* A new password, for `millrace user` and `millrace cluster user`. */
 #pragma once
 
-#include "broker/access/users/scram_keys.h"
+#include "broker/core/access/users/scram_keys.h"
 #include "proto/messages.h"
 
 /* What SCRAM-SHA-256 and SCRAM-SHA-512 make of it. The items point into the struct. */

@@ -2,7 +2,7 @@
  * the reason. */
 #pragma once
 
-#include "broker/config/config.h"
+#include "broker/core/config/config.h"
 #include "cli/args.h"
 
 /* Reads the file that is the command's first word, if it has words. Then it reads the environment,

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "broker/access/oauth/token_source.h"
-#include "broker/config/properties.h"
+#include "broker/core/access/oauth/token_source.h"
+#include "broker/core/config/properties.h"
+#include "broker/core/requests/descriptors.h"
 #include "broker/handlers/records/read_replica.h"
 #include "broker/node.h"
-#include "broker/requests/descriptors.h"
 #include "broker/service.h"
 #include "cli/commands.h"
 #include "cli/help.h"

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/access/users/first_users.h"
-#include "broker/access/users/users_file.h"
+#include "broker/core/access/users/first_users.h"
+#include "broker/core/access/users/users_file.h"
 #include "broker/node_data.h"
 #include "cli/node/folder_owner.h"
 #include "proto/base/logging.h"

@@ -1,6 +1,6 @@
 /*
- * Which nodes reached each other when they last tried (broker/cluster/reach_survey.h), and what
- * follows from that. Pure.
+ * Which nodes reached each other when they last tried (broker/core/cluster/reach_survey.h), and
+ * what follows from that. Pure.
  */
 #pragma once
 

@@ -1,8 +1,8 @@
 /* Adds up what members hold. Names that are keys of maps count twice. */
 #include "coord/groups/group_bytes.h"
 
-#include "coord/groups/group_consumer_internal.h"
-#include "coord/groups/group_internal.h"
+#include "coord/groups/classic/group_internal.h"
+#include "coord/groups/consumer/group_consumer_internal.h"
 
 #define PIECE_BYTES 96 /* what the allocator and a map add to a small piece */
 

@@ -1,7 +1,7 @@
 /* Adds notes to the effects of a group. */
 #include "coord/groups/group_notes.h"
 
-#include "coord/groups/group_consumer.h"
+#include "coord/groups/consumer/group_consumer.h"
 
 void group_note_add(struct group_effects *fx, struct group_note n)
 {

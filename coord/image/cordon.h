@@ -4,7 +4,7 @@
  * Cordoned log folders (cordoned.log.dirs, KIP-1066) keep the replicas that they have. A broker all
  * of whose folders are cordoned gets no replicas, so placement has to know them. But only the
  * broker itself knows its folders and its file. It puts both into its settings in the metadata when
- * it starts (broker/cluster/cordoning.h).
+ * it starts (broker/core/cluster/cordoning.h).
  *
  * A drained broker is to leave for good: everything moves off it. This is a setting of the broker
  * in the metadata, so it stays when the controller changes. While the setting exists, the broker

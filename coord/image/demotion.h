@@ -29,7 +29,7 @@ const char *demotion_name(enum demotion_kind kind);
 /* Whether all replicas of this broker are demoted, or some. */
 bool broker_is_demoted(const struct image *img, int32_t node_id);
 /* Whether it is demoted, and has given up all coordinator slots. It gets no lease until it knows
- * that. So the new coordinators need not reach it (broker/coordinators/takeover.h). */
+ * that. So the new coordinators need not reach it (broker/core/coordinators/takeover.h). */
 static inline bool broker_is_relieved(const struct image *img, int32_t node_id)
 {
     for (int i = 0; i < COORDINATOR_SLOTS; i++)

@@ -12,7 +12,7 @@ enum image_resource_kind {
     RESOURCE_BROKER = 4, /* name: its node id */
     RESOURCE_CLIENT_METRICS = 16,
     RESOURCE_GROUP = 32,
-    RESOURCE_QUOTA = 100,   /* name: the entity, see broker/quotas/quota_entity.h */
+    RESOURCE_QUOTA = 100,   /* name: the entity, see broker/core/quotas/quota_entity.h */
     RESOURCE_FEATURE = 101, /* name: "cluster"; its settings are feature names with their levels */
     RESOURCE_MIRROR = 102,  /* image_mirrors.h */
     RESOURCE_TIER = 103,    /* image_tier.h */

@@ -17,7 +17,7 @@ const struct topic_config *resource_config_find(int8_t kind, struct slice name);
 
 /* Errors are Kafka's: ERR_INVALID_CONFIG, but for client metrics ERR_INVALID_REQUEST if the name is
  * unknown or a number is outside of its limits. A kind without a table accepts any setting.
- * broker/config/client_match.h checks "match". */
+ * broker/core/config/client_match.h checks "match". */
 enum error_code resource_config_check(int8_t kind, struct slice name, struct slice value,
                                       char reason[200]) MUST_CHECK;
 

@@ -2,6 +2,7 @@
 #include "proto/base/log_levels.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/map.h"
@@ -34,13 +35,33 @@ int log_level_read(struct slice text)
     return slice_equals_text(text, "FATAL") ? LOG_LEVEL_ERROR : -1;
 }
 
+/* The result is never freed. */
+static const char *released_path(const char *path)
+{
+    static const char *const MOVED[][2] = {
+#define LOGS_AS(now, released) {now, released},
+#define SILENT(...)
+#include "proto/base/log_names.def"
+#undef LOGS_AS
+#undef SILENT
+    };
+    for (size_t i = ARRAY_COUNT(MOVED); i-- > 0;) {
+        size_t same = strlen(MOVED[i][0]);
+        char *released;
+        if (strncmp(path, MOVED[i][0], same) == 0 &&
+            asprintf(&released, "%s%s", MOVED[i][1], path + same) > 0)
+            return released;
+    }
+    return path;
+}
+
 void log_file_add(struct log_file *file)
 {
+    if (strncmp(file->path, __BASE_FILE__, PREFIX_SIZE) == 0)
+        file->path = released_path(file->path + PREFIX_SIZE);
     const char *slash = strrchr(file->path, '/');
     file->component = slash != NULL ? slash + 1 : file->path;
     file->component_size = (int)strcspn(file->component, ".");
-    if (strncmp(file->path, __BASE_FILE__, PREFIX_SIZE) == 0)
-        file->path += PREFIX_SIZE;
     file->next = files;
     files = file;
 }
@@ -86,9 +107,17 @@ static void files_update(void)
 
 static void loggers_lock(void)
 {
+    static const char *const GONE[] = {
+#define LOGS_AS(now, released)
+#define SILENT(...) __VA_ARGS__,
+#include "proto/base/log_names.def"
+    };
     pthread_mutex_lock(&lock);
-    if (loggers.count == 0)
-        files_update();
+    if (loggers.count > 0)
+        return;
+    files_update();
+    for (size_t i = 0; i < ARRAY_COUNT(GONE); i++)
+        logger_get(slice_of(GONE[i], strlen(GONE[i])), logger_get(LOG_ROOT, NULL));
 }
 
 bool log_levels_has(struct slice name)

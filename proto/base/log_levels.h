@@ -5,6 +5,7 @@
  *   a folder of the source, with dots    replication, broker.cluster
  *   root
  *
+ * Files and folders that have moved keep their names (log_names.def).
  * For a file, the most exact name that has a level counts. Any thread may call these functions.
  */
 #pragma once

@@ -22,7 +22,7 @@ response
   controller_id  int32        tag=11 default=-1
   applied_index  int64        tag=12 default=-1
   software       string       tag=13             # its version and system
-  causes         []cause_row  tag=14 common      # broker/why/causes.h
+  causes         []cause_row  tag=14 common      # broker/observe/why/causes.h
     kind         string                          # of a trouble, or "demoted"
     node         int32
     peer         int32        default=-1

@@ -8,7 +8,7 @@ request
   peer        string  # address:port of the browser or script
   timeout_ms  int32
   frame       bytes   # header and message, without the length
-  groups      bytes   tag=0  # of the user, as broker/access/acl/authorizer.h lists them
+  groups      bytes   tag=0  # of the user, as broker/core/access/acl/authorizer.h lists them
 
 response
   error_code  int16

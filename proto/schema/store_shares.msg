@@ -9,7 +9,7 @@ request
   topic_id   uuid
   partition  int32
   letters    bytes     # one record batch; empty: the partition is a home
-  changes    []change  # claims and updates (replication/shares/home_record.h)
+  changes    []change  # claims and updates (replication/queues/state_record.h)
     key      bytes
     value    bytes
 

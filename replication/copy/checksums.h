@@ -9,7 +9,7 @@
 #pragma once
 
 #include "proto/base/vec.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 #define CHECKSUMS_FILE "checksums"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/base/slice.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 #define JOURNAL_ENDS_BYTES_MAX (256 << 20)
 

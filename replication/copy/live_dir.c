@@ -6,9 +6,9 @@
 
 #include "proto/base/clock.h"
 #include "replication/copy/journal_ends.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
-#include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
 
 #define CHECKPOINTS_AGE_MS_MAX 1000

@@ -18,9 +18,9 @@
 #include "proto/base/crc32c.h"
 #include "replication/copy/checksums.h"
 #include "replication/copy/journal_ends.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/partition_metadata.h"
 
 #define CHUNK_BYTES    (1 << 20)
 #define TEXT_BYTES_MAX 4096

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "proto/records.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 struct journal_ends;
 

@@ -10,7 +10,7 @@
 
 #include "replication/disk/meter.h"
 #include "replication/disk/worker.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 struct disk {
     struct fs fs;           /* constant */

@@ -7,7 +7,7 @@
 
 #include "proto/base/clock.h"
 #include "replication/journal/pause.h"
-#include "replication/log/segment.h"
+#include "replication/log/segments/segment.h"
 
 #define GROUP 32 /* segments whose bytes go to the disk together */
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/logging.h"
-#include "replication/log/segment.h"
+#include "replication/log/segments/segment.h"
 
 struct gathered_entry {
     struct segment *seg;

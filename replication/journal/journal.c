@@ -12,7 +12,7 @@
 #include "proto/base/rng.h"
 #include "replication/journal/format.h"
 #include "replication/journal/ring.h"
-#include "replication/log/segment.h"
+#include "replication/log/segments/segment.h"
 
 #define HUGE_PAGE    (2 << 20)
 #define FIRST_UNITS  256 /* the file's first size */

@@ -3,7 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mutant.h"
-#include "replication/log/held.h"
+#include "replication/log/segments/held.h"
 
 #define BLOCK_BYTES (8 << 20)
 #define DEMAND_MS   4000

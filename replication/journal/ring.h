@@ -47,7 +47,7 @@ bool ring_pays(int64_t bytes);
 
 #define RING_PACE_MS 500
 
-/* Whether appends wait in memory (log/held.h) after a time in which the journal took
+/* Whether appends wait in memory (held.h) after a time in which the journal took
  * `entries_a_second`. It pays from `wanted` on. A write that comes later cannot be refused any
  * more, so the disk must have much room. */
 bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,

@@ -20,7 +20,7 @@
 
 #include "proto/base/vec.h"
 #include "proto/records.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 struct epoch_entry {
     int32_t epoch;

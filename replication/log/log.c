@@ -9,11 +9,11 @@
 #include <string.h>
 
 #include "proto/base/logging.h"
+#include "replication/log/cleanup/log_purges.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_journal.h"
-#include "replication/log/log_purges.h"
 #include "replication/log/log_start.h"
-#include "replication/log/partition_metadata.h"
-#include "replication/log/summary.h"
+#include "replication/log/segments/summary.h"
 
 struct log_config log_config_default(void)
 {

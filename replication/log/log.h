@@ -20,7 +20,7 @@
 #include "proto/base/slice.h"
 #include "proto/errors.h"
 #include "proto/wire.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 struct log;
 struct batch_header;

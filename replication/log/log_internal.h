@@ -9,7 +9,7 @@
 #include "replication/log/epochs.h"
 #include "replication/log/log.h"
 #include "replication/log/producers.h"
-#include "replication/log/segment.h"
+#include "replication/log/segments/segment.h"
 
 #define LOG_MARKS 64 /* the newest batches, whose positions are known without reading */
 

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 /* A file with one number has three lines: the version 0, the number, and a checksum of both. */
 #define LOG_NUMBER_SIZE 64

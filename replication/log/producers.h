@@ -12,9 +12,9 @@
 
 #include "proto/base/map.h"
 #include "proto/records.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 #include "replication/log/log.h"
-#include "replication/log/txn_index.h"
+#include "replication/log/segments/txn_index.h"
 
 #define PRODUCER_BATCHES 5
 

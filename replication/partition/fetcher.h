@@ -19,8 +19,8 @@
  * backlog stays at the leader, and each sync is for all that has come since the partition's last
  * turn. An older leader may send one batch all the same, which ends the pause.
  *
- * There are no threads, clocks or sockets here. The broker (broker/cluster/fetchers.c) and tests
- * run this same code.
+ * There are no threads, clocks or sockets here. The broker (broker/core/cluster/fetchers.c) and
+ * tests run this same code.
  */
 #pragma once
 

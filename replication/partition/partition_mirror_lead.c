@@ -5,10 +5,10 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
-#include "replication/log/log_aside.h"
+#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/log_purges.h"
 #include "replication/log/log_txn.h"
+#include "replication/log/recovery/log_aside.h"
 #include "replication/partition/partition_internal.h"
 
 /* --- Cuts --- */

@@ -3,8 +3,8 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/log_purges.h"
 #include "replication/partition/partition_internal.h"
 
 bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms)

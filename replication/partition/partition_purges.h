@@ -1,6 +1,6 @@
 /*
  * Keeps replicas of a compacted log equal, although each purges its tombstones and transaction
- * markers by itself (log/log_purges.h). It is pure, like partition.h.
+ * markers by itself (log_purges.h). It is pure, like partition.h.
  *
  * 1. With its records the leader tells below which offset it has purged. A follower whose log ends
  *    below that offset may have a record whose tombstone or marker it will never get. So it begins

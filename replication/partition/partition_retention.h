@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "replication/log/age_clock.h"
+#include "replication/log/cleanup/age_clock.h"
 #include "replication/partition/partition.h"
 
 /* Returns the number of segments that were deleted. */

@@ -9,7 +9,7 @@
 
 #include <stdatomic.h>
 
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 #include "replication/tier/footer.h"
 
 #define TIER_MARK_BYTES (32 << 10)

@@ -12,7 +12,7 @@
 #pragma once
 
 #include "proto/records.h"
-#include "replication/log/txn_index.h"
+#include "replication/log/segments/txn_index.h"
 #include "replication/tier/index.h"
 
 struct tier_chunk {

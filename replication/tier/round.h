@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "replication/log/compact_internal.h"
+#include "replication/log/cleanup/compact_internal.h"
 #include "replication/tier/footer.h"
 #include "replication/tier/job_internal.h"
 

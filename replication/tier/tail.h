@@ -1,8 +1,9 @@
-/* Makes the tails of one broker (points.h). Each record goes into one tail, or none if an object
- * has it by then. A new leader begins at the head's end, so it needs no other broker's tails. */
+/* Makes the tails of one broker (restore_points.h). Each record goes into one tail, or none if an
+ * object has it by then. A new leader begins at the head's end, so it needs no other broker's
+ * tails. */
 #pragma once
 
-#include "replication/tier/points.h"
+#include "replication/tier/restore_points.h"
 
 /* All zero at first. It belongs to one thread. */
 struct tails {

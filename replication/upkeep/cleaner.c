@@ -8,7 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/log/age_clock.h"
+#include "replication/log/cleanup/age_clock.h"
 #include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/replicas_internal.h"

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 
 struct replicas;
 struct cleaner;

@@ -6,7 +6,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/log/index_audit.h"
+#include "replication/log/recovery/index_audit.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/scrubber.h"

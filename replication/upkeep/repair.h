@@ -14,7 +14,7 @@
 #pragma once
 
 #include "proto/base/buffer.h"
-#include "replication/log/segment.h"
+#include "replication/log/segments/segment.h"
 
 #define REPAIR_BYTES (1024 * 1024) /* size of one request to the leader */
 

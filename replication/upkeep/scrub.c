@@ -5,7 +5,7 @@
 
 #include "proto/base/buffer.h"
 #include "proto/base/ids.h"
-#include "replication/log/index_audit.h"
+#include "replication/log/recovery/index_audit.h"
 
 #define CHUNK_SIZE    (256 * 1024)
 #define RETRY_SOON_MS 1000 /* a new leader may not be ready yet */

@@ -9,8 +9,8 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/log/index_audit.h"
-#include "replication/log/summary.h"
+#include "replication/log/recovery/index_audit.h"
+#include "replication/log/segments/summary.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/mending.h"
 

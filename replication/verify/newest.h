@@ -10,7 +10,7 @@
 
 #include "proto/base/vec.h"
 #include "proto/records.h"
-#include "replication/log/offset_map.h"
+#include "replication/log/cleanup/offset_map.h"
 
 struct newest_record {
     int64_t offset;

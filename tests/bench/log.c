@@ -17,7 +17,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 #include "proto/validate.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 #include "replication/log/log_internal.h"
 #include "replication/replicas.h"
 

@@ -97,7 +97,7 @@ class Compose(unittest.TestCase):
         self.assertEqual(len(named), 3)
 
     def test_every_setting_is_one_of_the_server(self):
-        with open(os.path.join(ROOT, "broker", "config", "config.def"), encoding="utf-8") as f:
+        with open(os.path.join(ROOT, "broker/core/config/config.def"), encoding="utf-8") as f:
             keys = set(re.findall(r'\(\w+, "([^"]+)"', f.read()))
         for node in self.four.values():
             for name in node["environment"]:

@@ -2,7 +2,7 @@
  * time, a JSON filter, a text to search for, and a record's value, which is also used as a body. */
 #include "broker/console/guard.h"
 #include "broker/console/url.h"
-#include "broker/inspect/filter.h"
+#include "broker/observe/inspect/filter.h"
 #include "proto/text/position.h"
 #include "proto/text/record_json.h"
 #include "tests/fuzz/fuzz.h"

@@ -12,8 +12,8 @@
 
 #include "proto/base/logging.h"
 #include "proto/wire.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/partition_metadata.h"
 #include "replication/replicas_internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/disk.h"

@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "coord/groups/group_consumer.h"
-#include "coord/groups/group_embedded.h"
+#include "coord/groups/consumer/group_consumer.h"
+#include "coord/groups/consumer/group_embedded.h"
 #include "coord/groups/topic_regex.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/check.h"

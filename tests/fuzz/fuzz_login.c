@@ -4,14 +4,14 @@
  */
 #include <openssl/x509.h>
 
-#include "broker/access/oauth/token.h"
-#include "broker/access/principal_rules.h"
-#include "broker/access/sasl/bearer.h"
-#include "broker/access/sasl/jaas.h"
-#include "broker/access/sasl/plain.h"
-#include "broker/access/sasl/sasl_state.h"
-#include "broker/access/sasl/scram.h"
-#include "broker/net/tls_subject.h"
+#include "broker/core/access/oauth/token.h"
+#include "broker/core/access/principal_rules.h"
+#include "broker/core/access/sasl/bearer.h"
+#include "broker/core/access/sasl/jaas.h"
+#include "broker/core/access/sasl/plain.h"
+#include "broker/core/access/sasl/sasl_state.h"
+#include "broker/core/access/sasl/scram.h"
+#include "broker/core/net/tls_subject.h"
 #include "coord/image/image_internal.h"
 #include "proto/frame.h"
 #include "proto/messages.h"

@@ -19,7 +19,7 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 #include "replication/log/log_internal.h"
 #include "replication/replicas.h"
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "proto/base/rng.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 struct disk;
 

@@ -1,6 +1,6 @@
 /* A group that commits growing offsets, and its coordinator, which expires old offsets. No offset
  * is old enough to expire here, whatever the wall clocks say. */
-#include "coord/groups/group_classic.h"
+#include "coord/groups/classic/group_classic.h"
 #include "tests/sim/node.h"
 
 #define RETRY_MS     300

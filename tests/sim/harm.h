@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/base/rng.h"
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 /* Damages a partition's folder below its recovery point, so that the next start can detect it. If
  * the node `crashed`, the damage may be above that point, where only other replicas can tell.

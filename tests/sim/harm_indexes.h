@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "replication/log/fs.h"
+#include "replication/log/files/fs.h"
 
 /* Removes, empties or changes a transaction index of the partition. `chance` decides how. Returns
  * whether there was one. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""docs/config.md has a row for every key of broker/config/config.def: its default and range.
+"""docs/config.md has a row for every key of broker/core/config/config.def: its default and range.
 
     config_table.py            compare; print the differences and exit with 1 if there are any
     config_table.py --write    regenerate the table; descriptions are kept, and new keys get a
@@ -16,7 +16,7 @@ import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-DEFINITIONS = os.path.join(ROOT, "broker", "config", "config.def")
+DEFINITIONS = os.path.join(ROOT, "broker", "core", "config", "config.def")
 TABLE = os.path.join(ROOT, "docs", "config.md")
 ENTRY = re.compile(r'^(INT|LIMIT|REAL|SHARE|BOOL|TEXT|SECRET|WORD|LIST)\((\w+),\s*"([^"]+)"'
                    r'(?:,\s*(.*?))?\)$', re.M | re.S)
@@ -76,9 +76,9 @@ def compare():
     findings = []
     known, wanted = rows(text), {key: (default, allowed) for key, default, allowed in definitions()}
     if len(wanted) != len(re.findall(r"^(?!ALSO)[A-Z]+\(", read(DEFINITIONS), re.M)):
-        findings.append("broker/config/config.def has a line that this script cannot read")
+        findings.append("broker/core/config/config.def has a line that this script cannot read")
     for key in sorted(set(known) ^ set(wanted)):
-        where = "broker/config/config.def" if key in wanted else "docs/config.md"
+        where = "broker/core/config/config.def" if key in wanted else "docs/config.md"
         findings.append(f"{key} is in {where} only")
     for key in sorted(set(known) & set(wanted)):
         default, allowed = wanted[key]
@@ -102,7 +102,7 @@ def compare_binary(binary):
     for key in sorted(set(printed) | set(said)):
         shown = "no limit" if printed.get(key) == str(2**63 - 1) else printed.get(key)
         if key != "node.id" and shown != said.get(key):
-            yield f"{key}: the binary says {shown}, broker/config/config.def {said.get(key)}"
+            yield f"{key}: the binary says {shown}, broker/core/config/config.def {said.get(key)}"
 
 
 def main():

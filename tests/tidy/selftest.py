@@ -27,13 +27,13 @@ CLEAN = {
     "replication/log.h": "/* Log. */\n#pragma once\n\n#include \"proto/wire.h\"\n",
     "replication/partition/README.md": "# partition\n",
     "replication/partition/isr.c": "/* Pure. */\n#include \"proto/wire.h\"\n",
-    "replication/log/fs.c": "/* Files. */\n"
+    "replication/log/files/fs.c": "/* Files. */\n"
                             "static int sync_it(int fd)\n{\n    return fsync(fd);\n}\n",
     "broker/README.md": "# broker\n",
     "broker/node.h": "/* Node. */\n#pragma once\n",
     "broker/self.h": "/* Self. */\n#pragma once\n",
-    "broker/net/README.md": "# net\n",
-    "broker/net/net.h": "/* Threads. */\n#pragma once\n",
+    "broker/core/README.md": "# core\n",
+    "broker/core/net/net.h": "/* Threads. */\n#pragma once\n",
     "broker/node.c": "/* A node; it never calls malloc() or strcpy(). */\n"
                      "#include \"coord/quorum.h\"\n#include \"replication/log.h\"\n\n"
                      "static const char *const TEXT = \"system(1), // no comment\";\n",
@@ -69,13 +69,13 @@ CASES = [ # check, findings, files
     ("includes", 1, {"replication/a.c": c('#include "coord/quorum.h"')}),
     ("includes", 1, {"coord/a.c": c('#include "broker/node.h"')}),
     ("includes", 1, {"replication/log/a.c": c('#include "replication/log.h"')}),
-    ("includes", 1, {"broker/requests/a.c": c('#include "broker/node.h"')}),
+    ("includes", 1, {"broker/core/requests/a.c": c('#include "broker/node.h"')}),
     ("includes", 0, {"broker/handlers/a.c": c('#include "broker/node.h"')}),
-    ("includes", 1, {"broker/net/a.c": c('#include "broker/requests/request.h"')}),
-    ("includes", 0, {"broker/requests/a.c": c('#include "broker/net/net.h"\n'
+    ("includes", 1, {"broker/core/net/a.c": c('#include "broker/core/requests/request.h"')}),
+    ("includes", 0, {"broker/core/requests/a.c": c('#include "broker/core/net/net.h"\n'
                                               '#include "broker/self.h"')}),
     ("includes", 1, {"cli/a.c": c('#include "broker/node.h"')}),
-    ("includes", 0, {"cli/a.c": c('#include "broker/net/tls_pack.h"')}),
+    ("includes", 0, {"cli/a.c": c('#include "broker/core/net/tls_pack.h"')}),
     ("includes", 1, {"broker/node.c": c('#include "cli/cli.h"')}),
     ("includes", 0, {"cli/node/a.c": c('#include "broker/node.h"'), "broker/node.h": c("")}),
     ("includes", 1, {"replication/partition/a.c": c('#include "replication/b.h"'),
@@ -97,7 +97,7 @@ CASES = [ # check, findings, files
     ("banned_calls", 1, {"replication/a.c": c("void f(void) { fsync(1); }")}),
     ("banned_calls", 1,
      {"replication/partition/partition.c": c("void f(void) { clock_now_ms(); }")}),
-    ("banned_calls", 1, {"coord/groups/group_classic.c": c("void f(void) { pthread_self(); }")}),
+    ("banned_calls", 1, {"coord/groups/classic/a.c": c("void f(void) { pthread_self(); }")}),
     ("typedefs", 1, {"proto/a.h": c("#pragma once\ntypedef struct wire wire_t;")}),
     ("typedefs", 1, {"proto/a.h": c("#pragma once\ntypedef struct wire {")}),
     ("typedefs", 0, {"proto/a.h": c("#pragma once\ntypedef void done(void *arg, int err);")}),

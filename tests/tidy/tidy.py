@@ -37,9 +37,9 @@ MAY_INCLUDE = {
 ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
 # Single headers that a folder may include as well: the client reads the same kinds of files and
 # ACLs as the server.
-ALSO = {"cli": {"broker/config/properties.h", "broker/net/tls_pack.h",
-                "broker/config/providers.h", "broker/access/sasl/jaas_file.h",
-                "broker/access/users/scram_keys.h", "broker/access/acl/authorizer.h",
+ALSO = {"cli": {"broker/core/config/properties.h", "broker/core/net/tls_pack.h",
+                "broker/core/config/providers.h", "broker/core/access/sasl/jaas_file.h",
+                "broker/core/access/users/scram_keys.h", "broker/core/access/acl/authorizer.h",
                 "coord/image/acl.h"}}
 # Subfolders that may include only the listed sibling folders.
 ROOM_MAY_INCLUDE = {
@@ -56,17 +56,19 @@ ROOM_MAY_INCLUDE = {
 }
 # Subfolders of broker/: each may include those before it, and broker/self.h. Only handlers and the
 # files in broker/ itself know the whole node.
-BROKER_ROOMS = ("config", "net", "quotas", "access", "events", "store", "cluster", "tiering",
-                "mirror", "backup", "requests", "verify", "audit", "shares", "coordinators",
-                "offsets_topic", "moving",
-                "why", "http", "metrics", "inspect", "console", "handlers")
+BROKER_ROOMS = (
+    "core/config", "core/net", "core/quotas", "core/access", "observe/events",
+    "features/tier/store", "core/cluster", "features/tier", "features/mirror/records",
+    "features/backup", "core/requests", "features/verify", "observe/audit", "features/queues",
+    "core/coordinators", "features/offsets_topic", "features/mirror", "observe/why", "core/http",
+    "observe/metrics", "observe/inspect", "console", "handlers")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
 GENERATED = {"proto/messages.h"}
 SOURCE_FOLDERS = ("proto", "replication", "coord", "broker", "cli")
 
 # Modules that get time, I/O and threads from their caller, so that the simulator controls them.
-PURE = re.compile(r"(replication/(partition/\w+|shares/\w+|waiters)|coord/groups/\w+|"
+PURE = re.compile(r"(replication/(partition/\w+|queues/\w+|waiters)|coord/groups/[\w/]+|"
                   r"proto/client/\w+|"
                   r"coord/(controller/controller|metadata/(placement|slots|elect|txn\w*)))\.c$")
 
@@ -148,9 +150,15 @@ def blank_c(text):
 # ---- what depends on what ----------------------------------------------------------------------
 
 
-def room_may_include(room, other):
+def room_may_include(folder, included):
+    room, other = ("/".join(f.split("/")[:2]) for f in (folder, included))
     return room not in ROOM_MAY_INCLUDE or other == room or other in ROOM_MAY_INCLUDE[room] or \
         (other.startswith("proto") and not room.startswith("proto"))
+
+
+def broker_rank(path):
+    return BROKER_ROOMS.index(max((r for r in BROKER_ROOMS if path.startswith(f"broker/{r}/")),
+                                  key=len))
 
 
 def broker_room_may_include(path, name):
@@ -159,7 +167,7 @@ def broker_room_may_include(path, name):
         return True
     if len(other) < 3:
         return name == "broker/self.h" or parts[1] == "handlers"
-    return BROKER_ROOMS.index(other[1]) <= BROKER_ROOMS.index(parts[1])
+    return broker_rank(name) <= broker_rank(path)
 
 
 @check
@@ -215,12 +223,12 @@ BANNED = {
 }
 BANNED_OUTSIDE = [ # calls, the files that may use them, what to use elsewhere
     (r"malloc|calloc|realloc|reallocarray|strdup|strndup", r"proto/base/", "mem_alloc and friends"),
-    (r"bufferevent_\w+", r"broker/http/", "recv into a buffer of the frame's size"),
+    (r"bufferevent_\w+", r"broker/core/http/", "recv into a buffer of the frame's size"),
     (r"pthread_create|pthread_mutex_\w+", r"proto/base/", "proto/base/thread.h"),
     (r"gettimeofday|time|sleep", r"proto/base/", "proto/base/clock.h"),
     (r"fsync|fdatasync|sync_file_range|ftruncate|pwritev?2?|preadv?2?",
-     r"replication/log/(fs|page_cache)\.c$|coord/quorum/(quorum_marker|aio)\.c$|proto/",
-     "the table in replication/log/fs.h"),
+     r"replication/log/files/(fs|page_cache)\.c$|coord/quorum/(quorum_marker|aio)\.c$|proto/",
+     "the table in replication/log/files/fs.h"),
 ]
 PURE_BANNED = (r"clock_\w+|pthread_\w+|open|openat|fopen|read|write|pread|pwrite|recv|send|socket|"
                r"usleep|nanosleep|getenv|fs_real")
@@ -361,7 +369,7 @@ NAMESPACES = {"maven.apache.org", "www.w3.org"}  # names inside XML, nothing is 
 # The one address that a script may download from: libraft's release, where no mirror has it.
 UPSTREAM = {"deploy/libraft": "https://" "github.com/cowsql/raft/archive/"}
 # The S3 store has to know AWS's addresses. These two files build and compare them as text.
-AWS_FILES = {"broker/store/addresses.c", "tests/unit/broker/store/test_s3.c"}
+AWS_FILES = {"broker/features/tier/store/addresses.c", "tests/unit/broker/store/test_s3.c"}
 AWS = re.compile(r"sts\.$|.*\.amazonaws\.com(\.cn)?$|169\.254\.")
 HOSTS = re.compile(r"\b(?:[a-z0-9-]+\.)+(?:debian|pypi|pythonhosted|npmjs|maven|golang|crates|"
                    r"docker|ubuntu|quay|ghcr)\.(?:org|com|io|net)\b")

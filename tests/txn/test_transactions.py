@@ -8,7 +8,7 @@ import txn
 from millrace_cluster import until
 from raw import api, groups, records, wire
 
-MARKERS_AWAITED_S = 0.39  # END_WAIT_MS of broker/coordinators/txns.c, less the rounding of clocks
+MARKERS_AWAITED_S = 0.39  # END_WAIT_MS of coordinators/txns.c, less the rounding of clocks
 
 
 def committed(cluster, group, topic):

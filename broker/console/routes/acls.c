@@ -1,7 +1,7 @@
 /* ACLs, and what they allow a user. */
-#include "broker/access/acl/permits.h"
 #include "broker/console/routes/routes.h"
-#include "broker/requests/access.h"
+#include "broker/core/access/acl/permits.h"
+#include "broker/core/requests/access.h"
 #include "coord/image/image_access.h"
 
 /* In the order of Kafka's numbers. */

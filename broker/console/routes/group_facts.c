@@ -1,7 +1,7 @@
 /* Each step sends one request to each broker, however many groups there are. */
 #include "broker/console/routes/group_facts.h"
 
-#include "broker/coordinators/groups_streams.h"
+#include "broker/core/coordinators/groups_streams.h"
 #include "proto/base/clock.h"
 #include "proto/client/streams_view.h"
 

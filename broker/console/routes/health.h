@@ -1,7 +1,7 @@
 /* The states of partitions and brokers, and what a person should know about them. Pure. */
 #pragma once
 
-#include "broker/why/causes.h"
+#include "broker/observe/why/causes.h"
 #include "coord/image/image.h"
 #include "proto/base/json.h"
 

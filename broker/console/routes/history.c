@@ -1,5 +1,5 @@
 /* The last hour, as the sum of the brokers' shares. */
-#include "broker/inspect/history.h"
+#include "broker/observe/inspect/history.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/sizes.h"
 #include "coord/image/image_shares.h"

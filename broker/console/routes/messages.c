@@ -1,7 +1,7 @@
 /* Reads messages: one page, those that arrive, or all as a file. */
-#include "broker/audit/audit.h"
-#include "broker/console/routes/hunt.h"
 #include "broker/console/routes/routes.h"
+#include "broker/console/routes/topic_search.h"
+#include "broker/observe/audit/audit.h"
 #include "proto/base/clock.h"
 #include "proto/records.h"
 

@@ -1,8 +1,8 @@
 /* Sends and deletes messages. */
-#include "broker/config/topic_settings.h"
-#include "broker/console/routes/hunt.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/spots.h"
+#include "broker/console/routes/topic_search.h"
+#include "broker/core/config/topic_settings.h"
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 #include "proto/partitioner.h"

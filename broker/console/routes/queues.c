@@ -1,6 +1,6 @@
 /* Share groups and their records. */
-#include "broker/config/share_settings.h"
 #include "broker/console/routes/routes.h"
+#include "broker/core/config/share_settings.h"
 #include "coord/image/image_resources.h"
 #include "proto/base/clock.h"
 #include "proto/text/queue_sums.h"

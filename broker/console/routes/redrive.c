@@ -1,7 +1,7 @@
 /* Makes the records of dead letters available to their share group again, one page at a time. The
  * letters stay in their topic. */
-#include "broker/console/routes/hunt.h"
 #include "broker/console/routes/routes.h"
+#include "broker/console/routes/topic_search.h"
 #include "proto/base/clock.h"
 #include "proto/text/letter_headers.h"
 

@@ -1,9 +1,9 @@
 /* Topics and their settings. */
-#include "broker/config/topic_settings.h"
 #include "broker/console/routes/health.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/sizes.h"
-#include "broker/requests/config_change.h"
+#include "broker/core/config/topic_settings.h"
+#include "broker/core/requests/config_change.h"
 
 #define SETTINGS_MAX 256
 #define SORTS                                                                                      \

@@ -1,6 +1,6 @@
 /* The users that the cluster keeps for SCRAM. */
-#include "broker/access/users/scram_keys.h"
 #include "broker/console/routes/routes.h"
+#include "broker/core/access/users/scram_keys.h"
 #include "coord/image/image_access.h"
 #include "proto/base/rng.h"
 

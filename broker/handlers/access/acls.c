@@ -1,10 +1,10 @@
 /* DescribeAcls, CreateAcls and DeleteAcls. Without `authorizer.class.name` they are refused, so
  * that nobody believes that ACLs are checked. */
-#include "broker/access/acl/acl_filter.h"
+#include "broker/core/access/acl/acl_filter.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
 #include "coord/metadata/command.h"
 
 #define NO_AUTHORIZER SLICE("ACLs are off: authorizer.class.name is not set on this broker")

@@ -4,12 +4,12 @@
  */
 #include <stdio.h>
 
+#include "broker/core/quotas/quota_entity.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/named.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/quotas/quota_entity.h"
-#include "broker/requests/access.h"
-#include "broker/requests/named.h"
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
 #include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"
 

@@ -1,12 +1,12 @@
 /* CreateDelegationToken, RenewDelegationToken, ExpireDelegationToken and DescribeDelegationToken
  * (KIP-48, KIP-373). */
-#include "broker/access/principal.h"
-#include "broker/access/users/delegation.h"
+#include "broker/core/access/principal.h"
+#include "broker/core/access/users/delegation.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/login.h"
+#include "broker/core/requests/scans.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/login.h"
-#include "broker/requests/scans.h"
-#include "broker/requests/submissions.h"
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
 

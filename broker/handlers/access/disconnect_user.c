@@ -8,11 +8,11 @@
  */
 #include <errno.h>
 
-#include "broker/access/principal.h"
+#include "broker/core/access/principal.h"
+#include "broker/core/requests/catch_up.h"
+#include "broker/core/requests/login.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/catch_up.h"
-#include "broker/requests/login.h"
-#include "broker/requests/submissions.h"
 #include "broker/web_port.h"
 #include "coord/image/image_access.h"
 #include "coord/image/level.h"

@@ -1,6 +1,6 @@
 /* SaslHandshake, SaslAuthenticate. */
-#include "broker/requests/login.h"
-#include "broker/requests/request.h"
+#include "broker/core/requests/login.h"
+#include "broker/core/requests/request.h"
 
 HANDLER(sasl_handshake)
 {

@@ -1,11 +1,11 @@
 /* DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). The client sends salted
  * passwords. The metadata gets keys that are made of them, and no answer has any of these. */
-#include "broker/access/users/user_changes.h"
+#include "broker/core/access/users/user_changes.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/named.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/named.h"
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
 

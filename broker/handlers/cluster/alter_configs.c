@@ -1,7 +1,7 @@
 /* AlterConfigs replaces all settings of a resource. A setting that is not named returns to its
  * default. */
-#include "broker/requests/access.h"
-#include "broker/requests/config_change.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/config_change.h"
 
 HANDLER(alter_configs)
 {

@@ -2,9 +2,9 @@
  * AlterReplicaLogDirs (KIP-113) moves replicas to another log folder of this node. The answer does
  * not wait for the move. DescribeLogDirs shows the copy until it has replaced the old one.
  */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
 
 static int dir_find(const struct replicas *rs, struct slice path)
 {

@@ -2,10 +2,10 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "broker/config/features.h"
+#include "broker/core/config/features.h"
+#include "broker/core/requests/dispatch.h"
+#include "broker/core/requests/login.h"
 #include "broker/node.h"
-#include "broker/requests/dispatch.h"
-#include "broker/requests/login.h"
 
 /* Matches [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])? */
 static bool software_text_valid(struct slice s)

@@ -1,7 +1,7 @@
 /* AwaitImage: another node asks this one to answer once it has applied an image. Answers to changes
  * of the metadata wait for this (barrier.h). */
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
 
 static void caught_up(struct request *req)
 {

@@ -1,7 +1,7 @@
 /* BrokerHello: the registration and heartbeat of a broker at the active controller. */
-#include "broker/cluster/controller_host.h"
+#include "broker/core/cluster/controller_host.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
 
 HANDLER(broker_hello)
 {

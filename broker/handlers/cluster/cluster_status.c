@@ -1,10 +1,10 @@
 /* ClusterStatus: a readable report of what this node knows about the cluster. */
 #include <sys/utsname.h>
 
-#include "broker/cluster/reach_survey.h"
+#include "broker/core/cluster/reach_survey.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
-#include "broker/why/causes.h"
+#include "broker/observe/why/causes.h"
 #include "coord/controller/report.h"
 #include "coord/controller/restart.h"
 

@@ -1,6 +1,6 @@
 /* DescribeCluster: the brokers and the controller. */
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define ENDPOINTS_OF_BROKERS     1
 #define ENDPOINTS_OF_CONTROLLERS 2

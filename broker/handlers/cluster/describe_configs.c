@@ -2,13 +2,13 @@
  * metrics. */
 #include <stdio.h>
 
-#include "broker/config/config_foreign.h"
-#include "broker/config/first_topics.h"
-#include "broker/config/topic_settings.h"
+#include "broker/core/config/config_foreign.h"
+#include "broker/core/config/first_topics.h"
+#include "broker/core/config/topic_settings.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/config_change.h"
+#include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/config_change.h"
-#include "broker/requests/scans.h"
 #include "coord/image/resource_config.h"
 #include "coord/image/topic_name.h"
 #include "coord/metadata/voters.h"

@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
-#include "broker/net/tls.h"
+#include "broker/core/net/tls.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
+#include "broker/features/tier/tiers.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
-#include "broker/tiering/tiering.h"
 #include "coord/image/image_tier.h"
 #include "replication/reads.h"
 #include "replication/strays.h"

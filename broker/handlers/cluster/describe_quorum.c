@@ -5,9 +5,9 @@
  */
 #include <stdlib.h>
 
-#include "broker/cluster/peers.h"
+#include "broker/core/cluster/peers.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
 #include "proto/base/clock.h"
 
 #define TOPIC       SLICE("__cluster_metadata")

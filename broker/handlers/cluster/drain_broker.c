@@ -6,9 +6,9 @@
  */
 #include <stdio.h>
 
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/submissions.h"
 #include "coord/controller/balance.h"
 #include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"

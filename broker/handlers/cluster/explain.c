@@ -1,12 +1,13 @@
-/* Explain: why a topic, a group, a broker or a drain is as it is. The rules are in broker/why. */
+/* Explain: why a topic, a group, a broker or a drain is as it is. The rules are in
+ * broker/observe/why. */
 #include <ctype.h>
 
-#include "broker/config/share_settings.h"
-#include "broker/config/topic_settings.h"
+#include "broker/core/config/share_settings.h"
+#include "broker/core/config/topic_settings.h"
+#include "broker/features/queues/queue_stats.h"
 #include "broker/node.h"
-#include "broker/shares/census.h"
-#include "broker/why/gather.h"
-#include "broker/why/why.h"
+#include "broker/observe/why/gather.h"
+#include "broker/observe/why/why.h"
 #include "proto/base/clock.h"
 
 /* Returns -1 if the text is no node id. */

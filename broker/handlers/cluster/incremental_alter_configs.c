@@ -1,6 +1,6 @@
 /* IncrementalAlterConfigs changes single settings (KIP-339). */
-#include "broker/requests/access.h"
-#include "broker/requests/config_change.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/config_change.h"
 
 HANDLER(incremental_alter_configs)
 {

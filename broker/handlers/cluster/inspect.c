@@ -1,7 +1,7 @@
 /* InspectBroker and SearchRecords: a console asks for this broker's figures, or for records. */
-#include "broker/inspect/inspector.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
+#include "broker/observe/inspect/inspector.h"
 
 HANDLER(inspect_broker)
 {

@@ -1,7 +1,7 @@
 /* ListConfigResources (KIP-1142): the resources that can have settings. Version 0 lists only client
  * metrics subscriptions. */
-#include "broker/requests/config_change.h"
-#include "broker/requests/request.h"
+#include "broker/core/requests/config_change.h"
+#include "broker/core/requests/request.h"
 #include "coord/image/image_resources.h"
 
 static bool asked_for(const struct request *req, int8_t type)

@@ -1,6 +1,6 @@
 /* ListEvents: a page of the cluster's events. NodeFacts: this node's share of it. */
 #include "broker/node.h"
-#include "broker/why/gather.h"
+#include "broker/observe/why/gather.h"
 
 #define LIMIT_DEFAULT 100
 

@@ -1,7 +1,7 @@
 /* MirrorFacts: what another cluster needs to change sides with this one. */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/scans.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/metadata/txn.h"
 #include "coord/quorum/quorum_mirrors.h"

@@ -1,5 +1,6 @@
-/* AlterMirror, DescribeMirrors, and MirrorProgress between brokers. broker/moving does the work. */
-#include "broker/moving/moving.h"
+/* AlterMirror, DescribeMirrors, and MirrorProgress between brokers. broker/features/mirror does the
+ * work. */
+#include "broker/features/mirror/control.h"
 #include "broker/node.h"
 
 HANDLER(alter_mirror)

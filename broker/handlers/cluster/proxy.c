@@ -1,5 +1,5 @@
 /* Proxy: the console of another node sends a request of one of its users. */
-#include "broker/requests/proxy.h"
+#include "broker/core/requests/proxy.h"
 #include "broker/node.h"
 
 static void reply(struct request *req, void *arg)

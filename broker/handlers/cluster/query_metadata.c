@@ -1,8 +1,8 @@
 /* QueryMetadata: `millrace cluster sql` from another machine. The tables show all topics, groups
  * and settings, whatever their ACLs. A user who may ALTER the cluster could create those ACLs
  * anyway. */
-#include "broker/inspect/inspector.h"
 #include "broker/node.h"
+#include "broker/observe/inspect/inspector.h"
 #include "coord/database/query.h"
 
 static void fill(struct request *req)

@@ -1,7 +1,7 @@
 /* AddRaftVoter, RemoveRaftVoter, UnregisterController. The quorum manages its voters by itself. So
  * these requests are refused, as Apache Kafka does with kraft.version 0. */
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
 
 static bool other_cluster(const struct request *req, struct slice cluster_id)
 {

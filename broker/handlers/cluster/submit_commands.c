@@ -1,6 +1,6 @@
 /* SubmitCommands: another node's batch of metadata commands, for the active controller. */
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
 #include "coord/metadata/command.h"
 
 struct submitted {

@@ -1,8 +1,8 @@
 /* GetTelemetrySubscriptions, PushTelemetry: the clients' own metrics (KIP-714). Without
  * client.telemetry.enable, ApiVersions does not list them, and they are refused. */
-#include "broker/metrics/telemetry.h"
+#include "broker/observe/metrics/telemetry.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/codec.h"

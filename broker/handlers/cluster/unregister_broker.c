@@ -1,7 +1,7 @@
 /* UnregisterBroker removes a broker that will not return. */
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
 #include "coord/metadata/command.h"
 
 HANDLER(unregister_broker)

@@ -1,10 +1,10 @@
 /* UpdateFeatures (KIP-584, 778): either all updates are made, or none. */
 #include <stdio.h>
 
-#include "broker/config/features.h"
+#include "broker/core/config/features.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"

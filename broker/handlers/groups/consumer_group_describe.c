@@ -1,8 +1,8 @@
 /* ConsumerGroupDescribe (KIP-848): groups of the consumer protocol, with their members. */
-#include "broker/config/features.h"
-#include "broker/coordinators/groups.h"
+#include "broker/core/config/features.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define MEMBER_CLASSIC  0
 #define MEMBER_CONSUMER 1

@@ -1,11 +1,11 @@
 /* ConsumerGroupHeartbeat (KIP-848): a member of the consumer protocol joins, sends a heartbeat, or
  * leaves. */
-#include "broker/config/features.h"
-#include "broker/coordinators/groups.h"
-#include "broker/moving/moving.h"
+#include "broker/core/config/features.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
+#include "broker/features/mirror/control.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "coord/groups/assignor.h"
+#include "coord/groups/consumer/assignor.h"
 #include "coord/groups/heartbeat_ids.h"
 #include "proto/base/rng.h"
 

@@ -1,7 +1,7 @@
 /* DeleteGroups deletes groups without members, and their offsets. */
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define TURN_GROUPS 500 /* each is a read of the database; then other connections have their turn */
 

@@ -1,7 +1,7 @@
 /* DescribeGroups: the state and the members of classic groups. */
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define VERSION_NOT_FOUND 6 /* an unknown group is an error (KIP-1043) */
 

@@ -1,12 +1,12 @@
 /* DescribeQueues: share groups for `millrace queue` and the console. QueueFigures: this broker's
  * share of it. */
-#include "broker/config/share_settings.h"
-#include "broker/coordinators/groups_share.h"
+#include "broker/core/config/share_settings.h"
+#include "broker/core/coordinators/groups_share.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/scans.h"
+#include "broker/features/queues/queue_stats.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/scans.h"
-#include "broker/shares/census.h"
-#include "broker/why/facts.h"
+#include "broker/observe/why/facts.h"
 
 struct listing {
     struct request *req;

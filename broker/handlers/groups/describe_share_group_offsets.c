@@ -1,11 +1,11 @@
 /* DescribeShareGroupOffsets (KIP-932, 1226): start offsets and lag, as the partitions' leaders have
  * them now. A partition without state has -1 and no error. */
-#include "broker/config/share_settings.h"
-#include "broker/coordinators/groups.h"
+#include "broker/core/config/share_settings.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
+#include "broker/features/queues/queue_stats.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/shares/census.h"
-#include "broker/why/facts.h"
+#include "broker/observe/why/facts.h"
 
 static void partition_fill(const struct queue_row *row,
                            struct describe_share_group_offsets_partition *o)

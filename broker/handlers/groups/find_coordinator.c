@@ -1,7 +1,7 @@
 /* FindCoordinator: the broker that coordinates the slot of a group or a transactional id. */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, KEY_SHARE = 2 };
 

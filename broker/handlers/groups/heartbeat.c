@@ -1,7 +1,7 @@
 /* Heartbeat of the classic protocol. */
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 HANDLER(heartbeat)
 {

@@ -1,8 +1,8 @@
 /* JoinGroup of the classic protocol. */
-#include "broker/coordinators/groups.h"
-#include "broker/moving/moving.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
+#include "broker/features/mirror/control.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "proto/base/rng.h"
 
 #define PROTOCOLS_MAX             1000 /* clients send a few; each is compared with all members */

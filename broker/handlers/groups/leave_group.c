@@ -1,8 +1,8 @@
 /* LeaveGroup. Up to version 2 it has one member. Later versions have many, and the group rebalances
  * once for all of them (KIP-345). */
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define VERSION_BATCH 3
 

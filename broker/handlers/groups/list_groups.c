@@ -2,10 +2,10 @@
  * type. */
 #include <strings.h>
 
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/scans.h"
 
 static bool wanted(const struct slice *filter, int32_t count, const char *word)
 {

@@ -1,9 +1,9 @@
 /* OffsetCommit, from a member of the group, or from a consumer that uses the group only for its
  * offsets. */
-#include "broker/coordinators/groups.h"
-#include "broker/coordinators/offsets_asked.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/coordinators/offsets_asked.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define VERSION_GROUP_ERROR 9 /* unknown groups have their own error; member epochs are known */
 #define VERSION_TOPIC_ID    10

@@ -1,8 +1,8 @@
 /* OffsetDelete (KIP-496) deletes offsets of topics to which no member of the group is
  * subscribed. */
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 struct deleting {
     int16_t *errors;   /* the result for each existing partition, in the order of the request */

@@ -8,12 +8,12 @@
  */
 #include <stdlib.h>
 
-#include "broker/config/config_groups.h"
-#include "broker/coordinators/groups.h"
+#include "broker/core/config/config_groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
+#include "broker/features/queues/queue_stats.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/shares/census.h"
-#include "broker/why/facts.h"
+#include "broker/observe/why/facts.h"
 #include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
 

@@ -1,8 +1,8 @@
 /* ShareGroupDescribe (KIP-932): share groups with their members. */
-#include "broker/config/share_settings.h"
-#include "broker/coordinators/groups_share.h"
+#include "broker/core/config/share_settings.h"
+#include "broker/core/coordinators/groups_share.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 struct describing {
     struct request *req;

@@ -1,8 +1,8 @@
 /* ShareGroupHeartbeat (KIP-932): a member of a share group joins, sends a heartbeat, or leaves. */
-#include "broker/config/share_settings.h"
-#include "broker/coordinators/groups_share.h"
+#include "broker/core/config/share_settings.h"
+#include "broker/core/coordinators/groups_share.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "coord/groups/heartbeat_ids.h"
 #include "coord/image/topic_name.h"
 

@@ -1,10 +1,10 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932), for groups without members. An
  * error of the whole group comes without topics, as in Kafka, unless an ACL has refused one. */
-#include "broker/config/share_settings.h"
-#include "broker/coordinators/groups_share.h"
+#include "broker/core/config/share_settings.h"
+#include "broker/core/coordinators/groups_share.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/catch_up.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_name.h"
 

@@ -1,7 +1,7 @@
 /* Requests of brokers to the coordinator of share groups' state. No broker here is such a
  * coordinator, so each partition of a request gets NOT_COORDINATOR. */
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 
 #define NO_COORDINATOR SLICE("This is not the correct coordinator")
 

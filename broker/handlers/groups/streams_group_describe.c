@@ -1,7 +1,7 @@
 /* StreamsGroupDescribe (KIP-1071): streams groups, with their topology, members and tasks. */
-#include "broker/coordinators/groups_streams.h"
+#include "broker/core/coordinators/groups_streams.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define DESCRIPTION_NOT_STORED 1
 

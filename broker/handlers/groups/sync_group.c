@@ -1,7 +1,7 @@
 /* SyncGroup of the classic protocol. */
-#include "broker/coordinators/groups.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define VERSION_PROTOCOL 5 /* from this version on a member must name the protocol */
 

@@ -1,7 +1,7 @@
 /* ChecksumReplica: one step of a comparison of replicas. */
+#include "broker/core/requests/access.h"
+#include "broker/features/verify/checksummer.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/verify/checksummer.h"
 
 HANDLER(checksum_replica)
 {

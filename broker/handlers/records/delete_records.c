@@ -1,10 +1,10 @@
 /* DeleteRecords deletes all records below an offset. The answer waits until every in-sync replica
  * has done so. */
-#include "broker/config/topic_settings.h"
+#include "broker/core/config/topic_settings.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
+#include "broker/features/tier/tiers.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
-#include "broker/tiering/tiering.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/topic_name.h"
 

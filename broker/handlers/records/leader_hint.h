@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "broker/requests/request.h"
+#include "broker/core/requests/request.h"
 
 #define LEADER_HINT_PRODUCE_VERSION 10
 #define LEADER_HINT_FETCH_VERSION   16

@@ -1,8 +1,8 @@
 /* ListOffsets: the first offset, the last one, or the offset for a timestamp. */
-#include "broker/config/node_settings.h"
-#include "broker/requests/access.h"
-#include "broker/requests/named.h"
-#include "broker/requests/request.h"
+#include "broker/core/config/node_settings.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/named.h"
+#include "broker/core/requests/request.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
 

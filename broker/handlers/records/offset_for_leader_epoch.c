@@ -1,7 +1,7 @@
 /* OffsetForLeaderEpoch: the end offset of a leader epoch, to find where logs diverge (KIP-101,
  * 320). */
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 #include "replication/reads.h"
 
 static enum error_code look_up(struct request *req, const struct image_topic *topic,

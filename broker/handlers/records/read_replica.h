@@ -6,8 +6,8 @@
  */
 #pragma once
 
-#include "broker/config/config.h"
-#include "broker/requests/request.h"
+#include "broker/core/config/config.h"
+#include "broker/core/requests/request.h"
 
 #define READ_REPLICA_VERSION 11 /* the first version of Fetch that has the client's rack */
 

@@ -1,8 +1,8 @@
 /* RecordTimes: another node asks for the timestamps of records, for the lag of consumers in
  * seconds. They may have to be read from the disk, so no network thread does it. */
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "broker/requests/request.h"
-#include "broker/requests/scans.h"
 #include "replication/reads.h"
 
 static void fill(struct request *req)

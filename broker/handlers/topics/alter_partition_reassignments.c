@@ -1,8 +1,8 @@
 /* AlterPartitionReassignments (KIP-455) moves partitions to other brokers, or cancels a move. */
 #include <stdio.h>
 
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
 #include "coord/metadata/placement.h"

@@ -1,10 +1,10 @@
 /* CreatePartitions adds partitions to existing topics. */
-#include "broker/requests/access.h"
-#include "broker/requests/catch_up.h"
-#include "broker/requests/named.h"
-#include "broker/requests/request.h"
-#include "broker/requests/request_quota.h"
-#include "broker/requests/submissions.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
+#include "broker/core/requests/named.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/request_quota.h"
+#include "broker/core/requests/submissions.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
 

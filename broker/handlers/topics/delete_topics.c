@@ -1,11 +1,11 @@
 /* DeleteTopics, by name or by id. */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
+#include "broker/core/requests/named.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/request_quota.h"
+#include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/catch_up.h"
-#include "broker/requests/named.h"
-#include "broker/requests/request.h"
-#include "broker/requests/request_quota.h"
-#include "broker/requests/submissions.h"
 #include "coord/image/topic_name.h"
 #include "coord/metadata/command.h"
 

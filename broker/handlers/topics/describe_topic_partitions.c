@@ -4,8 +4,8 @@
  */
 #include <stdlib.h>
 
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 #include "coord/image/topic_name.h"
 
 struct walk {

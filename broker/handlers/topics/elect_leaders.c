@@ -1,7 +1,7 @@
 /* ElectLeaders elects the preferred leaders, or an unclean leader if there is no other replica. */
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
-#include "broker/requests/submissions.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
+#include "broker/core/requests/submissions.h"
 #include "coord/metadata/command.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/vec.h"

@@ -1,5 +1,5 @@
 /* ListPartitionReassignments: the partitions that move, with the old and the new replicas. */
-#include "broker/requests/request.h"
+#include "broker/core/requests/request.h"
 
 static void partition_fill(const struct image_topic *t, int32_t index,
                            struct list_partition_reassignments_topic_result *o)

@@ -1,9 +1,9 @@
 /* Creates topics automatically. */
 #include "broker/handlers/topics/topic_create.h"
 
-#include "broker/config/config.h"
-#include "broker/offsets_topic/topic.h"
-#include "broker/requests/request_quota.h"
+#include "broker/core/config/config.h"
+#include "broker/core/requests/request_quota.h"
+#include "broker/features/offsets_topic/topic.h"
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
 

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "broker/requests/submissions.h"
+#include "broker/core/requests/submissions.h"
 
 /* Submits a topic with num.partitions and default.replication.factor. done() gets `name`. */
 void topic_create_default(struct request *req, struct submissions *all, const struct slice *name,

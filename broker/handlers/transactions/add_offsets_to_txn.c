@@ -1,7 +1,7 @@
 /* AddOffsetsToTxn announces that the transaction will commit offsets of a group. */
-#include "broker/coordinators/txns.h"
+#include "broker/core/coordinators/txns.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "coord/metadata/command.h"
 
 #define VERSION_FENCED 2 /* the first version with PRODUCER_FENCED */

@@ -4,9 +4,9 @@
  * transactions (KIP-890). Millrace's own brokers do not use it: they submit the metadata command
  * themselves.
  */
-#include "broker/coordinators/txns.h"
+#include "broker/core/coordinators/txns.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "coord/metadata/command.h"
 
 #define VERSION_FENCED  2 /* the first version with PRODUCER_FENCED */

@@ -1,7 +1,7 @@
 /* DescribeProducers (KIP-664): the producers that write to a partition, and its open
  * transactions. */
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/vec.h"
 #include "replication/reads.h"

@@ -1,7 +1,7 @@
 /* DescribeTransactions (KIP-664): the state of transactional ids that this node coordinates. */
-#include "broker/coordinators/txns.h"
+#include "broker/core/coordinators/txns.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "coord/metadata/txn.h"
 
 /* The transaction's partitions are sorted by topic. Topics that the client may not describe are

@@ -4,9 +4,9 @@
  * waits a short time for the markers, so that the client's next transaction and its consumers do
  * not have to wait.
  */
-#include "broker/coordinators/txns.h"
+#include "broker/core/coordinators/txns.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "coord/metadata/command.h"
 
 #define VERSION_FENCED 2 /* the first version with PRODUCER_FENCED */

@@ -1,8 +1,8 @@
 /* InitProducerId, for idempotent producers (KIP-98, 360) and transactional ones. */
-#include "broker/coordinators/producer_ids.h"
-#include "broker/coordinators/txns.h"
+#include "broker/core/coordinators/producer_ids.h"
+#include "broker/core/coordinators/txns.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 #include "coord/metadata/command.h"
 
 #define VERSION_FENCED 4 /* the first version with PRODUCER_FENCED */

@@ -1,8 +1,8 @@
 /* ListTransactions (KIP-664, 994, 1152): the transactions that this node coordinates, with
  * filters. */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/scans.h"
 #include "coord/groups/topic_regex.h"
 #include "coord/metadata/txn.h"
 

@@ -3,11 +3,11 @@
  * group (KIP-447) or by another producer. They take effect when the transaction commits. From
  * version 5 on this request also adds the group to the transaction (KIP-890).
  */
-#include "broker/coordinators/groups.h"
-#include "broker/coordinators/offsets_asked.h"
-#include "broker/coordinators/txns.h"
+#include "broker/core/coordinators/groups.h"
+#include "broker/core/coordinators/offsets_asked.h"
+#include "broker/core/coordinators/txns.h"
+#include "broker/core/requests/access.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
 
 #define VERSION_ADDS     5
 #define VERSION_TOPIC_ID 6

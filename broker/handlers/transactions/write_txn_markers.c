@@ -1,8 +1,8 @@
 /* WriteTxnMarkers: a coordinator ends a producer's transaction in partitions that this node leads.
  * Kafka's transaction tool uses it, too, to abort a hanging transaction. */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/request.h"
 #include "broker/node.h"
-#include "broker/requests/access.h"
-#include "broker/requests/request.h"
 #include "proto/records.h"
 #include "replication/log/log_txn.h"
 

@@ -69,7 +69,7 @@ def test_wrong_passwords_lock_nobody_out(node):
 def test_secrets_are_compared_in_constant_time():
     comparison = re.compile(r"\b(\w*(?:memcmp|str\w*cmp|slice_equal\w*))\(([^;{&|]*)")
     secret = re.compile(r"password|stored_key|server_key|proof|signature|hmac|fingerprint|secret")
-    found = {(file.name, function) for file in (ROOT / "broker" / "access").rglob("*.c")
+    found = {(file.name, function) for file in (ROOT / "broker/core/access").rglob("*.c")
              for function, compared in comparison.findall(re.sub('".*?"', "", file.read_text()))
              if secret.search(compared.split(")")[0])}
     assert {function for _, function in found} == {"CRYPTO_memcmp"}, found

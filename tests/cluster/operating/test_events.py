@@ -59,7 +59,7 @@ def move(cluster, topic, replicas):
 
 
 def test_the_log_lines_that_become_events_exist():
-    rules = ROOT / "broker/events/from_log.c"
+    rules = ROOT / "broker/observe/events/from_log.c"
     source = "".join(path.read_text() for folder in ("broker", "coord", "proto", "replication")
                      for path in (ROOT / folder).rglob("*.c") if path != rules)
     found = re.findall(r'^    \{("[^"]+"),(.*?)\},$', rules.read_text(), re.M | re.S)

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "proto/base/vec.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 #include "replication/partition/partition.h"
 #include "tests/sim/cli.h"
 #include "tests/sim/disk.h"

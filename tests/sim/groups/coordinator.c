@@ -1,7 +1,8 @@
 /*
- * One group on one node, as in broker/coordinators/groups.c. The node serves the group once all
- * running nodes know that it is the coordinator. It writes the group's state before it answers, and
- * reloads the state after a failed write. It refuses to fetch offsets while a commit is in flight.
+ * One group on one node, as in broker/core/coordinators/groups.c. The node serves the group once
+ * all running nodes know that it is the coordinator. It writes the group's state before it answers,
+ * and reloads the state after a failed write. It refuses to fetch offsets while a commit is in
+ * flight.
  */
 #include <stdlib.h>
 

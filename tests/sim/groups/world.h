@@ -4,7 +4,7 @@
  * die and move. Members join, leave and pause. The network loses and delays messages.
  *
  *   log.c          the metadata log, and how far each node has applied it
- *   coordinator.c  what broker/coordinators/groups.c does around one group
+ *   coordinator.c  what broker/core/coordinators/groups.c does around one group
  *   member.c       a client: it gives up partitions before it takes others, and commits offsets
  *   classic.c      both sides of the classic protocol, in half of the seeds
  *   run.c          one seed: its faults, its steps and the final check
@@ -13,8 +13,8 @@
  */
 #pragma once
 
-#include "coord/groups/group_classic.h"
-#include "coord/groups/group_consumer.h"
+#include "coord/groups/classic/group_classic.h"
+#include "coord/groups/consumer/group_consumer.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/mutant.h"

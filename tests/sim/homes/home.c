@@ -1,4 +1,4 @@
-/* The home's leader, as broker/shares/home_host.c runs it, on a log in memory. */
+/* The home's leader, as broker/features/queues/state/state_host.c runs it, on a log in memory. */
 #include "proto/base/mutant.h"
 #include "tests/sim/homes/world.h"
 

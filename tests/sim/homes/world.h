@@ -1,10 +1,11 @@
-/* run.c has the leaders and the faults, home.c the home and its log, check.c the promises. */
+/* run.c has the leaders and the faults, state_partition.c the home and its log, check.c the
+ * promises. */
 #pragma once
 
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
-#include "replication/shares/home.h"
-#include "replication/shares/home_claim.h"
+#include "replication/queues/state_claim.h"
+#include "replication/queues/state_partition.h"
 #include "tests/sim/cli.h"
 
 #define QUEUES     3

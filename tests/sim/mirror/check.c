@@ -1,7 +1,7 @@
 /* The clients, and the comparison of logs. */
 #include <stdio.h>
 
-#include "broker/moving/bounds.h"
+#include "broker/features/mirror/bounds.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_txn.h"
 #include "tests/sim/mirror/world.h"

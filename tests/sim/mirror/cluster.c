@@ -1,9 +1,9 @@
 /* A cluster: the real state machine, which decides at once, and nodes that learn of it later. */
 #include <stdlib.h>
 
-#include "broker/cluster/mirroring.h"
+#include "broker/core/cluster/mirroring.h"
 #include "proto/base/ids.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 #include "replication/partition/partition_purges.h"
 #include "tests/sim/mirror/world.h"
 

@@ -1,7 +1,7 @@
 /* The plan, faults, the changes of sides, and the main loop. */
 #include <stdio.h>
 
-#include "broker/moving/bounds.h"
+#include "broker/features/mirror/bounds.h"
 #include "tests/sim/mirror/world.h"
 
 #define STEP_MS         20

@@ -8,9 +8,9 @@
  */
 #pragma once
 
-#include "replication/shares/share_line.h"
-#include "replication/shares/share_look.h"
-#include "replication/shares/share_take.h"
+#include "replication/queues/share_look.h"
+#include "replication/queues/share_take.h"
+#include "replication/queues/wait_list.h"
 #include "tests/sim/cli.h"
 
 #define OFFSETS_MAX  700

@@ -11,7 +11,7 @@
 
 #include "coord/image/image_tier.h"
 #include "coord/metadata/metadata_internal.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job.h"

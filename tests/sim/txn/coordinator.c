@@ -1,7 +1,7 @@
 /*
  * A node as transaction coordinator. It submits commands that the real coord/metadata/txn.c
  * decides, and finds timed-out transactions with coord/metadata/txn_ages.c. Markers are sent as in
- * broker/coordinators/txn_markers.c.
+ * broker/core/coordinators/txn_markers.c.
  */
 #include "tests/sim/node.h"
 

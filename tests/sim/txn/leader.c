@@ -1,5 +1,5 @@
 /* A partition's leader. A transaction's first batch waits until the partition is added to the
- * transaction in the metadata, as in broker/coordinators/txn_append.c. Markers end open
+ * transaction in the metadata, as in broker/core/coordinators/txn_append.c. Markers end open
  * transactions. */
 #include "proto/records.h"
 #include "replication/log/log_txn.h"

@@ -2,9 +2,9 @@
  * Transactions, in sim_txn; README.md says what happens.
  *
  *   clients.c      clients with a transactional id, and the outcomes of their transactions
- *   coordinator.c  requests, timeouts and markers, as in broker/coordinators/txns.c and
+ *   coordinator.c  requests, timeouts and markers, as in broker/core/coordinators/txns.c and
  *                  txn_markers.c
- *   leader.c       a partition's leader, as in broker/coordinators/txn_append.c
+ *   leader.c       a partition's leader, as in broker/core/coordinators/txn_append.c
  *   offsets.c      offsets that groups commit in transactions
  *   check.c        the invariants
  */

@@ -2,7 +2,7 @@
 #include "replicas_fixture.h"
 
 #include "proto/comparison.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 #include "replication/verify/checksums.h"
 #include "tests/unit/await.h"
 

@@ -3,9 +3,9 @@
 
 #include <sys/stat.h>
 
-#include "replication/log/partition_metadata.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/replicas_internal.h"
-#include "replication/upkeep/moves.h"
+#include "replication/upkeep/disk_moves.h"
 
 #define RECORDS 200
 

@@ -3,7 +3,7 @@
 #include <glob.h>
 #include <sys/stat.h>
 
-#include "replication/log/partition_metadata.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/partition/partition_handover.h"
 
 static struct partition *partition_open(int32_t min_isr)

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "broker/access/acl/acl_filter.h"
+#include "broker/core/access/acl/acl_filter.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"

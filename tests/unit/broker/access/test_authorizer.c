@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "broker/access/acl/authorizer.h"
+#include "broker/core/access/acl/authorizer.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
 

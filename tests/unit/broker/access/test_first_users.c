@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/access/users/first_users.h"
+#include "broker/core/access/users/first_users.h"
 #include "proto/base/vec.h"
 
 static const char *first(const char *text, struct arena *arena, struct image_user **users,

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/access/sasl/jaas.h"
+#include "broker/core/access/sasl/jaas.h"
 
 #define PLAIN "org.apache.kafka.common.security.plain.PlainLoginModule"
 

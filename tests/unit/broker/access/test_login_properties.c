@@ -6,10 +6,10 @@
 
 #include <cmocka.h>
 
-#include "broker/access/oauth/token.h"
-#include "broker/access/sasl/bearer.h"
-#include "broker/access/sasl/plain.h"
-#include "broker/access/sasl/scram.h"
+#include "broker/core/access/oauth/token.h"
+#include "broker/core/access/sasl/bearer.h"
+#include "broker/core/access/sasl/plain.h"
+#include "broker/core/access/sasl/scram.h"
 #include "coord/image/image_access.h"
 #include "coord/image/image_internal.h"
 #include "proto/base/base64.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "broker/access/acl/permits.h"
+#include "broker/core/access/acl/permits.h"
 #include "proto/base/check.h"
 
 static struct acl acl = {ACL_TOPIC,  ACL_LITERAL,         ACL_READ,  ACL_ALLOW,

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/access/sasl/plain.h"
+#include "broker/core/access/sasl/plain.h"
 #include "proto/base/vec.h"
 
 static void user_and_password_are_read(void **state)

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "broker/access/principal_rules.h"
+#include "broker/core/access/principal_rules.h"
 #include "proto/base/vec.h"
 
 /* `name` is NULL if no rule matches. */

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/access/sasl/sasl_state.h"
+#include "broker/core/access/sasl/sasl_state.h"
 #include "proto/base/vec.h"
 #include "proto/messages.h"
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/access/sasl/scram.h"
+#include "broker/core/access/sasl/scram.h"
 #include "coord/image/image_access.h"
 #include "coord/image/image_internal.h"
 #include "proto/base/base64.h"

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "broker/access/oauth/token.h"
-#include "broker/access/sasl/bearer.h"
+#include "broker/core/access/oauth/token.h"
+#include "broker/core/access/sasl/bearer.h"
 #include "proto/base/vec.h"
 #include "tests/unit/broker/access/tokens.h"
 

@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "broker/access/users/scram_keys.h"
-#include "broker/access/users/user_changes.h"
+#include "broker/core/access/users/scram_keys.h"
+#include "broker/core/access/users/user_changes.h"
 
 static const uint8_t SALTED[SCRAM_HASH_MAX] = {1, 2, 3};
 

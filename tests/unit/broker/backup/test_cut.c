@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/backup/cut.h"
+#include "broker/features/backup/cut.h"
 
 #define TAKEN_MS 1000
 #define REFUSED  (-1)

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/cluster/departures.h"
+#include "broker/core/cluster/departures.h"
 
 /* Notes an image that has only broker 7. */
 static void note(struct departures *d, bool fenced, int64_t now_ms)

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "broker/cluster/first_topics.h"
-#include "broker/config/first_topics.h"
+#include "broker/core/cluster/first_topics.h"
+#include "broker/core/config/first_topics.h"
 
 /* Returns the next step for one entry of create.topics, such as "a:2:1:compact". */
 static enum first_topic_step decide(const struct image *img, const char *entry,

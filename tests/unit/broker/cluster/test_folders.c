@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "broker/cluster/folders.h"
+#include "broker/core/cluster/folders.h"
 
 static char home[] = "folders-XXXXXX";
 

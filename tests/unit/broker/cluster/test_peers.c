@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "broker/cluster/peers.h"
+#include "broker/core/cluster/peers.h"
 #include "proto/frame.h"
 #include "proto/messages.h"
 

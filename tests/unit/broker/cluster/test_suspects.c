@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/cluster/suspects.h"
+#include "broker/core/cluster/suspects.h"
 
 static int count(struct suspects *s, int64_t now_ms)
 {

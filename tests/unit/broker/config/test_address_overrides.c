@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/config/address_overrides.h"
+#include "broker/core/config/address_overrides.h"
 
 static void a_list_has_addresses_with_counts(void **state)
 {

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "broker/config/config.h"
+#include "broker/core/config/config.h"
 
 static int config_new(void **state)
 {

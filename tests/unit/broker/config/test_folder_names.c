@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "broker/config/folder_names.h"
+#include "broker/core/config/folder_names.h"
 
 static char home[] = "folder-names-XXXXXX";
 

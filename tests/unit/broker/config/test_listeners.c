@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/config/config.h"
+#include "broker/core/config/config.h"
 #include "coord/image/image.h"
 
 #define QUORUM "CONTROLLER://127.0.0.1:10092"

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "broker/config/properties.h"
+#include "broker/core/config/properties.h"
 #include "proto/base/check.h"
 
 /* Returns "line key=value|line key=value|", or the reason why the bytes are not text. */

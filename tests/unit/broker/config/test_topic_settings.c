@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/config/topic_settings.h"
+#include "broker/core/config/topic_settings.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 

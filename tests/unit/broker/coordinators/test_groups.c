@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/coordinators/groups.c" /* for its private quorum callbacks */
+#include "broker/core/coordinators/groups.c" /* for its private quorum callbacks */
 
 static struct hosted_group *group_put(struct group_slot *slot, struct slice id, bool consumer)
 {

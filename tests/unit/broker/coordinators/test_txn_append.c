@@ -1,7 +1,7 @@
 /* A transaction's first batch, after it was verified against the metadata log. */
 #include "tests/unit/replication/log/log_fixture.h"
 
-#include "broker/coordinators/txn_append.h"
+#include "broker/core/coordinators/txn_append.h"
 #include "replication/log/log_txn.h"
 #include "replication/partition/partition.h"
 

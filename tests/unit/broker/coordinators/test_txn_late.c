@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/coordinators/txn_late.h"
+#include "broker/core/coordinators/txn_late.h"
 
 #define HOUR_US (3600 * INT64_C(1000000))
 

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/events/events.h"
-#include "broker/events/from_images.h"
+#include "broker/observe/events/events.h"
+#include "broker/observe/events/from_images.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"

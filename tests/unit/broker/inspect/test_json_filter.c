@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/inspect/json_filter.h"
+#include "broker/observe/inspect/json_filter.h"
 #include "proto/base/vec.h"
 
 #define VALUE                                                                                      \

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/inspect/selection.h"
+#include "broker/observe/inspect/selection.h"
 #include "proto/base/rng.h"
 
 #define PARTS   4

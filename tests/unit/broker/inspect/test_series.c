@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/inspect/series.h"
+#include "broker/observe/inspect/series.h"
 
 static void the_last_hour_is_kept_also_when_steps_are_left_out(void **state)
 {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/metrics/otlp.h"
+#include "broker/observe/metrics/otlp.h"
 #include "proto/base/rng.h"
 
 #define LABELS SLICE("a=\"b\"")

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/metrics/telemetry.h"
+#include "broker/observe/metrics/telemetry.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/logging.h"
 

@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/net/output.h"
+#include "broker/core/net/output.h"
 
 #define SEGMENT_BYTES (1 << 30)
 #define PIECES_MAX    2000

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/net/read_ahead.h"
+#include "broker/core/net/read_ahead.h"
 
 #define LARGE 4096
 

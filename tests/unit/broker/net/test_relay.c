@@ -20,7 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/net/relay.h"
+#include "broker/core/net/relay.h"
 #include "coord/image/image.h"
 
 #define LARGE   (3 << 20)

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/net/tls_ciphers.h"
+#include "broker/core/net/tls_ciphers.h"
 
 static int context_make(void **state)
 {

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "broker/net/tls_internal.h"
+#include "broker/core/net/tls_internal.h"
 
 /* openssl pkcs12 -export -legacy, with the password "x" */
 static const uint8_t OLD_STORE[] = {

@@ -12,9 +12,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/net/read_ahead.h"
-#include "broker/net/tls_ciphers.h"
-#include "broker/net/tls_internal.h"
+#include "broker/core/net/read_ahead.h"
+#include "broker/core/net/tls_ciphers.h"
+#include "broker/core/net/tls_internal.h"
 #include "proto/base/rng.h"
 
 #define LARGE (2 << 20)

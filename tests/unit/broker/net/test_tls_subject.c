@@ -8,7 +8,7 @@
 #include <openssl/crypto.h>
 #include <stdlib.h>
 
-#include "broker/net/tls_subject.h"
+#include "broker/core/net/tls_subject.h"
 #include "proto/base/vec.h"
 
 /* The name in DER, and what Java 17 prints for it. */

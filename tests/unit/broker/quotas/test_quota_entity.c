@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/quotas/quota_entity.h"
+#include "broker/core/quotas/quota_entity.h"
 
 static char reason[200];
 

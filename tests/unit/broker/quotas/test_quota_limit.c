@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/quotas/quotas.h"
+#include "broker/core/quotas/quotas.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 

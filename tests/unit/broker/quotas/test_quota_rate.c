@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/quotas/quota_rate.h"
+#include "broker/core/quotas/quota_rate.h"
 #include "proto/base/check.h"
 
 #define LIMIT 1000.0

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/requests/login_failures.h"
+#include "broker/core/requests/login_failures.h"
 
 #define HOST  SLICE("10.0.0.1")
 #define ALICE SLICE("alice")

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/requests/sequence_gaps.h"
+#include "broker/core/requests/sequence_gaps.h"
 
 #define GAP   ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
 #define RETRY ERR_NOT_LEADER_OR_FOLLOWER

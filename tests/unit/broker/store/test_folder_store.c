@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/store/folder.h"
+#include "broker/features/tier/store/folder.h"
 
 struct fixture {
     char dir[64], root[80];

@@ -6,9 +6,9 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "broker/store/addresses.h"
-#include "broker/store/sigv4.h"
-#include "broker/store/xml.h"
+#include "broker/features/tier/store/addresses.h"
+#include "broker/features/tier/store/sigv4.h"
+#include "broker/features/tier/store/xml.h"
 #include "proto/base/vec.h"
 
 static const char *place(const char *url, const char *endpoint, const char *region)

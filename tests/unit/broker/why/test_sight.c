@@ -1,7 +1,7 @@
 /* What a client with few rights learns from events and reasons. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#include "broker/why/why.h"
+#include "broker/observe/why/why.h"
 
 /* Allows DESCRIBE and the operation in `arg` on every name except "top-secret". */
 static bool allows(const void *arg, enum acl_resource resource, struct slice name,

@@ -7,7 +7,7 @@
 #include "tests/unit/coord/metadata/access_kit.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#include "coord/groups/group_consumer.h"
+#include "coord/groups/consumer/group_consumer.h"
 
 #define CK_SESSION_MS   45000
 #define CK_REBALANCE_MS 60000

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "coord/groups/group_classic.h"
+#include "coord/groups/classic/group_classic.h"
 
 #define KIT_TOKENS       4096
 #define KIT_SESSION_MS   10000

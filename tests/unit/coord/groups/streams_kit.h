@@ -4,7 +4,7 @@
 
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#include "coord/groups/streams_group.h"
+#include "coord/groups/streams/streams_group.h"
 
 #define TEST(name) static void name(void **state __attribute__((unused)))
 

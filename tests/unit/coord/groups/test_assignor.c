@@ -1,7 +1,7 @@
 /* The uniform and the range assignor. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#include "coord/groups/assignor.h"
+#include "coord/groups/consumer/assignor.h"
 
 #define MEMBERS_MAX 40
 #define TOPICS_MAX  8

@@ -1,7 +1,7 @@
 /* A live group migrates from the classic protocol to the consumer protocol and back. */
 #include "consumer_kit.h"
 
-#include "coord/groups/group_embedded.h"
+#include "coord/groups/consumer/group_embedded.h"
 #include "proto/wire.h"
 
 #define TEST(name) static void name(void **state __attribute__((unused)))

@@ -1,7 +1,7 @@
 /* Share groups: members, epochs, the assignor, and their share-partitions in the metadata. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#include "coord/groups/group_share.h"
+#include "coord/groups/share/group_share.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/resource_config.h"
 #include "proto/base/rng.h"

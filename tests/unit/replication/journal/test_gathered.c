@@ -2,7 +2,7 @@
 #include "tests/unit/replication/log/log_fixture.h"
 
 #include "replication/journal/gathered.h"
-#include "replication/log/segment.h"
+#include "replication/log/segments/segment.h"
 
 static struct segment *created(int64_t base_offset)
 {

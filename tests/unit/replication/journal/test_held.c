@@ -1,8 +1,8 @@
 /* Small appends that wait in memory, with real threads, a killed process and power cuts. */
 #include "replication/copy/live_dir.h"
 #include "replication/journal/ring.h"
-#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/reads.h"
 #include "replication/upkeep/first_read.h"
 #include "tests/unit/replication/journal/journal_fixture.h"

@@ -1,8 +1,8 @@
 /* The journal of a log folder, with real threads and power cuts. */
 #include "replication/journal/replay.h"
-#include "replication/log/log_aside.h"
 #include "replication/log/log_journal.h"
-#include "replication/log/survey.h"
+#include "replication/log/recovery/log_aside.h"
+#include "replication/log/recovery/survey.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
 #define PARTITIONS 20

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "replication/log/age_clock.h"
+#include "replication/log/cleanup/age_clock.h"
 
 #define HOUR_MS (INT64_C(3600) * 1000)
 #define YEAR_MS (365 * 24 * HOUR_MS)

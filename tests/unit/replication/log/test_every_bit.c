@@ -3,8 +3,8 @@
 #include "log_fixture.h"
 
 #include "proto/base/crc32c.h"
-#include "replication/log/index_audit.h"
-#include "replication/log/log_doubt.h"
+#include "replication/log/recovery/index_audit.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/upkeep/scrub.h"
 
 #define ROUNDS      9

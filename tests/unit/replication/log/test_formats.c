@@ -2,7 +2,7 @@
  * tests/unit/proto/test_records.c; for the text files see test_epochs.c and test_checkpoints.c. */
 #include "log_fixture.h"
 
-#include "replication/log/partition_metadata.h"
+#include "replication/log/files/partition_metadata.h"
 
 #define BYTES(text) slice_of((const uint8_t *)(text), sizeof(text) - 1)
 

@@ -3,7 +3,7 @@
 #include "log_fixture.h"
 
 #include "replication/copy/log_copy.h"
-#include "replication/log/compact.h"
+#include "replication/log/cleanup/compact.h"
 
 #define BATCHES 60 /* three segments */
 

@@ -1,6 +1,6 @@
 #include "log_fixture.h"
 
-#include "replication/log/log_doubt.h"
+#include "replication/log/recovery/log_doubt.h"
 
 #define BATCHES 60
 #define END     (2 * BATCHES)

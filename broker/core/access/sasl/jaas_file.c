@@ -1,0 +1,43 @@
+/* Finds and reads the JAAS file of a JVM. */
+#include "broker/core/access/sasl/jaas_file.h"
+
+#include <openssl/crypto.h>
+
+#include "broker/core/config/properties.h"
+
+char *jaas_file_path(void)
+{
+    /* In the order in which Kafka's scripts give them to Java. The last option counts. */
+    static const char *const VARIABLES[] = {"JAVA_TOOL_OPTIONS", "KAFKA_OPTS", "EXTRA_ARGS"};
+    static const char OPTION[] = "-Djava.security.auth.login.config=";
+    struct slice path = SLICE_NULL;
+    FOR_EACH (variable, VARIABLES, ARRAY_COUNT(VARIABLES)) {
+        const char *at = getenv(*variable);
+        while (at != NULL && (at = strstr(at, OPTION)) != NULL) {
+            at += sizeof(OPTION) - 1;
+            at += strspn(at, "=\"'"); /* a second = tells Java to read no other file */
+            at += strncmp(at, "file:", 5) == 0 ? 5 : 0;
+            path = slice_of(at, strcspn(at, " \t\r\n\"'"));
+        }
+    }
+    return slice_to_text(path);
+}
+
+const char *jaas_file_read(struct jaas *j, const char *path, const char *section,
+                           const char *module)
+{
+    struct buffer bytes, text = {0};
+    *j = (struct jaas){0};
+    const char *error = config_file_read(path, &bytes);
+    if (error == NULL)
+        error = text_decode(buffer_slice(&bytes), &text);
+    if (error == NULL) {
+        buffer_append(&text, "", 1);
+        error = jaas_read_section(j, (const char *)text.data, section, module);
+        OPENSSL_cleanse(bytes.data, bytes.size);
+        OPENSSL_cleanse(text.data, text.size);
+    }
+    buffer_deinit(&bytes);
+    buffer_deinit(&text);
+    return error;
+}

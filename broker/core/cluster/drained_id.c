@@ -1,0 +1,47 @@
+/* See drained_id.h. */
+#include "broker/core/cluster/drained_id.h"
+
+#include <stdio.h>
+
+#include "coord/controller/balance.h"
+#include "coord/image/cordon.h"
+#include "coord/image/image_resources.h"
+#include "proto/base/logging.h"
+
+#define COMMAND_MS 1000
+
+static bool is_newcomer(const struct link_parts *parts, const struct image *img)
+{
+    struct slice former = image_broker_config(img, parts->self->id, BROKER_LOG_DIR_IDS);
+    for (int i = 0; i < replicas_dirs_count(parts->replicas); i++)
+        if (cordon_names(former, slice_from_text(replicas_dir_id(parts->replicas, i))))
+            return false;
+    return replicas_disk_is_new(parts->replicas) && atomic_load(&parts->self->broker_epoch) < 0;
+}
+
+static void ended(void *arg, enum error_code err, struct slice value)
+{
+    (void)arg, (void)err, (void)value; /* the next hello shows whether the drain has ended */
+}
+
+bool drained_id_take(const struct link_parts *parts)
+{
+    struct image *img = quorum_image(parts->quorum);
+    int32_t id = parts->self->id;
+    bool may = img != NULL && drain_is_wanted(img, id) && image_find_broker(img, id) == NULL &&
+               is_newcomer(parts, img) && drain_left(img, id) == 0;
+    image_unref(img);
+    if (!may)
+        return false;
+    char name[16];
+    snprintf(name, sizeof(name), "%d", id);
+    struct command_config_op op = {BROKER_DRAIN, CONFIG_DELETE, SLICE_NULL};
+    struct alter_resource alter = {
+        .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
+    struct buffer command = {0};
+    LOG_INFO("this node is empty, and takes the id of a drained broker", "node_id=%d", id);
+    command_encode_alter_resource(&command, &alter);
+    quorum_submit(parts->quorum, buffer_slice(&command), COMMAND_MS, ended, NULL);
+    buffer_deinit(&command);
+    return true;
+}

@@ -1,0 +1,570 @@
+/*
+ * The sockets, threads and flush completions around replication/partition/fetcher.h. There is one
+ * peer for each leader. A peer has one connection and one fetch session.
+ */
+#include "broker/core/cluster/fetchers.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "broker/core/net/offload.h"
+#include "proto/base/clock.h"
+#include "proto/base/ids.h"
+#include "proto/base/logging.h"
+#include "proto/messages.h"
+#include "replication/journal/ring.h"
+#include "replication/purges.h"
+#include "replication/reads.h"
+#include "replication/upkeep/repair.h"
+
+#define FETCH_VERSION   17 /* the first version with topic ids and the replica's epoch */
+#define BACKOFF_MS      50
+#define TIMEOUT_MORE_MS 5000
+#define HOLD_BYTES_MAX  (64 << 10) /* a larger answer belongs to a stream, which needs no hold */
+/* Below the journal's limit, so that an overloaded folder soon stops to write its bytes twice. */
+#define LARGE_BYTES (RING_FLUSH_BYTES_MAX / 2)
+
+struct flushes {
+    VEC(struct fetcher_key) ended;
+};
+
+struct peer {
+    struct fetchers *fetchers;
+    struct net_thread *thread;
+    int32_t node_id;
+    struct peer_news *noted; /* the wiring's thread only; NULL: nothing */
+    struct flushes flushes;  /* guarded by the fetchers' lock; the NET thread has not seen them */
+    /* NET thread only */
+    struct client *client; /* NULL: the leader's address is not known yet */
+    struct event *timer;
+    struct fetcher *fetcher;
+    bool stopped;
+};
+
+/* A request without an answer yet. */
+struct fetch_call {
+    struct peer *peer;
+    int64_t number;
+};
+
+struct fetchers {
+    struct fetchers_parts parts; /* constant */
+    struct mutex lock;
+    VEC(struct peer *) peers; /* guarded by lock; peers exist until fetchers_stop() */
+};
+
+struct assignment {
+    struct fetcher_key key;
+    bool follows; /* false: this node stops following the partition */
+};
+
+/* New assignments for a peer. */
+struct peer_news {
+    struct peer *peer;
+    struct image *img; /* has the leader's address */
+    VEC(struct assignment) partitions;
+};
+
+static void poll_leader(struct peer *p) ON(NET);
+
+/* --- A truncation, which syncs files, and so runs on another thread --- */
+
+struct truncation {
+    struct peer *peer;
+    struct fetcher_key key;
+    struct replica *replica; /* with a reference */
+    struct fetched answer;
+    struct buffer records; /* of the answer */
+    struct log_purges purges;
+    bool flush_pending;
+    enum error_code err;
+};
+
+static void truncated(void *arg)
+{
+    thread_assert(&NET);
+    struct truncation *t = arg;
+    struct peer *p = t->peer;
+    if (!p->stopped) {
+        if (!t->flush_pending)
+            fetcher_flushed(p->fetcher, &t->key);
+        if (t->err != ERR_NONE)
+            fetcher_taken(p->fetcher, &t->key, FETCHED_FAILED, clock_monotonic_ms());
+        poll_leader(p);
+    }
+    buffer_deinit(&t->records);
+    free(t);
+}
+
+static void truncation_run(void *arg)
+{
+    struct truncation *t = arg;
+    bool emptied;
+    t->err = replica_follow_purges(t->replica, &t->answer, t->purges, &emptied);
+    if (t->err == ERR_NONE && !emptied)
+        t->err = replica_fetched(t->peer->fetchers->parts.replicas, t->replica, &t->answer,
+                                 &t->flush_pending);
+    replica_mark_truncating(t->replica, false);
+    replica_unref(t->replica);
+    net_call(t->peer->thread, truncated, t);
+}
+
+/* Takes over the reference. Meanwhile the fetcher leaves the partition out, as during a flush. */
+static enum fetcher_outcome truncation_start(struct peer *p, const struct fetcher_key *key,
+                                             struct replica *replica, const struct fetched *answer,
+                                             struct log_purges purges)
+{
+    struct truncation *t = mem_alloc(sizeof(*t));
+    *t = (struct truncation){
+        .peer = p, .key = *key, .replica = replica, .answer = *answer, .purges = purges};
+    /* Many partitions may wait here, so each keeps only one batch. */
+    struct slice rest = answer->records, kept;
+    struct batch_header h;
+    if (answer->error_code != ERR_NONE || batch_next(&rest, &kept, &h) <= 0)
+        kept = answer->records;
+    buffer_append_slice(&t->records, kept);
+    t->answer.records = buffer_slice(&t->records);
+    replica_mark_truncating(replica, true);
+    offload_run(offload_for(p->fetchers->parts.net->offload, replica_dir(replica)), truncation_run,
+                t);
+    return FETCHED_FLUSHING;
+}
+
+/* --- The answer --- */
+
+/* Of two answers in a row that the limit has cut, one has more than half of it. */
+static enum fetcher_outcome flushing_outcome(const struct peer *p, int64_t bytes)
+{
+    if (bytes > config_number(p->fetchers->parts.config, CONFIG_REPLICA_FETCH_BYTES) / 2)
+        return FETCHED_FULL;
+    return bytes > LARGE_BYTES ? FETCHED_LARGE : FETCHED_FLUSHING;
+}
+
+static enum fetcher_outcome partition_answered(struct peer *p, const struct fetcher_key *key,
+                                               int32_t leader_epoch, bool few,
+                                               const struct fetch_partition_result *r)
+{
+    struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
+    if (replica == NULL)
+        return FETCHED_FAILED;
+    struct fetched answer = {
+        .error_code = (enum error_code)r->error_code,
+        .leader_epoch = leader_epoch,
+        .records = r->records.bytes,
+        .high_watermark = r->high_watermark,
+        .log_start_offset = r->log_start_offset,
+        .diverging_epoch = r->diverging_epoch.epoch,
+        .diverging_end_offset = r->diverging_epoch.end_offset,
+        .tail_offset = r->snapshot_id.end_offset,
+    };
+    replica_throttle_follower_got(p->fetchers->parts.throttle, key->topic_id, key->index,
+                                  answer.records.size);
+    struct log_purges purges = {MAX(r->snapshot_id.end_offset, (int64_t)0), r->snapshot_id.epoch};
+    if (answer.error_code == ERR_OFFSET_OUT_OF_RANGE || answer.diverging_epoch >= 0 ||
+        answer.error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE ||
+        replica_may_be_cut(replica, &answer, purges))
+        return truncation_start(p, key, replica, &answer, purges);
+    bool flush_pending;
+    enum error_code err =
+        replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
+    enum fetcher_outcome held = replica_is_gathered(replica) ? FETCHED_GATHERED : FETCHED_FEW;
+    replica_unref(replica);
+    if (err != ERR_NONE) {
+        LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",
+                  key->index, p->node_id, error_name(err));
+        return FETCHED_FAILED;
+    }
+    if (flush_pending)
+        return few ? held : flushing_outcome(p, (int64_t)answer.records.size);
+    return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
+                   answer.error_code != ERR_NONE
+               ? FETCHED_MOVED
+               : FETCHED_NEWS;
+}
+
+static size_t records_bytes(const struct fetch_response *r)
+{
+    size_t bytes = 0;
+    FOR_EACH (t, r->responses, r->responses_count)
+        FOR_EACH (part, t->partitions, t->partitions_count)
+            bytes += part->records.bytes.size;
+    return bytes;
+}
+
+/* A leader may answer pings, and still refuse fetches or lose large answers. */
+static void outcome_note(const struct peer *p, int err, enum error_code code) ON(NET)
+{
+    struct troubles *t = p->fetchers->parts.self->troubles;
+    if (code == ERR_NONE) {
+        troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
+    } else if (err != -ECANCELED && p->client != NULL) {
+        char address[280];
+        client_address(p->client, address, sizeof(address));
+        troubles_note(t, TROUBLE_FETCH, p->node_id, address,
+                      err == 0 ? error_name(code) : client_error_text(p->client, err));
+    }
+}
+
+static void answered(void *arg, int err, const void *response)
+{
+    thread_assert(&NET);
+    struct fetch_call *call = arg;
+    struct peer *p = call->peer;
+    const struct fetch_response *r = response;
+    int64_t number = call->number, now_ms = clock_monotonic_ms();
+    free(call);
+    if (p->stopped)
+        return;
+    if (err == 0)
+        suspects_clear(p->fetchers->parts.suspects, p->node_id);
+    else if (err == -ECONNRESET || err == -ECONNREFUSED || err == -EPIPE)
+        suspects_note(p->fetchers->parts.suspects, p->node_id, now_ms);
+    enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
+    outcome_note(p, err, code);
+    bool take = fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
+    bool few = take && records_bytes(r) <= HOLD_BYTES_MAX;
+    for (int i = 0; take && i < r->responses_count; i++)
+        for (int k = 0; k < r->responses[i].partitions_count; k++) {
+            const struct fetch_partition_result *part = &r->responses[i].partitions[k];
+            struct fetcher_key key = {r->responses[i].topic_id, part->partition_index, 0};
+            int32_t leader_epoch;
+            if (fetcher_takes(p->fetcher, number, &key, &leader_epoch))
+                fetcher_taken(p->fetcher, &key,
+                              partition_answered(p, &key, leader_epoch, few, part), now_ms);
+        }
+    poll_leader(p);
+}
+
+/* --- The request --- */
+
+static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher_position *out)
+{
+    struct peer *p = arg;
+    if (replica_throttle_follower_waits(p->fetchers->parts.throttle, key->topic_id, key->index))
+        return false;
+    struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
+    if (replica == NULL)
+        return false;
+    bool follows = replica_fetch_position(replica, p->node_id, out);
+    replica_unref(replica);
+    return follows;
+}
+
+/* Each partition gets a topic entry of its own, because the order of the partitions decides which
+ * is served first. */
+static void asks_fill(const struct fetcher_request *next, int32_t bytes_max, struct arena *arena,
+                      struct fetch_request *in)
+{
+    in->topics = fetch_topic_array(arena, next->asks_count);
+    in->topics_count = next->asks_count;
+    for (int i = 0; i < next->asks_count; i++) {
+        const struct fetcher_ask *ask = &next->asks[i];
+        struct fetch_topic *t = &in->topics[i];
+        t->topic_id = ask->key.topic_id;
+        t->partitions = fetch_partition_array(arena, 1);
+        t->partitions_count = 1;
+        t->partitions[0].partition = ask->key.index;
+        t->partitions[0].current_leader_epoch = ask->at.leader_epoch;
+        t->partitions[0].fetch_offset = ask->at.fetch_offset;
+        t->partitions[0].last_fetched_epoch = ask->at.last_fetched_epoch;
+        t->partitions[0].log_start_offset = ask->at.log_start_offset;
+        t->partitions[0].partition_max_bytes = ask->pauses ? 0 : bytes_max;
+    }
+}
+
+static void forgotten_fill(const struct fetcher_request *next, struct arena *arena,
+                           struct fetch_request *in)
+{
+    in->forgotten_topics_data = fetch_forgotten_topic_array(arena, next->forgotten_count);
+    in->forgotten_topics_data_count = next->forgotten_count;
+    for (int i = 0; i < next->forgotten_count; i++) {
+        struct fetch_forgotten_topic *t = &in->forgotten_topics_data[i];
+        t->topic_id = next->forgotten[i].topic_id;
+        t->partitions = &next->forgotten[i].index;
+        t->partitions_count = 1;
+    }
+}
+
+static void request_send(struct peer *p, struct arena *arena, const struct fetcher_request *next)
+{
+    thread_assert(&NET);
+    const struct config *c = p->fetchers->parts.config;
+    const struct self *self = p->fetchers->parts.self;
+    struct fetch_request in;
+    fetch_request_init(&in);
+    in.replica_state.replica_id = self->id;
+    in.replica_state.replica_epoch = atomic_load(&self->broker_epoch);
+    in.max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
+    in.min_bytes = 1;
+    in.max_bytes = (int32_t)config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
+    in.session_id = next->session_id;
+    in.session_epoch = next->session_epoch;
+    in.rack_id = SLICE("");
+    asks_fill(next, (int32_t)config_number(c, CONFIG_REPLICA_FETCH_BYTES), arena, &in);
+    forgotten_fill(next, arena, &in);
+    struct fetch_call *call = mem_alloc(sizeof(*call));
+    *call = (struct fetch_call){p, next->number};
+    client_send(p->client, API_FETCH, FETCH_VERSION, &in, in.max_wait_ms + TIMEOUT_MORE_MS,
+                answered, call);
+}
+
+static void poll_leader(struct peer *p)
+{
+    if (p->stopped || p->client == NULL)
+        return;
+    struct fetcher_request next;
+    int64_t now_ms = clock_monotonic_ms(); /* once, or a pause could end unseen in between */
+    bool more = true;
+    while (more) {
+        struct arena arena;
+        arena_init(&arena, 0);
+        more = fetcher_next(p->fetcher, now_ms, position_of, p, &arena, &next);
+        if (more)
+            request_send(p, &arena, &next);
+        arena_deinit(&arena);
+    }
+    int64_t pause_ms = fetcher_pause_ms(p->fetcher, now_ms);
+    struct timeval after = {.tv_sec = pause_ms / 1000, .tv_usec = pause_ms % 1000 * 1000};
+    if (pause_ms >= 0)
+        event_add(p->timer, &after);
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    thread_assert(&NET);
+    poll_leader(arg);
+}
+
+/* --- Records for a damaged replica --- */
+
+struct repair_call {
+    struct peer *peer;
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t offset;
+};
+
+static void repair_answered(void *arg, int err, const void *response)
+{
+    thread_assert(&NET);
+    struct repair_call *call = arg;
+    const struct fetch_response *r = response;
+    if (err == 0 && r->responses_count == 1 && r->responses[0].partitions_count == 1)
+        replicas_mend(call->peer->fetchers->parts.replicas, call->topic_id, call->partition,
+                      call->offset, r->responses[0].partitions[0].records.bytes);
+    free(call);
+}
+
+/* Fetches as a consumer does, so that the leader learns nothing about this replica's position. */
+static void repair_send(void *arg)
+{
+    thread_assert(&NET);
+    struct repair_call *call = arg;
+    struct peer *p = call->peer;
+    if (p->stopped || p->client == NULL) {
+        free(call);
+        return;
+    }
+    struct fetch_request in;
+    struct fetch_partition partition;
+    struct fetch_topic topic = {
+        .topic_id = call->topic_id, .partitions = &partition, .partitions_count = 1};
+    fetch_request_init(&in);
+    fetch_partition_init(&partition);
+    partition.partition = call->partition;
+    partition.fetch_offset = call->offset;
+    partition.partition_max_bytes = REPAIR_BYTES;
+    in.max_bytes = REPAIR_BYTES;
+    in.rack_id = SLICE("");
+    in.topics = &topic;
+    in.topics_count = 1;
+    client_send(p->client, API_FETCH, FETCH_VERSION, &in, TIMEOUT_MORE_MS, repair_answered, call);
+}
+
+/* --- News --- */
+
+/* One sync of a journal ends many flushes. One request tells of all. */
+static void flushed_run(void *arg)
+{
+    thread_assert(&NET);
+    struct peer *p = arg;
+    mutex_lock(&p->fetchers->lock);
+    struct flushes taken = p->flushes;
+    p->flushes = (struct flushes){0};
+    mutex_unlock(&p->fetchers->lock);
+    for (size_t i = 0; i < taken.ended.count && !p->stopped; i++)
+        fetcher_flushed(p->fetcher, &taken.ended.items[i]);
+    vec_deinit(&taken.ended);
+    if (!p->stopped)
+        event_active(p->timer, EV_TIMEOUT, 0);
+}
+
+void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id, int32_t partition)
+{
+    struct fetcher_key key = {topic_id, partition, 0};
+    mutex_lock(&fs->lock);
+    for (size_t i = 0; i < fs->peers.count; i++) {
+        struct peer *p = fs->peers.items[i];
+        if (p->node_id != leader)
+            continue;
+        vec_push(&p->flushes.ended, key);
+        if (p->flushes.ended.count == 1)
+            net_call(p->thread, flushed_run, p);
+        else
+            net_wake(p->thread);
+    }
+    mutex_unlock(&fs->lock);
+}
+
+/* Earlier errors prove nothing after a change of roles: perhaps nothing is fetched any more. */
+static void leader_connect(struct peer *p, const struct image_broker *leader) ON(NET)
+{
+    const struct fetchers_parts *parts = &p->fetchers->parts;
+    troubles_clear(parts->self->troubles, TROUBLE_FETCH, p->node_id, NULL);
+    peers_connect(parts->peers, p->thread, leader, "millrace-fetcher", &p->client);
+}
+
+static void assignment_run(void *arg)
+{
+    thread_assert(&NET);
+    struct peer_news *news = arg;
+    struct peer *p = news->peer;
+    if (!p->stopped) {
+        const struct image_broker *leader = image_find_broker(news->img, p->node_id);
+        if (leader != NULL)
+            leader_connect(p, leader);
+        FOR_EACH (a, news->partitions.items, news->partitions.count) {
+            if (a->follows)
+                fetcher_follow(p->fetcher, &a->key);
+            else
+                fetcher_leave(p->fetcher, &a->key);
+        }
+        poll_leader(p);
+    }
+    vec_deinit(&news->partitions);
+    image_unref(news->img);
+    free(news);
+}
+
+static void peer_start(void *arg)
+{
+    thread_assert(&NET);
+    struct peer *p = arg;
+    p->fetcher = fetcher_new(BACKOFF_MS);
+    p->timer = evtimer_new(p->thread->base, on_timer, p);
+    CHECK(p->timer != NULL);
+}
+
+static struct peer *peer_get(struct fetchers *fs, int32_t node_id)
+{
+    struct peer *p = NULL;
+    mutex_lock(&fs->lock);
+    for (size_t i = 0; i < fs->peers.count && p == NULL; i++)
+        if (fs->peers.items[i]->node_id == node_id)
+            p = fs->peers.items[i];
+    if (p == NULL) {
+        p = mem_zalloc(sizeof(*p));
+        p->fetchers = fs;
+        p->node_id = node_id;
+        p->thread = net_data_thread(fs->parts.net, fs->peers.count);
+        net_call(p->thread, peer_start, p);
+        vec_push(&fs->peers, p);
+    }
+    mutex_unlock(&fs->lock);
+    return p;
+}
+
+/* Returns the broker that this node follows for the partition, or -1. */
+static int32_t followed_of(const struct image_topic *topic, int32_t index, int32_t self)
+{
+    const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
+    bool follows =
+        p != NULL && p->leader != self && ids_contain(p->replicas, p->replicas_count, self);
+    return follows ? p->leader : -1;
+}
+
+static struct peer_news *noted_get(struct fetchers *fs, int32_t leader)
+{
+    struct peer *p = peer_get(fs, leader);
+    if (p->noted == NULL) {
+        p->noted = mem_zalloc(sizeof(*p->noted));
+        p->noted->peer = p;
+    }
+    return p->noted;
+}
+
+static void assignment_note(struct fetchers *fs, int32_t leader, struct assignment a)
+{
+    struct peer_news *news = noted_get(fs, leader);
+    vec_push(&news->partitions, a);
+}
+
+void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
+                         const struct image_topic *topic)
+{
+    const struct image_topic *newest = topic != NULL ? topic : before;
+    int32_t self = fs->parts.self->id;
+    for (int32_t i = 0; i < newest->partitions_count; i++) {
+        struct fetcher_key key = {newest->id, i, 0};
+        int32_t was = followed_of(before, i, self), is = followed_of(topic, i, self);
+        if (was >= 0 && was != is)
+            assignment_note(fs, was, (struct assignment){key, false});
+        if (is >= 0)
+            assignment_note(fs, is, (struct assignment){key, true});
+    }
+}
+
+void fetchers_update(struct fetchers *fs, struct image *img)
+{
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if ((*b)->node_id != fs->parts.self->id)
+            (void)noted_get(fs, (*b)->node_id); /* its address may be new */
+    mutex_lock(&fs->lock);
+    for (size_t i = 0; i < fs->peers.count; i++) {
+        struct peer *p = fs->peers.items[i];
+        if (p->noted == NULL)
+            continue;
+        p->noted->img = image_ref(img);
+        net_call(p->thread, assignment_run, p->noted);
+        p->noted = NULL;
+    }
+    mutex_unlock(&fs->lock);
+}
+
+struct fetchers *fetchers_start(const struct fetchers_parts *parts)
+{
+    struct fetchers *fs = mem_zalloc(sizeof(*fs));
+    fs->parts = *parts;
+    mutex_init(&fs->lock);
+    return fs;
+}
+
+static void peer_stop(void *arg)
+{
+    thread_assert(&NET);
+    struct peer *p = arg;
+    p->stopped = true;
+    event_free(p->timer);
+    client_free(p->client);
+    p->client = NULL;
+    fetcher_free(p->fetcher);
+    p->fetcher = NULL;
+}
+
+void fetchers_stop(struct fetchers *fs)
+{
+    for (size_t i = 0; fs != NULL && i < fs->peers.count; i++)
+        net_call_wait(fs->peers.items[i]->thread, peer_stop, fs->peers.items[i]);
+}
+
+void fetchers_repair(struct fetchers *fs, struct uuid topic_id, int32_t partition, int32_t leader,
+                     int64_t offset)
+{
+    struct repair_call *call = mem_alloc(sizeof(*call));
+    *call = (struct repair_call){.peer = peer_get(fs, leader),
+                                 .topic_id = topic_id,
+                                 .partition = partition,
+                                 .offset = offset};
+    net_call(call->peer->thread, repair_send, call);
+}

@@ -1,0 +1,39 @@
+/*
+ * Replication from the leaders. For every broker that leads a partition which this node follows,
+ * there is one outgoing connection with long-polling fetches. replication/partition/fetcher.h
+ * decides what to fetch and what to do with an answer. This module has the sockets, the threads and
+ * the ends of flushes.
+ */
+#pragma once
+
+#include "broker/core/cluster/peers.h"
+#include "broker/core/cluster/replica_throttle.h"
+#include "broker/core/cluster/suspects.h"
+#include "broker/self.h"
+#include "replication/replicas.h"
+
+struct fetchers;
+
+struct fetchers_parts {
+    const struct config *config;
+    struct self *self;
+    struct net *net;
+    struct peers *peers;
+    struct replicas *replicas;
+    struct replica_throttle *throttle;
+    struct suspects *suspects;
+};
+
+struct fetchers *fetchers_start(const struct fetchers_parts *parts);
+void fetchers_stop(struct fetchers *fs); /* `fs` may be NULL */
+
+/* These two run on the BACKGROUND thread of the wiring, after the replicas have taken their roles.
+ * The first notes the leaders of a topic; `before` is NULL for a new one, `topic` for a deleted
+ * one. The second passes on what was noted, and the brokers' addresses. */
+void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
+                         const struct image_topic *topic);
+void fetchers_update(struct fetchers *fs, struct image *img);
+/* Callbacks for replicas_callbacks. Any thread. */
+void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id, int32_t partition);
+void fetchers_repair(struct fetchers *fs, struct uuid topic_id, int32_t partition, int32_t leader,
+                     int64_t offset);

@@ -1,0 +1,29 @@
+/*
+ * Checks the log folders before anything is started: that they are different folders, and whose
+ * they are. A folder of another node or another cluster is a mistake, which is easy to correct as
+ * long as nothing in the folder was changed.
+ */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "replication/replicas.h"
+
+/* A log folder has this file while `millrace restore` fills it. */
+#define FOLDER_RESTORING "restore-unfinished"
+
+/* Returns the full path, because clients and tools name a log folder by it. Takes over `path`. */
+char *folders_full_path(char *path);
+
+/* Compares device and inode, because a folder may have several names. A folder that cannot be read
+ * is known by its name only. */
+bool folders_are_same(const char *a, const char *b);
+
+/* Frees and removes folders that are named a second time. Returns -EINVAL after logging the reason
+ * if one folder lies in another one under a name that would be deleted there. */
+int folders_tell_apart(char **dirs, int *count) MUST_CHECK;
+
+/* Checks that all log folders belong to this node and to one cluster. If the configuration names a
+ * cluster, it must be that one. Returns -EINVAL after logging the reason. cluster_id is set to the
+ * cluster of the folders, or "" if all are new. A folder that cannot be read is skipped. */
+int folders_check(const struct config *c, char *const *dirs, int count,
+                  char cluster_id[64]) MUST_CHECK;

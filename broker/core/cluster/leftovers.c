@@ -1,0 +1,66 @@
+/* Compares this node's folders with what the metadata has removed. */
+#include "broker/core/cluster/leftovers.h"
+
+#include "coord/quorum/quorum.h"
+#include "proto/base/ids.h"
+#include "proto/base/logging.h"
+#include "proto/base/map.h"
+#include "replication/strays.h"
+
+struct key {
+    struct uuid topic_id;
+    int32_t index; /* -1: the whole topic */
+};
+
+struct known {
+    const struct image *before, *img;
+    int32_t node_id;
+    struct map removed; /* struct key -> any pointer */
+};
+
+static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
+{
+    struct known *k = arg;
+    struct key key = {topic_id, partition};
+    (void)map_put(&k->removed, MAP_KEY(key), k);
+}
+
+static bool was_removed(const struct known *k, struct uuid topic_id, int32_t index)
+{
+    struct key key = {topic_id, index};
+    return map_find(&k->removed, MAP_KEY(key)) != NULL;
+}
+
+static bool was_deleted(void *arg, struct uuid topic_id)
+{
+    const struct known *k = arg;
+    return image_find_topic_by_id(k->before, topic_id) != NULL &&
+           image_find_topic_by_id(k->img, topic_id) == NULL;
+}
+
+static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
+{
+    const struct known *k = arg;
+    const struct image_topic *t = image_find_topic_by_id(k->img, topic_id);
+    const struct image_partition *p = t ? image_find_partition(t, index) : NULL;
+    if (p != NULL && ids_contain(p->replicas, p->replicas_count, k->node_id))
+        return FOLDER_SERVED;
+    if (!was_removed(k, topic_id, t != NULL ? index : -1))
+        return FOLDER_UNKNOWN;
+    return t != NULL ? FOLDER_MOVED : FOLDER_DELETED;
+}
+
+void leftovers_sort_out(struct replicas *rs, struct quorum *quorum, const struct image *img,
+                        int32_t node_id)
+{
+    struct known k = {.img = img, .node_id = node_id};
+    if (quorum_each_removal(quorum, node_id, removal_found, &k) != 0)
+        LOG_WARN("could not read which topics were deleted", "next=\"their folders are kept\"");
+    strays_sort_out(rs, fate_of, &k);
+    map_deinit(&k.removed);
+}
+
+void leftovers_delete(struct replicas *rs, const struct image *before, const struct image *img)
+{
+    strays_delete(rs, was_deleted, &(struct known){.before = before, .img = img});
+}

@@ -1,0 +1,514 @@
+/* Sends hellos and forwards commands to the active controller. */
+#include "broker/core/cluster/link.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "broker/core/cluster/drained_id.h"
+#include "broker/core/cluster/health_reports.h"
+#include "broker/core/cluster/trouble_reports.h"
+#include "coord/controller/report.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/level.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "proto/messages.h"
+
+#define KEY_SUBMIT_COMMANDS 20000
+#define KEY_BROKER_HELLO    20001
+#define RETRY_MS            50
+#define RESETS_MAX          10 /* this many resets suggest that the controller refuses this node */
+#define REFUSED_MS          500
+#define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
+#define FORWARD_TIMEOUT_MS  2000
+#define GUESS_MS            400
+#define TELL_MS             1000
+#define SHUTDOWN_LOOK_MS    100
+#define SHUTDOWN_SILENCE_MS 2000 /* no controller answers, so there is nothing to hand over to */
+
+struct link {
+    struct link_parts parts; /* constant */
+    struct client *hello_client;
+    struct client *forward_client; /* a batch does not wait behind a hello */
+    char address[280];             /* the controller to which the clients are connected */
+    int32_t controller_id;         /* the node at that address */
+    bool own;                      /* this node is the controller */
+    struct event *timer;
+    struct health_reports *health;
+    int64_t term;     /* of the quorum, as this node knows it */
+    int32_t named_id; /* its leader, likewise */
+    int64_t lost_ms;  /* since when it knows no controller that takes its hellos; 0: it does */
+    unsigned guesses; /* voters that it has tried in place of that leader */
+    bool hello_out;
+    bool hello_again;
+    int64_t hello_sent_ms;
+    int resets; /* hellos in a row for which the controller closed the connection */
+    bool want_shutdown;
+    bool outside;                /* the log line about being drained and unregistered was written */
+    struct rest shutdown;        /* ends when the controller agrees */
+    _Atomic int64_t answered_ms; /* last time that a controller answered a hello */
+    bool stopped;
+};
+
+struct forwarded {
+    struct link *link;
+    int64_t sequence;
+    struct buffer batch;
+};
+
+static void hello(struct link *l) ON(NET);
+static void hello_now(void *arg);
+
+/* A node whose metadata log stands still learns of no new leader. It tries the voters in turn, so
+ * that the controller still hears what is wrong with it. */
+static void leader_guess(struct link *l, struct quorum_status *status)
+{
+    bool leads = status->leader && quorum_leads_surely(l->parts.quorum);
+    if (leads || status->term != l->term || status->leader_id != l->named_id) {
+        l->term = status->term;
+        l->named_id = status->leader_id;
+        l->lost_ms = l->guesses = 0;
+    }
+    int64_t now_ms = clock_monotonic_ms();
+    if (l->lost_ms != 0 && now_ms - l->lost_ms >= GUESS_MS) {
+        l->lost_ms = 0;
+        l->guesses++;
+    }
+    if (l->guesses == 0 || status->voters_count == 0)
+        return;
+    char host[QUORUM_ADDRESS_SIZE];
+    int32_t port, id = status->voters[l->guesses % (unsigned)status->voters_count];
+    if (id == l->parts.self->id || !quorum_address(l->parts.quorum, id, host, &port))
+        return;
+    status->leader = false;
+    status->leader_id = id;
+    snprintf(status->leader_address, sizeof(status->leader_address),
+             strchr(host, ':') != NULL ? "[%.260s]:%d" : "%.260s:%d", host, port);
+}
+
+/* Connects the clients to the current leader. Returns false if no leader is known. */
+static bool point_to_leader(struct link *l)
+{
+    thread_assert(&NET);
+    struct quorum_status status;
+    quorum_status(l->parts.quorum, &status);
+    leader_guess(l, &status);
+    l->own = status.leader;
+    if (status.leader_address[0] == '\0')
+        return false;
+    if (strcmp(status.leader_address, l->address) == 0)
+        return true;
+    troubles_clear(l->parts.self->troubles, TROUBLE_HELLO, l->controller_id, l->address);
+    l->controller_id = status.leader_id;
+    snprintf(l->address, sizeof(l->address), "%s", status.leader_address);
+    char host[QUORUM_ADDRESS_SIZE];
+    int32_t port;
+    if (!quorum_address_split(l->address, host, &port))
+        return false;
+    struct client *old_hello = l->hello_client, *old_forward = l->forward_client;
+    l->hello_client = client_new(l->parts.thread, host, port, l->parts.tls, "millrace-hello");
+    client_on_lost(l->hello_client, hello_now, l);
+    l->forward_client = client_new(l->parts.thread, host, port, l->parts.tls, "millrace-forward");
+    client_free(old_hello);
+    client_free(old_forward);
+    return true;
+}
+
+/* Only a controller that fences stale brokers may give a lease to a node that had to guess. */
+static void lost_note(struct link *l)
+{
+    struct image *img = wiring_image(l->parts.wiring);
+    if (l->lost_ms == 0 && img != NULL && level_of(img) >= LEVEL_DEMOTIONS)
+        l->lost_ms = clock_monotonic_ms();
+    image_unref(img);
+}
+
+/* The leader that this node knows may only need time to begin. A guess could then go to a dead
+ * voter, and the session would end before that hello does. */
+static bool is_wrong_node(const struct link *l, const struct broker_hello_response *r)
+{
+    bool confirmed = l->guesses == 0 && !l->own && r->leader_id == l->controller_id;
+    return r->error_code == ERR_NOT_CONTROLLER && !confirmed;
+}
+
+static void hello_after(struct link *l, int64_t delay_ms)
+{
+    struct timeval after = {.tv_sec = delay_ms / 1000, .tv_usec = delay_ms % 1000 * 1000};
+    if (!l->stopped)
+        event_add(l->timer, &after);
+}
+
+static void hello_accepted(struct link *l, const struct broker_hello_response *r)
+{
+    struct self *self = l->parts.self;
+    self_hear_time(self, (struct clock_vote){r->clocks, r->wall_ms});
+    atomic_store(&self->broker_epoch, r->broker_epoch);
+    if (r->broker_epoch >= 0)
+        replicas_set_broker_epoch(l->parts.replicas, r->broker_epoch);
+    bool was_fenced = atomic_exchange(&self->fenced, r->fenced);
+    /* The lease starts when the hello was sent, because the controller cannot have received it
+     * earlier. */
+    atomic_store(&self->lease_end_ms, l->hello_sent_ms + r->lease_ms);
+    if (was_fenced != r->fenced)
+        LOG_INFO(r->fenced ? "this broker is fenced" : "this broker is unfenced",
+                 "node_id=%d broker_epoch=%ld", self->id, (long)r->broker_epoch);
+    if (l->want_shutdown && r->should_shutdown)
+        rest_end(&l->shutdown);
+}
+
+/* Records why a hello failed, or takes the troubles of the cluster from its answer. */
+static void outcome_note(struct link *l, int err, const struct broker_hello_response *r)
+{
+    thread_assert(&NET);
+    struct troubles *t = l->parts.self->troubles;
+    /* A drained broker is refused, and so is a node that only votes by an older controller. */
+    int expected =
+        l->parts.listeners_count > 0 ? ERR_BROKER_ID_NOT_REGISTERED : ERR_INCONSISTENT_CLUSTER_ID;
+    if (err != 0)
+        troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address,
+                      client_error_text(l->hello_client, err));
+    else if (r->error_code != ERR_NONE && r->error_code != expected)
+        troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address, error_name(r->error_code));
+    else
+        troubles_clear(t, TROUBLE_HELLO, l->controller_id, l->address);
+    if (err == 0 && r->error_code == ERR_NONE && !l->own)
+        trouble_reports_take(t, l->parts.config, r);
+}
+
+static void hello_answered(void *arg, int err, const void *response)
+{
+    thread_assert(&NET);
+    struct link *l = arg;
+    const struct broker_hello_response *r = response;
+    l->hello_out = false;
+    if (err == -ECANCELED) {
+        hello_after(l, 0); /* the client was replaced, because there is another leader */
+        return;
+    }
+    outcome_note(l, err, r);
+    if (err == 0 ? is_wrong_node(l, r) : l->guesses > 0)
+        lost_note(l);
+    else
+        l->lost_ms = 0;
+    int64_t retry_ms = l->want_shutdown ? RETRY_LEAVING_MS : RETRY_MS;
+    l->resets = err == -ECONNRESET ? l->resets + 1 : 0;
+    int64_t next_ms = l->resets == 1 ? 0 : l->resets < RESETS_MAX ? retry_ms : REFUSED_MS;
+    /* The connection was refused, so the controller's process has ended. */
+    if (err == -ECONNREFUSED)
+        quorum_leader_gone(l->parts.quorum, l->address);
+    if (err == 0)
+        atomic_store(&l->answered_ms, clock_monotonic_ms());
+    if (err == 0 && r->error_code == ERR_NONE) {
+        l->outside = false;
+        hello_accepted(l, r);
+        l->hello_again |= health_reports_take(l->health, r);
+        /* Ask again soon while the controller has not unfenced this broker yet. */
+        next_ms = r->fenced || l->want_shutdown
+                      ? retry_ms
+                      : config_number(l->parts.config, CONFIG_HEARTBEAT_MS);
+    } else if (err == 0 && r->error_code == ERR_BROKER_ID_NOT_REGISTERED) {
+        atomic_store(&l->parts.self->fenced, true);
+        if (!drained_id_take(&l->parts) && !l->outside)
+            LOG_INFO("this broker was drained and is unregistered, it may be stopped",
+                     "node_id=%d way_back=\"millrace cluster drain FILE %d --cancel\"",
+                     l->parts.self->id, l->parts.self->id);
+        l->outside = true;
+        next_ms = 500;
+    } else if (err == 0 && r->error_code == ERR_DUPLICATE_BROKER_REGISTRATION) {
+        LOG_WARN("another process is registered with this node id", "node_id=%d",
+                 l->parts.self->id);
+        next_ms = 500;
+    }
+    hello_after(l, l->hello_again ? 0 : next_ms);
+    l->hello_again = false;
+}
+
+static void endpoint_fill(const struct listener_address *a, struct arena *arena,
+                          struct broker_hello_listener *out)
+{
+    const char *host = a->host;
+    char name[256];
+    if (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) {
+        CHECK(gethostname(name, sizeof(name)) == 0);
+        name[sizeof(name) - 1] = '\0';
+        host = name;
+    }
+    out->name = slice_from_text(a->name);
+    out->host = arena_text(arena, host);
+    out->port = (uint16_t)a->port;
+    out->security_protocol = a->security_protocol;
+}
+
+/* This node is the active controller, whose hellos are answered on this thread. */
+static void hello_self(struct link *l, const struct broker_hello_request *in, struct arena *arena)
+{
+    struct broker_hello_response out;
+    broker_hello_response_init(&out);
+    controller_host_answer(l->parts.controller, in, CONTROLLER_OWN_CONNECTION, arena, &out);
+    hello_answered(l, 0, &out);
+}
+
+static void told(void *arg, enum error_code err, struct slice value)
+{
+    (void)arg, (void)err, (void)value; /* the next image shows whether the metadata knows it */
+}
+
+/* This node is no broker. `millrace cluster status` must not take it for one that is down. */
+static void tell_that_it_votes(struct link *l, const struct image *img)
+{
+    int32_t id = l->parts.self->id;
+    bool known = img != NULL && !slice_is_null(image_broker_config(img, id, NODE_ONLY_VOTES));
+    if (img != NULL && !known) {
+        char name[16];
+        snprintf(name, sizeof(name), "%d", id);
+        struct command_config_op op = {NODE_ONLY_VOTES, CONFIG_SET, SLICE("true")};
+        struct alter_resource alter = {
+            .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
+        struct buffer command = {0};
+        command_encode_alter_resource(&command, &alter);
+        quorum_submit(l->parts.quorum, buffer_slice(&command), TELL_MS, told, NULL);
+        buffer_deinit(&command);
+    }
+}
+
+static void voter_answered(void *arg, int err, const void *response)
+{
+    struct link *l = arg;
+    l->hello_out = false;
+    if (err != -ECANCELED)
+        outcome_note(l, err, response);
+}
+
+/* The hello of a node that only votes has nothing but its troubles. */
+static void voter_hello(struct link *l) ON(NET)
+{
+    struct image *img = quorum_image(l->parts.quorum);
+    tell_that_it_votes(l, img);
+    if (img != NULL && img->cluster_id.size > 0 && point_to_leader(l) && !l->own && !l->hello_out) {
+        struct broker_hello_request in;
+        struct arena arena;
+        arena_init(&arena, 0);
+        broker_hello_request_init(&in);
+        in.node_id = l->parts.self->id;
+        in.cluster_id = SLICE("");
+        in.votes_in = img->cluster_id;
+        trouble_reports_send(l->parts.self->troubles, &arena, &in);
+        l->hello_out = true;
+        client_send(l->hello_client, KEY_BROKER_HELLO, 0, &in, FORWARD_TIMEOUT_MS, voter_answered,
+                    l);
+        arena_deinit(&arena);
+    }
+    image_unref(img);
+    hello_after(l, TELL_MS);
+}
+
+static void hello(struct link *l)
+{
+    if (l->stopped)
+        return;
+    trouble_reports_review(l->parts.self, l->parts.config, l->parts.quorum);
+    if (l->parts.listeners_count == 0) {
+        voter_hello(l);
+        return;
+    }
+    health_reports_turn(l->health);
+    bool known = point_to_leader(l); /* this cancels a hello to a former leader */
+    if (l->hello_out) {
+        l->hello_again = true;
+        hello_after(l, RETRY_MS);
+        return;
+    }
+    if (!known) {
+        lost_note(l);
+        hello_after(l, RETRY_MS);
+        return;
+    }
+    const struct link_parts *parts = &l->parts;
+    struct image *img = quorum_image(parts->quorum);
+    struct broker_hello_request in;
+    struct arena arena;
+    arena_init(&arena, 0);
+    broker_hello_request_init(&in);
+    in.node_id = parts->self->id;
+    in.incarnation = parts->self->incarnation;
+    in.cluster_id = img ? img->cluster_id : SLICE_NULL;
+    in.listeners_count = parts->listeners_count;
+    in.listeners = broker_hello_listener_array(&arena, in.listeners_count);
+    for (int i = 0; i < in.listeners_count; i++)
+        endpoint_fill(&parts->listeners[i], &arena, &in.listeners[i]);
+    in.rack = slice_from_text(config_text(parts->config, CONFIG_RACK));
+    in.want_shutdown = l->want_shutdown;
+    /* This is the applied image, not the newest one in the database. A broker is unfenced when its
+     * replicas have the roles of the metadata. Otherwise it could lead partitions that have another
+     * leader now. */
+    in.applied_index = wiring_ready_index(parts->wiring);
+    in.clean_epoch = replicas_clean_epoch(parts->replicas);
+    in.level = LEVEL_NOW;
+    in.wall_ms = clock_wall_ms();
+    in.new_disk = replicas_disk_is_new(parts->replicas);
+    const struct image_broker *former =
+        img != NULL ? image_find_broker(img, parts->self->id) : NULL;
+    in.former_epoch = former != NULL ? former->epoch : 0;
+    /* The node stopped before it learned its last broker epoch, but the data was closed cleanly. */
+    if (former != NULL && replicas_closed_by(parts->replicas, former->incarnation))
+        in.clean_epoch = former->epoch;
+    trouble_reports_send(parts->self->troubles, &arena, &in);
+    health_reports_send(l->health, &arena, &in);
+    /* The answer may not come, and the health needs its turns. */
+    hello_after(l, GUESS_MS);
+    l->hello_out = true;
+    l->hello_sent_ms = clock_monotonic_ms();
+    if (l->own)
+        hello_self(l, &in, &arena);
+    else
+        client_send(l->hello_client, KEY_BROKER_HELLO, 0, &in,
+                    config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS), hello_answered, l);
+    arena_deinit(&arena);
+    image_unref(img);
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    thread_assert(&NET);
+    hello(arg);
+}
+
+static void hello_now(void *arg)
+{
+    thread_assert(&NET);
+    hello(arg);
+}
+
+void link_status_changed(struct link *l)
+{
+    net_call(l->parts.thread, hello_now, l);
+}
+
+/* --- Forwarding --- */
+
+static void forward_answered(void *arg, int err, const void *response)
+{
+    struct forwarded *f = arg;
+    const struct submit_commands_response *r = response;
+    struct command_results results = {0};
+    enum error_code code = err == 0 ? (enum error_code)r->error_code : ERR_NETWORK_EXCEPTION;
+    if (code == ERR_NONE) {
+        for (int i = 0; i < r->results_count; i++) {
+            struct command_result one = {(enum error_code)r->results[i].error_code,
+                                         r->results[i].value};
+            vec_push(&results.list, one);
+        }
+    }
+    quorum_forwarded(f->link->parts.quorum, f->sequence, code, err == 0 ? r->index : -1, &results);
+    vec_deinit(&results.list);
+    buffer_deinit(&f->batch);
+    free(f);
+}
+
+static void forward_run(void *arg)
+{
+    thread_assert(&NET);
+    struct forwarded *f = arg;
+    struct link *l = f->link;
+    struct submit_commands_request in;
+    submit_commands_request_init(&in);
+    in.node_id = l->parts.self->id;
+    in.incarnation = l->parts.self->incarnation;
+    in.sequence = f->sequence;
+    in.commands_count = 1;
+    struct submit_commands_command whole = {.bytes = buffer_slice(&f->batch)};
+    in.commands = &whole;
+    if (l->stopped) { /* the quorum stops as well, and may be gone */
+        buffer_deinit(&f->batch);
+        free(f);
+        return;
+    }
+    if (!point_to_leader(l)) {
+        struct command_results none = {0};
+        quorum_forwarded(l->parts.quorum, f->sequence, ERR_NOT_CONTROLLER, -1, &none);
+        buffer_deinit(&f->batch);
+        free(f);
+        return;
+    }
+    client_send(l->forward_client, KEY_SUBMIT_COMMANDS, 0, &in, FORWARD_TIMEOUT_MS,
+                forward_answered, f);
+}
+
+void link_forward(struct link *l, int64_t sequence, struct slice batch)
+{
+    struct forwarded *f = mem_zalloc(sizeof(*f));
+    f->link = l;
+    f->sequence = sequence;
+    buffer_append_slice(&f->batch, batch);
+    net_call(l->parts.thread, forward_run, f);
+}
+
+/* --- Start and stop --- */
+
+static void start_run(void *arg)
+{
+    thread_assert(&NET);
+    struct link *l = arg;
+    l->timer = evtimer_new(l->parts.thread->base, on_timer, l);
+    CHECK(l->timer != NULL);
+    l->health = health_reports_start(&l->parts);
+    hello_after(l, 1);
+}
+
+struct link *link_start(const struct link_parts *parts)
+{
+    struct link *l = mem_zalloc(sizeof(*l));
+    l->parts = *parts;
+    rest_init(&l->shutdown);
+    net_call_wait(l->parts.thread, start_run, l);
+    return l;
+}
+
+static void shutdown_run(void *arg)
+{
+    thread_assert(&NET);
+    struct link *l = arg;
+    l->want_shutdown = true;
+    hello(l);
+}
+
+bool link_controlled_shutdown(struct link *l, int64_t timeout_ms)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    net_call(l->parts.thread, shutdown_run, l);
+    for (;;) {
+        if (rest_for(&l->shutdown, SHUTDOWN_LOOK_MS))
+            return true;
+        int64_t now_ms = clock_monotonic_ms();
+        int64_t heard_ms = MAX(atomic_load(&l->answered_ms), began_ms);
+        if (now_ms - began_ms >= timeout_ms || now_ms - heard_ms >= SHUTDOWN_SILENCE_MS) {
+            LOG_WARN("could not hand leaderships over in time, leaving anyway",
+                     "waited_ms=%ld silence_ms=%ld", (long)(now_ms - began_ms),
+                     (long)(now_ms - heard_ms));
+            return false;
+        }
+    }
+}
+
+static void stop_run(void *arg)
+{
+    thread_assert(&NET);
+    struct link *l = arg;
+    l->stopped = true;
+    event_free(l->timer);
+    health_reports_stop(l->health);
+    client_free(l->hello_client);
+    client_free(l->forward_client);
+    l->hello_client = l->forward_client = NULL;
+}
+
+void link_stop(struct link *l)
+{
+    if (l == NULL)
+        return;
+    net_call_wait(l->parts.thread, stop_run, l);
+}

@@ -1,0 +1,305 @@
+/* Finds the addresses of brokers, and keeps the shared connections. */
+#include "broker/core/cluster/peers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/core/net/tls.h"
+#include "coord/quorum/hosts.h"
+
+#define SINGLES_MAX 1024 /* on one thread */
+
+struct peer {
+    int32_t node_id;
+    struct client *client;
+    bool by_controller; /* it is connected to the CONTROLLER listener */
+};
+
+/* A connection of peers_call(). */
+struct single {
+    struct peers_thread *thread;
+    struct client *client;
+    client_answered *answered;
+    void *arg;
+};
+
+struct peers_thread {
+    VEC(struct peer *) peers;     /* NET thread only */
+    VEC(struct single *) singles; /* likewise */
+    bool stopped;                 /* likewise */
+};
+
+struct peers {
+    struct peers_parts parts;                     /* constant */
+    struct peers_thread threads[NET_THREADS_MAX]; /* by the index of the network thread */
+    int64_t looked_up_epoch;                      /* peers_look_up() only */
+};
+
+struct peers *peers_start(const struct peers_parts *parts)
+{
+    struct peers *p = mem_zalloc(sizeof(*p));
+    p->parts = *parts;
+    return p;
+}
+
+struct peers *peers_start_like(const struct peers *p)
+{
+    return peers_start(&p->parts);
+}
+
+static void thread_stop(void *arg)
+{
+    thread_assert(&NET);
+    struct peers_thread *t = arg;
+    t->stopped = true;
+    for (size_t i = 0; i < t->peers.count; i++) {
+        client_free(t->peers.items[i]->client);
+        free(t->peers.items[i]);
+    }
+    vec_deinit(&t->peers);
+    while (t->singles.count > 0)
+        client_free(t->singles.items[0]->client); /* single_answered() removes it */
+    vec_deinit(&t->singles);
+}
+
+void peers_stop(struct peers *p)
+{
+    for (int i = 0; p != NULL && i < p->parts.net->count; i++)
+        net_call_wait(&p->parts.net->threads[i], thread_stop, &p->threads[i]);
+}
+
+void peers_free(struct peers *p)
+{
+    free(p);
+}
+
+/* Replaces the connection if it goes to another address. */
+static void connect_to(struct net_thread *thread, const char *host, int32_t port, struct tls *tls,
+                       const char *client_id, struct client **client)
+{
+    thread_assert(&NET);
+    struct client *old = *client;
+    if (old != NULL && client_is(old, host, port))
+        return;
+    *client = client_new(thread, host, port, tls, client_id);
+    client_free(old); /* its callbacks may already use the new connection */
+}
+
+/* A node that is no broker has no inter-broker listener of its own, and takes any. */
+static const struct image_endpoint *endpoint_of(const struct peers *p, const struct image_broker *b)
+{
+    if (*p->parts.listener == '\0')
+        return b->endpoints_count > 0 ? &b->endpoints[0] : NULL;
+    return image_find_endpoint(b, slice_from_text(p->parts.listener));
+}
+
+void peers_look_up(struct peers *p, const struct image *img)
+{
+    int64_t known_epoch = p->looked_up_epoch;
+    FOR_EACH (b, img->brokers, img->brokers_count) {
+        const struct image_endpoint *e = (*b)->epoch > known_epoch ? endpoint_of(p, *b) : NULL;
+        if (e == NULL)
+            continue;
+        struct addresses numeric;
+        char *host = slice_to_text(e->host);
+        if (!hosts_numeric(host, e->port, &numeric))
+            hosts_look_up(p->parts.net->hosts, host, NULL);
+        free(host);
+        p->looked_up_epoch = MAX(p->looked_up_epoch, (*b)->epoch);
+    }
+}
+
+bool peers_connect(const struct peers *p, struct net_thread *thread, const struct image_broker *b,
+                   const char *client_id, struct client **client)
+{
+    const struct image_endpoint *e = b != NULL ? endpoint_of(p, b) : NULL;
+    if (e == NULL)
+        return false;
+    char *host = slice_to_text(e->host);
+    connect_to(thread, host, e->port, p->parts.tls, client_id, client);
+    free(host);
+    return true;
+}
+
+bool peers_connect_controller(const struct peers *p, struct net_thread *thread,
+                              const struct image_broker *b, const char *client_id,
+                              struct client **client)
+{
+    char host[QUORUM_ADDRESS_SIZE];
+    int32_t port;
+    if (b == NULL || !p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
+        return false;
+    connect_to(thread, host, port, p->parts.controller_tls, client_id, client);
+    return true;
+}
+
+bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
+                           const struct image_broker *b, const char *client_id,
+                           struct client **client)
+{
+    if (!p->parts.authorized && p->parts.controller_tls == NULL)
+        return peers_connect(p, thread, b, client_id, client);
+    return peers_connect_controller(p, thread, b, client_id, client);
+}
+
+/* --- Shared connections --- */
+
+static struct peer *peer_get(struct peers_thread *t, int32_t node_id)
+{
+    FOR_EACH (peer, t->peers.items, t->peers.count)
+        if ((*peer)->node_id == node_id)
+            return *peer;
+    struct peer *peer = mem_zalloc(sizeof(*peer));
+    peer->node_id = node_id;
+    vec_push(&t->peers, peer);
+    return peer;
+}
+
+static bool peer_connect(const struct peers *p, struct net_thread *thread,
+                         const struct image_broker *b, struct peer *peer)
+{
+    thread_assert(&NET);
+    if (!peer->by_controller)
+        return peers_connect(p, thread, b, "millrace-barrier", &peer->client);
+    return peers_connect_controller(p, thread, b, "millrace-barrier", &peer->client);
+}
+
+struct client *peers_client(struct peers *p, struct net_thread *thread,
+                            const struct image_broker *b)
+{
+    struct peers_thread *t = &p->threads[thread->index];
+    if (t->stopped)
+        return NULL;
+    struct peer *peer = peer_get(t, b->node_id);
+    /* With an authorizer, a port for clients may refuse the calls of nodes. */
+    if (p->parts.controller_tls != NULL ? !tls_is_optional(p->parts.controller_tls)
+                                        : p->parts.authorized) {
+        peer->by_controller = true;
+        return peer_connect(p, thread, b, peer) ? peer->client : NULL;
+    }
+    int err = peer->client != NULL ? client_error(peer->client) : 0;
+    if (err == -ECONNRESET || err == -ETIMEDOUT || (err != 0 && peer->by_controller))
+        peer->by_controller = !peer->by_controller;
+    if (peer_connect(p, thread, b, peer))
+        return peer->client;
+    peer->by_controller = !peer->by_controller;
+    return peer_connect(p, thread, b, peer) ? peer->client : NULL;
+}
+
+void peers_prune(struct peers *p, struct net_thread *thread, const struct image *img)
+{
+    struct peers_thread *t = &p->threads[thread->index];
+    if (img == NULL)
+        thread_stop(t);
+    for (size_t i = t->peers.count; i-- > 0;) {
+        struct peer *peer = t->peers.items[i];
+        if (image_broker_here(img, peer->node_id))
+            continue;
+        vec_remove(&t->peers, i);
+        client_free(peer->client);
+        free(peer);
+    }
+}
+
+/* --- One request on a new connection --- */
+
+static void single_answered(void *arg, int err, const void *response)
+{
+    thread_assert(&NET);
+    struct single *s = arg;
+    for (size_t i = s->thread->singles.count; i-- > 0;)
+        if (s->thread->singles.items[i] == s)
+            vec_remove(&s->thread->singles, i);
+    s->answered(s->arg, err, response);
+    if (err != -ECANCELED)
+        client_free(s->client);
+    free(s);
+}
+
+/* Returns NULL if no address is known. */
+static struct client *single_connect(const struct peers *p, struct net_thread *thread,
+                                     const struct image *img, const struct peers_call *call)
+{
+    thread_assert(&NET);
+    const struct image_broker *b = image_find_broker(img, call->node_id);
+    const struct image_broker any = {.node_id = call->node_id}; /* it may only vote */
+    struct client *client = NULL;
+    if (call->port == PEERS_BROKER)
+        peers_connect(p, thread, b, "millrace-probe", &client);
+    else if (call->port == PEERS_AS_NODE)
+        peers_connect_as_node(p, thread, b, "millrace-probe", &client);
+    else
+        peers_connect_controller(p, thread, &any, "millrace-probe", &client);
+    return client;
+}
+
+void peers_call(struct peers *p, struct net_thread *thread, const struct image *img,
+                const struct peers_call *call)
+{
+    struct peers_thread *t = &p->threads[thread->index];
+    int err = t->stopped ? -ECANCELED : t->singles.count >= SINGLES_MAX ? -EBUSY : 0;
+    struct client *client = err == 0 ? single_connect(p, thread, img, call) : NULL;
+    if (client == NULL) {
+        call->answered(call->arg, err != 0 ? err : -ENXIO, NULL);
+        return;
+    }
+    struct single *s = mem_alloc(sizeof(*s));
+    *s = (struct single){t, client, call->answered, call->arg};
+    vec_push(&t->singles, s);
+    client_log_nothing(client);
+    client_send(client, call->api_key, 0, call->message, call->timeout_ms, single_answered, s);
+}
+
+/* --- One question to several brokers --- */
+
+struct survey {
+    struct peers_question question; /* without its message, which was sent */
+    int open;                       /* pending answers, plus one during peers_ask() */
+};
+
+struct survey_call {
+    struct survey *survey;
+    int32_t node_id;
+};
+
+static void one_done(struct survey *s)
+{
+    if (--s->open > 0)
+        return;
+    s->question.done(s->question.arg);
+    free(s);
+}
+
+static void answered(void *arg, int err, const void *response)
+{
+    thread_assert(&NET);
+    struct survey_call *call = arg;
+    struct survey *s = call->survey;
+    s->question.answered(s->question.arg, call->node_id, err, response);
+    free(call);
+    one_done(s);
+}
+
+void peers_ask(struct peers *p, struct net_thread *thread, const struct image *img,
+               const struct peers_question *question)
+{
+    struct survey *s = mem_zalloc(sizeof(*s));
+    *s = (struct survey){.question = *question, .open = 1};
+    for (int i = 0; i < img->brokers_count; i++) {
+        const struct image_broker *b = img->brokers[i];
+        if (b->fenced || b->node_id == question->except)
+            continue;
+        struct client *client = peers_client(p, thread, b);
+        if (client == NULL) {
+            question->answered(question->arg, b->node_id, -ECANCELED, NULL);
+            continue;
+        }
+        s->open++;
+        struct survey_call *call = mem_zalloc(sizeof(*call));
+        *call = (struct survey_call){s, b->node_id};
+        client_send(client, question->api_key, question->version, question->message,
+                    question->timeout_ms, answered, call);
+    }
+    one_done(s);
+}

@@ -1,0 +1,220 @@
+/* Tries this node's links, and asks other nodes with ClusterStatus to try theirs. */
+#include "broker/core/cluster/reach_survey.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "coord/controller/report.h"
+#include "proto/base/ids.h"
+#include "proto/messages.h"
+
+#define TRY_MS 1500
+#define ASK_MS (2 * TRY_MS)
+/* For a node's own survey, only the links of the node and of so many others are tried. Otherwise
+ * the start of a large cluster would open too many connections. */
+#define WITNESSES 2
+
+struct reach_survey {
+    struct reach_question q;
+    struct image *img;
+    struct quorum_status status;
+    struct reach found;
+    int open; /* calls without an answer, plus one at the beginning */
+};
+
+struct reach_call {
+    struct reach_survey *survey;
+    int32_t node_id;
+    bool controller_port;
+};
+
+static struct reach_survey *survey_new(const struct reach_question *q)
+{
+    struct reach_survey *s = mem_alloc(sizeof(*s));
+    *s = (struct reach_survey){.q = *q, .img = quorum_image(q->quorum), .open = 1};
+    quorum_status(q->quorum, &s->status);
+    return s;
+}
+
+static int by_node(const void *a, const void *b)
+{
+    const struct reach_node *x = a, *y = b;
+    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
+}
+
+static int by_link(const void *a, const void *b)
+{
+    const struct reach_cut *x = a, *y = b;
+    if (x->from != y->from)
+        return x->from < y->from ? -1 : 1;
+    if (x->to != y->to)
+        return x->to < y->to ? -1 : 1;
+    return x->controller_port - y->controller_port;
+}
+
+/* The result is sorted, because `restart-check --wait` prints each text that differs. */
+static void survey_release(struct reach_survey *s)
+{
+    if (--s->open > 0)
+        return;
+    if (s->found.nodes.count > 0)
+        qsort(s->found.nodes.items, s->found.nodes.count, sizeof(struct reach_node), by_node);
+    if (s->found.cuts.count > 0)
+        qsort(s->found.cuts.items, s->found.cuts.count, sizeof(struct reach_cut), by_link);
+    s->q.done(s->q.arg, &s->found);
+    reach_deinit(&s->found);
+    image_unref(s->img);
+    free(s);
+}
+
+static struct reach_call *call_new(struct reach_survey *s, int32_t node_id, bool controller_port)
+{
+    struct reach_call *call = mem_alloc(sizeof(*call));
+    *call = (struct reach_call){s, node_id, controller_port};
+    s->open++;
+    return call;
+}
+
+static void call_free(struct reach_call *call)
+{
+    survey_release(call->survey);
+    free(call);
+}
+
+/* Returns NULL if the node has answered. `r` may be NULL. */
+static const char *error_of(const struct reach_call *call, int err,
+                            const struct cluster_status_response *r)
+{
+    if (err != 0)
+        return err == -ENXIO ? "its address is not known" : strerror(-err);
+    if (r != NULL && r->error_code != ERR_NONE)
+        return error_name(r->error_code);
+    if (r != NULL && r->tried_by >= 0 && r->tried_by != call->node_id)
+        return "another node answers there";
+    return NULL;
+}
+
+static bool one_votes(const struct reach_survey *s, int32_t node_id)
+{
+    return quorum_status_votes(&s->status, s->q.self) || quorum_status_votes(&s->status, node_id);
+}
+
+static bool both_are_brokers(const struct reach_survey *s, int32_t node_id)
+{
+    return !node_only_votes(s->img, s->q.self) && !node_only_votes(s->img, node_id);
+}
+
+/* --- The links of this node --- */
+
+static void tried(void *arg, int err, const void *response)
+{
+    struct reach_call *call = arg;
+    const char *error = error_of(call, err, call->controller_port ? response : NULL);
+    if (error != NULL) {
+        struct reach_cut cut = {call->survey->q.self, call->node_id, call->controller_port, ""};
+        snprintf(cut.error, sizeof(cut.error), "%s", error);
+        vec_push(&call->survey->found.cuts, cut);
+    }
+    call_free(call);
+}
+
+static void links_try(struct reach_survey *s, const int32_t *nodes, int count)
+{
+    thread_assert(&NET);
+    struct cluster_status_request who = {.restart_of = -1, .tries = true};
+    struct api_versions_request versions;
+    api_versions_request_init(&versions);
+    for (int i = 0; i < count; i++) {
+        int32_t id = nodes[i];
+        if (id == s->q.self || ids_contain(nodes, i, id))
+            continue;
+        if (one_votes(s, id))
+            peers_call(s->q.peers, s->q.thread, s->img,
+                       &(struct peers_call){id, PEERS_CONTROLLER, API_CLUSTER_STATUS, &who, TRY_MS,
+                                            tried, call_new(s, id, true)});
+        if (both_are_brokers(s, id))
+            peers_call(s->q.peers, s->q.thread, s->img,
+                       &(struct peers_call){id, PEERS_BROKER, API_API_VERSIONS, &versions, TRY_MS,
+                                            tried, call_new(s, id, false)});
+    }
+}
+
+void reach_try(const struct reach_question *q, const int32_t *nodes, int count)
+{
+    struct reach_survey *s = survey_new(q);
+    links_try(s, nodes, count);
+    survey_release(s);
+}
+
+/* --- The links of others --- */
+
+static void told(void *arg, int err, const void *response)
+{
+    struct reach_call *call = arg;
+    const struct cluster_status_response *r = response;
+    struct reach *found = &call->survey->found;
+    struct reach_node node = {.node_id = call->node_id, .answer = REACH_SILENT};
+    const char *error = error_of(call, err, r);
+    if (error != NULL)
+        snprintf(node.error, sizeof(node.error), "%s", error);
+    else
+        node.answer = r->tried_by >= 0 ? REACH_TRIED : REACH_OLDER;
+    vec_push(&found->nodes, node);
+    for (int32_t i = 0; error == NULL && i < MIN(r->cuts_count, 2 * QUORUM_MEMBERS_MAX); i++) {
+        struct reach_cut cut = {call->node_id, r->cuts[i].peer, r->cuts[i].controller_port, ""};
+        snprintf(cut.error, sizeof(cut.error), SLICE_FMT, SLICE_ARG(r->cuts[i].error));
+        vec_push(&found->cuts, cut);
+    }
+    call_free(call);
+}
+
+static void node_ask(struct reach_survey *s, int32_t id, int32_t *nodes, int count)
+{
+    thread_assert(&NET);
+    if (id == s->q.self) {
+        vec_push(&s->found.nodes, ((struct reach_node){.node_id = id, .answer = REACH_TRIED}));
+        links_try(s, nodes, count);
+        return;
+    }
+    struct cluster_status_request in = {
+        .restart_of = -1, .tries = true, .try_nodes = nodes, .try_nodes_count = count};
+    bool controller_port = one_votes(s, id) || !both_are_brokers(s, id);
+    peers_call(s->q.peers, s->q.thread, s->img,
+               &(struct peers_call){id, controller_port ? PEERS_CONTROLLER : PEERS_AS_NODE,
+                                    API_CLUSTER_STATUS, &in, ASK_MS, told,
+                                    call_new(s, id, controller_port)});
+}
+
+/* The metadata does not say whether a node that only votes is up, so it counts as up. */
+static int nodes_up(const struct reach_survey *s, int32_t except, int32_t *out, int max)
+{
+    int count = 0;
+    FOR_EACH (b, s->img->brokers, s->img->brokers_count)
+        if (count < max && (*b)->node_id != except && image_broker_here(s->img, (*b)->node_id))
+            out[count++] = (*b)->node_id;
+    FOR_EACH (id, s->status.voters, s->status.voters_count)
+        if (count < max && *id != except && node_only_votes(s->img, *id))
+            out[count++] = *id;
+    return count;
+}
+
+void reach_survey_without(const struct reach_question *q, int32_t node_id)
+{
+    struct reach_survey *s = survey_new(q);
+    int32_t nodes[QUORUM_MEMBERS_MAX];
+    int count = nodes_up(s, node_id, nodes, QUORUM_MEMBERS_MAX);
+    for (int i = 0; i < count; i++)
+        node_ask(s, nodes[i], nodes, count);
+    survey_release(s);
+}
+
+void reach_survey_own(const struct reach_question *q)
+{
+    struct reach_survey *s = survey_new(q);
+    int32_t nodes[QUORUM_MEMBERS_MAX] = {q->self};
+    int count = 1 + nodes_up(s, q->self, nodes + 1, QUORUM_MEMBERS_MAX - 1);
+    for (int i = 0; i < count; i++)
+        node_ask(s, nodes[i], nodes, i <= WITNESSES ? count : 1 + WITNESSES);
+    survey_release(s);
+}

@@ -1,0 +1,146 @@
+/* Puts troubles into hellos, and takes them out. */
+#include "broker/core/cluster/trouble_reports.h"
+
+#include <stdio.h>
+
+#include "proto/base/clock.h"
+#include "proto/messages.h"
+
+#define VALID_MS_MIN 3000
+
+/* --- The review --- */
+
+struct nodes {
+    const struct image *img;
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    int count;
+};
+
+static bool has_left(const void *arg, int32_t peer)
+{
+    const struct nodes *nodes = arg;
+    FOR_EACH (m, nodes->members, nodes->count) {
+        if (m->node_id == peer)
+            return false;
+    }
+    return nodes->img != NULL && nodes->count > 0 && image_find_broker(nodes->img, peer) == NULL;
+}
+
+/* Returns another live broker with this address, or -1. */
+static int32_t also_advertises(const struct image *img, int32_t own_id,
+                               const struct image_endpoint *own)
+{
+    FOR_EACH (b, img->brokers, img->brokers_count) {
+        if ((*b)->node_id == own_id || (*b)->fenced)
+            continue;
+        FOR_EACH (e, (*b)->endpoints, (*b)->endpoints_count) {
+            if (e->port == own->port && slice_equal(e->host, own->host))
+                return (*b)->node_id;
+        }
+    }
+    return -1;
+}
+
+/* Each machine may have a listener on its loopback address, for local tools. */
+static bool may_be_local(const struct config *c, const struct image_endpoint *e)
+{
+    return !slice_equals_text(e->listener, c->inter_broker_listener) &&
+           (slice_equals_text(e->host, "localhost") || slice_equals_text(e->host, "127.0.0.1") ||
+            slice_equals_text(e->host, "::1"));
+}
+
+static void addresses_review(const struct self *self, const struct config *c,
+                             const struct image *img)
+{
+    const struct image_broker *own = image_find_broker(img, self->id);
+    if (own == NULL || !uuid_equal(own->incarnation, self->incarnation))
+        return;
+    FOR_EACH (e, own->endpoints, own->endpoints_count) {
+        char address[300], error[512];
+        int32_t other = may_be_local(c, e) ? -1 : also_advertises(img, self->id, e);
+        snprintf(address, sizeof(address), SLICE_FMT ":%d", SLICE_ARG(e->host), e->port);
+        if (other < 0) {
+            troubles_clear(self->troubles, TROUBLE_CLUSTER, -1, address);
+            continue;
+        }
+        snprintf(error, sizeof(error),
+                 "brokers %d and %d both advertise %s; each needs its own address in "
+                 "advertised.listeners",
+                 self->id, other, address);
+        troubles_set(self->troubles, TROUBLE_CLUSTER, -1, address, error);
+    }
+}
+
+void trouble_reports_review(const struct self *self, const struct config *c, struct quorum *q)
+{
+    struct image *img = quorum_image(q);
+    if (img != NULL)
+        addresses_review(self, c, img);
+    if (troubles_any(self->troubles)) {
+        struct nodes *nodes = mem_alloc(sizeof(*nodes));
+        nodes->img = img;
+        nodes->count = quorum_members(q, nodes->members, QUORUM_MEMBERS_MAX);
+        troubles_sweep(self->troubles, has_left, nodes);
+        free(nodes);
+    }
+    image_unref(img);
+}
+
+/* --- The wire. It has ages instead of times, because clocks differ. --- */
+
+/* Frees the list. */
+static int32_t rows_write(struct trouble_list *list, struct arena *arena, struct trouble_row **rows)
+{
+    int32_t count = 0;
+    if (list->all.count > 0)
+        *rows = arena_need(arena, list->all.count * sizeof(**rows));
+    FOR_EACH (one, list->all.items, list->all.count)
+        (*rows)[count++] = (struct trouble_row){.kind = (int8_t)one->kind,
+                                                .node = one->node,
+                                                .peer = one->peer,
+                                                .age_ms = clock_monotonic_ms() - one->since_ms,
+                                                .where = arena_text(arena, one->where),
+                                                .error = arena_text(arena, one->error)};
+    vec_deinit(&list->all);
+    return count;
+}
+
+static void rows_hear(struct troubles *t, const struct config *c, int32_t node,
+                      const struct trouble_row *rows, int32_t count)
+{
+    struct trouble_list list = {0};
+    FOR_EACH (row, rows, MIN(count, 2 * TROUBLES_MAX)) {
+        struct trouble one =
+            trouble_of((enum trouble_kind)row->kind, row->peer, row->where, row->error);
+        one.node = row->node;
+        one.since_ms = clock_monotonic_ms() - MIN(MAX(row->age_ms, (int64_t)0), INT64_MAX / 2);
+        vec_push(&list.all, one);
+    }
+    troubles_hear(t, node, &list,
+                  MAX(2 * config_number(c, CONFIG_SESSION_TIMEOUT_MS), (int64_t)VALID_MS_MIN));
+    vec_deinit(&list.all);
+}
+
+void trouble_reports_send(struct troubles *t, struct arena *arena, struct broker_hello_request *in)
+{
+    struct trouble_list list = {0};
+    troubles_list(t, &list);
+    in->troubles_count = rows_write(&list, arena, &in->troubles);
+}
+
+void trouble_reports_answer(struct troubles *t, const struct config *c,
+                            const struct broker_hello_request *in, struct arena *arena,
+                            struct broker_hello_response *out)
+{
+    struct trouble_list list = {0};
+    if (in->node_id >= 0)
+        rows_hear(t, c, in->node_id, in->troubles, in->troubles_count);
+    troubles_list_all(t, &list);
+    out->troubles_count = rows_write(&list, arena, &out->troubles);
+}
+
+void trouble_reports_take(struct troubles *t, const struct config *c,
+                          const struct broker_hello_response *out)
+{
+    rows_hear(t, c, -1, out->troubles, out->troubles_count);
+}

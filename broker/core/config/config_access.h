@@ -1,0 +1,11 @@
+/* Checks of the settings about access control, which must fit together. */
+#pragma once
+
+#include "broker/core/config/config.h"
+
+/* A part of config_check(). */
+int config_check_access(const struct config *c) MUST_CHECK;
+/* Logs one warning if other machines can use a listener without saying who they are. */
+void config_warn_if_open(const struct config *c);
+/* Returns true if only this machine reaches a listener on this host. */
+bool config_is_loopback(const char *host);

@@ -1,0 +1,25 @@
+/* The settings of groups that a broker gives defaults and limits for: their checks, and the values
+ * in force. */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "coord/image/image.h"
+
+/* True for the keys of share groups and streams groups. Released versions started with any value of
+ * them, so a number outside of its limits is a warning, and the nearest limit counts. */
+bool config_was_ignored(enum config_key key);
+/* A part of config_check(). */
+int config_check_groups(const struct config *c) MUST_CHECK;
+/* False if `key` is such a default, and the value is outside of its limits. */
+bool config_group_default_fits(const struct config *c, enum config_key key, int64_t value);
+struct alter_resource;
+/* Checks a change of a group's settings against this broker's limits, and against each other. Their
+ * format is checked elsewhere. */
+enum error_code config_check_group(const struct config *c, const struct image *img,
+                                   const struct alter_resource *change,
+                                   char reason[200]) MUST_CHECK;
+
+/* The group's own value or else the broker's, within this broker's limits. The setting must exist
+ * and be a number or a boolean (0, 1). */
+int64_t config_group_number(const struct config *c, const struct image *img, struct slice group,
+                            const char *name);

@@ -1,0 +1,246 @@
+/*
+ * Fills in values from elsewhere, as Kafka's config.providers do:
+ *
+ *   config.providers=env
+ *   config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+ *   advertised.listeners=PLAINTEXT://${env:HOST}:9092
+ *
+ * ${NAME:path:key} is a key of a file, or a file of a folder. Kafka leaves a variable that it
+ * cannot fill in as it is. Here it stops the start.
+ */
+#include <errno.h>
+#include <regex.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/core/config/config_internal.h"
+#include "broker/core/config/properties.h"
+#include "proto/base/logging.h"
+
+static const char PREFIX[] = "config.providers";
+
+/* ${provider:path:key}; the path may be missing. */
+struct variable {
+    struct slice whole, provider, path, key;
+};
+
+bool config_is_provider(const char *name)
+{
+    size_t size = sizeof(PREFIX) - 1;
+    return strncmp(name, PREFIX, size) == 0 && (name[size] == '\0' || name[size] == '.');
+}
+
+/* --- Where values come from. Each returns NULL, or why there is none. --- */
+
+static const char *from_environment(const struct variable *v, struct buffer *out)
+{
+    char *name = slice_to_text(v->key);
+    const char *value = getenv(name);
+    free(name);
+    if (value == NULL)
+        return "this environment variable is not set";
+    buffer_append_slice(out, slice_from_text(value));
+    return NULL;
+}
+
+static const char *from_file(const struct variable *v, struct buffer *out)
+{
+    char *path = slice_to_text(v->path);
+    struct buffer bytes;
+    struct properties p;
+    struct property next;
+    const char *error = path != NULL ? config_file_read(path, &bytes) : "it names no file";
+    free(path);
+    if (error == NULL) {
+        error = properties_open(&p, buffer_slice(&bytes));
+        buffer_deinit(&bytes);
+    }
+    if (error != NULL)
+        return error;
+    error = "the file has no such key";
+    while (properties_next(&p, &next) > 0) {
+        if (slice_equals_text(v->key, next.key)) {
+            buffer_clear(out);
+            buffer_append_slice(out, slice_from_text(next.value));
+            error = NULL;
+        }
+        free(next.key);
+        free(next.value);
+    }
+    properties_close(&p);
+    return error;
+}
+
+static const char *from_folder(const struct variable *v, struct buffer *out)
+{
+    char path[4096];
+    struct buffer bytes;
+    if (slice_is_null(v->path) || memchr(v->key.data, '/', v->key.size) != NULL)
+        return "it has to be a folder, a colon and the name of a file there";
+    snprintf(path, sizeof(path), SLICE_FMT "/" SLICE_FMT, SLICE_ARG(v->path), SLICE_ARG(v->key));
+    const char *error = config_file_read(path, &bytes);
+    if (error == NULL) {
+        error = text_decode(buffer_slice(&bytes), out);
+        buffer_deinit(&bytes);
+    }
+    return error;
+}
+
+/* --- Providers --- */
+
+static const char *option(const struct providers *p, struct slice provider, const char *name)
+{
+    char key[256];
+    snprintf(key, sizeof(key), "%s." SLICE_FMT ".%s", PREFIX, SLICE_ARG(provider), name);
+    return p->find(p->settings, key);
+}
+
+static bool is_declared(const struct providers *p, struct slice provider)
+{
+    struct slice rest = slice_from_text(p->find(p->settings, PREFIX)), name;
+    while (slice_next(&rest, ',', &name))
+        if (slice_equal(name, provider))
+            return true;
+    return false;
+}
+
+static bool matches(const char *pattern, struct slice text)
+{
+    regex_t expression;
+    regmatch_t match;
+    if (regcomp(&expression, pattern, REG_EXTENDED) != 0)
+        return false;
+    char *copy = slice_to_text(text);
+    bool all = regexec(&expression, copy, 1, &match, 0) == 0 && match.rm_so == 0 &&
+               (size_t)match.rm_eo == text.size;
+    free(copy);
+    regfree(&expression);
+    return all;
+}
+
+/* A path with ".." could lead out of an allowed folder. */
+static bool is_below(const char *folders, struct slice path)
+{
+    struct slice rest = slice_from_text(folders), folder;
+    if (memmem(path.data, path.size, "..", 2) != NULL)
+        return false;
+    while (slice_next(&rest, ',', &folder)) {
+        while (folder.size > 1 && folder.data[folder.size - 1] == '/')
+            folder.size--;
+        if (folder.size > 0 && path.size >= folder.size &&
+            memcmp(path.data, folder.data, folder.size) == 0 &&
+            (path.size == folder.size || path.data[folder.size] == '/'))
+            return true;
+    }
+    return false;
+}
+
+static const char *value_of(const struct providers *p, const struct variable *v, struct buffer *out)
+{
+    const char *class = option(p, v->provider, "class");
+    const char *dot = class != NULL ? strrchr(class, '.') : NULL;
+    const char *kind = dot != NULL ? dot + 1 : class != NULL ? class : "";
+    const char *pattern = option(p, v->provider, "param.allowlist.pattern");
+    const char *folders = option(p, v->provider, "param.allowed.paths");
+    bool env = strcmp(kind, "EnvVarConfigProvider") == 0;
+    bool file = strcmp(kind, "FileConfigProvider") == 0;
+    if (!env && !file && strcmp(kind, "DirectoryConfigProvider") != 0)
+        return "config.providers.NAME.class has to be EnvVarConfigProvider, FileConfigProvider or "
+               "DirectoryConfigProvider of org.apache.kafka.common.config.provider";
+    if (env && pattern != NULL && !matches(pattern, v->key))
+        return "param.allowlist.pattern does not allow it";
+    if (!env && folders != NULL && !is_below(folders, v->path))
+        return "param.allowed.paths does not allow it";
+    return env ? from_environment(v, out) : file ? from_file(v, out) : from_folder(v, out);
+}
+
+/* --- Values --- */
+
+/* Finds the next variable of a provider that is declared. Other texts may look like one. */
+static bool variable_next(const struct providers *p, struct slice text, struct variable *v)
+{
+    for (size_t at = 0; at + 1 < text.size; at++) {
+        if (text.data[at] != '$' || text.data[at + 1] != '{')
+            continue;
+        const uint8_t *end = memchr(text.data + at, '}', text.size - at);
+        if (end == NULL)
+            return false;
+        size_t size = (size_t)(end - text.data) - at;
+        struct slice rest = slice_of(text.data + at + 2, size - 2);
+        *v = (struct variable){.whole = slice_of(text.data + at, size + 1)};
+        slice_next(&rest, ':', &v->provider);
+        if (slice_is_null(rest) || !is_declared(p, v->provider))
+            continue;
+        const uint8_t *colon = memchr(rest.data, ':', rest.size);
+        size_t path_size = colon != NULL ? (size_t)(colon - rest.data) : 0;
+        v->path = colon != NULL ? slice_of(rest.data, path_size) : SLICE_NULL;
+        v->key = colon != NULL ? slice_of(colon + 1, rest.size - path_size - 1) : rest;
+        return true;
+    }
+    return false;
+}
+
+/* `echo` ends a file with a line end, which nobody means as a part of a password. */
+static struct slice without_line_end(struct slice value)
+{
+    const uint8_t *end = memchr(value.data, '\n', value.size);
+    if (end != NULL && end == value.data + value.size - 1)
+        value.size -= value.size > 1 && end[-1] == '\r' ? 2 : 1;
+    return value;
+}
+
+const char *providers_fill_in(const struct providers *p, const char *text, struct buffer *out,
+                              struct slice *variable)
+{
+    struct slice rest = slice_from_text(text);
+    struct variable v;
+    const char *error = NULL;
+    *variable = SLICE_NULL;
+    while (error == NULL && variable_next(p, rest, &v)) {
+        struct buffer value = {0};
+        size_t before = (size_t)(v.whole.data - rest.data);
+        error = value_of(p, &v, &value);
+        buffer_append(out, rest.data, before);
+        buffer_append_slice(out, without_line_end(buffer_slice(&value)));
+        buffer_deinit(&value);
+        rest = slice_of(v.whole.data + v.whole.size, rest.size - before - v.whole.size);
+        *variable = v.whole;
+    }
+    buffer_append_slice(out, rest);
+    return error;
+}
+
+/* --- The settings of a node --- */
+
+static const char *given_find(const void *config, const char *key)
+{
+    const struct config_given *g = config_given_find(config, key);
+    return g != NULL ? g->value : NULL;
+}
+
+static int fill_in(const struct config *c, struct config_given *g)
+{
+    struct buffer out = {0};
+    struct slice variable;
+    const char *error =
+        providers_fill_in(&(struct providers){given_find, c}, g->value, &out, &variable);
+    g->is_filled = !slice_is_null(variable);
+    if (error != NULL) {
+        LOG_ERROR("cannot fill in a setting",
+                  "key=%s variable=\"" SLICE_FMT "\" reason=\"%s\" where=%s", g->name,
+                  SLICE_ARG(variable), error, g->where);
+    } else if (g->is_filled) {
+        free(g->value);
+        g->value = config_trimmed(buffer_slice(&out));
+    }
+    buffer_deinit(&out);
+    return error != NULL ? -EINVAL : 0;
+}
+
+int config_fill_in(struct config *c)
+{
+    FOR_EACH (g, c->given.items, c->given.count)
+        if (!g->is_filled && !config_is_provider(g->name) && fill_in(c, g) < 0)
+            return -EINVAL;
+    return 0;
+}

@@ -1,0 +1,167 @@
+/* Gathers settings from files, the environment and the command line. */
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/core/config/config_foreign.h"
+#include "broker/core/config/config_internal.h"
+#include "broker/core/config/properties.h"
+#include "proto/base/logging.h"
+
+#define FILE_BYTES_MAX (4 << 20) /* certificates may be in it */
+
+/* Text that is copied from a web page has no-break spaces, which look like blanks. */
+static void breaks_allow(struct buffer *text)
+{
+    uint8_t *at;
+    while (text->size > 0 && (at = memmem(text->data, text->size, "\xc2\xa0", 2)) != NULL) {
+        *at = ' ';
+        memmove(at + 1, at + 2, text->size - (size_t)(at + 2 - text->data));
+        text->size--;
+    }
+}
+
+/* Returns the text in UTF-8 without blanks at its ends. Terminals may use another encoding, too. */
+static char *clean(const char *value, bool secret)
+{
+    struct buffer text;
+    const char *problem = text_decode(slice_from_text(value), &text);
+    CHECK(problem == NULL); /* it has no NUL */
+    if (!secret)
+        breaks_allow(&text);
+    char *out = config_trimmed(buffer_slice(&text));
+    buffer_deinit(&text);
+    return out;
+}
+
+static void give(struct config *c, const char *name, const char *value, const char *where)
+{
+    char *key = clean(name, false);
+    const struct config_name *known = config_name_find(key);
+    char *usual = clean(value, known == NULL || config_is_secret(known->key));
+    config_give(c, key, usual, where);
+    free(key);
+    free(usual);
+}
+
+int config_set(struct config *c, const char *assignment)
+{
+    char *copy = mem_strdup(assignment);
+    char *equals = strchr(copy, '=');
+    if (equals == NULL) {
+        /* It may be a part of a password, so it is not shown. */
+        LOG_ERROR("bad setting", "where=--set right=\"key=value\"");
+    } else {
+        *equals = '\0';
+        give(c, copy, equals + 1, "--set");
+    }
+    free(copy);
+    return equals != NULL ? 0 : -EINVAL;
+}
+
+/* --- Files --- */
+
+const char *config_file_read(const char *path, struct buffer *out)
+{
+    *out = (struct buffer){0};
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return strerror(errno);
+    size_t size = fread(buffer_reserve(out, FILE_BYTES_MAX), 1, FILE_BYTES_MAX, file);
+    const char *error = ferror(file) ? strerror(errno) : NULL;
+    out->size = size;
+    if (error == NULL && size == FILE_BYTES_MAX)
+        error = "it is larger than 4 MiB";
+    fclose(file);
+    if (error != NULL)
+        buffer_deinit(out);
+    return error;
+}
+
+static int refuse_file(const char *path, const char *error)
+{
+    LOG_ERROR("cannot read the configuration", "file=%s error=\"%s\"", path, error);
+    return -EINVAL;
+}
+
+int config_read_file(struct config *c, const char *path)
+{
+    struct buffer bytes;
+    struct properties p;
+    struct property next;
+    const char *error = config_file_read(path, &bytes);
+    if (error != NULL)
+        return refuse_file(path, error);
+    error = properties_open(&p, buffer_slice(&bytes));
+    buffer_deinit(&bytes);
+    if (error != NULL)
+        return refuse_file(path, error);
+    int rc;
+    while ((rc = properties_next(&p, &next)) > 0) {
+        char where[300];
+        snprintf(where, sizeof(where), "%.250s:%d", path, next.line);
+        give(c, next.key, next.value, where);
+        free(next.key);
+        free(next.value);
+    }
+    properties_close(&p);
+    if (rc < 0)
+        LOG_ERROR("bad setting",
+                  "where=%s:%d right=\"four hexadecimal digits after \\u, or "
+                  "\\\\ for a backslash\"",
+                  path, next.line);
+    return rc;
+}
+
+/* --- Environment --- */
+
+/* Makes KAFKA_LOG_DIRS log.dirs. Two underscores become one underscore, and three become a dash. */
+static void environment_name(const char *variable, size_t size, char *name)
+{
+    for (size_t i = 0; i < size; i++) {
+        if (variable[i] != '_') {
+            *name++ = (char)tolower((unsigned char)variable[i]);
+            continue;
+        }
+        size_t run = 1;
+        while (i + run < size && variable[i + run] == '_' && run < 3)
+            run++;
+        *name++ = run == 1 ? '.' : run == 2 ? '_' : '-';
+        i += run - 1;
+    }
+    *name = '\0';
+}
+
+/* Container images set other variables, such as KAFKA_HEAP_OPTS. */
+static bool is_setting(const char *name)
+{
+    struct config_override override;
+    return config_name_find(name) != NULL || config_override_parse(name, &override) ||
+           config_foreign_guard(name) != NULL || config_is_provider(name);
+}
+
+static void read_variables(struct config *c, char **environment, const char *prefix)
+{
+    size_t skipped = strlen(prefix);
+    for (; *environment != NULL; environment++) {
+        const char *variable = *environment;
+        const char *equals = strchr(variable, '=');
+        size_t size = equals ? (size_t)(equals - variable) : 0;
+        if (size <= skipped || size > 200 || strncmp(variable, prefix, skipped) != 0)
+            continue;
+        char name[256], where[256];
+        environment_name(variable + skipped, size - skipped, name);
+        snprintf(where, sizeof(where), "%.*s", (int)size, variable);
+        if (!is_setting(name))
+            continue;
+        give(c, name, equals + 1, where);
+    }
+}
+
+int config_read_environment(struct config *c, char **environment)
+{
+    read_variables(c, environment, "KAFKA_CFG_"); /* the names of Bitnami's image */
+    read_variables(c, environment, "KAFKA_");
+    return 0;
+}

@@ -1,0 +1,188 @@
+/* Cuts a properties file into settings, by the rules of java.util.Properties. */
+#include "broker/core/config/properties.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/base/utf8.h"
+
+static const char ESCAPES[] = "tnrf\\", ESCAPED[] = "\t\n\r\f\\";
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\f';
+}
+
+const char *properties_open(struct properties *p, struct slice bytes)
+{
+    *p = (struct properties){.line = 1};
+    return text_decode(bytes, &p->text);
+}
+
+void properties_close(struct properties *p)
+{
+    buffer_deinit(&p->text);
+}
+
+/* Takes one line of the file, without blanks in front. Lines end with \n, \r or both. Returns false
+ * at the end of the file. */
+static bool line_next(struct properties *p, struct slice *line)
+{
+    const uint8_t *data = p->text.data;
+    size_t size = p->text.size, at = p->at;
+    if (at >= size)
+        return false;
+    while (at < size && is_blank(data[at]))
+        at++;
+    size_t start = at;
+    while (at < size && data[at] != '\n' && data[at] != '\r')
+        at++;
+    *line = slice_of(data + start, at - start);
+    bool both = at + 1 < size && data[at] == '\r' && data[at + 1] == '\n';
+    p->at = at + 1 + both;
+    p->line++;
+    return true;
+}
+
+/* An odd number of backslashes: the last one is not escaped itself. */
+static bool goes_on(struct slice line)
+{
+    size_t count = 0;
+    while (count < line.size && line.data[line.size - 1 - count] == '\\')
+        count++;
+    return count % 2 == 1;
+}
+
+static int hexadecimal(struct slice s, size_t at, uint32_t *value)
+{
+    *value = 0;
+    for (size_t i = at; i < at + 4; i++) {
+        static const char DIGITS[] = "0123456789abcdef";
+        uint8_t c = i < s.size ? s.data[i] : 0;
+        const char *digit = c != 0 ? strchr(DIGITS, c >= 'A' && c <= 'F' ? c + 32 : c) : NULL;
+        if (digit == NULL)
+            return -EINVAL;
+        *value = *value * 16 + (uint32_t)(digit - DIGITS);
+    }
+    return 0;
+}
+
+/* Reads \uXXXX at `at`, and a second one if the two are one character. Returns the bytes read, or
+ * -EINVAL. */
+static int unicode(struct slice s, size_t at, struct buffer *out)
+{
+    uint32_t c, low;
+    if (hexadecimal(s, at + 2, &c) < 0 || c == 0)
+        return -EINVAL;
+    bool pair = c >= 0xd800 && c < 0xdc00 && at + 7 < s.size && s.data[at + 6] == '\\' &&
+                s.data[at + 7] == 'u' && hexadecimal(s, at + 8, &low) == 0 && low >= 0xdc00 &&
+                low < 0xe000;
+    utf8_add(out, pair ? 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00) : c);
+    return pair ? 12 : 6;
+}
+
+/* Returns the text without escapes, or NULL. The caller frees it. */
+static char *unescape(struct slice s)
+{
+    struct buffer out = {0};
+    for (size_t i = 0; i < s.size; i++) {
+        uint8_t c = s.data[i], next = c == '\\' && i + 1 < s.size ? s.data[i + 1] : 0;
+        if (next == 'u') {
+            int used = unicode(s, i, &out);
+            if (used < 0) {
+                buffer_deinit(&out);
+                return NULL;
+            }
+            i += (size_t)used - 1;
+            continue;
+        }
+        if (next != 0) {
+            const char *name = strchr(ESCAPES, next);
+            c = name != NULL ? (uint8_t)ESCAPED[name - ESCAPES] : next;
+            i++;
+        }
+        buffer_append(&out, &c, 1);
+    }
+    char *text = slice_to_text(buffer_slice(&out));
+    buffer_deinit(&out);
+    return text;
+}
+
+static size_t blanks(struct slice s, size_t at)
+{
+    while (at < s.size && is_blank(s.data[at]))
+        at++;
+    return at;
+}
+
+/* Whether a backslash stands where nobody would write an escape. */
+static bool has_lone_backslash(struct slice s)
+{
+    uint32_t code;
+    for (size_t i = 0; i + 1 < s.size; i++) {
+        if (s.data[i] != '\\')
+            continue;
+        i++;
+        if (s.data[i] == 'u' ? hexadecimal(s, i + 1, &code) < 0
+                             : strchr("tnrf\\ =:#!", s.data[i]) == NULL)
+            return true;
+    }
+    return false;
+}
+
+static int split(const struct properties *p, struct slice line, struct property *out)
+{
+    size_t end = 0;
+    while (end < line.size && !is_blank(line.data[end]) && line.data[end] != '=' &&
+           line.data[end] != ':')
+        end += line.data[end] == '\\' ? 2 : 1;
+    end = MIN(end, line.size);
+    size_t value = blanks(line, end);
+    if (value < line.size && (line.data[value] == '=' || line.data[value] == ':'))
+        value = blanks(line, value + 1);
+    out->key = unescape(slice_of(line.data, end));
+    struct slice written = slice_of(line.data + value, line.size - value);
+    bool literal = out->key != NULL && p->may_be_literal != NULL && p->may_be_literal(out->key) &&
+                   has_lone_backslash(written);
+    out->value = literal ? slice_to_text(written) : unescape(written);
+    if (out->key != NULL && out->value != NULL)
+        return 1;
+    free(out->key);
+    free(out->value);
+    out->key = out->value = NULL;
+    return -EINVAL;
+}
+
+void properties_escape(struct buffer *out, const char *value)
+{
+    for (const char *at = value; *at != '\0'; at++) {
+        const char *name = strchr(ESCAPED, *at);
+        if (name != NULL)
+            buffer_printf(out, "\\%c", ESCAPES[name - ESCAPED]);
+        else
+            buffer_append(out, at, 1);
+    }
+}
+
+int properties_next(struct properties *p, struct property *out)
+{
+    struct buffer whole = {0};
+    struct slice line;
+    *out = (struct property){.line = p->line};
+    bool more = line_next(p, &line);
+    while (more && (line.size == 0 || line.data[0] == '#' || line.data[0] == '!')) {
+        out->line = p->line;
+        more = line_next(p, &line);
+    }
+    if (!more)
+        return 0;
+    while (more && goes_on(line)) {
+        buffer_append(&whole, line.data, line.size - 1);
+        more = line_next(p, &line);
+    }
+    if (more)
+        buffer_append_slice(&whole, line);
+    int rc = split(p, buffer_slice(&whole), out);
+    buffer_deinit(&whole);
+    return rc;
+}

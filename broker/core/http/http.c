@@ -1,0 +1,234 @@
+/* Accepts HTTP connections, and limits their number and their time. */
+#include "broker/core/http/http.h"
+
+#include <event2/bufferevent.h>
+#include <event2/bufferevent_ssl.h>
+#include <event2/listener.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <strings.h>
+
+#include "broker/core/requests/server.h"
+#include "proto/base/clock.h"
+
+#define IDLE_MS     60000 /* from one answer until the next request is complete */
+#define WRITE_S     15    /* a client that takes nothing for this long is given up */
+#define SWEEP_S     5
+#define HEADERS_MAX (128 << 10) /* the cursor of a topic with 10,000 partitions fits */
+#define METHODS                                                                                    \
+    (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST | EVHTTP_REQ_PUT | EVHTTP_REQ_PATCH |      \
+     EVHTTP_REQ_DELETE | EVHTTP_REQ_OPTIONS)
+
+struct http_conn {
+    struct list link;
+    struct http *http;
+    struct bufferevent *stream;
+    struct evhttp_connection *connection;
+    struct answer_seat seat;
+};
+
+struct http {
+    struct net net; /* one thread */
+    int fd;
+    struct tls *tls; /* NULL: plain HTTP */
+    size_t body_bytes_max;
+    http_serve *serve;
+    void *arg;
+    /* for that thread only */
+    struct evhttp *server;
+    struct evconnlistener *listener;
+    struct event *sweep, *adopt;
+    struct http_conn *accepted; /* it is not in `conns` yet; NULL: none */
+    struct list conns;
+    int conns_count;
+};
+
+static void conn_free(struct http_conn *c)
+{
+    tls_conn_free(c->seat.tls);
+    free(c);
+}
+
+static void on_closed(struct evhttp_connection *connection, void *arg)
+{
+    (void)connection;
+    thread_assert(&NET);
+    struct http_conn *c = arg;
+    if (c->seat.answer != NULL)
+        answer_lose(c->seat.answer);
+    list_remove(&c->link);
+    c->http->conns_count--;
+    conn_free(c);
+}
+
+static void idlest_close(struct http *h)
+{
+    struct http_conn *idlest = NULL;
+    LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
+        if (c->seat.answer == NULL && (idlest == NULL || c->seat.since_ms < idlest->seat.since_ms))
+            idlest = c;
+    if (idlest != NULL)
+        evhttp_connection_free(idlest->connection);
+}
+
+/* libevent 2.1 has no callback for a new connection. But right after on_accepted() it makes the
+ * connection the argument of the stream's callbacks, and clears that when it closes it. */
+static void adopt(struct http *h)
+{
+    struct http_conn *c = h->accepted;
+    void *connection = NULL;
+    int one = 1;
+    if (c == NULL)
+        return;
+    h->accepted = NULL;
+    struct bufferevent *stream = c->stream;
+    bufferevent_getcb(stream, NULL, NULL, NULL, &connection);
+    if (connection == NULL) {
+        conn_free(c);
+    } else {
+        c->connection = connection;
+        evhttp_connection_set_closecb(connection, on_closed, c);
+        bufferevent_set_timeouts(stream, NULL, &(struct timeval){.tv_sec = WRITE_S});
+        bufferevent_setwatermark(stream, EV_READ, 0, h->body_bytes_max + 2 * HEADERS_MAX);
+        setsockopt(bufferevent_getfd(stream), IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+        list_push_back(&h->conns, &c->link);
+        h->conns_count++;
+    }
+    bufferevent_decref(stream);
+}
+
+static void on_adopt(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    struct http *h = arg;
+    adopt(h);
+    evconnlistener_enable(h->listener);
+}
+
+static struct bufferevent *on_accepted(struct event_base *base, void *arg)
+{
+    struct http *h = arg;
+    adopt(h);
+    if (h->conns_count >= HTTP_CONNECTIONS_MAX)
+        idlest_close(h);
+    struct http_conn *c = mem_zalloc(sizeof(*c));
+    c->http = h;
+    c->seat.since_ms = clock_monotonic_ms();
+    if (h->tls != NULL) {
+        c->seat.tls = tls_accept(h->tls, -1);
+        c->stream =
+            bufferevent_openssl_socket_new(base, -1, tls_conn_share(c->seat.tls),
+                                           BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
+    } else {
+        c->stream = bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
+    }
+    CHECK(c->stream != NULL);
+    bufferevent_incref(c->stream);
+    h->accepted = c;
+    /* One connection is accepted in each turn of the loop. Otherwise many new connections could
+     * push out one whose request is waiting to be read. */
+    evconnlistener_disable(h->listener);
+    event_active(h->adopt, EV_TIMEOUT, 0);
+    return c->stream;
+}
+
+/* Descriptors have run out. The next sweep accepts again. */
+static void on_accept_failed(struct evconnlistener *listener, void *arg)
+{
+    (void)arg;
+    evconnlistener_disable(listener);
+}
+
+static void on_sweep(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    struct http *h = arg;
+    int64_t now_ms = clock_monotonic_ms();
+    LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
+        if (c->seat.answer == NULL && now_ms - c->seat.since_ms > IDLE_MS)
+            evhttp_connection_free(c->connection);
+    evconnlistener_enable(h->listener);
+}
+
+static void on_request(struct evhttp_request *req, void *arg)
+{
+    thread_assert(&NET);
+    struct http *h = arg;
+    adopt(h);
+    LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
+        if (c->connection == evhttp_request_get_connection(req)) {
+            h->serve(h->arg, answer_new(req, &c->seat));
+            return;
+        }
+    evhttp_send_error(req, HTTP_INTERNAL, NULL);
+}
+
+/* --- Start and stop --- */
+
+int http_new(const struct config *config, const struct listener_address *address, struct http **out)
+{
+    struct http *h = mem_zalloc(sizeof(*h));
+    list_init(&h->conns);
+    *out = h;
+    int rc = strcasecmp(address->name, "https") == 0 ? tls_new(config, address, &h->tls) : 0;
+    if (rc == 0)
+        rc = server_listen(address, &h->fd);
+    return rc == 0 ? net_start(&h->net, 1) : rc;
+}
+
+struct net_thread *http_thread(const struct http *h)
+{
+    return &h->net.threads[0];
+}
+
+static void start_run(void *arg)
+{
+    struct http *h = arg;
+    struct event_base *base = http_thread(h)->base;
+    h->server = evhttp_new(base);
+    h->sweep = event_new(base, -1, EV_PERSIST, on_sweep, h);
+    h->adopt = event_new(base, -1, 0, on_adopt, h);
+    h->listener = evconnlistener_new(base, NULL, NULL,
+                                     LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, h->fd);
+    CHECK(h->server != NULL && h->sweep != NULL && h->adopt != NULL && h->listener != NULL);
+    event_add(h->sweep, &(struct timeval){.tv_sec = SWEEP_S});
+    evconnlistener_set_error_cb(h->listener, on_accept_failed);
+    /* A body that is too large is read to its end. Otherwise its sender would not see the 413. */
+    evhttp_set_flags(h->server, EVHTTP_SERVER_LINGERING_CLOSE);
+    evhttp_set_max_headers_size(h->server, HEADERS_MAX);
+    evhttp_set_max_body_size(h->server, (ev_ssize_t)h->body_bytes_max);
+    evhttp_set_allowed_methods(h->server, METHODS);
+    evhttp_set_bevcb(h->server, on_accepted, h);
+    evhttp_set_gencb(h->server, on_request, h);
+    CHECK(evhttp_bind_listener(h->server, h->listener) != NULL);
+}
+
+void http_start(struct http *h, size_t body_bytes_max, http_serve *serve, void *arg)
+{
+    h->body_bytes_max = body_bytes_max;
+    h->serve = serve;
+    h->arg = arg;
+    net_call_wait(http_thread(h), start_run, h);
+}
+
+static void stop_run(void *arg)
+{
+    struct http *h = arg;
+    adopt(h);
+    evhttp_free(h->server); /* this frees the listener and the connections, too */
+    event_free(h->sweep);
+    event_free(h->adopt);
+}
+
+void http_stop(struct http *h)
+{
+    net_call_wait(http_thread(h), stop_run, h);
+}
+
+void http_free(struct http *h)
+{
+    net_stop(&h->net);
+    net_free(&h->net);
+    tls_context_free(h->tls);
+    free(h);
+}

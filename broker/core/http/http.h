@@ -1,0 +1,25 @@
+/* An HTTP port (`http.listener`, `metrics.listener`). It has its own thread, so that no Kafka
+ * client waits for it. */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "broker/core/http/answer.h"
+#include "broker/core/net/net.h"
+
+#define HTTP_CONNECTIONS_MAX 128
+
+struct http;
+
+/* Gets each request, on the port's thread. It has to end the answer, now or later. */
+typedef void http_serve(void *arg, struct answer *a);
+
+/* Binds the port. Returns 0, or -errno after logging the reason. */
+int http_new(const struct config *config, const struct listener_address *address,
+             struct http **out) MUST_CHECK;
+struct net_thread *http_thread(const struct http *h);
+/* Begins to accept connections. Larger bodies are refused with 413. */
+void http_start(struct http *h, size_t body_bytes_max, http_serve *serve, void *arg);
+/* Closes the port and all connections. Open answers become pointless, and the thread goes on. */
+void http_stop(struct http *h);
+/* Call it after the other network threads have ended. */
+void http_free(struct http *h);

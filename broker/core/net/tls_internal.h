@@ -1,0 +1,83 @@
+/* Shared by the files whose names begin with tls. */
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include "broker/core/net/tls.h"
+#include "broker/core/net/tls_pack.h"
+#include "proto/base/thread.h"
+
+/* Why settings or files cannot be used. */
+struct tls_fault {
+    enum config_key key;
+    char reason[TLS_REASON_MAX]; /* "": there is no fault */
+    const char *right;
+};
+
+/* Changes when a file is written or replaced. */
+struct tls_stamp {
+    int64_t inode, size, seconds, nanoseconds;
+};
+
+struct tls_stamps {
+    struct tls_stamp own, trust[2]; /* the keystore; the truststore and the revocation lists */
+};
+
+struct tls {
+    const struct config *config;
+    const char *listener; /* the listener whose settings apply */
+    const char *shows;    /* the listener whose certificate is shown */
+    bool connects;        /* for connections to other nodes */
+    bool nodes;           /* both sides are nodes, and prove it */
+    bool optional;        /* with `nodes`: a peer without that proof is accepted, too */
+    bool sasl;            /* clients need no certificate, unless this listener's own key says so */
+    bool meets_nodes;     /* nodes connect here, too, and show their certificates */
+    int verify_mode;      /* SSL_VERIFY_NONE: the peer's certificate does not say who it is */
+    bool check_host;
+    bool watched;      /* the thread below runs */
+    pthread_t watcher; /* looks for renewed files; a disk may hang */
+    struct rest rest;
+    struct tls *next; /* in the list of tls_renew.c */
+    /* for the watcher, once it runs */
+    struct tls_stamps taken; /* of the files in use */
+    struct tls_fault fault;  /* the last one */
+    /* guarded by lock */
+    struct mutex lock;
+    SSL_CTX *context;
+    struct tls_fault refused; /* why the present files are not in use */
+};
+
+/* Reads the files. Returns NULL with t->fault. It shows the certificate of `shown`, if there is
+ * one, and not that of the keystore. */
+SSL_CTX *tls_context_new(struct tls *t, SSL_CTX *shown);
+/* Sets t->fault, and returns -EINVAL. */
+int tls_refuse(struct tls *t, enum config_key key, const char *why, const char *right);
+void tls_fault_log(const struct tls *t, const struct tls_fault *f);
+void tls_renewal_log(const struct tls *t);
+const char *tls_path(const struct tls *t, enum config_key key); /* NULL: it is not set */
+
+struct tls_stamps tls_stamps_read(const struct tls *t);
+void tls_renew_start(struct tls *t);
+void tls_renew_stop(struct tls *t);
+
+/* From now on `trusted` refuses the certificates that the file lists. Returns NULL, or what is
+ * wrong with the file. */
+const char *tls_revoked_read(X509_STORE *trusted, const char *path) MUST_CHECK;
+
+/* Checks the settings that name the nodes. Returns 0, or -EINVAL with t->fault. */
+int tls_node_names_check(struct tls *t) MUST_CHECK;
+void tls_node_config_set(SSL_CTX *ours, const struct config *c);
+/* Returns the id of the node that the certificate is for, or -1. It does not check who signed it.
+ * Without those settings, it takes CN=node-ID alone, or with the rest of our own subject. */
+int32_t tls_node_of(const SSL_CTX *ours, X509 *certificate);
+/* Warns if our own certificate is not this node's. A node that is alone works all the same. */
+void tls_node_own_check(const SSL_CTX *ours);
+
+struct tls_conn *tls_conn_new(SSL_CTX *context, int fd);
+/* `asks`: the other side's certificate says who it is. */
+void tls_conn_serve(struct tls_conn *c, bool asks);
+/* Returns the id of the node that the other side's certificate names, if it is signed by an
+ * authority that `nodes` trusts; or else -1. */
+int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes);
+/* With check_host, the other side's certificate must be for `host`. */
+void tls_conn_call(struct tls_conn *c, const char *host, bool check_host);

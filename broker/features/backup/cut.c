@@ -1,0 +1,144 @@
+/* The log may end at any offset where all its open transactions are open in the metadata, too. That
+ * was true when the metadata was taken, so the last such offset is never before that moment. */
+#include "broker/features/backup/cut.h"
+
+#include "coord/image/image_mirrors.h"
+
+#define CLOCKS_APART_MS  60000 /* the metadata may be from another machine than the log */
+#define FILE_TIME_LAG_MS 10    /* the kernel takes the times of files from a coarse clock */
+
+/*
+ * A marker of older software does not name its transaction, so only times can tell. A wrong cut
+ * loses all later records. So the marker counts as later only if every witness says so.
+ */
+static bool seems_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
+                        int64_t written_ms)
+{
+    int64_t taken_ms = cut->metadata->taken_ms;
+    if (h->base_offset < cut->end_before)
+        return false;
+    if (written_ms + (cut->same_node ? FILE_TIME_LAG_MS : CLOCKS_APART_MS) < taken_ms)
+        return false;
+    if (h->max_timestamp > written_ms + CLOCKS_APART_MS)
+        return false; /* the leader's clock was wrong */
+    return h->max_timestamp >= taken_ms && (t == NULL || h->max_timestamp > t->updated_ms);
+}
+
+/* Whether a batch of a transaction was written after the metadata was taken. */
+static bool is_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
+                     int64_t written_ms)
+{
+    /* Ids of other ranges came through a mirror. */
+    int64_t next = cut->metadata->next_producer_id;
+    bool is_new = h->producer_id >= next &&
+                  h->producer_id >> PRODUCER_RANGE_BITS == next >> PRODUCER_RANGE_BITS;
+    if (t != NULL ? h->producer_epoch > t->epoch : is_new)
+        return true;
+    if (!batch_is_control(h) || (t != NULL && h->producer_epoch < t->epoch))
+        return false;
+    /* Here start_ms is a number that grows with each transaction of an epoch. A producer that is
+     * not in the metadata was forgotten before. */
+    int64_t start_ms = batch_txn_start_ms(h);
+    if (start_ms >= 0)
+        return t != NULL &&
+               (start_ms > t->start_ms || (start_ms == t->start_ms && t->state == TXN_ONGOING));
+    /* From version 2 on, each transaction has its own epoch. */
+    return (t == NULL || t->version < 2) && seems_later(cut, t, h, written_ms);
+}
+
+/* txn_has_partition() knows only transactions that are not decided yet. */
+static bool will_be_ended(const struct txn *t, const struct backup_log *log)
+{
+    if (t == NULL || (t->state != TXN_ONGOING && !txn_is_ending(t->state)))
+        return false;
+    FOR_EACH (p, t->partitions.items, t->partitions.count)
+        if (p->partition == log->partition && uuid_equal(p->topic_id, log->topic_id))
+            return true;
+    return false;
+}
+
+int64_t cut_looks_back_to_ms(const struct txn *t, const struct backup_log *log)
+{
+    return txn_is_ending(t->state) && t->version < 2 && will_be_ended(t, log)
+               ? t->updated_ms - CLOCKS_APART_MS
+               : INT64_MAX;
+}
+
+void cut_see_earlier(struct cut *cut, const struct batch_header *h)
+{
+    const struct txn *t =
+        batch_is_control(h) ? map_find(&cut->metadata->txns, MAP_KEY(h->producer_id)) : NULL;
+    if (t == NULL || !txn_is_ending(t->state) || h->producer_epoch != t->epoch)
+        return;
+    int64_t start_ms = batch_txn_start_ms(h);
+    if (start_ms >= 0 ? start_ms == t->start_ms : h->max_timestamp >= t->updated_ms)
+        map_put(&cut->ended, MAP_KEY(h->producer_id), cut);
+}
+
+static void see_transactional(struct cut *cut, const struct batch_header *h, int64_t written_ms)
+{
+    const struct txn *t = map_find(&cut->metadata->txns, MAP_KEY(h->producer_id));
+    /* Compacted records stay, because the older values of their keys are gone. */
+    if (cut->end_offset >= cut->log->cleaned_offset && is_later(cut, t, h, written_ms)) {
+        cut->decided = true;
+    } else if (batch_is_control(h)) {
+        map_remove(&cut->unknown, MAP_KEY(h->producer_id));
+        cut_see_earlier(cut, h);
+    } else if (h->records_count > 0) {
+        /* A transaction of version 2 that is ending has raised the epoch already. Records with that
+         * epoch belong to the next one. In version 1, those after its marker do. */
+        bool is_next = t != NULL && txn_is_ending(t->state) &&
+                       (t->version >= 2 ? h->producer_epoch == t->epoch
+                                        : map_find(&cut->ended, MAP_KEY(h->producer_id)) != NULL);
+        if (is_next || !will_be_ended(t, cut->log))
+            map_put(&cut->unknown, MAP_KEY(h->producer_id), cut);
+    }
+}
+
+/* The producers of a mirror's source are not those of the metadata, even with the same id. A
+ * failover ends their open transactions in its own epoch, before anything else is written. Their
+ * records may be before the log's first batch. Returns false for any other batch. */
+static bool see_mirrored(struct cut *cut, const struct batch_header *h)
+{
+    void *of_source = &cut->unknown;
+    bool ends =
+        batch_is_control(h) && (map_find(&cut->unknown, MAP_KEY(h->producer_id)) == of_source ||
+                                (!cut->has_own && batch_txn_start_ms(h) < 0));
+    if (cut->log->own_epoch == 0 || (h->leader_epoch >= cut->log->own_epoch && !ends))
+        return false;
+    if (batch_is_control(h))
+        map_remove(&cut->unknown, MAP_KEY(h->producer_id));
+    else if (h->records_count > 0)
+        map_put(&cut->unknown, MAP_KEY(h->producer_id), of_source);
+    return true;
+}
+
+void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
+{
+    if (cut->seen_bytes == 0)
+        cut->end_offset = h->base_offset;
+    cut->seen_bytes += batch_size(h);
+    cut->has_own = cut->has_own || (h->leader_epoch >= cut->log->own_epoch && !batch_is_control(h));
+    if (!cut->decided && batch_is_transactional(h) && !see_mirrored(cut, h))
+        see_transactional(cut, h, written_ms);
+    if (!cut->decided && cut->unknown.count == 0) {
+        cut->bytes = cut->seen_bytes;
+        cut->end_offset = batch_next_offset(h);
+    }
+}
+
+bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied)
+{
+    /* The checkpoint shows a round of compaction only after the round has ended. A round may use
+     * all closed segments. */
+    bool ran_meanwhile = copied->compacted_ms > 0 &&
+                         copied->compacted_ms + CLOCKS_APART_MS >= cut->metadata->taken_ms;
+    int64_t used_end = MAX(cut->log->cleaned_offset, ran_meanwhile ? copied->closed_end : 0);
+    return cut->bytes < cut->seen_bytes && cut->end_offset < used_end;
+}
+
+void cut_deinit(struct cut *cut)
+{
+    map_deinit(&cut->unknown);
+    map_deinit(&cut->ended);
+}

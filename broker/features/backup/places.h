@@ -1,0 +1,34 @@
+/* The folders that a backup and a restore work on. Failures are printed to standard error. */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "coord/database/backup_file.h"
+#include "replication/log/files/fs.h"
+
+#define BACKUP_METADATA "metadata.sqlite"
+
+struct places {
+    VEC(char *) log_dirs; /* owned */
+    char quorum[FS_PATH_MAX];
+};
+
+/* Call places_deinit() afterwards, also after an error. */
+int places_init(struct places *p, const struct config *c) MUST_CHECK;
+void places_deinit(struct places *p);
+
+/* The steps of a restore. The first checks that the node has no data. Between the other two, the
+ * node does not start. */
+int places_take(const struct places *p) MUST_CHECK;
+int places_restore_begin(const struct places *p, const char *cluster_id,
+                         int32_t node_id) MUST_CHECK;
+int places_restore_end(const struct places *p) MUST_CHECK;
+/* Writes a small file into a log folder, durably. */
+int places_write(const struct places *p, size_t disk, const char *name,
+                 const char *text) MUST_CHECK;
+
+/* Makes the path of a partition's folder. */
+void place_of_log(const char *dir, const struct backup_log *log, char path[FS_PATH_MAX]);
+/* Creates the folder for its owner only, or checks that it is empty. */
+int place_take(const char *dir) MUST_CHECK;
+/* Prints "cannot VERB PATH" with the reason, unless `err` is 0. Returns `err`. */
+int place_report(int err, const char *verb, const char *path);

@@ -1,0 +1,490 @@
+/* What AlterMirror does. An action that has a problem answers with that sentence. */
+#include "broker/features/mirror/actions.h"
+
+#include <ctype.h>
+
+#include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/ledger.h"
+#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/promotion/sites.h"
+#include "coord/image/level.h"
+#include "coord/image/topic_name.h"
+
+#define VALUE_MAX    4000
+#define LIMIT_MS_MAX 3600000
+#define TURN_MS_MAX  90000 /* the request waits meanwhile */
+
+struct action {
+    struct errand *e;
+    const struct alter_mirror_request *in;
+    struct alter_mirror_response *out;
+    const struct image_topic **topics; /* those that are named, or all */
+    int32_t count;
+};
+
+/* Returns -1 unless the text is a number from 0 to `max`. */
+static int64_t number_of(struct slice text, int64_t max)
+{
+    int64_t number = text.size > 0 && text.size <= 18 ? 0 : -1;
+    FOR_EACH (digit, text.data, number == 0 ? text.size : 0)
+        number = number >= 0 && isdigit(*digit) ? number * 10 + (*digit - '0') : -1;
+    return number <= max ? number : -1;
+}
+
+/* --- Settings of a mirror --- */
+
+static bool without_is_valid(struct slice rest)
+{
+    for (struct slice word; slice_next(&rest, ',', &word);)
+        if (!slice_equals_text(word, "groups") && !slice_equals_text(word, "settings") &&
+            !slice_equals_text(word, "acls") && !slice_equals_text(word, "quotas"))
+            return false;
+    return true;
+}
+
+/* Returns NULL, or what the value has to be. */
+static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_new)
+{
+    bool absent = slice_is_null(s->value);
+    if (s->value.size > VALUE_MAX || (s->value.size > 0 && memchr(s->value.data, 0, s->value.size)))
+        return "a text of at most 4000 bytes";
+    if (slice_equals_text(s->name, MIRROR_TOPICS) || slice_equals_text(s->name, MIRROR_GROUPS))
+        return NULL;
+    if (slice_equals_text(s->name, MIRROR_CLUSTER_ID) && is_new)
+        return absent || s->value.size > 0 ? NULL : "an id";
+    if (slice_equals_text(s->name, MIRROR_REPLICAS))
+        return absent || number_of(s->value, IMAGE_REPLICAS_MAX) > 0 ? NULL
+                                                                     : "a number from 1 to 32";
+    if (slice_equals_text(s->name, MIRROR_RATE))
+        return absent || number_of(s->value, INT64_MAX) > 0 ? NULL : "a number above 0";
+    if (slice_equals_text(s->name, MIRROR_KEEP_LONGER) ||
+        slice_equals_text(s->name, MIRROR_CONSISTENT))
+        return absent || slice_equals_text(s->value, "true") ? NULL : "true";
+    if (slice_equals_text(s->name, MIRROR_WITHOUT))
+        return without_is_valid(s->value) ? NULL : "some of groups, settings, acls and quotas";
+    return "left out: it is unknown";
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return slice_compare(((const struct image_config *)a)->name,
+                         ((const struct image_config *)b)->name);
+}
+
+/* The resource must have room for one more. A null value removes the setting. */
+static void setting_put(struct image_resource *r, struct slice name, struct slice value)
+{
+    int count = 0;
+    FOR_EACH (it, r->configs, r->configs_count)
+        if (!slice_equal(it->name, name))
+            r->configs[count++] = *it;
+    if (!slice_is_null(value))
+        r->configs[count++] = (struct image_config){name, value};
+    r->configs_count = count;
+    qsort(r->configs, (size_t)count, sizeof(*r->configs), by_name);
+}
+
+/* Lets the errand work with the mirror as it would be after the request. NULL after a problem. */
+static struct image_resource *suppose(struct action *a)
+{
+    struct errand *e = a->e;
+    const struct alter_mirror_request *in = a->in;
+    int old_count = e->exists ? e->mirror->configs_count : 0;
+    struct image_resource *r = ERRAND_ARRAY(e, struct image_resource, 1);
+    *r = (struct image_resource){
+        RESOURCE_MIRROR, e->name,
+        ERRAND_ARRAY(e, struct image_config, old_count + in->settings_count + 2), old_count};
+    if (old_count > 0)
+        memcpy(r->configs, e->mirror->configs, sizeof(*r->configs) * (size_t)old_count);
+    FOR_EACH (s, in->settings, in->settings_count) {
+        const char *wrong = setting_wrong(s, !e->exists);
+        if (wrong != NULL) {
+            errand_problem(e, "The setting " SLICE_FMT " has to be %s.", SLICE_ARG(s->name), wrong);
+            return NULL;
+        }
+        setting_put(r, s->name, s->value);
+    }
+    if (in->source.size > 0 && in->source.size <= VALUE_MAX) {
+        setting_put(r, SLICE(MIRROR_SOURCE), in->source);
+    } else if (!e->exists || !slice_is_null(in->source)) {
+        errand_problem(e, "Name the source's brokers: --source HOST:PORT,...");
+        return NULL;
+    }
+    return errand_suppose(e, r) ? r : NULL;
+}
+
+static bool settings_submit(struct errand *e, struct command_config_op *ops, int32_t count)
+{
+    struct buffer command = {0};
+    command_encode_alter_resource(
+        &command,
+        &(struct alter_resource){RESOURCE_MIRROR, e->name, .ops = ops, .ops_count = count});
+    errand_submit(e, &command, "change mirror", e->name);
+    return errand_wait(e);
+}
+
+/* --- Actions --- */
+
+static bool check(struct action *a)
+{
+    if (suppose(a) == NULL)
+        return false;
+    (void)check_source(a->e);
+    return true;
+}
+
+static bool compare(struct action *a)
+{
+    check_copy(a->e, a->topics, a->count);
+    return true;
+}
+
+bool mirror_create(struct errand *e, struct image_resource *mirror, struct slice cluster_id)
+{
+    struct buffer command = {0};
+    setting_put(mirror, SLICE(MIRROR_CLUSTER_ID), cluster_id);
+    ledger_clear(e);
+    command_encode_create_mirror(
+        &command, &(struct create_mirror){e->name, mirror->configs, mirror->configs_count});
+    errand_submit(e, &command, "create mirror", e->name);
+    return errand_wait(e) && errand_refresh(e);
+}
+
+/* From CREATE_MIRROR on, problems are only reported. The controller tries again. */
+static bool create(struct action *a)
+{
+    struct errand *e = a->e;
+    struct image_resource *mirror = suppose(a);
+    const struct metadata_response *m = mirror != NULL ? check_source(e) : NULL;
+    if (m == NULL || !slice_is_null(errand_first_problem(e)))
+        return false;
+    if (!mirror_create(e, mirror, m->cluster_id))
+        return false;
+    int32_t ignored;
+    if (acls_copy(e, &ignored) && errand_refresh(e))
+        (void)topics_copy(e, m);
+    return true;
+}
+
+static bool set(struct action *a)
+{
+    struct errand *e = a->e;
+    const struct alter_mirror_request *in = a->in;
+    struct command_config_op *ops =
+        ERRAND_ARRAY(e, struct command_config_op, in->settings_count + 1);
+    int32_t count = 0;
+    if (suppose(a) == NULL || (!slice_is_null(in->source) && topics_ask(e, NULL, 0, false) == NULL))
+        return false;
+    FOR_EACH (s, in->settings, in->settings_count)
+        ops[count++] = (struct command_config_op){
+            s->name, slice_is_null(s->value) ? CONFIG_DELETE : CONFIG_SET, s->value};
+    if (!slice_is_null(in->source))
+        ops[count++] = (struct command_config_op){SLICE(MIRROR_SOURCE), CONFIG_SET, in->source};
+    return settings_submit(e, ops, count);
+}
+
+/* Keeps the topics that are in these states. Other ones are a problem if they were named, unless
+ * they are in state `goal` already. */
+static bool topics_keep(struct action *a, int states, enum mirror_state goal)
+{
+    int32_t count = 0;
+    FOR_EACH (it, a->topics, a->count) {
+        const struct topic_mirror *m = (*it)->mirror;
+        if ((MIRROR_BIT(m->state) & states) != 0)
+            a->topics[count++] = *it;
+        else if (m->state != (int8_t)goal && (a->in->topics_count > 0 || goal == MIRROR_PROMOTED))
+            return errand_problem(a->e,
+                                  "Topic " SLICE_FMT " is %s%s" SLICE_FMT ". Nothing was changed.",
+                                  SLICE_ARG((*it)->name), mirror_state_name(m->state),
+                                  m->reason.size > 0 ? ": " : "", SLICE_ARG(m->reason));
+    }
+    a->count = count;
+    return true;
+}
+
+static bool pause_all(struct action *a, bool paused)
+{
+    struct command_config_op op = {SLICE(MIRROR_IS_PAUSED), paused ? CONFIG_SET : CONFIG_DELETE,
+                                   paused ? SLICE("true") : SLICE_NULL};
+    return a->in->topics_count > 0 || errand_is_paused(a->e) == paused ||
+           settings_submit(a->e, &op, 1);
+}
+
+static bool is_not_closing(struct errand *e)
+{
+    int32_t count;
+    (void)errand_topics(e, MIRROR_BIT(MIRROR_CLOSING), &count);
+    return count == 0 || errand_problem(e, "A promotion of mirror " SLICE_FMT " is under way.",
+                                        SLICE_ARG(e->name));
+}
+
+static bool pause_some(struct action *a)
+{
+    if (a->in->topics_count == 0)
+        return is_not_closing(a->e) && pause_all(a, true);
+    if (!topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PAUSED))
+        return false;
+    states_change(
+        a->e, a->topics, a->count,
+        (struct change_mirrored){.from = MIRROR_BIT(MIRROR_FOLLOWING), .state = MIRROR_PAUSED});
+    return errand_wait(a->e);
+}
+
+/* The request's settings are partitions, with the offsets at which their copy goes on. */
+static bool skips_submit(struct action *a)
+{
+    struct errand *e = a->e;
+    struct note_mirrored c = {ERRAND_ARRAY(e, struct mirror_note, a->in->settings_count), 0};
+    struct progress progress;
+    struct buffer command = {0};
+    if (a->in->topics_count != 1 || a->count != 1)
+        return errand_problem(e, "--from needs the name of one topic that is stopped or paused.");
+    progress_gather(e, a->topics, 1, false, &progress);
+    FOR_EACH (s, a->in->settings, a->in->settings_count) {
+        int32_t index = (int32_t)number_of(s->name, INT32_MAX);
+        const struct mirror_progress_partition *p =
+            progress_find(&progress, a->topics[0]->id, index);
+        int64_t offset = number_of(s->value, INT64_MAX / 4);
+        if (p != NULL && offset > p->end)
+            c.notes[c.notes_count++] = (struct mirror_note){
+                MIRROR_NOTE_LOST, p->topic_id, index, -1, .offset = p->end, .end_offset = offset};
+    }
+    progress_deinit(&progress);
+    if (c.notes_count < a->in->settings_count)
+        return errand_problem(
+            e, "--from needs partitions that have a leader, and offsets above their ends here.");
+    command_encode_note_mirrored(&command, &c);
+    errand_submit(e, &command, "skip records of topic", a->topics[0]->name);
+    return errand_wait(e);
+}
+
+static bool resume(struct action *a)
+{
+    int from = MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED);
+    if (!topics_keep(a, from, MIRROR_FOLLOWING) || (a->in->settings_count > 0 && !skips_submit(a)))
+        return false;
+    if (a->count > 0)
+        states_change(a->e, a->topics, a->count,
+                      (struct change_mirrored){.from = (int8_t)from, .state = MIRROR_FOLLOWING});
+    return errand_wait(a->e) && pause_all(a, false);
+}
+
+static bool topics_find(struct action *a)
+{
+    struct errand *e = a->e;
+    struct map named = {0};
+    a->topics = errand_topics(e, MIRROR_ALL_STATES, &a->count);
+    a->count = a->in->topics_count > 0 ? 0 : a->count;
+    FOR_EACH (name, a->in->topics, a->in->topics_count) {
+        const struct image_topic *topic = image_find_topic(e->img, *name);
+        if (!errand_owns(e, topic))
+            errand_problem(e, "Topic " SLICE_FMT " is not a topic of mirror " SLICE_FMT ".",
+                           SLICE_ARG(*name), SLICE_ARG(e->name));
+        else if (map_put(&named, *name, a) == NULL)
+            a->topics[a->count++] = topic;
+    }
+    map_deinit(&named);
+    return slice_is_null(errand_first_problem(e));
+}
+
+/* If all topics are meant, that includes those that the source has created a moment ago. */
+static bool promote(struct action *a)
+{
+    struct errand *e = a->e;
+    const struct alter_mirror_request *in = a->in;
+    int32_t ignored;
+    if (errand_is_paused(e))
+        return errand_problem(e, "Mirror " SLICE_FMT " is paused. Resume it first.",
+                              SLICE_ARG(e->name));
+    if (in->timeout_ms <= 0 || in->timeout_ms > LIMIT_MS_MAX)
+        return errand_problem(e, "The time limit has to be 1 to %d ms.", LIMIT_MS_MAX);
+    const struct metadata_response *m =
+        is_not_closing(e) ? topics_ask(e, NULL, in->topics_count > 0 ? 0 : -1, false) : NULL;
+    if (m == NULL ||
+        (!errand_is_over(e) && (!acls_copy(e, &ignored) || !quotas_copy(e, &ignored))) ||
+        !topics_copy(e, m) || !errand_refresh(e) || !topics_find(a) ||
+        !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED))
+        return false;
+    if (a->count == 0)
+        return true;
+    a->out->attempt = promote_begin(
+        e, a->topics, a->count, (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0),
+        in->timeout_ms);
+    return a->out->attempt != 0;
+}
+
+static bool back(struct action *a)
+{
+    if (!topics_keep(a, MIRROR_BIT(MIRROR_PROMOTED), MIRROR_PROMOTED))
+        return false;
+    FOR_EACH (topic, a->topics, a->count)
+        if (slice_is_null(ledger_get(a->e, LEDGER_BACK, (*topic)->name)))
+            ledger_put(a->e, LEDGER_BACK, (*topic)->name, SLICE("true"));
+    return errand_wait(a->e) && fence_lift(a->e, a->topics, a->count);
+}
+
+static bool drop(struct action *a)
+{
+    struct errand *e = a->e;
+    struct buffer command = {0};
+    if (!is_not_closing(e))
+        return false;
+    FOR_EACH (topic, a->topics, a->in->force ? 0 : a->count)
+        if ((*topic)->mirror->state != MIRROR_PROMOTED)
+            return errand_problem(
+                e,
+                "Topic " SLICE_FMT " is %s, not promoted. With --force the mirror is "
+                "deleted anyway, and the topic stays as it is, without writes.",
+                SLICE_ARG((*topic)->name), mirror_state_name((*topic)->mirror->state));
+    command_encode_delete_mirror(
+        &command, &(struct delete_mirror){e->name, a->in->force, self_wall_ms(e->parts->self)});
+    errand_submit(e, &command, "delete mirror", e->name);
+    if (!errand_wait(e))
+        return false;
+    (void)errand_refresh(e);
+    ledger_clear(e);
+    (void)errand_wait(e);
+    return true;
+}
+
+static bool users(struct action *a)
+{
+    struct errand *e = a->e;
+    if (!users_import(e, a->in->users, a->in->users_count, a->in->force))
+        return false;
+    if (errand_refresh(e) && users_missing(e, true) == 0)
+        errand_note(e, "Each SCRAM user of the source has a password here.");
+    return true;
+}
+
+static bool users_of_source(struct action *a)
+{
+    const struct mirror_facts_response *facts =
+        facts_ask(a->e, (struct mirror_facts_request){.wants_users = true});
+    if (facts == NULL)
+        return false;
+    struct alter_mirror_user *all =
+        ERRAND_ARRAY(a->e, struct alter_mirror_user, facts->users_count);
+    for (int32_t i = 0; i < facts->users_count; i++) {
+        const struct mirror_facts_user *u = &facts->users[i];
+        all[i] = (struct alter_mirror_user){u->name, u->mechanism,  u->iterations,
+                                            u->salt, u->stored_key, u->server_key};
+    }
+    return users_import(a->e, all, facts->users_count, a->in->force);
+}
+
+/* Topics whose mirror was deleted can fail over, too. */
+static bool failover(struct action *a)
+{
+    bool consistent = slice_equals_text(a->in->action, "failover-consistent");
+    if (!topics_find(a))
+        return false;
+    if (a->count == 0 && !a->e->exists)
+        return errand_problem(a->e, "There is no mirror " SLICE_FMT ". See millrace mirror status.",
+                              SLICE_ARG(a->e->name));
+    if (!topics_keep(a, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED)),
+                     MIRROR_PROMOTED))
+        return false;
+    return a->count == 0 || sites_failover(a->e, a->topics, a->count, consistent);
+}
+
+static bool turn(struct action *a)
+{
+    struct turn t = {.reverses = slice_equals_text(a->in->action, "reverse"),
+                     .timeout_ms = a->in->timeout_ms};
+    if (t.reverses && (t.timeout_ms <= 0 || t.timeout_ms > TURN_MS_MAX))
+        return errand_problem(a->e, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);
+    t.mirror = suppose(a);
+    if (t.mirror == NULL || (a->e->exists && !set(a)) || !sites_turn(a->e, &t))
+        return false;
+    a->topics = t.topics;
+    a->count = t.count;
+    return true;
+}
+
+/* Whether an action needs a mirror of its name. */
+enum presence { EXISTS, IS_NEW, EITHER };
+
+static const struct {
+    const char *word;
+    bool (*run)(struct action *a);
+    enum presence mirror;
+    bool changes;
+} ACTIONS[] = {{"check", check, IS_NEW, false},
+               {"compare", compare, EXISTS, false},
+               {"create", create, IS_NEW, true},
+               {"set", set, EXISTS, true},
+               {"pause", pause_some, EXISTS, true},
+               {"resume", resume, EXISTS, true},
+               {"promote", promote, EXISTS, true},
+               {"back", back, EXISTS, true},
+               {"delete", drop, EXISTS, true},
+               {"users", users, EXISTS, true},
+               {"source-users", users_of_source, EXISTS, true},
+               {"failover", failover, EITHER, true},
+               {"failover-consistent", failover, EXISTS, true},
+               {"failback", turn, EITHER, true},
+               {"reverse", turn, EITHER, true}};
+
+/* So that the client's next request finds the change on any broker. */
+void brokers_await(struct errand *e)
+{
+    struct question *all = ERRAND_ARRAY(e, struct question, e->img->brokers_count);
+    struct await_image_request in = {e->img->index};
+    size_t count = 0;
+    FOR_EACH (b, e->img->brokers, e->img->brokers_count)
+        if (!(*b)->fenced)
+            all[count++] = (struct question){.broker = (*b)->node_id, .in = &in};
+    errand_ask_peers(e, API_AWAIT_IMAGE, all, count);
+}
+
+static enum error_code run(struct action *a)
+{
+    struct errand *e = a->e;
+    const struct alter_mirror_request *in = a->in;
+    size_t i = 0;
+    while (i < ARRAY_COUNT(ACTIONS) && !slice_equals_text(in->action, ACTIONS[i].word))
+        i++;
+    (void)errand_begin(e, in->mirror);
+    enum error_code err = ERR_INVALID_REQUEST;
+    if (i == ARRAY_COUNT(ACTIONS)) {
+        errand_problem(e, "This broker does not know the action " SLICE_FMT ".",
+                       SLICE_ARG(in->action));
+    } else if (level_of(e->img) < LEVEL_MIRRORS) {
+        errand_problem(e, "Mirrors need a finished upgrade: millrace cluster upgrade.");
+    } else if (!topic_name_valid(in->mirror) || in->mirror.size > MIRROR_NAME_MAX) {
+        errand_problem(e, "A mirror's name has 1 to %d letters, digits, '.', '_' and '-'.",
+                       MIRROR_NAME_MAX);
+    } else if (ACTIONS[i].mirror == (e->exists ? IS_NEW : EXISTS)) {
+        err = e->exists ? ERR_DUPLICATE_RESOURCE : ERR_RESOURCE_NOT_FOUND;
+        errand_problem(e,
+                       e->exists ? "Mirror " SLICE_FMT
+                                   " exists already. See millrace mirror status."
+                                 : "There is no mirror " SLICE_FMT ". See millrace mirror status.",
+                       SLICE_ARG(in->mirror));
+    } else if ((ACTIONS[i].mirror != EXISTS || topics_find(a)) && ACTIONS[i].run(a)) {
+        err = ERR_NONE;
+        (void)errand_refresh(e);
+        if (ACTIONS[i].changes && a->out->attempt == 0)
+            brokers_await(e);
+    }
+    return err;
+}
+
+void actions_run(struct errand *e, const struct alter_mirror_request *in, struct arena *arena,
+                 struct alter_mirror_response *out)
+{
+    struct action a = {e, in, out, NULL, 0};
+    out->error_code = (int16_t)run(&a);
+    (void)errand_wait(e);
+    out->findings = errand_findings(e, arena, &out->findings_count);
+    FOR_EACH (it, out->findings, out->error_code != ERR_NONE ? out->findings_count : 0)
+        if (it->problem && slice_is_null(out->error_message))
+            out->error_message = it->sentence;
+    if (out->error_code != ERR_NONE && slice_is_null(out->error_message))
+        out->error_message = SLICE("The source or the mirror has changed meanwhile. Try again.");
+    out->topics = arena_need(arena, sizeof(*out->topics) * ((size_t)a.count + 1));
+    FOR_EACH (topic, a.topics, out->error_code == ERR_NONE ? a.count : 0)
+        out->topics[out->topics_count++] = arena_copy(arena, (*topic)->name);
+}

@@ -1,0 +1,23 @@
+/*
+ * What a mirror remembers in the metadata about its own work, such as the ACLs that it made.
+ *
+ * An entry is a setting of a resource. Its key is the kind and a hash of the thing. The entries of
+ * a mirror are spread over 256 resources, because one holds few.
+ */
+#pragma once
+
+#include "broker/features/mirror/task.h"
+
+enum ledger_kind {
+    LEDGER_ACL = 'a',      /* "begun" until the ACL is there, then "made" */
+    LEDGER_QUOTA = 'q',    /* the value that was copied last */
+    LEDGER_PROMOTED = 'p', /* of a topic's id at the source: it is not copied a second time */
+    LEDGER_FENCE = 'f',    /* of a topic's name: its max.message.bytes there; "": the default */
+    LEDGER_BACK = 'b',     /* of a topic's name: `mirror back` writes to the source */
+};
+
+/* Reads the errand's image. Null: there is no entry. */
+struct slice ledger_get(struct errand *e, enum ledger_kind kind, struct slice thing);
+/* Submits the change. A null value removes the entry. */
+void ledger_put(struct errand *e, enum ledger_kind kind, struct slice thing, struct slice value);
+void ledger_clear(struct errand *e);

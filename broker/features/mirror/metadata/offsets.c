@@ -1,0 +1,409 @@
+/*
+ * See offsets.h. Each broker of the source lists its groups, and is then asked for their offsets.
+ * So the offsets of a group that was listed as empty are its last ones.
+ *
+ * A copied offset is marked, and the mirror replaces only marked ones. It is never above the high
+ * watermark here, because a consumer would start anew. Its leader epoch is below ours, because a
+ * consumer would wait for ever.
+ */
+#include "broker/features/mirror/metadata/offsets.h"
+
+#include "broker/core/coordinators/groups.h"
+#include "broker/features/mirror/bounds.h"
+#include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/progress.h"
+
+#define COPIED         (-2) /* as expire_time_ms; it expires like -1 */
+#define GROUPS_AT_ONCE 500
+#define PATIENCE_MS    10000 /* for a topic that is not here, or an offset beyond the end */
+
+struct row {
+    const struct image_topic *topic;
+    const struct offset_fetch_group_partition *there;
+    int64_t here; /* -1: none */
+};
+
+struct found {
+    struct slice id;
+    int32_t broker;
+    bool has_members, listed;
+    struct gate_group *waiting;
+    const struct offset_fetch_group_result *offsets; /* NULL: not known */
+    bool reads_ours, reads_others, unsettled, doubtful;
+    struct row *changed;
+    int32_t changed_count;
+};
+
+struct round {
+    struct errand *e;
+    bool everyone, whole, returned;
+    VEC(struct found) groups;
+    struct groups_seen seen;
+};
+
+bool offsets_have_returned(struct errand *e)
+{
+    FOR_EACH (topic, e->img->topics, e->img->topics_count)
+        if (errand_owns(e, *topic) && topic_is_mirrored(*topic) &&
+            topic_mirror_partition(*topic, 0).cuts)
+            return true;
+    return false;
+}
+
+bool offsets_are_ours(const struct moving_parts *parts, struct slice group, bool returned)
+{
+    struct arena arena;
+    struct slice state = SLICE_NULL;
+    if (returned)
+        return groups_stored_members(parts->groups, group) > 0;
+    arena_init(&arena, 0);
+    bool ours =
+        quorum_read_group(parts->quorum, group, &arena, &state) < 0 || !slice_is_null(state);
+    arena_deinit(&arena);
+    return ours;
+}
+
+/* --- Reading the source --- */
+
+static bool is_chosen(const struct round *r, struct slice id)
+{
+    const struct errand *e = r->e;
+    return (r->everyone || e->img->slots[image_slot_of(id)].node_id == e->parts->self->id) &&
+           (e->groups == NULL || topic_regex_matches(e->groups, id));
+}
+
+static void listed_take(struct round *r, int32_t broker, const struct list_groups_response *out,
+                        struct map *gate)
+{
+    if (out->error_code != ERR_NONE)
+        r->whole = errand_denied(r->e, out->error_code, "its groups", "DESCRIBE on the cluster");
+    FOR_EACH (it, out->groups, out->groups_count) {
+        bool shares = slice_equals_text(it->protocol_type, "share");
+        if (!is_chosen(r, it->group_id))
+            continue;
+        r->seen.share_groups += shares;
+        struct found group = {it->group_id, broker, .listed = true,
+                              .waiting = map_find(gate, it->group_id),
+                              .has_members = !slice_equals_text(it->group_state, "Empty") &&
+                                             !slice_equals_text(it->group_state, "Dead")};
+        if (!shares && (group.waiting == NULL || !group.waiting->open))
+            vec_push(&r->groups, group);
+    }
+}
+
+/* No broker lists a group while its coordinator changes. So the coordinator is asked, too. */
+static void unlisted_add(struct round *r, struct map *gate)
+{
+    struct errand *e = r->e;
+    struct find_coordinator_request in = {.coordinator_keys =
+                                              ERRAND_ARRAY(e, struct slice, gate->count)};
+    FOR_EACH (group, r->groups.items, r->groups.count)
+        map_remove(gate, group->id);
+    MAP_FOR_EACH (entry, gate) {
+        const struct gate_group *waiting = entry->value;
+        if (!waiting->open)
+            in.coordinator_keys[in.coordinator_keys_count++] = waiting->id;
+    }
+    const struct find_coordinator_response *out =
+        in.coordinator_keys_count > 0 ? errand_ask(e, SOURCE_ANY, API_FIND_COORDINATOR, &in) : NULL;
+    FOR_EACH (it, out != NULL ? out->coordinators : NULL,
+              out != NULL ? out->coordinators_count : 0) {
+        struct gate_group *waiting = map_remove(gate, it->key);
+        struct found group = {it->key, it->node_id, .waiting = waiting};
+        if (waiting != NULL && it->error_code == ERR_NONE)
+            vec_push(&r->groups, group);
+    }
+}
+
+static void some_fetch(struct round *r, struct found *groups, int32_t count)
+{
+    struct errand *e = r->e;
+    struct offset_fetch_request in = {.groups = offset_fetch_group_array(&e->arena, count),
+                                      .groups_count = count,
+                                      .require_stable = !r->everyone};
+    struct map by_id = {0};
+    for (int32_t i = 0; i < count; i++) {
+        in.groups[i].group_id = groups[i].id;
+        in.groups[i].topics_count = -1;
+        map_put(&by_id, groups[i].id, &groups[i]);
+    }
+    const struct offset_fetch_response *out = errand_ask(e, groups->broker, API_OFFSET_FETCH, &in);
+    FOR_EACH (it, out != NULL ? out->groups : NULL, out != NULL ? out->groups_count : 0) {
+        struct found *group = map_find(&by_id, it->group_id);
+        if (group != NULL &&
+            (it->error_code == ERR_NONE || it->error_code == ERR_GROUP_ID_NOT_FOUND))
+            group->offsets = it;
+        else if (group != NULL && group->listed)
+            errand_denied(e, it->error_code,
+                          (const char *)arena_printf(&e->arena, "the offsets of group " SLICE_FMT,
+                                                     SLICE_ARG(it->group_id))
+                              .data,
+                          "DESCRIBE on it. Or leave it out with --groups");
+    }
+    FOR_EACH (group, groups, count)
+        r->whole = r->whole && (group->offsets != NULL || !group->listed);
+    map_deinit(&by_id);
+}
+
+static void source_read(struct round *r, struct gate_group *waiting, size_t count)
+{
+    struct errand *e = r->e;
+    struct map gate = {0};
+    const struct metadata_response *m = topics_ask(e, NULL, 0, false);
+    r->whole = m != NULL;
+    if (m == NULL)
+        return;
+    FOR_EACH (it, waiting, count)
+        map_put(&gate, it->id, it);
+    FOR_EACH (q, errand_ask_each(e, m, API_LIST_GROUPS, &(struct list_groups_request){0}),
+              m->brokers_count) {
+        r->whole = r->whole && q->out != NULL;
+        if (q->out != NULL)
+            listed_take(r, q->broker, q->out, &gate);
+    }
+    unlisted_add(r, &gate);
+    map_deinit(&gate);
+    for (size_t from = 0, to = 0; from < r->groups.count; from = to) {
+        struct found *all = r->groups.items;
+        while (to < r->groups.count && to - from < GROUPS_AT_ONCE &&
+               all[to].broker == all[from].broker)
+            to++;
+        some_fetch(r, all + from, (int32_t)(to - from));
+    }
+}
+
+/* --- Comparing --- */
+
+static int row_order(const void *a, const void *b)
+{
+    const struct committed_offset *x = a, *y = b;
+    int order = slice_compare(x->topic, y->topic);
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+/* An offset that a client has committed here stays. Only if the topic has returned to follow, the
+ * source's later one replaces it. */
+static bool differs(const struct row *row, const struct committed_offset *here)
+{
+    const struct offset_fetch_group_partition *there = row->there;
+    if (!topic_is_mirrored(row->topic) && topic_mirror_partition(row->topic, 0).cuts)
+        return false; /* it went back to a consistent point, with its offsets */
+    if (here == NULL)
+        return true;
+    if (here->expire_time_ms != COPIED)
+        return topic_is_mirrored(row->topic) && topic_mirror_partition(row->topic, 0).cuts &&
+               there->committed_offset > here->offset;
+    return there->committed_offset != here->offset || !slice_equal(there->metadata, here->metadata);
+}
+
+static void topic_compare(struct errand *e, struct found *g,
+                          const struct offset_fetch_group_topic_result *t,
+                          const struct committed_offset *rows, int count)
+{
+    const struct image_topic *topic = image_find_topic(e->img, t->name);
+    bool owned = errand_owns(e, topic);
+    g->reads_ours = g->reads_ours || owned;
+    g->reads_others = g->reads_others || !owned;
+    g->doubtful = g->doubtful || (topic == NULL && topics_choose(e, t->name));
+    FOR_EACH (p, t->partitions, owned ? t->partitions_count : 0) {
+        struct committed_offset key = {.topic = t->name, .partition = p->partition_index};
+        const struct committed_offset *here =
+            count > 0 ? bsearch(&key, rows, (size_t)count, sizeof(*rows), row_order) : NULL;
+        struct row row = {topic, p, here != NULL ? here->offset : -1};
+        if (p->error_code != ERR_NONE)
+            g->unsettled = true; /* a transaction is open */
+        else if (image_find_partition(topic, p->partition_index) == NULL)
+            g->doubtful = true;
+        else if (p->committed_offset >= 0 && differs(&row, here))
+            g->changed[g->changed_count++] = row;
+    }
+}
+
+static void group_compare(struct round *r, struct found *g)
+{
+    struct errand *e = r->e;
+    struct committed_offset *rows;
+    int count;
+    int32_t size = 0;
+    if (g->offsets == NULL)
+        return;
+    if (quorum_read_offsets(e->parts->quorum, g->id, &e->arena, &rows, &count) < 0) {
+        g->offsets = NULL;
+        r->whole = false;
+        return;
+    }
+    if (count > 0)
+        qsort(rows, (size_t)count, sizeof(*rows), row_order);
+    FOR_EACH (t, g->offsets->topics, g->offsets->topics_count)
+        size += t->partitions_count;
+    g->changed = ERRAND_ARRAY(e, struct row, size);
+    FOR_EACH (t, g->offsets->topics, g->offsets->topics_count)
+        topic_compare(e, g, t, rows, count);
+    bool active = g->has_members && g->reads_ours;
+    if ((g->changed_count > 0 || active) && offsets_are_ours(e->parts, g->id, r->returned)) {
+        g->changed_count = 0;
+        if (active)
+            errand_problem(e,
+                           "Group " SLICE_FMT " has members at the source, and has had members "
+                           "here. Its offsets are not copied, unless it is deleted here.",
+                           SLICE_ARG(g->id));
+    }
+}
+
+/* Gathers the watermarks of the topics that have a changed offset. */
+static void watermarks_read(struct round *r, struct progress *progress)
+{
+    const struct image_topic **topics =
+        ERRAND_ARRAY(r->e, const struct image_topic *, r->e->img->topics_count);
+    struct map seen = {0};
+    int32_t count = 0;
+    FOR_EACH (g, r->groups.items, r->groups.count)
+        group_compare(r, g);
+    FOR_EACH (g, r->groups.items, r->groups.count)
+        FOR_EACH (row, g->changed, g->changed_count)
+            if (map_put(&seen, row->topic->name, r) == NULL)
+                topics[count++] = row->topic;
+    map_deinit(&seen);
+    *progress = (struct progress){0};
+    if (count > 0)
+        progress_gather(r->e, topics, count, false, progress);
+}
+
+/* The offset that this cluster can take from the source; -1: not known. */
+static int64_t offset_of(const struct row *row, const struct mirror_progress_partition *p)
+{
+    return bounds_group_offset(row->topic, row->there->partition_index,
+                               row->there->committed_offset, p != NULL ? p->high_watermark : -1);
+}
+
+/* --- Writing --- */
+
+static void group_write(struct round *r, struct found *g, const struct progress *progress)
+{
+    struct errand *e = r->e;
+    int slot = image_slot_of(g->id);
+    struct commit_offsets c = {slot, e->img->slots[slot].epoch, g->id,
+                               ERRAND_ARRAY(e, struct command_offset, g->changed_count), 0};
+    struct buffer command = {0};
+    FOR_EACH (row, g->changed, g->changed_count) {
+        const struct offset_fetch_group_partition *there = row->there;
+        const struct mirror_progress_partition *p =
+            progress_find(progress, row->topic->id, there->partition_index);
+        int64_t offset = offset_of(row, p);
+        bool lowered = offset < there->committed_offset;
+        bool copying = (MIRROR_BIT(row->topic->mirror->state) & MIRROR_COPYING) != 0;
+        int32_t epoch = there->committed_leader_epoch;
+        g->unsettled = g->unsettled || (lowered && copying && (p == NULL || p->lag != 0));
+        g->doubtful = g->doubtful || (lowered && copying);
+        r->whole = r->whole && (offset >= 0 || !copying);
+        if (offset < 0 || (lowered && offset <= row->here && row->here <= there->committed_offset))
+            continue;
+        bool valid = !lowered && epoch >= 0 &&
+                     epoch < row->topic->partitions[there->partition_index].leader_epoch;
+        c.offsets[c.offsets_count++] =
+            (struct command_offset){row->topic->name,
+                                    there->partition_index,
+                                    offset,
+                                    valid ? epoch : -1,
+                                    slice_is_null(there->metadata) ? SLICE("") : there->metadata,
+                                    self_stamp_ms(e->parts->self),
+                                    COPIED};
+    }
+    if (c.offsets_count == 0)
+        return;
+    command_encode_commit_offsets(&command, &c);
+    errand_submit(e, &command, "copy the offsets of group", g->id);
+}
+
+static bool has_following_offsets(struct errand *e, struct slice id)
+{
+    struct committed_offset *rows;
+    int count;
+    if (quorum_read_offsets(e->parts->quorum, id, &e->arena, &rows, &count) < 0)
+        return true;
+    FOR_EACH (row, rows, count) {
+        const struct image_topic *topic = image_find_topic(e->img, row->topic);
+        if (row->expire_time_ms == COPIED && errand_owns(e, topic) && topic_is_mirrored(topic))
+            return true;
+    }
+    return false;
+}
+
+/* Returns why the group has to wait, or NULL. A source that does not answer holds up only the
+ * groups that are known to come from there. `g` is NULL if the source has not spoken of it. */
+static const char *wait_reason(struct errand *e, const struct gate_group *waiting,
+                               const struct found *g)
+{
+    if (g == NULL || g->offsets == NULL)
+        return has_following_offsets(e, waiting->id) ? "the source does not give its offsets"
+                                                     : NULL;
+    if (g->has_members && (g->reads_ours || !g->reads_others))
+        return "it has members at the source";
+    if (!g->listed && g->reads_ours && waiting->waited_ms < PATIENCE_MS)
+        return "the source does not list it";
+    if (g->unsettled || (g->doubtful && waiting->waited_ms < PATIENCE_MS))
+        return "its last offsets are not here yet";
+    return NULL;
+}
+
+static void gate_decide(struct round *r, struct gate_group *waiting, size_t count)
+{
+    const struct found **found = ERRAND_ARRAY(r->e, const struct found *, count);
+    FOR_EACH (g, r->groups.items, r->groups.count)
+        if (g->waiting != NULL && (found[g->waiting - waiting] == NULL || g->has_members))
+            found[g->waiting - waiting] = g;
+    for (size_t i = 0; i < count; i++) {
+        const char *reason = waiting[i].open ? NULL : wait_reason(r->e, &waiting[i], found[i]);
+        waiting[i].open = reason == NULL;
+        if (reason != NULL)
+            errand_note(r->e, "Group " SLICE_FMT " waits to join here, because %s.",
+                        SLICE_ARG(waiting[i].id), reason);
+    }
+}
+
+bool offsets_copy(struct errand *e, struct gate_group *waiting, size_t count)
+{
+    struct round r = {.e = e, .returned = offsets_have_returned(e)};
+    struct progress progress;
+    source_read(&r, waiting, count);
+    watermarks_read(&r, &progress);
+    FOR_EACH (g, r.groups.items, r.groups.count)
+        group_write(&r, g, &progress);
+    bool written = errand_wait(e);
+    if (written)
+        gate_decide(&r, waiting, count);
+    progress_deinit(&progress);
+    vec_deinit(&r.groups);
+    return r.whole && written;
+}
+
+bool offsets_compare(struct errand *e, bool (*between)(struct errand *e), struct groups_seen *seen)
+{
+    struct round r = {.e = e, .everyone = true, .returned = offsets_have_returned(e)};
+    struct progress progress = {0};
+    if (errand_copies(e, "groups"))
+        source_read(&r, NULL, 0);
+    if (between != NULL && r.groups.count > 0) {
+        (void)between(e);
+        watermarks_read(&r, &progress);
+    }
+    FOR_EACH (g, r.groups.items, r.groups.count) {
+        r.seen.groups++;
+        r.seen.with_members += g->has_members;
+        FOR_EACH (row, g->changed, g->changed_count) {
+            int32_t index = row->there->partition_index;
+            int64_t offset = offset_of(row, progress_find(&progress, row->topic->id, index));
+            if (row->here >= offset || (g->has_members && row->here >= 0))
+                continue;
+            r.whole = errand_problem(e,
+                                     "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
+                                     ", partition %d, at the source, and %lld here.",
+                                     SLICE_ARG(g->id), (long long)row->there->committed_offset,
+                                     SLICE_ARG(row->topic->name), index, (long long)row->here);
+        }
+    }
+    *seen = r.seen;
+    progress_deinit(&progress);
+    vec_deinit(&r.groups);
+    return r.whole;
+}

@@ -1,0 +1,130 @@
+/* See progress.h. */
+#include "broker/features/mirror/progress.h"
+
+#include "broker/features/mirror/control.h"
+
+#define LATEST (-1)
+
+struct place {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+static void answer_take(struct progress *p, const struct image *img, const struct question *q)
+{
+    const struct mirror_progress_response *out = q->out;
+    int64_t age_ms = out != NULL ? out->offsets_age_ms : -1;
+    p->offsets_age_ms = age_ms < 0 || p->offsets_age_ms < 0 ? -1 : MAX(p->offsets_age_ms, age_ms);
+    if (out == NULL)
+        return;
+    FOR_EACH (it, out->partitions, out->partitions_count) {
+        const struct image_topic *topic = image_find_topic_by_id(img, it->topic_id);
+        const struct image_partition *part =
+            topic != NULL ? image_find_partition(topic, it->index) : NULL;
+        struct place place = {it->topic_id, it->index};
+        if (part != NULL && part->leader == q->broker)
+            map_put(&p->partitions, MAP_KEY(place), it);
+    }
+}
+
+void progress_gather(struct errand *e, const struct image_topic **topics, int32_t count,
+                     bool wants_offsets, struct progress *out)
+{
+    struct mirror_progress_request in = {e->name, ERRAND_ARRAY(e, struct uuid, count), count,
+                                         wants_offsets};
+    struct mirror_progress_response *own = ERRAND_ARRAY(e, struct mirror_progress_response, 1);
+    int32_t self = e->parts->self->id;
+    for (int32_t i = 0; i < count; i++)
+        in.topics[i] = topics[i]->id;
+    *out =
+        (struct progress){.brokers = ERRAND_ARRAY(e, struct question, e->img->brokers_count + 1)};
+    FOR_EACH (b, e->img->brokers, e->img->brokers_count)
+        if (!(*b)->fenced && (*b)->node_id != self)
+            out->brokers[out->count++] = (struct question){.broker = (*b)->node_id, .in = &in};
+    errand_ask_peers(e, API_MIRROR_PROGRESS, out->brokers, out->count);
+    moving_progress(e->parts->moving, &in, &e->arena, own);
+    out->brokers[out->count++] = (struct question){.broker = self, .out = own};
+    FOR_EACH (q, out->brokers, out->count)
+        answer_take(out, e->img, q);
+}
+
+void progress_deinit(struct progress *p)
+{
+    map_deinit(&p->partitions);
+}
+
+const struct mirror_progress_partition *progress_find(const struct progress *p,
+                                                      struct uuid topic_id, int32_t index)
+{
+    struct place place = {topic_id, index};
+    return map_find(&p->partitions, MAP_KEY(place));
+}
+
+/* --- The source --- */
+
+static const struct list_offsets_request *question_make(struct errand *e, int32_t broker,
+                                                        const struct source_ends *all,
+                                                        int32_t count, bool stable)
+{
+    struct list_offsets_request *in = ERRAND_ARRAY(e, struct list_offsets_request, 1);
+    *in = (struct list_offsets_request){-1, stable,
+                                        .topics = list_offsets_topic_array(&e->arena, count)};
+    FOR_EACH (ends, all, count) {
+        struct list_offsets_topic topic = {0};
+        FOR_EACH (p, ends->topic != NULL ? ends->topic->partitions : NULL, ends->count) {
+            if (p->leader_id != broker)
+                continue;
+            if (topic.partitions == NULL)
+                topic = (struct list_offsets_topic){
+                    ends->topic->name, list_offsets_partition_array(&e->arena, ends->count), 0};
+            topic.partitions[topic.partitions_count++] =
+                (struct list_offsets_partition){p->partition_index, p->leader_epoch, LATEST};
+        }
+        if (topic.partitions_count > 0)
+            in->topics[in->topics_count++] = topic;
+    }
+    return in;
+}
+
+static void ends_take(const struct map *by_name, const struct list_offsets_response *out)
+{
+    FOR_EACH (topic, out->topics, out->topics_count) {
+        struct source_ends *ends = map_find(by_name, topic->name);
+        FOR_EACH (p, topic->partitions, ends != NULL ? topic->partitions_count : 0)
+            if (p->error_code == ERR_NONE && p->partition_index >= 0 &&
+                p->partition_index < ends->count)
+                ends->offsets[p->partition_index] = MAX(p->offset, -1);
+    }
+}
+
+struct source_ends *source_ends_read(struct errand *e, const struct metadata_response *m,
+                                     const struct image_topic **topics, int32_t count, bool stable)
+{
+    struct source_ends *all = ERRAND_ARRAY(e, struct source_ends, count);
+    struct question *questions = ERRAND_ARRAY(e, struct question, m->brokers_count);
+    struct map by_name = {0};
+    size_t asked = 0;
+    for (int32_t i = 0; i < count; i++)
+        map_put(&by_name, topics[i]->name, &all[i]);
+    FOR_EACH (source, m->topics, m->topics_count) {
+        struct source_ends *ends = map_find(&by_name, source->name);
+        if (ends == NULL || source->error_code != ERR_NONE ||
+            !uuid_equal(source->topic_id, topics[ends - all]->mirror->source_id))
+            continue;
+        *ends = (struct source_ends){source, source->partitions_count,
+                                     ERRAND_ARRAY(e, int64_t, source->partitions_count)};
+        FOR_EACH (offset, ends->offsets, ends->count)
+            *offset = -1;
+    }
+    FOR_EACH (b, m->brokers, m->brokers_count) {
+        const struct list_offsets_request *in = question_make(e, b->node_id, all, count, stable);
+        if (in->topics_count > 0)
+            questions[asked++] = (struct question){.broker = b->node_id, .in = in};
+    }
+    errand_ask_all(e, API_LIST_OFFSETS, questions, asked);
+    FOR_EACH (q, questions, asked)
+        if (q->out != NULL)
+            ends_take(&by_name, q->out);
+    map_deinit(&by_name);
+    return all;
+}

@@ -1,0 +1,237 @@
+/* Stores points, and goes back to one: see failover_points.h. A stored point is an answer to
+ * MirrorFacts. */
+#include "broker/features/mirror/promotion/failover_points.h"
+
+#include <unistd.h>
+
+#include "broker/core/config/topic_settings.h"
+#include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/promotion/sites.h"
+#include "coord/quorum/quorum_mirrors.h"
+#include "proto/base/clock.h"
+
+#define ARRIVAL_MS 500
+#define POLL_US    50000
+#define SETTLE_MS  2000 /* a broker that has copied offsets this recently may be at it again */
+
+static const struct mirror_facts_response *point_decode(struct errand *e, struct slice bytes)
+{
+    struct mirror_facts_response *point = ERRAND_ARRAY(e, struct mirror_facts_response, 1);
+    struct wire_reader r;
+    wire_reader_init(&r, arena_copy(&e->arena, bytes), &e->arena);
+    return api_find(API_MIRROR_FACTS)->response.decode(&r, 0, point) == 0 ? point : NULL;
+}
+
+static bool has_arrived(struct errand *e, const struct mirror_facts_response *point,
+                        const struct image_topic **topics, int32_t count)
+{
+    struct progress progress;
+    bool all = true;
+    progress_gather(e, topics, count, false, &progress);
+    FOR_EACH (t, point->topics, point->topics_count) {
+        bool follows = topic_is_mirrored(image_find_topic_by_id(e->img, t->topic_id));
+        for (int32_t i = 0; all && follows && i < t->partitions_count; i++) {
+            const struct mirror_progress_partition *p = progress_find(&progress, t->topic_id, i);
+            all = p != NULL && p->high_watermark >= t->partitions[i].end_offset;
+        }
+    }
+    progress_deinit(&progress);
+    return all;
+}
+
+static void holds_move(struct errand *e, const struct mirror_facts_response *point)
+{
+    struct config_node node = topic_config_node(e->parts->config);
+    FOR_EACH (t, point->topics, point->topics_count) {
+        const struct image_topic *topic = image_find_topic_by_id(e->img, t->topic_id);
+        int64_t *offsets = ERRAND_ARRAY(e, int64_t, t->partitions_count);
+        if (!topic_is_mirrored(topic))
+            continue;
+        for (int32_t i = 0; i < t->partitions_count; i++)
+            offsets[i] = t->partitions[i].end_offset;
+        bool compacts = topic_config_list_has(e->img, topic, "cleanup.policy", "compact", &node);
+        watch_hold(e, topic, compacts ? offsets : NULL, t->partitions_count);
+    }
+}
+
+static void store(struct errand *e, struct slice value)
+{
+    struct buffer command = {0};
+    struct slice stored;
+    if (quorum_read_mirror_point(e->parts->quorum, e->name, &e->arena, &stored) == 0 &&
+        stored.size == value.size && (value.size == 0 || slice_equal(stored, value)))
+        return;
+    command_encode_put_mirror_point(&command, &(struct put_mirror_point){e->name, value});
+    errand_submit(e, &command, "store a consistent point of mirror", e->name);
+}
+
+void point_advance(struct errand *e, struct buffer *waiting)
+{
+    int32_t count, copying;
+    const struct image_topic **topics = errand_topics(
+        e, MIRROR_COPYING | MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED), &count);
+    if (slice_is_null(mirror_setting(e->mirror, MIRROR_CONSISTENT)) || count == 0) {
+        FOR_EACH (topic, topics, count)
+            watch_hold(e, *topic, NULL, 0);
+        store(e, SLICE(""));
+        (void)errand_wait(e);
+        buffer_deinit(waiting);
+        return;
+    }
+    (void)errand_topics(e, MIRROR_COPYING, &copying);
+    if (copying < count) {
+        errand_problem(e, "There is no newer consistent point while a topic is paused or stopped.");
+        return;
+    }
+    const struct mirror_facts_response *point =
+        waiting->size > 0 ? point_decode(e, buffer_slice(waiting)) : point_take(e, topics, count);
+    struct wire_writer w;
+    if (point == NULL)
+        return;
+    if (waiting->size == 0) {
+        wire_writer_init(&w, waiting);
+        api_find(API_MIRROR_FACTS)->response.encode(&w, 0, point);
+        wire_writer_deinit(&w);
+    }
+    for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS; !has_arrived(e, point, topics, count);
+         usleep(POLL_US))
+        if (clock_monotonic_ms() > end_ms)
+            return;
+    store(e, buffer_slice(waiting));
+    if (errand_wait(e))
+        holds_move(e, point);
+    (void)errand_wait(e);
+    buffer_deinit(waiting);
+}
+
+/* --- Going back to the point --- */
+
+const struct mirror_facts_response *point_read(struct errand *e)
+{
+    struct slice bytes;
+    int err = quorum_read_mirror_point(e->parts->quorum, e->name, &e->arena, &bytes);
+    const struct mirror_facts_response *point =
+        err == 0 && bytes.size > 0 ? point_decode(e, bytes) : NULL;
+    if (point == NULL)
+        errand_problem(e,
+                       "Mirror " SLICE_FMT
+                       " has no consistent point. It keeps one only with --consistent, "
+                       "while its source runs. Fail over without that option.",
+                       SLICE_ARG(e->name));
+    return point;
+}
+
+/* A topic or a partition that is newer than the point was empty then. */
+struct command_mirrored *point_cuts(struct errand *e, const struct mirror_facts_response *point,
+                                    const struct image_topic **topics, int32_t count)
+{
+    struct command_mirrored *all = ERRAND_ARRAY(e, struct command_mirrored, count);
+    struct map by_id = {0};
+    FOR_EACH (t, point->topics, point->topics_count)
+        map_put(&by_id, MAP_KEY(t->topic_id), t);
+    for (int32_t at = 0; at < count; at++) {
+        const struct mirror_facts_topic *t = map_find(&by_id, MAP_KEY(topics[at]->id));
+        int32_t partitions = topics[at]->partitions_count;
+        all[at] = (struct command_mirrored){
+            topics[at]->id, .ends = ERRAND_ARRAY(e, struct command_mirror_end, partitions),
+            .ends_count = partitions};
+        for (int32_t i = 0; i < partitions; i++) {
+            const struct mirror_facts_partition *p =
+                t != NULL && i < t->partitions_count ? &t->partitions[i] : NULL;
+            all[at].ends[i] = (struct command_mirror_end){p != NULL ? p->end_offset : 0, -1, 0,
+                                                          p != NULL ? p->commits : SLICE_NULL};
+        }
+    }
+    map_deinit(&by_id);
+    return all;
+}
+
+/* What changes for one group. */
+struct restored {
+    struct slice id;
+    bool stays; /* it has had members here */
+    VEC(struct command_offset) offsets;
+    VEC(struct command_partition) removed;
+};
+
+struct restoring {
+    struct errand *e;
+    struct map topics, groups;
+    bool returned;
+};
+
+static struct restored *restored_get(struct restoring *r, struct slice id)
+{
+    struct errand *e = r->e;
+    struct restored *g = map_find(&r->groups, id);
+    if (g != NULL)
+        return g;
+    g = ERRAND_ARRAY(e, struct restored, 1);
+    *g = (struct restored){.id = arena_copy(&e->arena, id),
+                           .stays = (e->groups != NULL && !topic_regex_matches(e->groups, id)) ||
+                                    offsets_are_ours(e->parts, id, r->returned)};
+    map_put(&r->groups, id, g);
+    return g;
+}
+
+static void offset_see(void *arg, struct slice group, const struct committed_offset *o)
+{
+    struct restoring *r = arg;
+    const struct image_topic *topic = map_find(&r->topics, o->topic);
+    struct restored *g = topic != NULL ? restored_get(r, group) : NULL;
+    if (g != NULL)
+        vec_push(&g->removed, ((struct command_partition){topic->name, o->partition}));
+}
+
+/* The offsets are deleted first, so that none stays which is newer than the point. */
+static void group_restore(struct errand *e, const struct restored *g)
+{
+    int slot = image_slot_of(g->id);
+    int32_t epoch = e->img->slots[slot].epoch;
+    struct buffer command = {0};
+    command_encode_delete_offsets(
+        &command,
+        &(struct delete_offsets){slot, epoch, g->id, g->removed.items, (int32_t)g->removed.count});
+    errand_submit(e, &command, "set back the offsets of group", g->id);
+    command_encode_commit_offsets(
+        &command,
+        &(struct commit_offsets){slot, epoch, g->id, g->offsets.items, (int32_t)g->offsets.count});
+    errand_submit(e, &command, "set back the offsets of group", g->id);
+}
+
+bool point_restore_offsets(struct errand *e, const struct mirror_facts_response *point,
+                           const struct image_topic **topics, int32_t count)
+{
+    struct restoring r = {e, .returned = offsets_have_returned(e)};
+    struct progress progress;
+    if (!errand_copies(e, "groups"))
+        return true;
+    progress_gather(e, NULL, 0, false, &progress);
+    progress_deinit(&progress);
+    if (progress.offsets_age_ms >= 0 && progress.offsets_age_ms < SETTLE_MS)
+        (void)offsets_freshen(e);
+    FOR_EACH (topic, topics, count)
+        map_put(&r.topics, (*topic)->name, (void *)*topic);
+    bool read = quorum_each_offset(e->parts->quorum, offset_see, &r) == 0;
+    FOR_EACH (o, point->offsets, point->offsets_count) {
+        struct restored *g =
+            map_find(&r.topics, o->topic) != NULL ? restored_get(&r, o->group) : NULL;
+        struct command_offset row = {
+            o->topic, o->partition, o->offset, -1, o->metadata, self_stamp_ms(e->parts->self), -1};
+        if (g != NULL)
+            vec_push(&g->offsets, row);
+    }
+    MAP_FOR_EACH (entry, &r.groups) {
+        struct restored *g = entry->value;
+        if (read && !g->stays)
+            group_restore(e, g);
+        vec_deinit(&g->offsets);
+        vec_deinit(&g->removed);
+    }
+    map_deinit(&r.topics);
+    map_deinit(&r.groups);
+    return errand_wait(e) &&
+           (read || errand_problem(e, "The offsets of the groups cannot be read."));
+}

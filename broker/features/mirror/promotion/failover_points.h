@@ -1,0 +1,35 @@
+/*
+ * A point is a state of the source in which each transaction is whole or absent, with the groups'
+ * offsets of that moment. It is stored in the metadata once all its records are here.
+ *
+ * A transaction's markers reach its partitions one after the other, so no moment's ends are such a
+ * state. The active controller makes one:
+ *
+ *   1. It reads the source's ends, then its transactions and offsets: the moment.
+ *   2. It waits until the commits of that moment have their markers, and reads the ends again.
+ *   3. It reads the batches between both ends. A partition is cut before the first commit that was
+ *      decided after the moment. Earlier commits behind that cut are noted, and written again.
+ *
+ * Compaction stops at the stored point, because it must not count on records that may be cut.
+ */
+#pragma once
+
+#include "broker/features/mirror/task.h"
+
+#define POINT_REASON SLICE("a failover to a consistent point")
+
+/* One round. `waiting` is a point whose records were not all here in the round before. */
+void point_advance(struct errand *e, struct buffer *waiting);
+
+/* The stored point. NULL after a problem. */
+const struct mirror_facts_response *point_read(struct errand *e);
+/* Where these topics end in it, in their order. */
+struct command_mirrored *point_cuts(struct errand *e, const struct mirror_facts_response *point,
+                                    const struct image_topic **topics, int32_t count);
+/* Gives the copied groups the offsets that they had for these topics. */
+bool point_restore_offsets(struct errand *e, const struct mirror_facts_response *point,
+                           const struct image_topic **topics, int32_t count);
+
+/* failover_point_take.c. Steps 1 to 3. NULL after a problem. */
+struct mirror_facts_response *point_take(struct errand *e, const struct image_topic **topics,
+                                         int32_t count);

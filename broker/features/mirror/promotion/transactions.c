@@ -1,0 +1,84 @@
+/* Takes over transactional ids with their producer ids and epochs, so that zombies stay fenced. */
+#include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/promotion/promote.h"
+
+#define IDS_AT_ONCE 2000
+
+static bool is_over(struct slice state)
+{
+    return !slice_equals_text(state, "Ongoing") &&
+           !(state.size > 7 && memcmp(state.data, "Prepare", 7) == 0);
+}
+
+static bool leaves_alone(struct errand *e, const struct describe_transactions_transaction_state *t,
+                         int64_t attempt)
+{
+    FOR_EACH (it, t->topics, is_over(t->transaction_state) ? 0 : t->topics_count) {
+        const struct image_topic *topic = image_find_topic(e->img, it->topic);
+        if (topic_mirror_state(topic) == MIRROR_CLOSING && topic->mirror->attempt == attempt)
+            return errand_problem(
+                e, "Transaction " SLICE_FMT " is open at the source, with topic " SLICE_FMT ".",
+                SLICE_ARG(t->transactional_id), SLICE_ARG(it->topic));
+    }
+    return true;
+}
+
+static bool some_copy(struct errand *e, int32_t broker,
+                      const struct describe_transactions_request *in, int64_t attempt,
+                      int32_t coordinator_epoch)
+{
+    const struct describe_transactions_response *out =
+        errand_ask(e, broker, API_DESCRIBE_TRANSACTIONS, in);
+    if (out == NULL)
+        return false;
+    struct import_txns c = {
+        .time_ms = self_stamp_ms(e->parts->self),
+        .coordinator_epoch = coordinator_epoch,
+        .replaces = offsets_have_returned(e),
+        .txns = ERRAND_ARRAY(e, struct command_imported_txn, out->transaction_states_count)};
+    struct buffer command = {0};
+    FOR_EACH (t, out->transaction_states, out->transaction_states_count) {
+        if (t->error_code == ERR_TRANSACTIONAL_ID_NOT_FOUND)
+            continue;
+        if (t->error_code != ERR_NONE)
+            return errand_denied(e, t->error_code, "its transactions", "DESCRIBE on their ids");
+        if (!leaves_alone(e, t, attempt))
+            return false;
+        if (t->producer_id >= 0 && t->producer_epoch >= 0 && t->transactional_id.size > 0)
+            c.txns[c.txns_count++] = (struct command_imported_txn){
+                {t->transactional_id, t->producer_id, t->producer_epoch},
+                t->transaction_timeout_ms};
+    }
+    command_encode_import_txns(&command, &c);
+    errand_submit(e, &command, "take over the transactional ids of mirror", e->name);
+    return true;
+}
+
+bool transactions_copy(struct errand *e, const struct metadata_response *m, int64_t attempt,
+                       int32_t coordinator_epoch)
+{
+    struct list_transactions_request all = {.duration_filter = -1};
+    struct import_txns epoch_only = {self_stamp_ms(e->parts->self), coordinator_epoch,
+                                     .txns_count = 0};
+    struct buffer command = {0};
+    FOR_EACH (q, errand_ask_each(e, m, API_LIST_TRANSACTIONS, &all), m->brokers_count) {
+        const struct list_transactions_response *out = q->out;
+        if (out == NULL)
+            return false;
+        if (out->error_code != ERR_NONE)
+            return errand_denied(e, out->error_code, "its transactions", "DESCRIBE on their ids");
+        for (int32_t from = 0; from < out->transaction_states_count; from += IDS_AT_ONCE) {
+            int32_t count = MIN(out->transaction_states_count - from, IDS_AT_ONCE);
+            struct describe_transactions_request in = {ERRAND_ARRAY(e, struct slice, count), count};
+            for (int32_t i = 0; i < count; i++)
+                in.transactional_ids[i] = out->transaction_states[from + i].transactional_id;
+            if (!some_copy(e, q->broker, &in, attempt, coordinator_epoch))
+                return false;
+        }
+    }
+    if (coordinator_epoch >= 0) { /* also if the mirror's user may see no id */
+        command_encode_import_txns(&command, &epoch_only);
+        errand_submit(e, &command, "take over the transactional ids of mirror", e->name);
+    }
+    return errand_wait(e);
+}

@@ -1,0 +1,71 @@
+/* Watches the source after a promotion: for a forgotten writer, and for how far `mirror back`
+ * is. */
+#include "broker/features/mirror/metadata/ledger.h"
+#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/promote.h"
+
+void watch_note_promoted(struct errand *e)
+{
+    int32_t count;
+    const struct image_topic **topics = errand_topics(e, MIRROR_BIT(MIRROR_PROMOTED), &count);
+    FOR_EACH (topic, topics, count) {
+        struct slice id = MAP_KEY((*topic)->mirror->source_id);
+        if (slice_is_null(ledger_get(e, LEDGER_PROMOTED, id)))
+            ledger_put(e, LEDGER_PROMOTED, id, SLICE("true"));
+    }
+    (void)errand_wait(e);
+}
+
+void watch_hold(struct errand *e, const struct image_topic *topic, const int64_t *offsets,
+                int32_t count)
+{
+    struct note_mirrored c = {ERRAND_ARRAY(e, struct mirror_note, topic->partitions_count), 0};
+    struct buffer command = {0};
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        int64_t held = topic_mirror_partition(topic, i).held_offset;
+        int64_t offset = offsets == NULL                ? -1
+                         : i < count && offsets[i] >= 0 ? offsets[i]
+                                                        : MAX(held, 0);
+        if (offset != held)
+            c.notes[c.notes_count++] =
+                (struct mirror_note){MIRROR_NOTE_HOLD, topic->id, i, -1, .offset = offset};
+    }
+    if (c.notes_count == 0)
+        return;
+    command_encode_note_mirrored(&command, &c);
+    errand_submit(e, &command, "keep the way back open for topic", topic->name);
+}
+
+static int64_t beyond_ends(const struct image_topic *topic, const struct source_ends *ends)
+{
+    int64_t records = 0;
+    for (int32_t i = 0; i < ends->count; i++) {
+        struct mirror_partition p = topic_mirror_partition(topic, i);
+        int64_t end = p.own_epoch == 0 ? 0 : p.end_offset; /* 0: the partition is newer */
+        if (end >= 0 && ends->offsets[i] > end)
+            records += MIN(ends->offsets[i] - end, INT32_MAX);
+    }
+    return records;
+}
+
+struct mirror_progress_forgotten *watch_promoted(struct errand *e,
+                                                 const struct metadata_response *m, int32_t *count)
+{
+    int32_t promoted;
+    const struct image_topic **topics = errand_topics(e, MIRROR_BIT(MIRROR_PROMOTED), &promoted);
+    struct mirror_progress_forgotten *all =
+        ERRAND_ARRAY(e, struct mirror_progress_forgotten, promoted);
+    const struct source_ends *ends = source_ends_read(e, m, topics, promoted, false);
+    *count = 0;
+    for (int32_t i = 0; i < promoted; i++) {
+        int64_t records = beyond_ends(topics[i], &ends[i]);
+        if (!slice_is_null(ledger_get(e, LEDGER_BACK, topics[i]->name))) {
+            if (ends[i].topic != NULL)
+                watch_hold(e, topics[i], ends[i].offsets, ends[i].count);
+        } else if (records > 0) {
+            all[(*count)++] = (struct mirror_progress_forgotten){topics[i]->id, records};
+        }
+    }
+    (void)errand_wait(e);
+    return all;
+}

@@ -1,0 +1,318 @@
+/* Fetches from one broker of the source, as a consumer does, and appends what comes. A fetch
+ * session leaves idle partitions out of requests and answers. */
+#include "broker/features/mirror/records/mirrors_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/clock.h"
+#include "proto/messages.h"
+
+#define FETCH_BY_NAME   12 /* the first version in which the source finds where logs differ */
+#define FETCH_BY_ID     13
+#define BACKOFF_MS      10 /* for a partition that waits for the disks */
+#define WAIT_MS         500
+#define ANSWER_BYTES    (8 << 20)
+#define PARTITION_BYTES (4 << 20)
+#define THROTTLE_MS_MAX 60000
+#define RATE_SHARES     8 /* under a rate limit, an answer has this share of a second's bytes */
+
+struct taking {
+    struct mirror_position at;
+    struct fetched answer;
+    struct mirror_need need;
+};
+
+struct out_of_range {
+    VEC(struct copy *) copies;
+};
+
+static void lane_say(struct lane *l, const char *why)
+{
+    mutex_lock(&l->mirror->all->lock);
+    snprintf(l->why, sizeof(l->why), "%s", why);
+    if (*why == '\0')
+        l->heard_ms = clock_monotonic_ms();
+    mutex_unlock(&l->mirror->all->lock);
+}
+
+/* --- The answer --- */
+
+static enum error_code take_step(void *arg, struct partition *p, struct partition_effects *fx)
+{
+    struct taking *t = arg;
+    return partition_mirrored(p, t->at, &t->answer, clock_wall_ms(), &t->need, fx);
+}
+
+static void refused(struct copy *c, enum error_code err) ON(NET)
+{
+    if (err == ERR_TOPIC_AUTHORIZATION_FAILED)
+        copy_say(c, "the mirror's user may not read topic %.200s at the source", c->topic->name);
+    else
+        copy_say(c, "broker %d of the source answers %s", c->leader, error_name(err));
+    bool moved = err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_FENCED_LEADER_EPOCH ||
+                 err == ERR_UNKNOWN_LEADER_EPOCH || err == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
+                 err == ERR_UNKNOWN_TOPIC_ID || err == ERR_INCONSISTENT_TOPIC_ID ||
+                 err == ERR_KAFKA_STORAGE_ERROR;
+    c->leader = moved ? -1 : c->leader;
+    copy_rest(c, err == ERR_OFFSET_NOT_AVAILABLE ? RETRY_MS / 10 : RETRY_MS);
+    if (moved)
+        leaders_doubt(c->topic->mirror);
+}
+
+static void partition_take(struct lane *l, struct copy *c, const struct fetch_partition_result *r,
+                           struct out_of_range *unknown) ON(NET)
+{
+    struct taking t = {.at = c->at,
+                       .answer = {.error_code = (enum error_code)r->error_code,
+                                  .leader_epoch = c->source_epoch,
+                                  .records = r->records.bytes,
+                                  .high_watermark = r->high_watermark,
+                                  .log_start_offset = r->log_start_offset,
+                                  .diverging_epoch = r->diverging_epoch.epoch,
+                                  .diverging_end_offset = r->diverging_epoch.end_offset}};
+    size_t bytes = t.answer.records.size;
+    if (r->error_code != ERR_NONE && r->error_code != ERR_OFFSET_OUT_OF_RANGE) {
+        refused(c, t.answer.error_code);
+        return;
+    }
+    enum error_code err = copy_step(l->mirror->all, &c->key, bytes > 0, take_step, &t);
+    if (r->error_code == ERR_NONE && r->high_watermark >= 0)
+        copy_heard(c, r->log_start_offset, r->last_stable_offset, r->high_watermark,
+                   err == ERR_NONE ? bytes : 0);
+    fetcher_taken(l->fetcher, &c->key, bytes > 0 ? FETCHED_MOVED : FETCHED_NEWS,
+                  clock_monotonic_ms());
+    if (err == ERR_CORRUPT_MESSAGE)
+        copy_say(c, "the source sends a damaged batch at or after offset %" PRId64, t.at.offset);
+    else if (err != ERR_NONE)
+        copy_say(c, "the log here cannot be written: %s", error_name(err));
+    else
+        copy_say(c, NULL);
+    if (err != ERR_NONE) {
+        copy_rest(c, RETRY_MS);
+    } else if (t.need.kind == NEED_START) {
+        copy_rest(c, REQUEST_MS);
+        vec_push(&unknown->copies, c);
+    } else {
+        copy_serve(c, &t.need);
+    }
+}
+
+static size_t topic_take(struct lane *l, int64_t number, int16_t version,
+                         const struct fetch_topic_result *r, struct out_of_range *unknown) ON(NET)
+{
+    const struct mirror *m = l->mirror;
+    const struct copied_topic *t = version >= FETCH_BY_ID
+                                       ? map_find(&m->topics_by_source_id, MAP_KEY(r->topic_id))
+                                       : map_find(&m->topics_by_name, r->topic);
+    size_t bytes = 0;
+    FOR_EACH (p, r->partitions, r->partitions_count) {
+        bool known = t != NULL && (uint32_t)p->partition_index < t->copies.count;
+        struct copy *c = known ? t->copies.items[p->partition_index] : NULL;
+        int32_t epoch;
+        bytes += p->records.bytes.size;
+        if (c != NULL && c->lane == l && fetcher_takes(l->fetcher, number, &c->key, &epoch))
+            partition_take(l, c, p, unknown);
+    }
+    return bytes;
+}
+
+static void failed(struct lane *l, const struct source_answer *a) ON(NET)
+{
+    const struct fetch_response *r = a->response;
+    char why[SOURCE_WHY_MAX];
+    if (r != NULL && (r->error_code == ERR_FETCH_SESSION_ID_NOT_FOUND ||
+                      r->error_code == ERR_INVALID_FETCH_SESSION_EPOCH))
+        return; /* the next request opens a session */
+    if (r != NULL)
+        snprintf(why, sizeof(why), "broker %d of the source answers %s", l->broker,
+                 error_name((enum error_code)r->error_code));
+    lane_say(l, r != NULL ? why : a->why);
+    l->unsure = true;
+    leaders_doubt(l->mirror);
+}
+
+static void answered(void *arg, const struct source_answer *a)
+{
+    thread_assert(&NET);
+    struct lane *l = arg;
+    struct mirror *m = l->mirror;
+    const struct fetch_response *r = a->response;
+    struct out_of_range unknown = {0};
+    int64_t number = l->number, now_ms = clock_monotonic_ms();
+    size_t bytes = 0;
+    l->number = 0;
+    arena_deinit(&l->arena);
+    if (m->source == NULL)
+        return;
+    enum error_code err = r != NULL ? (enum error_code)r->error_code : ERR_NETWORK_EXCEPTION;
+    bool takes = fetcher_answered(l->fetcher, number, err, r != NULL ? r->session_id : 0, now_ms);
+    if (err != ERR_NONE)
+        failed(l, a);
+    else
+        lane_say(l, "");
+    for (int32_t i = 0; takes && i < r->responses_count; i++)
+        bytes += topic_take(l, number, a->version, &r->responses[i], &unknown);
+    if (r != NULL && r->throttle_time_ms > 0)
+        l->resume_ms = now_ms + MIN(r->throttle_time_ms, THROTTLE_MS_MAX);
+    if (m->bytes_per_second > 0)
+        m->paid_us =
+            MAX(m->paid_us, now_ms * 1000) + (int64_t)bytes * 1000000 / m->bytes_per_second;
+    if (unknown.copies.count > 0)
+        starts_ask(m, l->broker, unknown.copies.items, unknown.copies.count);
+    vec_deinit(&unknown.copies);
+    lane_wake(l);
+}
+
+/* --- The request --- */
+
+static enum error_code position_step(void *arg, struct partition *p, struct partition_effects *fx)
+{
+    (void)fx;
+    return partition_mirror_position(p, arg) ? ERR_NONE : ERR_REPLICA_NOT_AVAILABLE;
+}
+
+static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher_position *out)
+{
+    thread_assert(&NET);
+    const struct mirrors *ms = arg;
+    struct copy *c = copy_find(ms, key);
+    struct mirror_position at;
+    if (copy_step(ms, key, false, position_step, &at) != ERR_NONE)
+        return false;
+    c->at = at;
+    *out = (struct fetcher_position){.fetch_offset = at.offset,
+                                     .log_start_offset = -1,
+                                     .last_fetched_epoch = at.last_epoch,
+                                     .leader_epoch = c->source_epoch};
+    return true;
+}
+
+static void asks_fill(struct lane *l, const struct fetcher_request *next, struct fetch_request *in)
+{
+    const struct map *topics = &l->mirror->all->topics;
+    struct fetch_partition *partitions = fetch_partition_array(&l->arena, next->asks_count);
+    in->topics = fetch_topic_array(&l->arena, next->asks_count);
+    for (int i = 0; i < next->asks_count; i++) {
+        const struct fetcher_ask *ask = &next->asks[i];
+        if (i == 0 || !uuid_equal(ask->key.topic_id, ask[-1].key.topic_id)) {
+            const struct copied_topic *t = map_find(topics, MAP_KEY(ask->key.topic_id));
+            struct fetch_topic *topic = &in->topics[in->topics_count++];
+            topic->topic = arena_text(&l->arena, t->name);
+            topic->topic_id = t->source_id;
+            topic->partitions = &partitions[i];
+        }
+        in->topics[in->topics_count - 1].partitions_count++;
+        partitions[i].partition = ask->key.index;
+        partitions[i].current_leader_epoch = ask->at.leader_epoch;
+        partitions[i].fetch_offset = ask->at.fetch_offset;
+        partitions[i].last_fetched_epoch = ask->at.last_fetched_epoch;
+        partitions[i].partition_max_bytes = PARTITION_BYTES;
+    }
+}
+
+/* Returns false if a topic is no longer known here, so that the source cannot be told its name. */
+static bool forgotten_fill(struct lane *l, const struct fetcher_request *next,
+                           struct fetch_request *in)
+{
+    in->forgotten_topics_data = fetch_forgotten_topic_array(&l->arena, next->forgotten_count);
+    in->forgotten_topics_data_count = next->forgotten_count;
+    for (int i = 0; i < next->forgotten_count; i++) {
+        struct fetch_forgotten_topic *topic = &in->forgotten_topics_data[i];
+        const struct copied_topic *t =
+            map_find(&l->mirror->all->topics, MAP_KEY(next->forgotten[i].topic_id));
+        if (t == NULL)
+            return false;
+        topic->topic = arena_text(&l->arena, t->name);
+        topic->topic_id = t->source_id;
+        topic->partitions = &next->forgotten[i].index;
+        topic->partitions_count = 1;
+    }
+    return true;
+}
+
+static bool request_send(struct lane *l, const struct fetcher_request *next, int64_t now_ms) ON(NET)
+{
+    const struct mirror *m = l->mirror;
+    struct fetch_request *in = arena_need(&l->arena, sizeof(*in));
+    fetch_request_init(in);
+    asks_fill(l, next, in);
+    if (!forgotten_fill(l, next, in)) { /* a new session has only the others */
+        (void)fetcher_answered(l->fetcher, next->number, ERR_FETCH_SESSION_ID_NOT_FOUND, 0, now_ms);
+        return false;
+    }
+    /* No second request can end the wait, so it is short while a partition is left out. */
+    bool complete = fetcher_pause_ms(l->fetcher, now_ms) < 0;
+    in->max_wait_ms = !next->wait ? 0 : complete ? WAIT_MS : BACKOFF_MS;
+    in->min_bytes = 1;
+    in->max_bytes = m->bytes_per_second > 0
+                        ? (int32_t)MIN(m->bytes_per_second / RATE_SHARES + 1, ANSWER_BYTES)
+                        : ANSWER_BYTES;
+    in->session_id = next->session_id;
+    in->session_epoch = next->session_epoch;
+    in->rack_id = SLICE("");
+    l->number = next->number;
+    struct source_request request = {.broker = l->broker,
+                                     .lane = l->index,
+                                     .api_key = API_FETCH,
+                                     .version_min = FETCH_BY_NAME,
+                                     .version_max = m->by_name ? FETCH_BY_NAME : FETCH_BY_ID,
+                                     .message = in,
+                                     .timeout_ms = REQUEST_MS};
+    source_send(m->source, &request, answered, l);
+    return true;
+}
+
+static void on_turn(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    thread_assert(&NET);
+    struct lane *l = arg;
+    struct fetcher_request next;
+    int64_t now_ms = clock_monotonic_ms();
+    int64_t pause_ms = MAX(l->resume_ms, l->mirror->paid_us / 1000) - now_ms;
+    if (l->number != 0 || l->unsure)
+        return;
+    if (pause_ms <= 0) {
+        arena_init(&l->arena, 0);
+        if (fetcher_next(l->fetcher, now_ms, position_of, l->mirror->all, &l->arena, &next) &&
+            request_send(l, &next, now_ms))
+            return;
+        arena_deinit(&l->arena);
+        pause_ms = fetcher_pause_ms(l->fetcher, now_ms);
+    }
+    struct timeval after = {.tv_sec = pause_ms / 1000, .tv_usec = pause_ms % 1000 * 1000};
+    if (pause_ms >= 0)
+        event_add(l->timer, &after);
+}
+
+void lane_wake(struct lane *l)
+{
+    if (l->number == 0)
+        event_active(l->timer, EV_TIMEOUT, 0);
+}
+
+struct lane *lane_get(struct mirror *m, int32_t broker, const struct fetcher_key *key)
+{
+    int index = (int)(hash_bytes(MAP_KEY(*key)) % LANES);
+    FOR_EACH (l, m->lanes.items, m->lanes.count)
+        if ((*l)->broker == broker && (*l)->index == index)
+            return *l;
+    struct lane *l = mem_zalloc(sizeof(*l));
+    l->mirror = m;
+    l->broker = broker;
+    l->index = index;
+    l->fetcher = fetcher_new(BACKOFF_MS);
+    l->timer = evtimer_new(m->all->thread->base, on_turn, l);
+    CHECK(l->timer != NULL);
+    vec_push(&m->lanes, l);
+    return l;
+}
+
+void lane_free(struct lane *l)
+{
+    event_free(l->timer);
+    fetcher_free(l->fetcher);
+    free(l);
+}

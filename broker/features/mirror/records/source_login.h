@@ -1,0 +1,20 @@
+/* How to log in at a mirror's source, as the file NAME.properties in mirror.config.dir says. */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "proto/base/buffer.h"
+
+struct source_login {
+    int refs;
+    struct tls *tls;       /* NULL: connections are plain */
+    char *mechanism;       /* NULL: there is no SASL */
+    char *user, *password; /* with a mechanism */
+    char *path;            /* of the file, also if there is none */
+    struct config ssl;     /* the settings of `tls` */
+};
+
+/* Reads the file, and those that it names. Returns NULL with a sentence in `why`. */
+struct source_login *source_login_read(const char *dir, const char *name, const char *addresses,
+                                       struct buffer *why);
+/* NULL is allowed. One thread has all references. */
+void source_login_unref(struct source_login *login);

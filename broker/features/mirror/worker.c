@@ -1,0 +1,297 @@
+/* See worker.h. */
+#include "broker/features/mirror/worker.h"
+
+#include <unistd.h>
+
+#include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/promotion/failover_points.h"
+#include "broker/features/mirror/promotion/promote.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+
+#define OFFSETS_MS       1000
+#define WAITING_MS       200 /* while a group waits to join */
+#define BREATH_US        10000
+#define TOPICS_MS        5000
+#define LOOK_MS          500 /* whether this node has become the active controller */
+#define SETTINGS_AT_ONCE 500 /* topics in one round */
+
+static struct slice first_problem(const struct worker *w)
+{
+    FOR_EACH (it, w->findings, w->findings_count)
+        if (it->problem)
+            return it->sentence;
+    return SLICE_NULL;
+}
+
+/* Only this worker's thread changes its findings, so it reads them without the lock. */
+static void publish(struct worker *w, const char *what)
+{
+    struct slice before = first_problem(w), now = errand_first_problem(&w->errand);
+    if (w->crew->ended)
+        return;
+    if (!slice_is_null(now) && slice_is_null(before))
+        LOG_WARN("a mirror has a problem", "mirror=%s copies=%s reason=\"" SLICE_FMT "\"",
+                 w->crew->name, what, SLICE_ARG(now));
+    else if (slice_is_null(now) && !slice_is_null(before))
+        LOG_INFO("a mirror's problem is over", "mirror=%s copies=%s", w->crew->name, what);
+    mutex_lock(&w->crew->lock);
+    arena_deinit(&w->arena);
+    w->findings = errand_findings(&w->errand, &w->arena, &w->findings_count);
+    mutex_unlock(&w->crew->lock);
+}
+
+static bool begin(struct worker *w)
+{
+    return errand_begin(&w->errand, slice_from_text(w->crew->name)) && !w->crew->ended;
+}
+
+static void end(struct worker *w)
+{
+    errand_end(&w->errand);
+    w->crew->running--;
+}
+
+/* --- Offsets --- */
+
+static bool copies_groups(const struct image_resource *mirror)
+{
+    return mirror_copies(mirror, "groups") &&
+           !slice_equals_text(mirror_setting(mirror, MIRROR_IS_PAUSED), "true");
+}
+
+/* Returns true if a group still waits. */
+static bool offsets_round(struct crew *c, int64_t began_ms)
+{
+    struct errand *e = &c->offsets.errand;
+    bool returned = offsets_have_returned(e), waits = false, coordinates = false;
+    size_t count;
+    FOR_EACH (slot, e->img->slots, COORDINATOR_SLOTS)
+        coordinates = coordinates || slot->node_id == c->parts->self->id;
+    mutex_lock(&c->lock);
+    c->returned = returned;
+    struct gate_group *groups = gate_list(&c->gate, began_ms, &e->arena, &count);
+    mutex_unlock(&c->lock);
+    bool *was_open = ERRAND_ARRAY(e, bool, count);
+    for (size_t i = 0; i < count; i++)
+        was_open[i] = groups[i].open;
+    bool whole = !coordinates || offsets_copy(e, groups, count);
+    mutex_lock(&c->lock);
+    c->offsets_ms = whole ? began_ms : c->offsets_ms;
+    for (size_t i = 0; i < count; i++) {
+        waits = waits || !groups[i].open;
+        if (groups[i].open && !was_open[i])
+            gate_open(&c->gate, groups[i].id, clock_monotonic_ms());
+    }
+    mutex_unlock(&c->lock);
+    return waits;
+}
+
+static void offsets_run(void *arg)
+{
+    struct crew *c = arg;
+    for (int64_t due_ms = 0; !rest_for(&c->offsets.rest, MAX(due_ms - clock_monotonic_ms(), 0));) {
+        int64_t began_ms = clock_monotonic_ms();
+        bool waits = begin(&c->offsets) && copies_groups(c->offsets.errand.mirror) &&
+                     offsets_round(c, began_ms);
+        publish(&c->offsets, "offsets");
+        due_ms = began_ms + (waits ? WAITING_MS : OFFSETS_MS);
+        usleep(BREATH_US);
+    }
+    end(&c->offsets);
+}
+
+static void groups_choose(struct crew *c, struct slice text) HOLDS(c->lock);
+static void groups_choose(struct crew *c, struct slice text)
+{
+    char reason[160];
+    if (slice_is_null(text) ? c->groups_text == NULL
+                            : c->groups_text != NULL && slice_equals_text(text, c->groups_text))
+        return;
+    topic_regex_free(c->groups);
+    free(c->groups_text);
+    c->groups_text = slice_to_text(text);
+    if (slice_is_null(text) || topic_regex_new(text, &c->groups, reason) < 0)
+        c->groups = NULL;
+}
+
+bool crew_holds_group(struct crew *c, const struct image_resource *mirror, struct slice group)
+{
+    if (!copies_groups(mirror))
+        return false;
+    mutex_lock(&c->lock);
+    groups_choose(c, mirror_setting(mirror, MIRROR_GROUPS));
+    bool chosen = c->groups == NULL || topic_regex_matches(c->groups, group),
+         returned = c->returned;
+    mutex_unlock(&c->lock);
+    if (!chosen || offsets_are_ours(c->parts, group, returned))
+        return false;
+    mutex_lock(&c->lock);
+    enum gate_answer answer = gate_knock(&c->gate, group, clock_monotonic_ms());
+    mutex_unlock(&c->lock);
+    if (answer == GATE_FIRST_WAIT)
+        rest_cut(&c->offsets.rest);
+    return answer != GATE_OPEN;
+}
+
+/* --- Topics, and all else that the active controller does --- */
+
+static void forgotten_keep(struct crew *c, const struct mirror_progress_forgotten *all,
+                           int32_t count)
+{
+    struct map now = {0};
+    FOR_EACH (it, all, count) {
+        map_put(&now, MAP_KEY(it->topic_id), (void *)(uintptr_t)it->records);
+        if (map_find(&c->forgotten, MAP_KEY(it->topic_id)) == NULL)
+            LOG_ERROR("a producer still writes to the source of a promoted topic",
+                      "mirror=%s topic=" SLICE_FMT " records=%lld manual=docs/moving.md", c->name,
+                      SLICE_ARG(image_find_topic_by_id(c->topics.errand.img, it->topic_id)->name),
+                      (long long)it->records);
+    }
+    mutex_lock(&c->lock);
+    map_deinit(&c->forgotten);
+    c->forgotten = now;
+    mutex_unlock(&c->lock);
+}
+
+/* Settings take most of the work. So with many topics, each round looks at the next few. */
+static void settings_round(struct errand *e, int32_t *next)
+{
+    int32_t count;
+    const struct image_topic **topics = errand_topics(e, MIRROR_BIT(MIRROR_FOLLOWING), &count);
+    int32_t from = *next < count ? *next : 0;
+    *next = MIN(from + SETTINGS_AT_ONCE, count);
+    (void)settings_copy(e, topics + from, *next - from);
+}
+
+static void topics_round(struct crew *c, int32_t *next, struct buffer *point)
+{
+    struct errand *e = &c->topics.errand;
+    int32_t count;
+    watch_note_promoted(e);
+    const struct metadata_response *m = errand_refresh(e) ? topics_ask(e, NULL, -1, false) : NULL;
+    if (m == NULL)
+        return;
+    const struct image_topic **unpromoted =
+        errand_topics(e, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_CLOSING)), &count);
+    (void)fence_lift(e, unpromoted, count);
+    if (!errand_is_over(e)) {
+        (void)acls_copy(e, &count);
+        (void)quotas_copy(e, &count);
+    }
+    if (!errand_refresh(e))
+        return;
+    (void)topics_copy(e, m);
+    settings_round(e, next);
+    if (errand_refresh(e))
+        point_advance(e, point);
+    const struct mirror_progress_forgotten *forgotten = watch_promoted(e, m, &count);
+    forgotten_keep(c, forgotten, count);
+}
+
+static void topics_run(void *arg)
+{
+    struct crew *c = arg;
+    struct worker *w = &c->topics;
+    int32_t next = 0;
+    struct buffer point = {0};
+    /* `mirror create` makes the first topics itself, so the first round is not urgent. */
+    for (int64_t due_ms = clock_monotonic_ms() + TOPICS_MS; !rest_for(&w->rest, LOOK_MS);) {
+        struct quorum_status status;
+        quorum_status(c->parts->quorum, &status);
+        if (!status.leader && w->findings_count == 0 && c->forgotten.count == 0)
+            continue;
+        bool works = begin(w) && status.leader && !errand_is_paused(&w->errand);
+        if (works && (promote_drive(&w->errand, &w->rest) || clock_monotonic_ms() < due_ms))
+            continue;
+        if (!works) /* another controller may store a newer one */
+            buffer_deinit(&point);
+        if (works)
+            topics_round(c, &next, &point);
+        else if (!status.leader)
+            forgotten_keep(c, NULL, 0);
+        publish(w, "topics");
+        due_ms = works ? clock_monotonic_ms() + TOPICS_MS : 0;
+    }
+    buffer_deinit(&point);
+    end(w);
+}
+
+/* --- Both --- */
+
+void crew_report(struct crew *c, struct arena *arena, struct mirror_progress_response *out)
+{
+    mutex_lock(&c->lock);
+    out->offsets_age_ms = c->offsets_ms < 0 ? -1 : clock_monotonic_ms() - c->offsets_ms;
+    out->findings =
+        arena_need(arena, sizeof(*out->findings) *
+                              (size_t)(c->offsets.findings_count + c->topics.findings_count + 1));
+    out->forgotten = mirror_progress_forgotten_array(arena, (int32_t)c->forgotten.count);
+    for (int i = 0; i < 2; i++) {
+        const struct worker *w = i == 0 ? &c->topics : &c->offsets;
+        FOR_EACH (it, w->findings, w->findings_count)
+            out->findings[out->findings_count++] =
+                (struct mirror_finding){it->problem, arena_copy(arena, it->sentence)};
+    }
+    MAP_FOR_EACH (entry, &c->forgotten) {
+        struct mirror_progress_forgotten *it = &out->forgotten[out->forgotten_count++];
+        memcpy(&it->topic_id, entry->key.data, sizeof(it->topic_id));
+        it->records = (int64_t)(uintptr_t)entry->value;
+    }
+    mutex_unlock(&c->lock);
+}
+
+static void worker_start(struct crew *c, struct worker *w, const char *name, void (*run)(void *))
+{
+    w->crew = c;
+    rest_init(&w->rest);
+    errand_init(&w->errand, c->parts);
+    CHECK(thread_start(&w->thread, &BACKGROUND, name, run, c) == 0);
+}
+
+struct crew *crew_start(const struct moving_parts *parts, const struct image_resource *mirror)
+{
+    struct crew *c = mem_zalloc(sizeof(*c));
+    c->parts = parts;
+    c->name = slice_to_text(mirror->name);
+    c->cluster_id = slice_to_text(mirror_setting(mirror, MIRROR_CLUSTER_ID));
+    c->offsets_ms = -1;
+    c->running = 2;
+    mutex_init(&c->lock);
+    worker_start(c, &c->offsets, "mirror-offsets", offsets_run);
+    worker_start(c, &c->topics, "mirror-topics", topics_run);
+    return c;
+}
+
+void crew_end(struct crew *c)
+{
+    if (atomic_exchange(&c->ended, true))
+        return;
+    c->offsets.errand.canceled = c->topics.errand.canceled = true;
+    rest_end(&c->offsets.rest);
+    rest_end(&c->topics.rest);
+}
+
+void crew_free(struct crew *c)
+{
+    struct worker *both[] = {&c->offsets, &c->topics};
+    crew_end(c);
+    FOR_EACH (w, both, c->running > 0 ? 2 : 0)
+        errand_cancel(&(*w)->errand);
+    FOR_EACH (w, both, 2)
+        pthread_join((*w)->thread, NULL);
+    FOR_EACH (w, both, 2) {
+        errand_deinit(&(*w)->errand);
+        rest_deinit(&(*w)->rest);
+        arena_deinit(&(*w)->arena);
+    }
+    gate_deinit(&c->gate);
+    topic_regex_free(c->groups);
+    map_deinit(&c->forgotten);
+    mutex_deinit(&c->lock);
+    free(c->groups_text);
+    free(c->cluster_id);
+    free(c->name);
+    free(c);
+}

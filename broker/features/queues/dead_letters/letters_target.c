@@ -1,0 +1,92 @@
+/* See letters_target.h. */
+#include "broker/features/queues/dead_letters/letters_target.h"
+
+#include <stdio.h>
+
+#include "broker/core/config/share_settings.h"
+#include "broker/core/config/topic_settings.h"
+#include "coord/image/image_mirrors.h"
+#include "coord/metadata/metadata.h"
+
+#define PREFIX "errors.deadletterqueue.topic.name.prefix"
+#define ENABLE "errors.deadletterqueue.group.enable"
+
+static struct create_topic creation(const struct config *c, struct slice topic, struct uuid id,
+                                    struct image_config *setting)
+{
+    *setting = (struct image_config){SLICE(ENABLE), SLICE("true")};
+    return (struct create_topic){.name = topic,
+                                 .topic_id = id,
+                                 .partitions = (int32_t)config_number(c, CONFIG_NUM_PARTITIONS),
+                                 .replication_factor =
+                                     (int16_t)config_number(c, CONFIG_REPLICATION_FACTOR),
+                                 .configs = setting,
+                                 .configs_count = 1};
+}
+
+void letters_topic_create(const struct config *c, struct slice topic, struct uuid id,
+                          struct buffer *command)
+{
+    struct image_config setting;
+    struct create_topic create = creation(c, topic, id, &setting);
+    command_encode_create_topic(command, &create);
+}
+
+#define WAIT(out, format, ...)                                                                     \
+    snprintf((out)->reason, sizeof((out)->reason), "The topic " SLICE_FMT " " format ".",          \
+             SLICE_ARG((out)->topic), __VA_ARGS__)
+
+static void missing(const struct config *c, const struct image *img, bool create,
+                    struct letters_target *out)
+{
+    struct image_config setting;
+    struct create_topic command = creation(c, out->topic, (struct uuid){{1}}, &setting);
+    char refusal[200] = "";
+    if (!create) {
+        WAIT(out, "does not exist. Create it with %s=true", ENABLE);
+    } else if (metadata_check_create_topic(img, &command, refusal) != ERR_NONE) {
+        WAIT(out, "cannot be created: %s", refusal);
+    } else {
+        WAIT(out, "is %s", "being created");
+        out->way = LETTERS_CREATE;
+    }
+}
+
+static void existing(const struct config *c, const struct image *img, const struct image_topic *t,
+                     int32_t source_partition, struct letters_target *out)
+{
+    struct partition_config config;
+    out->topic_id = t->id;
+    out->partition = source_partition % t->partitions_count;
+    out->leader = image_find_broker(img, t->partitions[out->partition].leader);
+    if (topic_config_number(img, t, ENABLE, NULL) == 0) {
+        WAIT(out, "takes no dead letters. Set %s=true on it", ENABLE);
+    } else if (topic_is_mirrored(t)) {
+        WAIT(out, "is %s", "a mirror's copy, so it takes no letters until it is promoted");
+    } else if (out->leader == NULL) {
+        WAIT(out, "has no leader for its partition %d", out->partition);
+    } else {
+        topic_partition_config(c, img, t, &config);
+        out->bytes_max = config.rules.message_bytes_max;
+        out->codec = config.rules.codec;
+        out->way = LETTERS_SEND;
+    }
+}
+
+void letters_target_find(const struct config *c, const struct image *img,
+                         const struct home_key *source, struct letters_target *out)
+{
+    struct share_settings s = share_settings_of(c, img, source->group);
+    struct slice prefix = s.letters_prefix;
+    *out = (struct letters_target){
+        .way = LETTERS_WAIT, .topic = s.letters_topic, .copy = s.letters_copy};
+    const struct image_topic *t = out->topic.size > 0 ? image_find_topic(img, out->topic) : NULL;
+    if (out->topic.size == 0)
+        out->way = LETTERS_NONE;
+    else if (!slice_equal(slice_of(out->topic.data, MIN(out->topic.size, prefix.size)), prefix))
+        WAIT(out, "does not begin with \"" SLICE_FMT "\" (" PREFIX ")", SLICE_ARG(prefix));
+    else if (t == NULL)
+        missing(c, img, s.letters_create, out);
+    else
+        existing(c, img, t, source->partition, out);
+}

@@ -1,0 +1,103 @@
+/*
+ * The share-partitions whose partitions this node leads. Here they are called queues.
+ *
+ * A queue is loaded from its home (queue_states.h) as soon as this node leads, also without
+ * members. It is dropped when another node leads, or when its row in the image changes.
+ */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "broker/core/net/net.h"
+#include "broker/self.h"
+#include "coord/quorum/quorum.h"
+#include "proto/base/arena.h"
+#include "replication/queues/share_figures.h"
+#include "replication/replicas.h"
+
+struct budget;
+struct homes;
+struct peers;
+struct shares;
+
+struct shares_parts {
+    const struct config *config;
+    struct self *self;
+    struct net *net;
+    struct quorum *quorum;
+    struct replicas *replicas;
+    struct peers *peers;
+    struct homes *homes;
+    struct budget *memory; /* client.memory.max.bytes */
+};
+
+struct shares *shares_start(const struct shares_parts *parts);
+/* The replicas have the roles of this image. */
+void shares_applied(struct shares *s, const struct image *img);
+/* Ends the sessions of a connection, and releases what their members hold. Any thread. */
+void shares_connection_lost(struct shares *s, uint64_t connection);
+/* Before a clean stop: hands out no more records, and gives the members a moment to acknowledge
+ * those that they hold. Main thread. */
+void shares_drain(struct shares *s);
+/* Call it after the connections were closed, and before the homes stop. Main thread. */
+void shares_stop(struct shares *s);
+/* Call it after the network threads have ended. */
+void shares_free(struct shares *s);
+
+/* --- Figures. Any thread; they do not wait. --- */
+
+#define QUEUE_WHY_SIZE 400
+
+struct queue_figures {
+    struct slice group; /* in the arena */
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t state_epoch;
+    int32_t leader_epoch;
+    /* If false, the state is being loaded, and only `why` is set below. Ask again in a moment. */
+    bool loaded;
+    /* Its start_offset and lag are -1 until the first fetch has applied share.auto.offset.reset. */
+    struct share_figures records;
+    /* About the timestamp of the oldest record that is available or held. -1: there is none, or it
+     * has to be read from the disk first. */
+    int64_t oldest_ms;
+    int64_t load_ms;          /* how long loading took */
+    char why[QUEUE_WHY_SIZE]; /* why the load or dead letters wait; "": they do not */
+};
+
+/* Returns the figures of all queues of this group whose partitions this node leads, or of all
+ * groups if `group` is null. */
+struct queue_figures *shares_figures(struct shares *s, struct slice group, struct arena *arena,
+                                     int32_t *count);
+
+/* Since the start of the process. */
+struct shares_totals {
+    struct share_counts records;
+    int64_t sessions; /* open now */
+    int64_t queues;   /* loaded now */
+};
+struct shares_totals shares_totals(struct shares *s);
+
+/* --- Redrive --- */
+
+struct shares_redrive {
+    struct slice group;
+    struct uuid topic_id;
+    int32_t partition;
+    const int64_t *offsets;
+    int32_t offsets_count;
+    /* Gets ERR_NONE once the change is stored, and how many records were finished and are
+     * available now. It is called once, on any thread, maybe at once, and must only pass the work
+     * on.
+     *   ERR_NOT_LEADER_OR_FOLLOWER        ask the leader
+     *   ERR_GROUP_ID_NOT_FOUND            the group has no state for this partition
+     *   ERR_COORDINATOR_LOAD_IN_PROGRESS  ask again in a moment
+     *   ERR_OFFSET_OUT_OF_RANGE           the log lacks one of the offsets; nothing was changed
+     *   ERR_THROTTLING_QUOTA_EXCEEDED     the queue has too many ranges now; nothing was changed
+     *   ERR_REQUEST_TIMED_OUT             the change may still be stored */
+    void (*done)(void *arg, enum error_code err, int32_t reopened);
+    void *arg;
+};
+
+/* Makes finished records available again to this group alone, with a delivery count of 0. Records
+ * that are not finished stay as they are. Any thread. */
+void shares_redrive(struct shares *s, const struct shares_redrive *redrive);

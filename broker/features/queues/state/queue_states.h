@@ -1,0 +1,89 @@
+/*
+ * Stores the state of the share-partitions that this node leads, and writes their dead letters.
+ *
+ * Each share-partition has a home: a partition of the internal topic (state_topic.h). Its leader
+ * claims the state there, and then sends what changes. The home may be led by any node.
+ *
+ *   homes_claim() -> loaded() -> claim_update() -> stored() ... -> claim_close() -> closed()
+ *
+ * An update never fails. It is sent again until it is stored, or until the claim is fenced.
+ *
+ * The functions may be called on any thread and under any lock. They call nothing back. The
+ * callbacks run on one NET thread, without a lock. They may still come after claim_close(), until
+ * closed().
+ */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "broker/core/net/net.h"
+#include "broker/self.h"
+#include "coord/quorum/quorum.h"
+
+struct homes;
+struct home_call;
+struct claim;
+struct share_update;
+
+struct homes_parts {
+    const struct config *config;
+    struct self *self;
+    struct quorum *quorum;
+    struct replicas *replicas;
+    struct peers *peers;
+    struct net *net;
+};
+
+/* Call these three on the main thread. After homes_stop() only closed() is called back, at the
+ * latest when the network threads are freed. homes_free() comes after that. */
+struct homes *homes_start(const struct homes_parts *parts);
+void homes_stop(struct homes *h);
+void homes_free(struct homes *h);
+
+/* The replicas have the roles of a new image. */
+void homes_applied(struct homes *h, const struct image *img);
+/* Serves another node's StoreShares (state_host.h). */
+void homes_serve(struct homes *h, const struct home_call *call);
+
+struct claim_terms {
+    struct slice group; /* it is copied */
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t state_epoch; /* this and the next: from the share-partition's row in the image */
+    int32_t home;
+};
+
+struct claim_callbacks {
+    /* The claim is committed, and earlier claims can store nothing more.
+     * `state` is valid during the call, and NULL if nothing is stored. It has nothing about offsets
+     * at which this log has other records than the log of the state's writer. */
+    void (*loaded)(void *arg, const struct share_update *state);
+    /* All updates up to this number are on the disks of the home's in-sync replicas. */
+    void (*stored)(void *arg, int64_t number);
+    /* These records, which were stored as archiving, have their dead letters now. */
+    void (*archived)(void *arg, int64_t first, int64_t end);
+    /* The row has changed, another claim has replaced this one, or another node leads before
+     * loaded(). Nothing more is stored. Updates without stored() may or may not count. */
+    void (*fenced)(void *arg);
+    /* The last call, after claim_close(). */
+    void (*closed)(void *arg);
+};
+
+/* `callbacks` must outlive the claim. */
+struct claim *homes_claim(struct homes *h, const struct claim_terms *terms,
+                          const struct claim_callbacks *callbacks, void *arg);
+/* Call it only after loaded(). The update is copied. Numbers grow, and are above 0. A record should
+ * be archiving in one update only, because each gets its own letter. */
+void claim_update(struct claim *c, int64_t number, const struct share_update *update);
+/* Updates that are not stored yet may be lost. */
+void claim_close(struct claim *c);
+
+#define CLAIM_REASON_SIZE 400
+
+struct claim_figures {
+    int64_t letters_written; /* under this claim */
+    int64_t letters_failed;  /* tries that failed */
+    /* What updates or dead letters wait for, as a sentence; "": nothing has failed. */
+    char state_waits[CLAIM_REASON_SIZE];
+    char letters_wait[CLAIM_REASON_SIZE];
+};
+void claim_figures(struct claim *c, struct claim_figures *out);

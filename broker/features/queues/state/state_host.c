@@ -1,0 +1,438 @@
+/* See state_host.h. */
+#include "broker/features/queues/state/state_host.h"
+
+#include "broker/core/net/offload.h"
+#include "broker/features/queues/state/state_topic.h"
+#include "coord/image/image_shares.h"
+#include "coord/image/topic_name.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "replication/queues/state_partition.h"
+#include "replication/whole_reads.h"
+
+#define TAIL_BYTES    (2 << 20)
+#define PIECE_BYTES   (1 << 20) /* of one read */
+#define STATES_BYTES  (8 << 20) /* in one answer; further claims have to come again */
+#define LOAD_AGAIN_MS 1000
+
+/* A home that this node leads, in one leader epoch. */
+struct hosted {
+    struct home_host *host;
+    struct uuid topic_id;
+    int32_t index, leader_epoch;
+    bool loading;
+    bool dropped;        /* it is freed when the load has ended */
+    enum error_code err; /* it has to be loaded again */
+    int64_t began_ms;
+
+    /* a BACKGROUND thread's while it is loading */
+    struct home home;
+    enum error_code load_err;
+};
+
+struct home_host {
+    const struct homes_parts *parts;
+    struct net_thread *thread;
+    VEC(struct hosted *) homes; /* by index; NULL: not led here */
+    struct image *swept;        /* the homes have only states with a row in it */
+    struct list parked;         /* struct served */
+    bool stopped;
+};
+
+struct served {
+    struct home_host *host;
+    struct home_call call;
+    struct inbox_message message;
+    struct list link; /* in `parked` */
+    struct waiter waiter;
+    bool woken;           /* guarded by the replica's lock */
+    enum error_code err;  /* likewise */
+    int32_t leader_epoch; /* of the home; -1 for letters */
+    int64_t cut_offset;   /* once the batch is committed; -1: none */
+};
+
+/* --- Homes --- */
+
+static void hosted_free(struct hosted *h)
+{
+    if (h != NULL && h->loading) {
+        h->dropped = true;
+    } else if (h != NULL) {
+        home_deinit(&h->home);
+        free(h);
+    }
+}
+
+static bool has_row(void *arg, const struct home_key *key, int64_t epoch)
+{
+    const struct image_share *row =
+        image_find_share(arg, key->group, key->topic_id, key->partition);
+    return row != NULL && row->epoch == epoch;
+}
+
+static void loaded(void *arg)
+{
+    struct hosted *h = arg;
+    h->loading = false;
+    h->err = h->load_err;
+    if (h->dropped) {
+        hosted_free(h);
+    } else if (h->err != ERR_NONE) {
+        LOG_WARN("could not read the state of share groups, trying again",
+                 "topic=" SLICE_FMT " partition=%d offset=%ld error=%s", SLICE_ARG(QUEUES_TOPIC),
+                 h->index, (long)h->home.end_offset, error_name(h->err));
+    } else {
+        struct image *img = quorum_image(h->host->parts->quorum);
+        home_sweep(&h->home, has_row, img);
+        image_unref(img);
+        LOG_INFO("read the state of share groups", "partition=%d states=%zu bytes=%ld took_ms=%ld",
+                 h->index, h->home.states.count, (long)h->home.seen_bytes,
+                 (long)(clock_monotonic_ms() - h->began_ms));
+    }
+}
+
+/* It reads up to the log's end. Nothing is answered before a later batch is committed. */
+static enum error_code replay(struct hosted *h, struct replica *r)
+{
+    struct replica_view view = replica_view(r);
+    struct replica_read want = {.current_leader_epoch = h->leader_epoch,
+                                .offset = view.log_start_offset,
+                                .last_fetched_epoch = -1,
+                                .upto = READ_TO_LOG_END,
+                                .bytes_max = PIECE_BYTES,
+                                .at_least_one = true};
+    struct buffer piece = {0};
+    h->home.end_offset = view.log_start_offset;
+    enum error_code err = view.online ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    while (err == ERR_NONE && want.offset < view.log_end_offset) {
+        struct slice batch;
+        struct batch_header header;
+        err = replica_read_whole(r, &want, &piece);
+        for (struct slice rest = buffer_slice(&piece);
+             err == ERR_NONE && batch_next(&rest, &batch, &header) == 1;)
+            err = home_see(&h->home, batch, &header, false) == 0 ? ERR_NONE : ERR_INVALID_RECORD;
+        if (err == ERR_NONE && h->home.end_offset <= want.offset)
+            err = ERR_CORRUPT_MESSAGE;
+        want.offset = h->home.end_offset;
+    }
+    buffer_deinit(&piece);
+    return err;
+}
+
+static void load(void *arg)
+{
+    struct hosted *h = arg;
+    struct replica *r = replicas_find(h->host->parts->replicas, h->topic_id, h->index);
+    h->load_err = r != NULL ? replay(h, r) : ERR_NOT_LEADER_OR_FOLLOWER;
+    replica_unref(r);
+    net_call(h->host->thread, loaded, h);
+}
+
+static bool has_role(struct home_host *host, struct uuid topic_id, int32_t index, int32_t epoch)
+{
+    struct replica *r = replicas_find(host->parts->replicas, topic_id, index);
+    struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
+    replica_unref(r);
+    return view.online && view.role == PARTITION_LEADER && view.leader_epoch == epoch;
+}
+
+/* Returns NULL unless this node leads the home, by the image and by its replica. So the image is
+ * newer than every image by which an earlier leader took a claim. */
+static struct hosted *hosted_find(struct home_host *host, const struct image_topic *t,
+                                  int32_t index)
+{
+    const struct image_partition *p = &t->partitions[index];
+    while (host->homes.count <= (size_t)index)
+        vec_push(&host->homes, NULL);
+    struct hosted *h = host->homes.items[index];
+    bool leads = p->leader == host->parts->self->id;
+    bool outdated = h != NULL && !h->loading && h->err != ERR_NONE &&
+                    clock_monotonic_ms() - h->began_ms >= LOAD_AGAIN_MS;
+    if (h != NULL && leads && h->leader_epoch == p->leader_epoch && !outdated)
+        return h;
+    hosted_free(h);
+    host->homes.items[index] = NULL;
+    if (!leads || !has_role(host, t->id, index, p->leader_epoch))
+        return NULL;
+    host->homes.items[index] = h = mem_alloc(sizeof(*h));
+    *h = (struct hosted){.host = host,
+                         .topic_id = t->id,
+                         .index = index,
+                         .leader_epoch = p->leader_epoch,
+                         .loading = true,
+                         .began_ms = clock_monotonic_ms()};
+    home_init(&h->home, TAIL_BYTES);
+    offload_run(host->parts->net->offload, load, h);
+    return h;
+}
+
+void home_host_applied(struct home_host *host, struct image *img)
+{
+    const struct image_topic *t = home_topic_find(img);
+    bool same_rows = host->swept != NULL && host->swept->shares == img->shares;
+    for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
+        struct hosted *h = hosted_find(host, t, i);
+        if (h != NULL && !h->loading && !same_rows)
+            home_sweep(&h->home, has_row, img);
+    }
+    image_unref(host->swept);
+    host->swept = image_ref(img);
+}
+
+/* --- Appending --- */
+
+static enum error_code check_append(void *arg, struct partition *p)
+{
+    const struct served *s = arg;
+    return partition_check_leader(p, s->leader_epoch) != ERR_NONE ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                                  : ERR_NONE;
+}
+
+/* *header gets the batch's offset. */
+static enum error_code append(struct served *s, struct replica *r, struct slice batch,
+                              struct batch_header *header)
+{
+    struct partition_append_result result;
+    enum error_code err = replica_append_checked(r, (uint8_t *)(uintptr_t)batch.data, batch.size,
+                                                 header, -1, check_append, s, &result);
+    if (err != ERR_NONE)
+        return err;
+    if (!result.duplicate) {
+        traffic_add(r->traffic, TRAFFIC_RECORDS_IN, (uint64_t)header->records_count);
+        traffic_add(r->traffic, TRAFFIC_BYTES_IN, batch.size);
+    }
+    header->base_offset = result.base_offset;
+    header->leader_epoch = s->leader_epoch;
+    s->waiter.offset = result.end_offset;
+    s->waiter.cuts = result.cuts;
+    return ERR_NONE;
+}
+
+static enum error_code letters_append(struct served *s, struct replica *r)
+{
+    struct buffer inflated = {0}, rebuilt = {0};
+    struct validate_rules rules;
+    struct validated v = {0};
+    struct slice batch;
+    int64_t now_ms = self_wall_ms(s->host->parts->self);
+    replica_rules(r, &rules);
+    enum error_code err =
+        validate_produce(s->call.in->letters, &rules, now_ms, s->call.arena, &inflated, &v);
+    if (err == ERR_NONE)
+        err = validated_finish(&v, &rules, now_ms, &inflated, &rebuilt, &batch);
+    if (err == ERR_NONE)
+        err = append(s, r, batch, &v.header);
+    s->call.out->error_message =
+        v.record_errors_count > 0 ? v.record_errors[0].message : v.error_message;
+    buffer_deinit(&inflated);
+    buffer_deinit(&rebuilt);
+    return err;
+}
+
+/* A claim that does not fit this image is refused for now, because either node may be behind. An
+ * update needs only its ticket: a former leader still stores what its members acknowledge. */
+static enum error_code change_check(const struct image *img, const struct store_shares_request *in,
+                                    const struct store_shares_change *change,
+                                    struct home_value *value)
+{
+    struct home_key key;
+    if (home_key_decode(change->key, &key) != 0 || home_value_decode(change->value, value) != 0 ||
+        value->kind == HOME_SNAPSHOT)
+        return ERR_INVALID_REQUEST;
+    if (value->kind == HOME_UPDATE)
+        return ERR_NONE;
+    const struct image_share *row = image_find_share(img, key.group, key.topic_id, key.partition);
+    const struct image_topic *t = image_find_topic_by_id(img, key.topic_id);
+    const struct image_partition *p = t != NULL ? image_find_partition(t, key.partition) : NULL;
+    return row != NULL && row->epoch == value->state_epoch && row->home == in->partition &&
+                   p != NULL && p->leader == in->node_id
+               ? ERR_NONE
+               : ERR_UNKNOWN_LEADER_EPOCH;
+}
+
+/* `offset` is that of the first change that was appended. */
+static void changes_answer(struct served *s, const struct home *home,
+                           const struct home_value *values, int64_t offset)
+{
+    struct buffer state = {0};
+    size_t bytes = 0;
+    for (int32_t i = 0; i < s->call.out->results_count; i++) {
+        struct store_shares_result *result = &s->call.out->results[i];
+        if (result->error_code != ERR_NONE)
+            continue;
+        buffer_clear(&state);
+        enum error_code err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
+        if (values[i].kind == HOME_UPDATE || bytes < STATES_BYTES)
+            err = home_answer(home, s->call.in->changes[i].key, &values[i], offset, &state);
+        offset++;
+        bytes += state.size;
+        result->error_code = (int16_t)err;
+        result->state = arena_copy(s->call.arena, buffer_slice(&state));
+    }
+    buffer_deinit(&state);
+}
+
+static size_t changes_bytes(const struct store_shares_request *in)
+{
+    size_t bytes = 0;
+    FOR_EACH (change, in->changes, in->changes_count)
+        bytes += change->value.size;
+    return bytes;
+}
+
+static enum error_code changes_append(struct served *s, const struct image *img, struct replica *r,
+                                      struct hosted *h)
+{
+    struct home *home = &h->home;
+    const struct store_shares_request *in = s->call.in;
+    struct store_shares_response *out = s->call.out;
+    size_t count = (size_t)MAX(in->changes_count, 0);
+    struct home_value *values = arena_need(s->call.arena, sizeof(*values) * count);
+    int64_t now_ms = clock_wall_ms();
+    struct batch_builder builder;
+    struct buffer batch = {0};
+    struct batch_header header;
+    enum error_code err = ERR_NONE;
+    batch_builder_init(&builder);
+    if (changes_bytes(in) < STATES_BYTES) /* both together have to fit into a segment */
+        home_snapshots(home, now_ms, &builder);
+    int32_t snapshots = builder.header.records_count;
+    out->results = arena_need(s->call.arena, sizeof(*out->results) * count);
+    out->results_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        out->results[i].error_code = (int16_t)change_check(img, in, &in->changes[i], &values[i]);
+        if (out->results[i].error_code == ERR_NONE)
+            batch_builder_append(&builder, now_ms, in->changes[i].key, in->changes[i].value,
+                                 SLICE(""), 0);
+    }
+    if (builder.header.records_count > snapshots) {
+        CHECK(batch_builder_finish(&builder, CODEC_NONE, 0, &batch) == 0 &&
+              batch_header_decode(buffer_slice(&batch), &header) == 0);
+        err = append(s, r, buffer_slice(&batch), &header);
+    }
+    /* The log was opened again after a failure, and has other batches now. */
+    if (err == ERR_NONE && batch.size > 0 && header.base_offset != home->end_offset)
+        err = h->err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
+    if (err == ERR_NONE && batch.size > 0) {
+        CHECK(home_see(home, buffer_slice(&batch), &header, true) == 0);
+        changes_answer(s, home, values, header.base_offset + snapshots);
+        s->cut_offset = home_cut(home);
+    }
+    batch_builder_deinit(&builder);
+    buffer_deinit(&batch);
+    return err;
+}
+
+static enum error_code store(struct served *s, const struct image *img, struct replica *r)
+{
+    const struct image_topic *t = image_find_topic_by_id(img, r->topic_id);
+    if (t == NULL || image_find_partition(t, r->index) == NULL)
+        return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (s->call.in->letters.size > 0)
+        return topic_name_is_internal(t->name) ? ERR_INVALID_TOPIC_EXCEPTION : letters_append(s, r);
+    if (!topic_holds_queues(t))
+        return ERR_INVALID_TOPIC_EXCEPTION;
+    struct hosted *h = hosted_find(s->host, t, r->index);
+    if (h == NULL)
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    if (h->loading || h->err != ERR_NONE)
+        return h->loading ? ERR_COORDINATOR_LOAD_IN_PROGRESS : h->err;
+    s->leader_epoch = h->leader_epoch;
+    return changes_append(s, img, r, h);
+}
+
+/* --- A call --- */
+
+static void log_cut(const struct served *s)
+{
+    struct replicas *rs = s->host->parts->replicas;
+    struct replica *r = replicas_find(rs, s->call.in->topic_id, s->call.in->partition);
+    int64_t start;
+    enum error_code err =
+        r != NULL ? replica_delete_records(rs, r, s->cut_offset, &start) : ERR_NONE;
+    if (err != ERR_NONE) /* the next cut makes up for it */
+        LOG_DEBUG("could not delete outdated state of share groups", "error=%s", error_name(err));
+    replica_unref(r);
+}
+
+static void finish(struct inbox_message *message)
+{
+    struct served *s = CONTAINER_OF(message, struct served, message);
+    waiter_remove(&s->waiter);
+    list_remove(&s->link);
+    if (s->err == ERR_NONE && s->cut_offset >= 0 && !s->host->stopped)
+        log_cut(s);
+    s->call.out->error_code = (int16_t)s->err;
+    if (s->err != ERR_NONE)
+        s->call.out->results_count = 0;
+    s->call.done(s->call.arg);
+    free(s);
+}
+
+static void wake(struct waiter *w, enum error_code err)
+{
+    struct served *s = CONTAINER_OF(w, struct served, waiter);
+    s->err = err;
+    s->woken = true;
+    net_post(s->host->thread, &s->message);
+}
+
+static void begin(struct inbox_message *message)
+{
+    struct served *s = CONTAINER_OF(message, struct served, message);
+    const struct homes_parts *parts = s->host->parts;
+    const struct store_shares_request *in = s->call.in;
+    struct image *img = s->host->stopped ? NULL : quorum_image(parts->quorum);
+    struct replica *r =
+        img != NULL ? replicas_find(parts->replicas, in->topic_id, in->partition) : NULL;
+    enum error_code err = r != NULL ? store(s, img, r) : ERR_NOT_LEADER_OR_FOLLOWER;
+    s->message.run = finish;
+    if (err == ERR_NONE && waiter_park(r, &s->waiter, &err))
+        list_push_back(&s->host->parked, &s->link);
+    else
+        wake(&s->waiter, err);
+    replica_unref(r);
+    image_unref(img);
+}
+
+void home_host_serve(struct home_host *host, const struct home_call *call)
+{
+    struct served *s = mem_alloc(sizeof(*s));
+    *s = (struct served){.host = host,
+                         .call = *call,
+                         .message.run = begin,
+                         .waiter = {.kind = WAIT_HIGH_WATERMARK, .wake = wake},
+                         .leader_epoch = -1,
+                         .cut_offset = -1};
+    if (net_is_current(host->thread))
+        begin(&s->message);
+    else
+        net_post(host->thread, &s->message);
+}
+
+struct home_host *home_host_new(const struct homes_parts *parts, struct net_thread *thread)
+{
+    struct home_host *host = mem_alloc(sizeof(*host));
+    *host = (struct home_host){.parts = parts, .thread = thread};
+    list_init(&host->parked);
+    return host;
+}
+
+void home_host_stop(struct home_host *host)
+{
+    host->stopped = true;
+    LIST_FOR_EACH (s, &host->parked, struct served, link) {
+        waiter_remove(&s->waiter);
+        if (!s->woken)
+            wake(&s->waiter, ERR_NOT_LEADER_OR_FOLLOWER);
+    }
+    FOR_EACH (h, host->homes.items, host->homes.count)
+        hosted_free(*h);
+    vec_deinit(&host->homes);
+}
+
+void home_host_free(struct home_host *host)
+{
+    image_unref(host->swept);
+    free(host);
+}

@@ -1,0 +1,234 @@
+/* Makes sure that this broker uses the cluster's store, and that no copy of the cluster does.
+ * Deletes the objects of deleted topics. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "broker/core/net/offload.h"
+#include "broker/features/tier/tiers_internal.h"
+#include "coord/image/image_diff.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "replication/tier/marks.h"
+#include "replication/tier/restore_points.h"
+
+#define AGAIN_MS_MIN       1000 /* an upload may arrive after its topic's objects were deleted */
+#define VERIFY_MS_MIN      60000
+#define VERIFIES_PER_DELAY 4 /* so that a copy is found before it deletes anything */
+
+struct chore {
+    struct tiering *t;
+    struct image *img; /* with a reference */
+    struct tier_options options;
+    struct tier_outcome outcome;
+    bool verifies;
+    int found;
+};
+
+/* Nodes that have lost all disks may start as an empty cluster with the same cluster.id. Its
+ * restore points would replace those that can bring the real one back. */
+static int check_unused(struct chore *c)
+{
+    struct point_objects all = {0};
+    int err = points_list(&c->t->hands, c->options.prefix, &all, &c->outcome);
+    FOR_EACH (o, all.list.items, all.list.count) {
+        if (err != 0 || o->is_tail || o->generation < c->options.generation)
+            continue;
+        snprintf(c->outcome.reason, sizeof(c->outcome.reason),
+                 "it has restore points of an earlier cluster with this cluster.id: run `millrace "
+                 "restore`, or use another remote.storage.url");
+        err = -EEXIST;
+    }
+    vec_deinit(&all.list);
+    return err;
+}
+
+/* Requests carry the store's time, so that a clock that goes wrong later stops no consumer. But a
+ * cluster does not begin with one. */
+static int check_clock(struct chore *c)
+{
+    long long ahead_s = c->t->host.ahead_ms(c->t->host.store.arg) / 1000;
+    if (ahead_s == 0)
+        return 0;
+    snprintf(c->outcome.reason, sizeof(c->outcome.reason),
+             "this node's clock is %lld s %s the store's: set it", llabs(ahead_s),
+             ahead_s > 0 ? "behind" : "ahead of");
+    return -ETIME;
+}
+
+static int propose_store(struct chore *c)
+{
+    struct slice id = slice_from_text(c->t->own_id);
+    struct command_config_op op = {SLICE(TIER_STORES), CONFIG_APPEND, id};
+    struct buffer command = {0};
+    /* The mark comes first, because it creates a folder store. It is harmless in any store. */
+    int err = tier_mark_store(&c->t->hands, &c->options, id, &c->outcome);
+    if (err != 0 || (err = check_clock(c)) != 0 || (err = check_unused(c)) != 0)
+        return err;
+    command_encode_alter_resource(
+        &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
+    (void)!tiering_submit(c->t, &command);
+    return -ESTALE; /* the next image tells whose id counts */
+}
+
+static int count_commit(void *arg, int64_t number)
+{
+    struct tiering *t = arg;
+    char name[32];
+    snprintf(name, sizeof(name), TIER_COUNT "%d", t->parts.self->id);
+    if (tiering_set(t, name, number) != ERR_NONE)
+        return -ESTALE;
+    t->count = number;
+    return 0;
+}
+
+static int look_for_copy(struct chore *c)
+{
+    struct tiering *t = c->t;
+    int32_t id = t->parts.self->id;
+    struct tier_count count = {.store_id = image_tier_store(c->img),
+                               .node_id = id,
+                               .number = MAX(image_tier_count(c->img, id), t->count),
+                               .commit = count_commit,
+                               .arg = t};
+    int err = tier_count(&t->hands, &c->options, &count, &c->outcome);
+    if (count.is_copied)
+        LOG_ERROR("a copy of this cluster uses the same store",
+                  "next=\"neither deletes anything there; stop the copy, see docs/tiers.md\"");
+    return err;
+}
+
+static int verify(struct chore *c)
+{
+    struct slice id = image_tier_store(c->img);
+    bool writes = !image_tier_is_read_only(c->img);
+    if (slice_is_null(id))
+        return writes ? propose_store(c) : -ESTALE;
+    int err = tier_check_store(&c->t->hands, &c->options, id, &c->outcome);
+    if (err == 0 && writes)
+        err = tier_mark_generation(&c->t->hands, &c->options, &c->outcome);
+    return err == 0 && writes ? look_for_copy(c) : err;
+}
+
+struct sought {
+    struct uuid topic_id;
+    bool deleted;
+};
+
+static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
+{
+    struct sought *s = arg;
+    s->deleted = s->deleted || (partition < 0 && uuid_equal(topic_id, s->topic_id));
+}
+
+static bool is_spared(struct tiering *t, struct uuid topic_id)
+{
+    bool spared = false;
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&t->lock);
+    FOR_EACH (lost, t->lost.items, t->lost.count)
+        spared = spared || (uuid_equal(lost->id, topic_id) && now_ms < lost->until_ms);
+    mutex_unlock(&t->lock);
+    return spared;
+}
+
+/* A topic that is merely unknown may be newer than the image, or than a restored backup. */
+static bool is_deleted(void *arg, struct uuid topic_id)
+{
+    struct chore *c = arg;
+    struct sought s = {topic_id, false};
+    if (is_spared(c->t, topic_id)) {
+        c->found++;
+        return false;
+    }
+    return image_find_topic_by_id(c->img, topic_id) == NULL &&
+           quorum_each_removal(c->t->parts.quorum, -1, removal_found, &s) == 0 && s.deleted;
+}
+
+static int sweep_topics(struct chore *c)
+{
+    struct tier_topics topics = {is_deleted, c, 0};
+    int err = tier_sweep_topics(&c->t->hands, &c->options, &topics, &c->outcome);
+    c->found += topics.found;
+    return err;
+}
+
+static void chore_run(void *arg)
+{
+    struct chore *c = arg;
+    struct tiering *t = c->t;
+    int err = c->outcome.err = c->verifies ? verify(c) : sweep_topics(c);
+    c->outcome.store_failed = c->outcome.store_failed || (c->verifies && err != 0);
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&t->lock);
+    if (tiering_note(t, &c->outcome))
+        LOG_WARN("could not delete the objects of deleted topics", "reason=\"%s\"",
+                 c->outcome.reason);
+    bool soon = c->verifies || t->topics_again || (c->found > 0 && err == 0);
+    if (!c->outcome.store_failed && !(c->verifies && t->verified)) {
+        t->topics_ms = now_ms + (soon ? MAX(c->options.delete_delay_ms, (int64_t)AGAIN_MS_MIN)
+                                      : c->options.sweep_ms);
+        t->topics_again = false;
+    }
+    if (c->verifies && err == 0)
+        t->verify_ms =
+            now_ms + MAX(c->options.delete_delay_ms / VERIFIES_PER_DELAY, (int64_t)VERIFY_MS_MIN);
+    else if (err == -ESTALE && !slice_is_null(image_tier_store(c->img)))
+        t->verify_ms = now_ms + AGAIN_MS_MIN;
+    t->verified = t->verified || err == 0;
+    if (err == -ESTALE)
+        t->retry_ms = now_ms + AGAIN_MS_MIN;
+    t->house_busy = false;
+    mutex_unlock(&t->lock);
+    tiering_wake(t);
+    image_unref(c->img);
+    free(c);
+}
+
+/* Topics that were deleted before this process began need no note: its first search waits, too. */
+static void note_lost(struct tiering *t, const struct image *before, const struct image *img,
+                      int64_t now_ms)
+{
+    int64_t until_ms = now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS);
+    struct image_diff diff = image_diff_begin(before, img, false);
+    while (before != img && image_diff_next(&diff)) {
+        if (diff.after != NULL || (diff.before->partitions[0].tier == NULL &&
+                                   !image_topic_is_tiered(before, diff.before)))
+            continue;
+        mutex_lock(&t->lock);
+        while (t->lost.count > 0 && t->lost.items[0].until_ms < now_ms)
+            vec_remove(&t->lost, 0);
+        vec_push(&t->lost, ((struct lost_topic){diff.before->id, until_ms}));
+        t->topics_ms = MIN(t->topics_ms, until_ms);
+        t->topics_again = true;
+        mutex_unlock(&t->lock);
+    }
+}
+
+void house_keep(struct tiering *t, const struct image *before, const struct image *img)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    note_lost(t, before, img, now_ms);
+    bool named = !slice_is_null(image_tier_store(img));
+    bool in_charge = img->slots[0].node_id == t->parts.self->id && !image_tier_is_read_only(img);
+    /* Only an image with this process's registration has all counts of the earlier ones. */
+    const struct image_broker *own = image_find_broker(img, t->parts.self->id);
+    if (named && (own == NULL || !uuid_equal(own->incarnation, t->parts.self->incarnation)))
+        return;
+    mutex_lock(&t->lock);
+    bool verifies = now_ms >= t->verify_ms;
+    bool sweeps = t->verified && in_charge && now_ms >= t->topics_ms;
+    bool may = now_ms >= t->retry_ms || (named && t->failures == 0);
+    bool begins = !t->house_busy && may && (verifies || sweeps);
+    t->house_busy = t->house_busy || begins;
+    mutex_unlock(&t->lock);
+    if (!begins)
+        return;
+    struct chore *c = mem_zalloc(sizeof(*c));
+    *c = (struct chore){.t = t,
+                        .img = image_ref((struct image *)img),
+                        .options = tiering_options(t, img),
+                        .verifies = verifies};
+    offload_run(t->workers, chore_run, c);
+}

@@ -1,0 +1,13 @@
+/* Writes restore points (replication/tier/restore_points.h), if remote.storage.restore.key is set.
+ * Each broker uploads its tails. One of them uploads the metadata, and deletes what is outdated. */
+#pragma once
+
+#include "proto/base/check.h"
+
+struct restore_points;
+struct tiering;
+
+/* 0, or -errno after logging it. *out stays NULL without the key. */
+int restore_points_start(struct tiering *t, struct restore_points **out) MUST_CHECK;
+/* Call it after the store was stopped. It frees them. NULL is allowed. */
+void restore_points_stop(struct restore_points *p);

@@ -1,0 +1,46 @@
+/* What s3.c and s3_request.c share. */
+#pragma once
+
+#include "broker/features/tier/store/addresses.h"
+#include "broker/features/tier/store/credentials.h"
+#include "broker/features/tier/store/lanes.h"
+#include "proto/base/thread.h"
+
+#define S3_TRANSFERS_MAX (2 * LANE_CALLS + LANE_AHEAD_CALLS)
+
+struct s3 {
+    /* constant */
+    struct lanes lanes;
+    struct bucket bucket;
+    char region[ADDRESS_REGION_MAX + 2];
+    int64_t timeout_ms;
+    struct web *web;
+    struct credentials *credentials;
+
+    atomic_bool deletes_singly;
+
+    struct mutex lock;
+    pthread_cond_t room;
+    int running, allowed; /* guarded by lock; transfers */
+};
+
+struct s3_request {
+    const char *method;
+    const char *key;   /* NULL: the bucket itself */
+    const char *query; /* as sigv4.h needs it; NULL: none */
+    const char *range; /* the header; NULL: none */
+    const struct store_part *parts;
+    int parts_count;
+    int64_t bytes; /* that the answer is expected to have */
+    /* As in struct web_request. restart() is called before each attempt. */
+    bool (*take)(void *arg, struct web_answer *answer, struct slice piece);
+    void (*restart)(void *arg);
+    /* Reads a 2xx answer. Returns 0 or -errno; with -EPROTO the request is repeated. It sets
+     * answer.failure for an error. NULL: any such answer is good. */
+    int (*judge)(void *arg, struct web_answer *answer);
+    void *arg;
+    int status; /* set to that of the last answer */
+};
+
+/* Signs and sends it, and repeats it while that may help. Returns a call's err, and its reason. */
+int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE]) MUST_CHECK;

@@ -1,0 +1,263 @@
+/* One request to S3: its signature, its repetitions, and the cause if it fails. */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "broker/features/tier/store/s3_internal.h"
+#include "broker/features/tier/store/xml.h"
+#include "proto/base/base64.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "proto/base/rng.h"
+
+#define ATTEMPTS_MAX     5
+#define PAUSE_MS         100 /* at most, after the first attempt; then twice as long */
+#define BYTES_PER_MS_MIN 100
+#define SKEW_MS          (4 * 60000) /* some stores allow only five minutes */
+#define PIECE_BYTES      (128 << 10)
+
+struct sending {
+    struct s3 *s;
+    struct s3_request *r;
+    char md5[64]; /* the header; "": there is no body */
+    struct aws_keys keys;
+    int64_t ahead_ms; /* with which it was signed */
+    char code[64];    /* of the error in the answer */
+    char *reason;
+};
+
+/* --- Sending once --- */
+
+static int digest_body(struct sending *x)
+{
+    const struct s3_request *r = x->r;
+    uint8_t digest[EVP_MAX_MD_SIZE], *piece = mem_alloc(PIECE_BYTES);
+    unsigned size = 0;
+    struct buffer text = {0};
+    EVP_MD_CTX *md = EVP_MD_CTX_new();
+    int64_t n = EVP_DigestInit_ex(md, EVP_md5(), NULL) == 1 ? 1 : -ENOTSUP;
+    for (int64_t at = 0; n > 0; at += n)
+        if ((n = web_parts_read(r->parts, r->parts_count, at, piece, PIECE_BYTES)) > 0)
+            CHECK(EVP_DigestUpdate(md, piece, (size_t)n) == 1);
+    if (n == 0)
+        CHECK(EVP_DigestFinal_ex(md, digest, &size) == 1);
+    else
+        snprintf(x->reason, STORE_REASON_SIZE, "the MD5 of an upload: %s", strerror((int)-n));
+    base64_append(&text, slice_of(digest, size));
+    snprintf(x->md5, sizeof(x->md5), "content-md5:" SLICE_FMT, SLICE_ARG(buffer_slice(&text)));
+    buffer_deinit(&text);
+    EVP_MD_CTX_free(md);
+    free(piece);
+    return (int)n;
+}
+
+static const char *text_of(struct slice printed)
+{
+    return (const char *)printed.data;
+}
+
+static struct web_answer exchange(struct sending *x, bool fresh)
+{
+    const struct s3 *s = x->s;
+    const struct s3_request *r = x->r;
+    const struct bucket *b = &s->bucket;
+    struct buffer signature = {0};
+    struct arena a;
+    char time[SIGV4_TIME_SIZE], payload[SIGV4_HEX_SIZE] = "UNSIGNED-PAYLOAD";
+    arena_init(&a, 0);
+    sigv4_time(clock_wall_ms() + x->ahead_ms, time);
+    /* The signature covers an object through its MD5, which spares a second hash. */
+    if (strcmp(r->method, "PUT") != 0)
+        sigv4_hash(r->parts_count > 0 ? slice_of(r->parts->bytes, (size_t)r->parts->size)
+                                      : SLICE(""),
+                   payload);
+    const char *query = r->query != NULL ? r->query : "";
+    const char *path = r->key != NULL
+                           ? text_of(arena_printf(&a, "%s/%s%s", b->path, b->prefix, r->key))
+                       : b->path[0] != '\0' ? b->path
+                                            : "/";
+    struct web_request web = {
+        .method = r->method,
+        .url = text_of(arena_printf(&a, "%s://%s%s%s%s", b->scheme, b->host, path,
+                                    *query != '\0' ? "?" : "", query)),
+        .headers = {x->md5[0] != '\0' ? x->md5 : NULL,
+                    text_of(arena_printf(&a, "host:%s", b->host)),
+                    text_of(arena_printf(&a, "x-amz-content-sha256:%s", payload)),
+                    text_of(arena_printf(&a, "x-amz-date:%s", time)),
+                    x->keys.token[0] != '\0'
+                        ? text_of(arena_printf(&a, "x-amz-security-token:%s", x->keys.token))
+                        : NULL,
+                    r->range},
+        .parts = r->parts,
+        .parts_count = r->parts_count,
+        .take = r->take,
+        .arg = r->arg,
+        .silence_ms = s->timeout_ms / 2,
+        .timeout_ms = s->timeout_ms +
+                      (r->bytes + web_parts_size(r->parts, r->parts_count)) / BYTES_PER_MS_MIN,
+        .fresh = fresh};
+    sigv4_sign(
+        &(struct sigv4_request){r->method, path, query, web.headers, 5, payload, time, s->region},
+        &x->keys, &signature);
+    web.headers[6] = (const char *)signature.data;
+    struct web_answer answer = web_ask(s->web, &web);
+    buffer_deinit(&signature);
+    arena_deinit(&a);
+    return answer;
+}
+
+/* A store that asks for less gets half as many transfers. Each success allows one more. */
+static struct web_answer exchange_in_turn(struct sending *x, bool fresh)
+{
+    struct s3 *s = x->s;
+    mutex_lock(&s->lock);
+    while (s->running >= s->allowed)
+        pthread_cond_wait(&s->room, &s->lock.m);
+    s->running++;
+    mutex_unlock(&s->lock);
+    struct web_answer a = atomic_load(&s->lanes.stopped)
+                              ? (struct web_answer){.local_err = -ECANCELED}
+                              : exchange(x, fresh);
+    mutex_lock(&s->lock);
+    if (a.status == 503 || a.status == 429)
+        s->allowed = MAX(s->allowed / 2, 2);
+    else if (a.status / 100 == 2)
+        s->allowed = MIN(s->allowed + 1, S3_TRANSFERS_MAX);
+    s->running--;
+    pthread_cond_broadcast(&s->room);
+    mutex_unlock(&s->lock);
+    return a;
+}
+
+/* --- What a refusal means --- */
+
+static bool is(const struct sending *x, const char *code)
+{
+    return strcmp(x->code, code) == 0;
+}
+
+/* Not all stores name the clock as the cause, so any refusal counts. */
+static bool clock_adjusted(struct sending *x, const struct web_answer *a)
+{
+    struct tm tm = {0};
+    if (strptime(a->date, "%a, %d %b %Y %H:%M:%S", &tm) == NULL)
+        return false;
+    int64_t ahead_ms = (int64_t)timegm(&tm) * 1000 - clock_wall_ms();
+    if (llabs(ahead_ms - x->ahead_ms) < SKEW_MS)
+        return false;
+    if (llabs(ahead_ms) < SKEW_MS) /* the clock was set */
+        ahead_ms = 0;
+    if (llabs(atomic_exchange(&x->s->lanes.ahead_ms, ahead_ms) - ahead_ms) >= SKEW_MS &&
+        ahead_ms != 0)
+        LOG_WARN("this node's clock differs from the store's",
+                 "store_ahead_s=%lld next=\"requests carry the store's time; set the clock\"",
+                 (long long)(ahead_ms / 1000));
+    return true;
+}
+
+/* The store's own message is never shown, because it may repeat a key. */
+static void explain(const struct sending *x, const struct web_answer *a, char *out, size_t size)
+{
+    const struct s3 *s = x->s;
+    const char *source = credentials_source(s->credentials);
+    char region[sizeof(a->region)];
+    if (!xml_text(buffer_slice(&a->body), "Region", region, sizeof(region)))
+        memcpy(region, a->region, sizeof(region));
+    if (address_is_region(region) && strcmp(region, s->region) != 0 && a->status < 403)
+        snprintf(out, size, "the bucket is in the region %s: set remote.storage.region=%s", region,
+                 region);
+    else if (a->status / 100 == 3)
+        snprintf(out, size,
+                 "it redirects: check remote.storage.region and remote.storage.endpoint");
+    else if (is(x, "NoSuchBucket"))
+        snprintf(out, size, "the bucket does not exist: create it, or correct remote.storage.url");
+    else if (is(x, "InvalidAccessKeyId"))
+        snprintf(out, size, "the store does not know the key id from %s", source);
+    else if (is(x, "SignatureDoesNotMatch"))
+        snprintf(out, size, "the secret key from %s is wrong", source);
+    else if (strstr(x->code, "Token") != NULL)
+        snprintf(out, size, "the session token from %s is wrong or has expired", source);
+    else if (is(x, "RequestTimeTooSkewed"))
+        snprintf(out, size, "this node's clock differs too much from the store's");
+    else if (a->status == 401 || a->status == 403)
+        snprintf(out, size, "the key from %s is wrong, or may not %s here", source, x->r->method);
+    else if (x->code[0] == '\0' && a->status < 429)
+        snprintf(out, size, "this is no answer of S3: check remote.storage.endpoint");
+    else
+        snprintf(out, size, a->status >= 429 ? "the store is busy or down" : "the store refuses");
+}
+
+/* Returns the error; -EAGAIN if another attempt may help. */
+static int refused(struct sending *x, struct web_answer *a)
+{
+    char sentence[128];
+    explain(x, a, sentence, sizeof(sentence));
+    if (a->status == 404 && is(x, "NoSuchKey")) {
+        snprintf(a->failure, sizeof(a->failure), "the object is missing");
+        return -ENOENT;
+    }
+    if (a->status == 416) {
+        snprintf(a->failure, sizeof(a->failure), "the object is too short");
+        return -ERANGE;
+    }
+    snprintf(a->failure, sizeof(a->failure), "%.114s (%d%s%.30s)", sentence, a->status,
+             x->code[0] != '\0' ? " " : "", x->code);
+    bool denied = a->status == 400 || a->status == 401 || a->status == 403;
+    if ((a->status >= 500 && a->status != 501) || a->status == 429 || a->status == 408 ||
+        a->status == 200 || is(x, "RequestTimeout") || is(x, "BadDigest") ||
+        is(x, "IncompleteBody") || (denied && clock_adjusted(x, a)) ||
+        (denied && credentials_refused(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys)))
+        return -EAGAIN;
+    return a->status == 401 || a->status == 403 ? -EACCES : -EIO;
+}
+
+static int attempt(struct sending *x, bool fresh)
+{
+    struct s3_request *r = x->r;
+    x->ahead_ms = atomic_load(&x->s->lanes.ahead_ms);
+    if (!credentials_get(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys, x->reason))
+        return -EACCES;
+    if (r->restart != NULL)
+        r->restart(r->arg);
+    struct web_answer a = exchange_in_turn(x, fresh);
+    xml_text(xml_find(buffer_slice(&a.body), "Error"), "Code", x->code, sizeof(x->code));
+    r->status = a.status;
+    int err;
+    if (a.status == 0)
+        err = a.local_err == -ENOENT || a.lasting ? -EIO : a.local_err != 0 ? a.local_err : -EAGAIN;
+    else if (a.status / 100 != 2 || (x->code[0] != '\0' && strcmp(r->method, "POST") != 0))
+        err = refused(x, &a);
+    else
+        err = r->judge != NULL ? r->judge(r->arg, &a) : 0;
+    if (err != 0)
+        snprintf(x->reason, STORE_REASON_SIZE, "s3://%.63s: %s", x->s->bucket.name, a.failure);
+    buffer_deinit(&a.body);
+    return err == -EPROTO ? -EAGAIN : err;
+}
+
+static void pause_before(const struct s3 *s, int attempts)
+{
+    uint16_t chance;
+    rng_system_bytes(&chance, sizeof(chance));
+    int most_ms = PAUSE_MS << (attempts - 1);
+    int left_ms = most_ms / 2 + chance % (most_ms / 2);
+    for (; left_ms > 0 && !atomic_load(&s->lanes.stopped); left_ms -= PAUSE_MS)
+        usleep((useconds_t)MIN(left_ms, PAUSE_MS) * 1000);
+}
+
+int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE])
+{
+    struct sending x = {.s = s, .r = r, .reason = reason};
+    int err = r->parts_count > 0 ? digest_body(&x) : 0;
+    if (err != 0)
+        return err == -ENOENT ? -EIO : err;
+    int64_t end_ms = clock_monotonic_ms() + s->timeout_ms;
+    for (int attempts = 1; (err = attempt(&x, attempts > 1)) == -EAGAIN; attempts++) {
+        if (attempts == ATTEMPTS_MAX || clock_monotonic_ms() >= end_ms)
+            return -EIO;
+        pause_before(s, attempts);
+    }
+    return err;
+}

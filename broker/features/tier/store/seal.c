@@ -1,0 +1,83 @@
+/* Calls OpenSSL. */
+#include "broker/features/tier/store/seal.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+
+#include "proto/base/rng.h"
+
+#define FORMAT      1
+#define HEAD_SIZE   17
+#define TAG_SIZE    16
+#define KEY_SIZE    32
+#define NONCE_SIZE  12
+#define ITERATIONS  100000
+#define BLOCK_BYTES (256 << 10)
+
+struct span {
+    struct fs_file file;
+    int64_t position;
+};
+
+static EVP_CIPHER_CTX *cipher_new(const char *secret, const uint8_t head[HEAD_SIZE], bool encrypts)
+{
+    uint8_t made[KEY_SIZE + NONCE_SIZE];
+    EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
+    CHECK(PKCS5_PBKDF2_HMAC(secret, -1, head, HEAD_SIZE, ITERATIONS, EVP_sha512(), sizeof(made),
+                            made) == 1);
+    CHECK(EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, made, made + KEY_SIZE, encrypts) == 1);
+    OPENSSL_cleanse(made, sizeof(made));
+    return cipher;
+}
+
+static int pass(EVP_CIPHER_CTX *cipher, struct span from, struct span to, int64_t size)
+{
+    uint8_t *block = mem_alloc(BLOCK_BYTES);
+    int err = 0, made;
+    for (int64_t at = 0; err == 0 && at < size; at += BLOCK_BYTES) {
+        int64_t wanted = MIN(size - at, (int64_t)BLOCK_BYTES);
+        int64_t got = fs_real.read(NULL, from.file, block, (size_t)wanted, from.position + at);
+        if (got != wanted || EVP_CipherUpdate(cipher, block, &made, block, (int)got) != 1)
+            err = got < 0 ? (int)got : -EIO;
+        else
+            err = fs_write_at(&fs_real, to.file, block, (size_t)got, to.position + at);
+    }
+    free(block);
+    return err;
+}
+
+int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to)
+{
+    uint8_t head[HEAD_SIZE] = {FORMAT}, tag[TAG_SIZE];
+    int64_t size = fs_real.size(NULL, from);
+    int none;
+    rng_system_bytes(head + 1, HEAD_SIZE - 1);
+    EVP_CIPHER_CTX *cipher = cipher_new(secret, head, true);
+    int err = size < 0 ? (int)size : fs_write_at(&fs_real, to, head, HEAD_SIZE, 0);
+    if (err == 0)
+        err = pass(cipher, (struct span){from, 0}, (struct span){to, HEAD_SIZE}, size);
+    CHECK(EVP_CipherFinal_ex(cipher, tag, &none) == 1 &&
+          EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_GET_TAG, TAG_SIZE, tag) == 1);
+    EVP_CIPHER_CTX_free(cipher);
+    if (err == 0)
+        err = fs_write_at(&fs_real, to, tag, TAG_SIZE, HEAD_SIZE + size);
+    return err != 0 ? err : HEAD_SIZE + size + TAG_SIZE;
+}
+
+int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to)
+{
+    uint8_t head[HEAD_SIZE], tag[TAG_SIZE];
+    int64_t size = fs_real.size(NULL, from) - HEAD_SIZE - TAG_SIZE;
+    int none;
+    if (size < 0 || fs_real.read(NULL, from, head, HEAD_SIZE, 0) != HEAD_SIZE ||
+        fs_real.read(NULL, from, tag, TAG_SIZE, HEAD_SIZE + size) != TAG_SIZE)
+        return -EBADMSG;
+    EVP_CIPHER_CTX *cipher = cipher_new(secret, head, false);
+    int err = pass(cipher, (struct span){from, HEAD_SIZE}, (struct span){to, 0}, size);
+    if (err == 0 && (EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_SET_TAG, TAG_SIZE, tag) != 1 ||
+                     EVP_CipherFinal_ex(cipher, tag, &none) != 1))
+        err = -EBADMSG;
+    EVP_CIPHER_CTX_free(cipher);
+    return err != 0 ? err : size;
+}

@@ -1,0 +1,17 @@
+/*
+ * Encrypts a file for the store, with AES-256-GCM and a key that PBKDF2 makes from a secret.
+ *
+ *   format int8, salt (16 bytes), the encrypted bytes, tag (16 bytes)
+ *
+ * Each file has its own salt, and so its own key and nonce.
+ */
+#pragma once
+
+#include "replication/log/files/fs.h"
+
+#define SEAL_SECRET_MIN 16 /* characters */
+
+/* Both return the size that they wrote, or -errno. `to` is empty. */
+int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to) MUST_CHECK;
+/* -EBADMSG: the secret is wrong, or the file is damaged. */
+int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to) MUST_CHECK;

@@ -1,0 +1,363 @@
+/* Starts and stops tiered storage, and gives its jobs the store and the quorum. */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "broker/core/config/node_settings.h"
+#include "broker/core/net/offload.h"
+#include "broker/features/tier/restore_points.h"
+#include "broker/features/tier/tiers_internal.h"
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
+#include "coord/image/level.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "proto/base/rng.h"
+#include "replication/reads.h"
+#include "replication/tier_reads.h"
+#include "replication/upkeep/first_read.h"
+
+#define CACHE_FOLDER "tier-cache"
+#define COMMIT_MS    5000
+#define TEND_MS      2000
+#define RETRY_MS     250
+#define RETRY_MS_MAX 10000
+#define TELL_MS      60000 /* between two log lines about a store that stays down */
+#define PAUSE_US     2000  /* after each check, and four times its duration */
+#define PAUSE_US_MAX 500000
+
+/* --- The hands of jobs --- */
+
+static int64_t hands_now_ms(void *arg)
+{
+    (void)arg;
+    return clock_monotonic_ms();
+}
+
+static void hands_call(void *arg, enum store_op op, struct store_call *calls, int count)
+{
+    struct tiering *t = arg;
+    const struct store *s = &t->host.store;
+    void (*const begin[STORE_OPS])(void *, struct store_call *) = {s->put, s->get, s->list,
+                                                                   s->delete};
+    store_await(s, begin[op], calls, count);
+    mutex_lock(&t->lock);
+    FOR_EACH (call, calls, count) {
+        int64_t bytes = (int64_t)call->bytes.size;
+        FOR_EACH (part, call->parts, call->parts_count)
+            bytes += part->size;
+        t->calls[op].requests++;
+        t->calls[op].errors += call->err != 0;
+        t->calls[op].bytes += call->err == 0 ? bytes : 0;
+        if (op == STORE_PUT && call->err == 0)
+            t->paid_us += bytes * 1000000 / t->bytes_per_second;
+    }
+    mutex_unlock(&t->lock);
+}
+
+struct submitted {
+    sem_t ended;
+    enum error_code err;
+};
+
+static void submitted(void *arg, enum error_code err, struct slice value)
+{
+    (void)value;
+    struct submitted *s = arg;
+    s->err = err;
+    sem_post(&s->ended);
+}
+
+enum error_code tiering_submit(struct tiering *t, struct buffer *command)
+{
+    struct submitted s = {.err = ERR_REQUEST_TIMED_OUT};
+    CHECK(sem_init(&s.ended, 0, 0) == 0);
+    if (!atomic_load(&t->stopping)) {
+        quorum_submit(t->parts.quorum, buffer_slice(command), COMMIT_MS, submitted, &s);
+        while (sem_wait(&s.ended) != 0)
+            continue;
+    }
+    sem_destroy(&s.ended);
+    buffer_deinit(command);
+    return s.err;
+}
+
+enum error_code tiering_set(struct tiering *t, const char *name, int64_t number)
+{
+    char text[24];
+    snprintf(text, sizeof(text), "%lld", (long long)number);
+    struct command_config_op op = {slice_from_text(name), CONFIG_SET, slice_from_text(text)};
+    struct buffer command = {0};
+    command_encode_alter_resource(
+        &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
+    return tiering_submit(t, &command);
+}
+
+static enum error_code hands_commit(void *arg, const struct tier_change *c)
+{
+    struct buffer command = {0};
+    command_encode_tier_commit(&command, &(struct tier_commit){.topic_id = c->topic_id,
+                                                               .partition = c->partition,
+                                                               .leader_epoch = c->leader_epoch,
+                                                               .version = c->version,
+                                                               .start_offset = c->start_offset,
+                                                               .end_offset = c->end_offset,
+                                                               .last_epoch = c->last_epoch,
+                                                               .bytes = c->bytes,
+                                                               .objects = c->objects,
+                                                               .index = c->index});
+    return tiering_submit(arg, &command);
+}
+
+static void forget(void *arg, enum error_code err, struct slice value)
+{
+    (void)arg, (void)err, (void)value;
+}
+
+void tiering_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
+                         int64_t timeout_ms)
+{
+    struct replica_view view = replica_view(r);
+    struct buffer command = {0};
+    if (view.role != PARTITION_LEADER || offset <= view.log_start_offset ||
+        offset > view.high_watermark)
+        return;
+    command_encode_tier_commit(&command, &(struct tier_commit){.topic_id = r->topic_id,
+                                                               .partition = r->index,
+                                                               .leader_epoch = view.leader_epoch,
+                                                               .version = TIER_RAISE_START,
+                                                               .start_offset = offset});
+    quorum_submit(quorum, buffer_slice(&command), timeout_ms, forget, NULL);
+    buffer_deinit(&command);
+}
+
+static struct tier_cleaner cleaner_of(const struct tiering *t, const struct image *img)
+{
+    const struct config *c = t->parts.config;
+    bool enabled = config_number(c, CONFIG_CLEANER) != 0;
+    return (struct tier_cleaner){
+        .map_bytes_max = enabled ? node_setting_number(c, img, CONFIG_CLEANER_BUFFER) : 0,
+        .backoff_ms = node_setting_number(c, img, CONFIG_CLEANER_BACKOFF_MS),
+        .bytes_per_second = MAX(node_setting_number(c, img, CONFIG_CLEANER_RATE), (int64_t)1),
+        .fs = &fs_real,
+        .path = t->compacted_path};
+}
+
+struct tier_options tiering_options(struct tiering *t, const struct image *img)
+{
+    const struct config *c = t->parts.config;
+    const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
+    bool limited = node_setting_number(c, img, CONFIG_TIER_COPY_RATE) < INT64_MAX;
+    struct tier_options options = {.generation = image_tier_generation(img),
+                                   .age = self_age(t->parts.self),
+                                   .object_bytes = config_number(c, CONFIG_TIER_OBJECT_BYTES),
+                                   .chunk_bytes = config_number(c, CONFIG_TIER_CHUNK_BYTES),
+                                   .upload_ms = config_number(c, CONFIG_TIER_UPLOAD_MS),
+                                   .retention_check_ms =
+                                       config_number(c, CONFIG_RETENTION_CHECK_MS),
+                                   .delete_delay_ms = config_number(c, CONFIG_TIER_DELETE_DELAY_MS),
+                                   .sweep_ms = config_number(c, CONFIG_TIER_SWEEP_MS),
+                                   .fanout = TIER_FANOUT,
+                                   .uploads_max = limited ? 1 : TIER_UPLOADS_MAX};
+    options.point = secret != NULL && *secret != '\0' ? image_tier_point_ms(img) : -1;
+    options.cleaner = cleaner_of(t, img);
+    tier_prefix(img->cluster_id, options.prefix);
+    return options;
+}
+
+/* --- The store's health --- */
+
+bool tiering_note(struct tiering *t, const struct tier_outcome *outcome)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    if (atomic_load(&t->stopping) || outcome->err == -ESTALE)
+        return false;
+    if (outcome->err == 0 && t->failures > 0)
+        LOG_INFO("the store works again", "failed_ms=%lld",
+                 (long long)(now_ms - t->failing_since_ms));
+    if (outcome->err == 0)
+        t->failures = 0;
+    if (!outcome->store_failed)
+        return outcome->err != 0;
+    if (t->failures++ == 0)
+        t->failing_since_ms = now_ms;
+    t->retry_ms = now_ms + MIN(RETRY_MS << MIN(t->failures - 1, 10), RETRY_MS_MAX);
+    memcpy(t->reason, outcome->reason, sizeof(t->reason));
+    if (t->failures == 1 || now_ms - t->told_ms >= TELL_MS) {
+        t->told_ms = now_ms;
+        LOG_ERROR("the store fails",
+                  "reason=\"%s\" next=\"records stay on the disks until it works\"", t->reason);
+    }
+    return false;
+}
+
+bool tiering_status(struct tiering *t, struct tiering_status *out)
+{
+    *out = (struct tiering_status){.failing_ms = -1, .reads_failing_ms = -1};
+    if (t == NULL)
+        return false;
+    int64_t now_ms = clock_monotonic_ms();
+    out->cache = tier_cache_counts(t->reader.cache);
+    if (out->cache.failing_since_ms >= 0 && now_ms - out->cache.failed_ms < TELL_MS)
+        out->reads_failing_ms = MAX(now_ms - out->cache.failing_since_ms, (int64_t)0);
+    mutex_lock(&t->lock);
+    memcpy(out->calls, t->calls, sizeof(t->calls));
+    if (t->failures > 0) {
+        out->failing_ms = MAX(now_ms - t->failing_since_ms, (int64_t)0);
+        memcpy(out->reason, t->reason, sizeof(t->reason));
+    }
+    mutex_unlock(&t->lock);
+    return true;
+}
+
+bool tiering_is_awaited(struct tiering *t, const struct image *img)
+{
+    struct tiering_status status;
+    return tiering_status(t, &status) && status.failing_ms < 0 &&
+           (img == NULL || (level_of(img) >= LEVEL_TIERS && slice_is_null(image_tier_store(img))));
+}
+
+/* --- The thread --- */
+
+static void rates_apply(struct tiering *t, const struct image *img)
+{
+    int64_t rate = node_setting_number(t->parts.config, img, CONFIG_TIER_COPY_RATE);
+    tier_cache_set_rate(t->reader.cache,
+                        node_setting_number(t->parts.config, img, CONFIG_TIER_FETCH_RATE));
+    mutex_lock(&t->lock);
+    int64_t floor_us = clock_monotonic_us() - 1000000;
+    t->paid_us = rate == t->bytes_per_second ? MAX(t->paid_us, floor_us) : floor_us;
+    t->bytes_per_second = rate;
+    mutex_unlock(&t->lock);
+}
+
+static void tiering_run(void *arg)
+{
+    struct tiering *t = arg;
+    struct image *before = NULL;
+    int64_t tended_ms = 0;
+    int64_t wait_ms = MIN(config_number(t->parts.config, CONFIG_TIER_TASK_MS), (int64_t)INT32_MAX);
+    while (!rest_for(&t->rest, wait_ms)) {
+        int64_t began_us = clock_monotonic_us();
+        atomic_store(&t->woken, false);
+        struct image *img = wiring_image(t->parts.wiring);
+        if (img != NULL && level_of(img) >= LEVEL_TIERS) {
+            rates_apply(t, img);
+            house_keep(t, before, img);
+            schedule_jobs(t, img);
+        }
+        image_unref(before);
+        before = img;
+        int64_t pause_us = PAUSE_US + 4 * (clock_monotonic_us() - began_us);
+        if (began_us / 1000 - tended_ms >= TEND_MS) {
+            tended_ms = began_us / 1000;
+            tier_cache_tend(t->reader.cache);
+        }
+        usleep((useconds_t)MIN(pause_us, (int64_t)PAUSE_US_MAX));
+    }
+    image_unref(before);
+}
+
+void tiering_published(struct tiering *t, const struct image *img)
+{
+    if (t == NULL || slice_is_null(img->cluster_id))
+        return;
+    mutex_lock(&t->lock);
+    if (!t->has_prefix)
+        tier_prefix(img->cluster_id, t->reader.prefix);
+    t->has_prefix = true;
+    mutex_unlock(&t->lock);
+}
+
+void tiering_wake(struct tiering *t)
+{
+    if (t != NULL && !atomic_exchange(&t->woken, true))
+        rest_cut(&t->rest);
+}
+
+/* --- Start and stop --- */
+
+static void loaded(void *arg, struct uuid topic_id, int32_t partition)
+{
+    const struct tiering *t = arg;
+    replicas_tier_loaded(t->parts.replicas, topic_id, partition);
+}
+
+const char *tiering_log_dir(const struct tiering *t)
+{
+    struct replicas *rs = t->parts.replicas;
+    int at = 0;
+    while (at + 1 < replicas_dirs_count(rs) && replicas_dir_failed(rs, at))
+        at++;
+    return replicas_dir_path(rs, at);
+}
+
+static struct tier_cache *cache_make(struct tiering *t)
+{
+    char dir[FS_PATH_MAX];
+    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, tiering_log_dir(t));
+    snprintf(t->compacted_path, sizeof(t->compacted_path), "%s/compacted", dir);
+    return tier_cache_new(&(struct tier_cache_parts){
+        .store = &t->host.store,
+        .fs = &fs_real,
+        .dir = dir,
+        .bytes_max = config_number(t->parts.config, CONFIG_TIER_CACHE_BYTES),
+        .arg = t,
+        .now_ms = hands_now_ms,
+        .loaded = loaded});
+}
+
+int tiering_start(const struct tiering_parts *parts, struct tiering **out)
+{
+    struct store_host host;
+    *out = NULL;
+    if (!store_is_wanted(parts->config) && config_number(parts->config, CONFIG_TIER) != 0)
+        LOG_WARN("tiered storage stays off, it has no store", "key=%s right=\"set %s\"",
+                 config_name(CONFIG_TIER), config_name(CONFIG_STORE_URL));
+    if (!store_is_wanted(parts->config) || !parts->config->is_broker)
+        return 0;
+    int err = store_open(parts->config, &host);
+    if (err != 0)
+        return err;
+    struct tiering *t = *out = mem_zalloc(sizeof(*t));
+    t->parts = *parts;
+    t->host = host;
+    t->hands = (struct tier_hands){t, hands_call, hands_commit, first_read_check, hands_now_ms};
+    t->workers = offload_new();
+    t->bytes_per_second = INT64_MAX;
+    uuid_to_text(rng_system_uuid(), t->own_id);
+    mutex_init(&t->lock);
+    rest_init(&t->rest);
+    t->reader.cache = cache_make(t);
+    replicas_set_tier(parts->replicas, &t->reader);
+    err = thread_start(&t->thread, &BACKGROUND, "tiering", tiering_run, t);
+    return err == 0 ? restore_points_start(t, &t->points) : err;
+}
+
+void tiering_stop(struct tiering *t)
+{
+    if (t == NULL)
+        return;
+    atomic_store(&t->stopping, true);
+    t->host.stop(t->host.store.arg);
+    rest_end(&t->rest);
+    pthread_join(t->thread, NULL);
+    restore_points_stop(t->points);
+    t->points = NULL;
+    offload_stop(t->workers);
+}
+
+void tiering_free(struct tiering *t)
+{
+    if (t == NULL)
+        return;
+    t->host.free(t->host.store.arg);
+    replicas_set_tier(t->parts.replicas, NULL);
+    tier_cache_free(t->reader.cache);
+    schedule_deinit(t);
+    vec_deinit(&t->lost);
+    offload_free(t->workers);
+    rest_deinit(&t->rest);
+    mutex_deinit(&t->lock);
+    free(t);
+}

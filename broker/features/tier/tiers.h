@@ -1,0 +1,70 @@
+/*
+ * Tiered storage on this broker: opens the store, gives the replicas their reader, and runs the
+ * jobs of the partitions that it leads (replication/tier/). A node without a store has none of
+ * this, and all calls but tiering_start() take NULL.
+ */
+#pragma once
+
+#include "broker/core/cluster/wiring.h"
+#include "broker/self.h"
+#include "replication/tier/cache.h"
+#include "replication/tier/job.h"
+
+struct tiering;
+
+struct tiering_parts {
+    const struct config *config;
+    struct self *self;
+    struct quorum *quorum;
+    struct replicas *replicas;
+    struct wiring *wiring;
+};
+
+/* Call it before the logs are loaded. 0, or -errno after logging it. *out stays NULL if the tier is
+ * switched off. */
+int tiering_start(const struct tiering_parts *parts, struct tiering **out) MUST_CHECK;
+/* Ends all jobs. Reads from the store fail from now on. The quorum still runs. */
+void tiering_stop(struct tiering *t);
+/* Call it when nothing reads a replica any more, before the replicas are closed. */
+void tiering_free(struct tiering *t);
+
+/* Call the first before the replicas get an image, and the second afterwards. Any thread. */
+void tiering_published(struct tiering *t, const struct image *img);
+void tiering_wake(struct tiering *t);
+/* Whether the cluster is about to note its store. Until then, no topic can be tiered. */
+bool tiering_is_awaited(struct tiering *t, const struct image *img);
+
+/* For DeleteRecords: commits the start of a tiered partition, unless the replica has it already. It
+ * does not wait, and needs no store. */
+void tiering_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
+                         int64_t timeout_ms);
+
+struct tiering_calls {
+    int64_t requests, bytes, errors;
+};
+
+struct tiering_status {
+    struct tiering_calls calls[STORE_OPS]; /* without the cache's */
+    struct tier_cache_counts cache;
+    int64_t failing_ms;             /* for how long the store has failed; -1: it works */
+    char reason[STORE_REASON_SIZE]; /* of that */
+    /* The same for reads of clients, with cache.reason. It ends a minute after the last one. */
+    int64_t reads_failing_ms;
+};
+
+/* Returns false without a store. Any thread. */
+bool tiering_status(struct tiering *t, struct tiering_status *out);
+
+/* A partition that this broker leads, as of the last check. */
+struct tiering_partition {
+    int64_t lag_bytes;                          /* committed records that wait for their upload */
+    int64_t lag_ms;                             /* since when */
+    bool overdue;                               /* their upload is due */
+    int64_t undeleted_bytes, undeleted_objects; /* their deletion in the store is due */
+    bool failing;                               /* its last job has failed, */
+    char reason[STORE_REASON_SIZE];
+};
+
+/* Returns false if it is not tiered, or not led here. Any thread. */
+bool tiering_partition(struct tiering *t, struct uuid topic_id, int32_t index,
+                       struct tiering_partition *out);

@@ -1,0 +1,64 @@
+/* What the files of this folder share. */
+#pragma once
+
+#include "broker/features/tier/store/store_open.h"
+#include "broker/features/tier/tiers.h"
+#include "proto/base/map.h"
+#include "replication/tier/reader.h"
+
+struct lost_topic {
+    struct uuid id;
+    int64_t until_ms; /* its objects stay that long */
+};
+
+struct tiering {
+    /* constant */
+    struct tiering_parts parts;
+    struct store_host host;
+    struct tier_reader reader; /* its prefix is set once, before a replica has a role */
+    struct tier_hands hands;
+    struct offload *workers;
+    struct restore_points *points; /* NULL: none are written */
+    pthread_t thread;
+    struct rest rest;
+    char own_id[UUID_TEXT_SIZE];           /* which this broker proposes for the store */
+    char compacted_path[FS_PATH_MAX + 16]; /* of the object that compaction is making */
+    atomic_bool stopping, woken;
+
+    struct mutex lock;
+    /* guarded by lock */
+    bool has_prefix;
+    struct map slots; /* of tiered partitions (schedule.c); only `thread` changes the table */
+    int store_jobs;   /* running jobs that need the store */
+    const struct slot *compacting; /* it has this node's one round of compaction, or is NULL */
+    int failures;                  /* of the store, in a row */
+    int64_t retry_ms, failing_since_ms, told_ms;
+    char reason[STORE_REASON_SIZE];
+    int64_t paid_us; /* uploads have used their rate up to this time */
+    int64_t bytes_per_second;
+    struct tiering_calls calls[STORE_OPS];
+    /* ownership.c, guarded by lock */
+    bool house_busy;
+    bool verified;     /* the store is the cluster's, and knows this generation */
+    int64_t verify_ms; /* when that is checked again */
+    int64_t count;     /* the last one that this process has committed; belongs to the chore */
+    int64_t topics_ms; /* when the objects of deleted topics are looked for */
+    bool topics_again; /* a topic was deleted after that was set */
+    VEC(struct lost_topic) lost;
+};
+
+/* tiers.c */
+struct tier_options tiering_options(struct tiering *t, const struct image *img);
+const char *tiering_log_dir(const struct tiering *t); /* the first one that works */
+enum error_code tiering_submit(struct tiering *t, struct buffer *command) MUST_CHECK;
+/* Commits a setting of TIER_RESOURCE. */
+enum error_code tiering_set(struct tiering *t, const char *name, int64_t number) MUST_CHECK;
+/* Notes how a job ended that needed the store. Returns true if its failure is to be logged. */
+bool tiering_note(struct tiering *t, const struct tier_outcome *outcome) HOLDS(t->lock);
+
+/* schedule.c. Both run on `thread`. */
+void schedule_jobs(struct tiering *t, const struct image *img);
+void schedule_deinit(struct tiering *t);
+
+/* ownership.c: what is not about one partition. `before` is the image of the last call, or NULL. */
+void house_keep(struct tiering *t, const struct image *before, const struct image *img);

@@ -1,0 +1,23 @@
+/* StoreShares: another node sends the state of its share-partitions, or their dead letters. */
+#include "broker/core/requests/request.h"
+#include "broker/features/queues/state/state_host.h"
+#include "broker/node.h"
+
+static void reply(struct request *req, void *arg)
+{
+    (void)arg;
+    thread_assert(&NET);
+    request_reply(req);
+}
+
+static void served(void *arg)
+{
+    request_resume(arg, reply, NULL);
+}
+
+HANDLER(store_shares)
+{
+    thread_assert(&NET);
+    request_hold(req);
+    homes_serve(req->node->homes, &(struct home_call){in, out, &req->arena, served, req});
+}

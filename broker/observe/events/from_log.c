@@ -1,0 +1,143 @@
+/* Which log lines become which events. */
+#include "broker/observe/events/from_log.h"
+
+#include "broker/observe/events/events.h"
+#include "proto/base/json.h"
+#include "proto/base/log_format.h"
+
+/* In the texts, {key} stands for that fact of the line. */
+struct rule {
+    const char *words;
+    const char *kind, *resource;
+    const char *subject; /* NULL: this node */
+    const char *details, *reason;
+    const char *if_reason; /* the rule fits only lines with this `reason`; NULL: any */
+};
+
+/* The first rule that fits counts. */
+static const struct rule RULES[] = {
+    {"started", "broker", "broker", .details = "its process has started"},
+    {"stopping, handing leaderships over", "broker", "broker",
+     .details = "its process was asked to stop"},
+    {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
+     "it sent no heartbeat for {silent_ms} ms", .if_reason = "session_timeout"},
+    {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
+     "its port refuses connections, so its process has ended", .if_reason = "nobody_listens_there"},
+    {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
+     "its metadata is old: {cause}", .if_reason = "stale_metadata"},
+    {"fencing a broker", "fenced", "broker", "{node_id}", "the controller fences it",
+     .reason = "{reason}"},
+    {"this node is the active controller", "controller", "broker",
+     .details = "it became the active controller in term {term}"},
+    {"changing the quorum's configuration", "controller", "broker", "{node}",
+     .details = "its place in the quorum changes ({change}: {reason})"},
+    {"a new broker has few replicas, moving some to it", "balance", "broker", "{node_id}",
+     "replicas are moved to it", .reason = "it has few"},
+    {"disks became uneven, moving partitions", "balance", "broker", "{emptiest}",
+     "replicas are moved to it", .reason = "the disks became uneven"},
+    {"going on without partitions that stay behind", "balance", "cluster", "",
+     "balancing leaves out {count} partitions, such as {first}", .reason = "they stay behind"},
+    {"replicas and leaderships are balanced", "balance", "cluster", "",
+     .details = "replicas and leaderships are balanced"},
+    {"creating a topic of create.topics", "topic", "topic", "{topic}", "it is created",
+     .reason = "create.topics names it"},
+    {"the disk of a log folder is full", "disk", "broker",
+     .details = "appends to {dir} are refused", .reason = "the disk is full"},
+    {"a log folder has room again", "disk", "broker", .details = "{dir} has free space again"},
+    {"a log folder failed", "disk", "broker", .details = "the replicas in {dir} go offline",
+     .reason = "the folder failed ({error})"},
+    {"a trouble lasts", "health", "broker", .details = "it has trouble with {where}: {error}"},
+    {"a trouble ended", "health", "broker", .details = "its trouble with {where} has ended",
+     .reason = "{reason}"},
+    {"the store fails", "disk", "broker", .details = "it cannot use the store of tiered topics",
+     .reason = "{reason}"},
+    {"the store works again", "disk", "broker",
+     .details = "the store of tiered topics works again"},
+    {"a copy of this cluster uses the same store", "disk", "broker",
+     .details = "a copy of this cluster uses its store, so neither deletes anything there"},
+    {"could not read from the store", "disk", "broker", .details = "it cannot read {key}",
+     .reason = "{reason}"},
+    {"records are neither in the store nor on the leader's disk", "disk", "topic", "{topic}",
+     .details = "partition {partition} has lost the offsets from {offset} to below {end}"},
+    {"a cold segment is damaged", "disk", "broker", .details = "{segment} is damaged"},
+    {"mended a cold segment", "disk", "broker", .details = "{segment} was repaired"},
+    {"a client is over its quota, throttling it", "throttled", "broker",
+     .details = "the client {who} has to wait {throttle_ms} ms",
+     .reason = "it is over its {quota} of {limit}"},
+    {"aborting a transaction that took too long", "txn_timeout", "transaction", "{id}",
+     "it is aborted", .reason = "it was open for more than {timeout_ms} ms"},
+    {"a mirror has a problem", "mirror", "mirror", "{mirror}",
+     .details = "it cannot copy {copies} ({reason})"},
+    {"a mirror's problem is over", "mirror", "mirror", "{mirror}",
+     .details = "it copies {copies} again"},
+    {"a producer still writes to the source of a promoted topic", "mirror", "mirror", "{mirror}",
+     "the source has taken {records} records of topic {topic} since the promotion",
+     .reason = "a producer was forgotten"},
+    /* The names of topics are left out, because everybody who may see the group sees these. */
+    {"dead letters wait", "queue", "group", "{group}",
+     .details = "its dead letters cannot be written, so their records wait"},
+    {"a record's due time cannot be read, delivering it at once", "queue", "group", "{group}",
+     "a record was delivered at once", .reason = "its header has no time"},
+    {"a record is due only after retention may have deleted it", "queue", "group", "{group}",
+     .details = "a record is due only after retention may have deleted it"},
+    {"access denied", "denied", "broker",
+     .details = "it refused {operation} on {resource} {name}, asked for"},
+    {"a client could not log in", "denied", "broker",
+     .details = "the user \"{user}\" could not log in from {peer} ({reason})"},
+};
+
+static struct slice fact(const struct json *line, struct slice key)
+{
+    for (const struct json *it = line != NULL ? line->first : NULL; it != NULL; it = it->next)
+        if (slice_equal(it->key, key))
+            return it->text;
+    return SLICE("");
+}
+
+static struct slice fill(struct arena *arena, const struct json *line, const char *text)
+{
+    struct buffer b = {0};
+    for (; text != NULL && *text != '\0'; text++) {
+        size_t size = *text == '{' ? strcspn(text, "}") : 0;
+        buffer_append_slice(&b, size > 0 ? fact(line, slice_of(text + 1, size - 1))
+                                         : slice_of(text, 1));
+        text += size;
+    }
+    struct slice filled = arena_copy(arena, buffer_slice(&b));
+    buffer_deinit(&b);
+    return filled;
+}
+
+/* Returns false if the rule does not fit. The line is read as JSON, where no value can pose as
+ * another fact. */
+static bool rule_apply(struct events *e, const struct rule *rule, const char *fmt, va_list facts)
+{
+    struct log_head head = {.time = "", .level = "", .event = "", .component = ""};
+    struct arena arena;
+    char text[2048];
+    size_t size = log_format_line(LOG_FORMAT_JSON, &head, text, sizeof(text), fmt, facts);
+    arena_init(&arena, 0);
+    const struct json *line = json_read(&arena, slice_of(text, size - 1));
+    bool fits =
+        rule->if_reason == NULL || slice_equals_text(fact(line, SLICE("reason")), rule->if_reason);
+    struct events_row row = {.kind = slice_from_text(rule->kind),
+                             .resource = slice_from_text(rule->resource),
+                             .subject = rule->subject != NULL
+                                            ? fill(&arena, line, rule->subject)
+                                            : arena_printf(&arena, "%d", events_node(e)),
+                             .details = fill(&arena, line, rule->details),
+                             .reason = fill(&arena, line, rule->reason),
+                             .principal = fact(line, SLICE("principal")),
+                             .address = fact(line, SLICE("address"))};
+    if (fits)
+        events_add(e, &row);
+    arena_deinit(&arena);
+    return fits;
+}
+
+void events_of_log_line(void *events, const char *words, const char *fmt, va_list facts)
+{
+    FOR_EACH (rule, RULES, ARRAY_COUNT(RULES))
+        if (strcmp(rule->words, words) == 0 && rule_apply(events, rule, fmt, facts))
+            return;
+}

@@ -1,0 +1,113 @@
+/* Compares records with what is searched. */
+#include "broker/observe/inspect/filter.h"
+
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include <pcre2.h>
+
+#include "broker/observe/inspect/json_filter.h"
+#include "proto/base/utf8.h"
+
+#define TEXT_BYTES_MAX 1024
+#define JSON_BYTES_MAX (2 << 20) /* a tree takes up to 32 times the memory of its text */
+#define SCHEMA_ID_SIZE 5         /* a zero and an id, which serializers of a registry put first */
+
+struct filter {
+    const struct search_records_request *in;
+    const struct json_filter *json; /* NULL: none */
+    pcre2_code *text;               /* NULL: none */
+    pcre2_match_data *match;
+};
+
+/* The text is matched literally. PCRE2 is used because it can ignore the case of all letters. */
+static pcre2_code *text_compile(struct slice text)
+{
+    int error;
+    size_t at;
+    bool ascii = true;
+    FOR_EACH (byte, text.data, text.size)
+        ascii = ascii && *byte < 0x80;
+    uint32_t utf = !ascii && utf8_is_valid(text) ? PCRE2_UTF | PCRE2_MATCH_INVALID_UTF : 0;
+    pcre2_code *code = pcre2_compile(text.data, text.size, PCRE2_LITERAL | PCRE2_CASELESS | utf,
+                                     &error, &at, NULL);
+    if (code != NULL)
+        (void)pcre2_jit_compile(code,
+                                PCRE2_JIT_COMPLETE); /* without it the search is only slower */
+    return code;
+}
+
+struct filter *filter_new(struct arena *arena, const struct search_records_request *in,
+                          struct slice *why)
+{
+    struct filter *f = arena_need(arena, sizeof(*f));
+    f->in = in;
+    if (in->json.size > 0 && (f->json = json_filter_read(arena, in->json, why)) == NULL)
+        return NULL;
+    if (in->text.size == 0)
+        return f;
+    if (in->text.size > TEXT_BYTES_MAX || (f->text = text_compile(in->text)) == NULL) {
+        *why = arena_printf(arena, "The text to search for may have at most %d bytes.",
+                            TEXT_BYTES_MAX);
+        return NULL;
+    }
+    f->match = pcre2_match_data_create(1, NULL);
+    CHECK(f->match != NULL);
+    return f;
+}
+
+void filter_free(struct filter *f)
+{
+    if (f == NULL)
+        return;
+    pcre2_match_data_free(f->match);
+    pcre2_code_free(f->text);
+}
+
+static bool has_text(struct filter *f, struct slice bytes)
+{
+    return bytes.size > 0 &&
+           pcre2_match(f->text, bytes.data, bytes.size, 0, 0, f->match, NULL) >= 0;
+}
+
+static bool text_matches(struct filter *f, const struct record *r)
+{
+    struct slice rest = r->headers, name, value;
+    bool found = has_text(f, r->value) || has_text(f, r->key);
+    while (!found && record_header_next(&rest, &name, &value) == 1)
+        found = has_text(f, name) || has_text(f, value);
+    return found;
+}
+
+static bool has_header(struct slice rest, const struct search_records_header *wanted)
+{
+    struct slice name, value;
+    while (record_header_next(&rest, &name, &value) == 1)
+        if (slice_equal(name, wanted->name) &&
+            (wanted->value.size == 0 || slice_equal(value, wanted->value)))
+            return true;
+    return false;
+}
+
+static bool json_matches(const struct filter *f, struct slice value)
+{
+    struct arena arena;
+    if (value.size == 0 || value.size > JSON_BYTES_MAX)
+        return false;
+    if (value.size > SCHEMA_ID_SIZE && value.data[0] == 0)
+        value = slice_of(value.data + SCHEMA_ID_SIZE, value.size - SCHEMA_ID_SIZE);
+    arena_init(&arena, 0);
+    const struct json *tree = json_read(&arena, value);
+    bool matches = tree != NULL && json_filter_matches(f->json, tree);
+    arena_deinit(&arena);
+    return matches;
+}
+
+bool filter_matches(struct filter *f, const struct record *r)
+{
+    if (!slice_is_null(f->in->key) && (slice_is_null(r->key) || !slice_equal(r->key, f->in->key)))
+        return false;
+    FOR_EACH (wanted, f->in->headers, f->in->headers_count)
+        if (!has_header(r->headers, wanted))
+            return false;
+    return (f->text == NULL || text_matches(f, r)) &&
+           (f->json == NULL || json_matches(f, r->value));
+}

@@ -1,0 +1,266 @@
+/* Measures at each step, and keeps the series. */
+#include "broker/observe/inspect/history.h"
+
+#include "broker/features/queues/queues.h"
+#include "coord/image/image_shares.h"
+#include "proto/base/clock.h"
+#include "replication/reads.h"
+
+#define STEP_MS   (SERIES_STEP_S * 1000)
+#define RINGS_MAX 4096 /* 6 MB */
+#define RATES     3    /* the first three measures are rates */
+/* A large cluster is measured less often, so that it takes half a percent of one processor. */
+#define REST_FACTOR 200
+#define REST_MS_MAX 60000
+
+struct subject {
+    struct series of[MEASURES];
+    uint64_t counted[RATES]; /* at the last measurement */
+    int32_t seen;            /* the step of that measurement */
+};
+
+struct history {
+    struct quorum *quorum;
+    struct replicas *replicas;
+    struct shares *shares;
+    int64_t began_ms;
+    pthread_t thread;
+    struct rest rest;
+    struct mutex lock;
+    struct map subjects[HISTORY_QUEUE + 1]; /* guarded by lock; name -> struct subject */
+    /* for its thread only */
+    int rings_left;
+    int broker_rings_left; /* the broker always gets its rings */
+    int32_t step;          /* the first step that this measurement covers */
+    double seconds;        /* since the last measurement; 0: this is the first */
+};
+
+static int32_t step_at(const struct history *h, int64_t now_ms)
+{
+    return (int32_t)((now_ms - h->began_ms) / STEP_MS) + 1;
+}
+
+struct measured {
+    uint64_t traffic[TRAFFIC_KINDS];
+    int64_t size, lag;
+};
+
+/* Call it under the lock. */
+static struct subject *subject_see(struct history *h, enum history_subject of, struct slice name)
+{
+    struct subject *s = map_find(&h->subjects[of], name);
+    if (s == NULL)
+        map_put(&h->subjects[of], name, s = mem_zalloc(sizeof(*s)));
+    s->seen = h->step;
+    return s;
+}
+
+static void note(struct history *h, enum history_subject of, struct slice name,
+                 const struct measured *m)
+{
+    static const enum traffic_kind KINDS[RATES] = {TRAFFIC_BYTES_IN, TRAFFIC_BYTES_OUT,
+                                                   TRAFFIC_RECORDS_IN};
+    int *rings = of == HISTORY_BROKER ? &h->broker_rings_left : &h->rings_left;
+    mutex_lock(&h->lock);
+    struct subject *s = subject_see(h, of, name);
+    for (int i = 0; of != HISTORY_GROUP && i < RATES; i++) {
+        uint64_t count = m->traffic[KINDS[i]];
+        /* A topic that was created again counts from 0. */
+        uint64_t more = count >= s->counted[i] ? count - s->counted[i] : count;
+        if (h->seconds > 0)
+            series_set(&s->of[i], h->step, (float)((double)more / h->seconds), rings);
+        s->counted[i] = count;
+    }
+    if (of != HISTORY_GROUP)
+        series_set(&s->of[MEASURE_SIZE], h->step, (float)m->size, rings);
+    if (of != HISTORY_TOPIC)
+        series_set(&s->of[MEASURE_LAG], h->step, (float)m->lag, rings);
+    mutex_unlock(&h->lock);
+}
+
+/* Forgets the subjects that were not seen in this step. */
+static void forget(struct history *h, enum history_subject of)
+{
+    VEC(struct slice) gone = {0};
+    mutex_lock(&h->lock);
+    MAP_FOR_EACH (entry, &h->subjects[of])
+        if (((const struct subject *)entry->value)->seen != h->step)
+            vec_push(&gone, entry->key);
+    FOR_EACH (name, gone.items, gone.count) {
+        struct subject *s = map_remove(&h->subjects[of], *name);
+        FOR_EACH (series, s->of, MEASURES)
+            series_deinit(series, &h->rings_left);
+        free(s);
+    }
+    mutex_unlock(&h->lock);
+    vec_deinit(&gone);
+}
+
+static struct replica_view view_of(const struct history *h, const struct image_topic *topic,
+                                   int32_t index)
+{
+    struct replica *r = topic != NULL ? replicas_find(h->replicas, topic->id, index) : NULL;
+    struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
+    replica_unref(r);
+    return view;
+}
+
+/* Returns the size of all its replicas on this broker. */
+static int64_t topic_measure(struct history *h, const struct image_topic *topic)
+{
+    struct measured m = {0};
+    int64_t size = 0;
+    if (!replicas_traffic(h->replicas, topic->id, m.traffic))
+        return 0;
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct replica_view view = view_of(h, topic, i);
+        size += view.size_bytes;
+        m.size += view.role == PARTITION_LEADER ? view.size_bytes : 0;
+    }
+    note(h, HISTORY_TOPIC, topic->name, &m);
+    return size;
+}
+
+static int64_t group_measure(struct history *h, const struct image *img, struct slice group)
+{
+    struct measured m = {0};
+    struct committed_offset *offsets;
+    struct arena arena;
+    int count;
+    arena_init(&arena, 0);
+    if (quorum_read_offsets(h->quorum, group, &arena, &offsets, &count) == 0)
+        FOR_EACH (o, offsets, count) {
+            struct replica_view view = view_of(h, image_find_topic(img, o->topic), o->partition);
+            if (view.role == PARTITION_LEADER && o->offset >= 0)
+                m.lag += MAX(view.high_watermark - o->offset, 0);
+        }
+    arena_deinit(&arena);
+    note(h, HISTORY_GROUP, group, &m);
+    return m.lag;
+}
+
+static void queue_measure(struct history *h, struct slice group)
+{
+    int64_t sums[QUEUE_MEASURES] = {0};
+    struct arena arena;
+    int32_t count;
+    arena_init(&arena, 0);
+    const struct queue_figures *figures = shares_figures(h->shares, group, &arena, &count);
+    FOR_EACH (f, figures, count) {
+        if (!f->loaded)
+            continue;
+        sums[QUEUE_AVAILABLE] += MAX(f->records.available, 0);
+        sums[QUEUE_HELD] += f->records.held;
+        sums[QUEUE_DELAYED] += f->records.delayed;
+        sums[QUEUE_ARCHIVING] += f->records.archiving;
+    }
+    arena_deinit(&arena);
+    mutex_lock(&h->lock);
+    struct subject *s = subject_see(h, HISTORY_QUEUE, group);
+    for (int i = 0; i < QUEUE_MEASURES; i++)
+        series_set(&s->of[i], h->step, (float)sums[i], &h->rings_left);
+    mutex_unlock(&h->lock);
+}
+
+static void measure(struct history *h, const struct image *img)
+{
+    struct measured all = {0};
+    struct slice *groups;
+    struct arena arena;
+    int count;
+    arena_init(&arena, 0);
+    replicas_traffic_total(h->replicas, all.traffic);
+    FOR_EACH (topic, img->topics, img->topics_count)
+        all.size += topic_measure(h, *topic);
+    forget(h, HISTORY_TOPIC);
+    if (quorum_list_groups(h->quorum, &arena, &groups, &count) == 0) {
+        FOR_EACH (group, groups, count)
+            all.lag += group_measure(h, img, *group);
+        forget(h, HISTORY_GROUP);
+    }
+    const struct image_share *shares = image_shares(img, &count);
+    FOR_EACH (share, shares, count)
+        if (share == shares || !slice_equal(share[-1].group, share->group))
+            queue_measure(h, share->group);
+    forget(h, HISTORY_QUEUE);
+    note(h, HISTORY_BROKER, SLICE(""), &all);
+    arena_deinit(&arena);
+}
+
+static void history_loop(void *arg)
+{
+    struct history *h = arg;
+    int64_t last_ms = 0, rest_ms = 0;
+    while (!rest_for(&h->rest, rest_ms)) {
+        int64_t now_ms = clock_monotonic_ms();
+        struct image *img = replicas_loaded(h->replicas) ? quorum_image(h->quorum) : NULL;
+        rest_ms = STEP_MS / 10;
+        if (img == NULL)
+            continue;
+        h->seconds = last_ms != 0 ? (double)(now_ms - last_ms) / 1000 : 0;
+        h->step = last_ms != 0 ? step_at(h, last_ms) + 1 : step_at(h, now_ms);
+        last_ms = now_ms;
+        measure(h, img);
+        image_unref(img);
+        int64_t took_ms = clock_monotonic_ms() - now_ms;
+        rest_ms = MIN(MAX(took_ms * REST_FACTOR, STEP_MS), REST_MS_MAX);
+    }
+}
+
+struct history *history_start(struct quorum *quorum, struct replicas *replicas,
+                              struct shares *shares)
+{
+    struct history *h = mem_zalloc(sizeof(*h));
+    *h = (struct history){.quorum = quorum,
+                          .replicas = replicas,
+                          .shares = shares,
+                          .began_ms = clock_monotonic_ms(),
+                          .rings_left = RINGS_MAX,
+                          .broker_rings_left = MEASURES};
+    mutex_init(&h->lock);
+    rest_init(&h->rest);
+    CHECK(thread_start(&h->thread, &BACKGROUND, "history", history_loop, h) == 0);
+    return h;
+}
+
+void history_stop(struct history *h)
+{
+    if (h == NULL)
+        return;
+    rest_end(&h->rest);
+    pthread_join(h->thread, NULL);
+    h->step = 0;
+    for (enum history_subject of = HISTORY_BROKER; of <= HISTORY_QUEUE; of++) {
+        forget(h, of);
+        map_deinit(&h->subjects[of]);
+    }
+    rest_deinit(&h->rest);
+    mutex_deinit(&h->lock);
+    free(h);
+}
+
+struct inspect_broker_rates history_rates(struct history *h, enum history_subject of,
+                                          struct slice name)
+{
+    struct inspect_broker_rates rates = {SERIES_UNKNOWN, SERIES_UNKNOWN, SERIES_UNKNOWN};
+    mutex_lock(&h->lock);
+    const struct subject *s = map_find(&h->subjects[of], name);
+    if (s != NULL) {
+        rates.bytes_in = series_at(&s->of[MEASURE_BYTES_IN], INT32_MAX);
+        rates.bytes_out = series_at(&s->of[MEASURE_BYTES_OUT], INT32_MAX);
+        rates.records_in = series_at(&s->of[MEASURE_RECORDS_IN], INT32_MAX);
+    }
+    mutex_unlock(&h->lock);
+    return rates;
+}
+
+void history_read(struct history *h, enum history_subject of, struct slice name, double *out)
+{
+    int32_t first = step_at(h, clock_monotonic_ms()) - SERIES_STEPS + 1;
+    mutex_lock(&h->lock);
+    const struct subject *s = map_find(&h->subjects[of], name);
+    for (int m = 0; m < MEASURES; m++)
+        for (int32_t i = 0; i < SERIES_STEPS; i++)
+            *out++ = s != NULL ? series_at(&s->of[m], first + i) : SERIES_UNKNOWN;
+    mutex_unlock(&h->lock);
+}

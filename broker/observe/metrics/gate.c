@@ -1,0 +1,78 @@
+/* Compares digests, so that the time of a refusal tells nothing about the password. */
+#include "broker/observe/metrics/gate.h"
+
+#include <openssl/crypto.h>
+#include <openssl/sha.h>
+#include <strings.h>
+
+#include "broker/core/requests/login_failures.h"
+#include "proto/base/base64.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+
+#define SCHEME       "Basic "
+#define UNAUTHORIZED 401
+
+struct gate {
+    uint8_t digest[SHA256_DIGEST_LENGTH]; /* of user:password */
+    struct login_failures *failures;
+};
+
+struct gate *gate_new(const struct config *config)
+{
+    const char *password = config_text(config, CONFIG_METRICS_PASSWORD);
+    struct buffer both = {0};
+    if (password == NULL)
+        return NULL;
+    struct gate *g = mem_zalloc(sizeof(*g));
+    buffer_printf(&both, "%s:%s", config_text(config, CONFIG_METRICS_USER), password);
+    SHA256(both.data, both.size, g->digest);
+    buffer_deinit(&both);
+    g->failures = login_failures_new();
+    return g;
+}
+
+void gate_free(struct gate *g)
+{
+    if (g != NULL)
+        login_failures_free(g->failures);
+    free(g);
+}
+
+static bool is_right(const struct gate *g, const char *given)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    struct buffer both = {0};
+    bool right = strncasecmp(given, SCHEME, strlen(SCHEME)) == 0 &&
+                 base64_decode(slice_from_text(given + strlen(SCHEME)), &both) &&
+                 SHA256(both.data, both.size, digest) != NULL &&
+                 CRYPTO_memcmp(digest, g->digest, sizeof(digest)) == 0;
+    buffer_deinit(&both);
+    return right;
+}
+
+static void failure_log(struct gate *g, const struct answer *a)
+{
+    char *address;
+    uint16_t port;
+    evhttp_connection_get_peer(evhttp_request_get_connection(answer_request(a)), &address, &port);
+    int64_t failures =
+        login_failures_note(g->failures, slice_from_text(address), SLICE(""), clock_monotonic_ms());
+    if (failures > 0)
+        LOG_WARN("a client could not log in",
+                 "peer=%s:%d listener=HTTP user=\"\" "
+                 "reason=\"it is not metrics.user with metrics.password\" failures=%lld",
+                 address, port, (long long)failures);
+}
+
+bool gate_refuses(struct gate *g, struct answer *a)
+{
+    const char *given = answer_asked(a, "Authorization");
+    if (g == NULL || (given != NULL && is_right(g, given)))
+        return false;
+    if (given != NULL)
+        failure_log(g, a);
+    answer_header(a, "WWW-Authenticate", SCHEME "realm=\"metrics\"");
+    answer_text(a, UNAUTHORIZED, "Log in with metrics.user and metrics.password.\n");
+    return true;
+}

@@ -1,0 +1,191 @@
+/* Whether this node lives, and whether it is ready. */
+#include "broker/observe/metrics/probes.h"
+
+#include <stdio.h>
+
+#include "broker/core/cluster/reach_survey.h"
+#include "broker/core/net/net.h"
+#include "broker/self.h"
+#include "coord/image/demotion.h"
+#include "coord/quorum/quorum.h"
+#include "proto/base/clock.h"
+#include "proto/base/ids.h"
+#include "replication/replicas.h"
+
+#define STUCK_MS 30000
+/* A replica that never comes back in sync, or one broken link, must not keep clients away from the
+ * node for ever. */
+#define CATCH_UP_MS 300000
+#define CUT_SIZE    (REACH_ERROR_SIZE + 100)
+
+struct probes {
+    struct metrics_parts from;
+    bool is_broker;
+    _Atomic int64_t started_ms; /* 0: not yet */
+    _Atomic int pings;          /* network threads that have not answered */
+    _Atomic bool surveying;
+    _Atomic bool linked; /* it stays true, so that a peer that gets sick changes nothing */
+    struct mutex lock;
+    char cut[CUT_SIZE]; /* guarded by lock; what the last survey found */
+    /* HTTP thread only */
+    char said[CUT_SIZE + DEMOTION_CAUSE_SIZE];
+    int64_t pinged_ms;
+    bool caught_up;
+};
+
+static void pong(void *arg)
+{
+    struct probes *p = arg;
+    p->pings--;
+}
+
+/* Nothing waits here: a probe looks at the answers to the pings of an earlier one. */
+static const char *why_not_live(struct probes *p)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    if (p->pings > 0)
+        return now_ms - p->pinged_ms > STUCK_MS ? "A network thread is stuck.\n" : NULL;
+    int count = p->from.net->count;
+    p->pinged_ms = now_ms;
+    p->pings = count;
+    for (int i = 0; i < count; i++)
+        net_call(&p->from.net->threads[i], pong, p);
+    return NULL;
+}
+
+/* A partition without a leader does not count: it waits for another node. */
+static bool is_in_sync(const struct image *img, int32_t id)
+{
+    FOR_EACH (topic, img->topics, img->topics_count)
+        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
+            if (p->leader >= 0 && ids_contain(p->replicas, p->replicas_count, id) &&
+                !ids_contain(p->isr, p->isr_count, id) &&
+                !ids_contain(p->adding, p->adding_count, id))
+                return false;
+    return true;
+}
+
+static void surveyed(void *arg, const struct reach *r)
+{
+    struct probes *p = arg;
+    const struct reach_cut *cut = reach_own_cut(r, p->from.self->id);
+    mutex_lock(&p->lock);
+    if (cut != NULL)
+        snprintf(p->cut, sizeof(p->cut), "Node %d does not reach the %s of node %d: %s.\n",
+                 cut->from, reach_port_name(cut), cut->to, cut->error);
+    else
+        p->linked = true;
+    mutex_unlock(&p->lock);
+    p->surveying = false;
+}
+
+static void survey(void *arg)
+{
+    thread_assert(&NET);
+    struct probes *p = arg;
+    reach_survey_own(&(struct reach_question){p->from.self->id, p->from.quorum, p->from.peers,
+                                              net_data_thread(p->from.net, 0), surveyed, p});
+}
+
+static void survey_start(struct probes *p)
+{
+    if (!atomic_exchange(&p->surveying, true))
+        net_call(net_data_thread(p->from.net, 0), survey, p);
+}
+
+/* Nothing waits here either: a probe starts the survey for the next one. */
+static const char *why_not_linked(struct probes *p)
+{
+    if (p->linked || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS)
+        return NULL;
+    survey_start(p);
+    mutex_lock(&p->lock);
+    memcpy(p->said, p->cut, sizeof(p->cut));
+    mutex_unlock(&p->lock);
+    return p->said[0] != '\0' ? p->said : "The links to the other nodes are being tried.\n";
+}
+
+/* A broker with one bad folder of several still serves the others. */
+static bool is_wholly_demoted(const struct image_broker *b)
+{
+    return b->demotion.kind != DEMOTION_NONE && slice_is_null(b->demotion.partitions);
+}
+
+static bool any_serves(const struct image *img)
+{
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if (image_broker_here(img, (*b)->node_id) && !is_wholly_demoted(*b))
+            return true;
+    return false;
+}
+
+/* If all disks are full, clients still need a way in, to read and to make room. */
+static const char *why_demoted(struct probes *p, const struct image *img)
+{
+    const struct image_broker *b = img != NULL ? image_find_broker(img, p->from.self->id) : NULL;
+    if (b == NULL || !is_wholly_demoted(b) || !any_serves(img))
+        return NULL;
+    snprintf(p->said, sizeof(p->said), "The broker is demoted: " SLICE_FMT ".\n",
+             SLICE_ARG(b->demotion.cause));
+    return p->said;
+}
+
+static const char *why_not_ready(struct probes *p)
+{
+    const struct self *self = p->from.self;
+    if (self->handing_over || self->resigned)
+        return "The node is stopping.\n";
+    if (!replicas_loaded(p->from.replicas))
+        return "The logs are being loaded.\n";
+    if (p->started_ms == 0)
+        return "The node waits for the cluster.\n";
+    if (!p->is_broker) {
+        struct quorum_status status;
+        quorum_status(p->from.quorum, &status);
+        return status.leader_id < 0 ? "The quorum has no leader.\n" : why_not_linked(p);
+    }
+    if (self->fenced || !self_has_lease(self))
+        return "The broker has lost contact with the controller.\n";
+    struct image *img = quorum_image(p->from.quorum);
+    p->caught_up = p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS ||
+                   (img != NULL && is_in_sync(img, self->id));
+    const char *demoted = why_demoted(p, img);
+    image_unref(img);
+    if (demoted != NULL)
+        return demoted;
+    return p->caught_up ? why_not_linked(p) : "Replicas of this broker are not in sync yet.\n";
+}
+
+bool probes_serve(struct probes *p, struct answer *a)
+{
+    bool live = strcmp(answer_path(a), "/livez") == 0;
+    if (!live && strcmp(answer_path(a), "/readyz") != 0)
+        return false;
+    if (answer_refuses_changes(a))
+        return true;
+    const char *why = live ? why_not_live(p) : why_not_ready(p);
+    answer_text(a, why != NULL ? HTTP_SERVUNAVAIL : HTTP_OK, why != NULL ? why : "ok\n");
+    return true;
+}
+
+struct probes *probes_new(const struct metrics_parts *from, bool is_broker)
+{
+    struct probes *p = mem_zalloc(sizeof(*p));
+    p->from = *from;
+    p->is_broker = is_broker;
+    mutex_init(&p->lock);
+    return p;
+}
+
+void probes_started(struct probes *p)
+{
+    p->started_ms = clock_monotonic_ms();
+    survey_start(p);
+}
+
+void probes_free(struct probes *p)
+{
+    if (p != NULL)
+        mutex_deinit(&p->lock);
+    free(p);
+}

@@ -1,0 +1,142 @@
+/* Reads events, replicas and groups. */
+#include "broker/observe/why/facts.h"
+
+#include "broker/core/coordinators/groups.h"
+#include "broker/features/tier/tiers.h"
+#include "broker/observe/events/events.h"
+#include "replication/reads.h"
+
+#define TIMES_MAX 200 /* timestamps in one answer; each may need a read from the disk */
+
+struct reading {
+    const struct facts_parts *parts;
+    VEC(struct node_facts_replica) replicas;
+    int times;
+};
+
+static void producer_note(void *arg, const struct log_producer *p)
+{
+    struct node_facts_replica *out = arg;
+    if (p->txn_first_offset < 0 || (out->txn_offset >= 0 && out->txn_offset < p->txn_first_offset))
+        return;
+    out->txn_offset = p->txn_first_offset;
+    out->txn_producer = p->id;
+}
+
+static int64_t time_at(struct reading *reading, struct replica *r, int64_t offset)
+{
+    return offset >= 0 && reading->times++ < TIMES_MAX ? replica_time_at(r, offset) : -1;
+}
+
+static void tier_note(struct tiering *tiering, struct node_facts_replica *out)
+{
+    struct tiering_partition p;
+    struct tiering_status s;
+    if (!tiering_partition(tiering, out->topic_id, out->partition, &p) ||
+        !tiering_status(tiering, &s))
+        return;
+    out->unsent_bytes = p.lag_bytes;
+    out->store_fails = p.failing || s.failing_ms >= 0 || s.reads_failing_ms >= 0;
+}
+
+static void replica_add(struct reading *reading, const struct image_topic *topic, int32_t index,
+                        bool with_age)
+{
+    struct replica *r = replicas_find(reading->parts->replicas, topic->id, index);
+    if (r == NULL)
+        return;
+    struct replica_view view = replica_view(r);
+    struct node_facts_replica out = {.topic_id = topic->id,
+                                     .partition = index,
+                                     .node = reading->parts->node_id,
+                                     .start_offset = view.log_start_offset,
+                                     .end_offset = view.log_end_offset,
+                                     .watermark = view.high_watermark,
+                                     .size_bytes = view.size_bytes,
+                                     .oldest_ms = -1,
+                                     .txn_offset = -1,
+                                     .txn_ms = -1};
+    if (view.role == PARTITION_LEADER &&
+        replica_each_producer(r, producer_note, &out) == ERR_NONE) {
+        out.txn_ms = time_at(reading, r, out.txn_offset);
+        if (with_age && out.start_offset < out.watermark)
+            out.oldest_ms = time_at(reading, r, out.start_offset);
+    }
+    tier_note(reading->parts->tiering, &out);
+    if (view.online)
+        vec_push(&reading->replicas, out);
+    replica_unref(r);
+}
+
+static void topic_read(struct reading *reading, const struct facts_question *q)
+{
+    const struct image_topic *topic = image_find_topic(q->img, q->in->subject);
+    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++)
+        if (q->in->partition < 0 || q->in->partition == i)
+            replica_add(reading, topic, i, true);
+}
+
+static void moving_read(struct reading *reading, const struct image *img)
+{
+    FOR_EACH (topic, img->topics, img->topics_count)
+        for (int32_t i = 0; i < (*topic)->partitions_count; i++)
+            if ((*topic)->partitions[i].adding_count > 0)
+                replica_add(reading, *topic, i, false);
+}
+
+static void group_read(struct reading *reading, const struct facts_question *q, struct arena *arena,
+                       struct node_facts_response *out)
+{
+    const struct facts_parts *parts = reading->parts;
+    struct group_view view = groups_describe(parts->groups, q->in->subject, arena);
+    struct committed_offset *offsets;
+    int count;
+    if (view.err == ERR_NONE) {
+        out->group_state = slice_from_text(view.state);
+        out->group_members = view.size;
+    }
+    if (quorum_read_offsets(parts->quorum, q->in->subject, arena, &offsets, &count) < 0)
+        return;
+    FOR_EACH (offset, offsets, count) {
+        const struct image_topic *topic = image_find_topic(q->img, offset->topic);
+        bool first = offset == offsets || !slice_equal(offset[-1].topic, offset->topic);
+        for (int32_t i = 0; topic != NULL && first && i < topic->partitions_count; i++)
+            replica_add(reading, topic, i, false);
+    }
+}
+
+static void state_read(const struct facts_parts *parts, const struct facts_question *q,
+                       struct arena *arena, struct node_facts_response *out)
+{
+    struct reading reading = {.parts = parts};
+    if (slice_equals_text(q->in->resource, "topic"))
+        topic_read(&reading, q);
+    else if (slice_equals_text(q->in->resource, "group"))
+        group_read(&reading, q, arena, out);
+    else
+        moving_read(&reading, q->img);
+    out->replicas = node_facts_replica_array(arena, (int32_t)reading.replicas.count);
+    FOR_EACH (replica, reading.replicas.items, reading.replicas.count)
+        out->replicas[out->replicas_count++] = *replica;
+    vec_deinit(&reading.replicas);
+}
+
+void facts_read(const struct facts_parts *parts, struct events_table *table,
+                const struct facts_question *q, struct arena *arena,
+                struct node_facts_response *out)
+{
+    struct node_facts_request in = *q->in;
+    struct events_rows rows = {0};
+    out->newest_id = -1;
+    if (table == NULL)
+        return;
+    in.limit = MIN(in.limit, FACTS_LIMIT_MAX);
+    in.subject = events_text(in.subject, arena);
+    out->newest_id = events_table_find(table, &in, q->answered, q->answered_count, arena, &rows);
+    out->events = node_facts_events_row_array(arena, (int32_t)rows.list.count);
+    FOR_EACH (row, rows.list.items, rows.list.count)
+        out->events[out->events_count++] = *row;
+    vec_deinit(&rows.list);
+    if (in.explains && q->img != NULL)
+        state_read(parts, q, arena, out);
+}

@@ -1,0 +1,168 @@
+/* Why a group rebalances, and why it lags. */
+#include "broker/observe/why/why.h"
+
+#define REBALANCES_MANY 5 /* within WHY_RECENT_MS */
+#define SLOW_LAG_MIN    100
+#define COMMIT_OLD_MS   300000 /* the default of max.poll.interval.ms */
+
+static struct why_filter lately(const char *word)
+{
+    return (struct why_filter){"group", .new_value = word, .recent = true};
+}
+
+static void rebalances_tell(struct why *w)
+{
+    static const struct {
+        const char *word, *what;
+    } CAUSES[] = {
+        {"expired", "stopped sending heartbeats. Usually the process was killed or paused, or "
+                    "lost its network"},
+        {"late", "took too long in a rebalance. Usually the work between two polls takes longer "
+                 "than max.poll.interval.ms"},
+        {"left", "left. A client does that when it is closed, or after max.poll.interval.ms "
+                 "without a poll"},
+        {"rejoined", "asked for a rebalance"},
+        {"joined", "joined"},
+    };
+    int count = why_count(w, lately("rebalanced"));
+    /* A group also rebalances often while it starts, but then its members stay. */
+    int unrest = why_count(w, lately(NULL)) - count - why_count(w, lately("joined"));
+    if (count > 0) {
+        why_say(w, MIN(count, unrest) >= REBALANCES_MANY ? WHY_PROBLEM : WHY_FACT,
+                "It rebalanced %s%s in the last %s.",
+                why_count(w, lately(NULL)) >= WHY_EVENTS ? "at least " : "",
+                why_counted(w, count, "time"), why_duration(w, WHY_RECENT_MS));
+        why_cite(w, lately("rebalanced"), 1);
+    }
+    FOR_EACH (cause, CAUSES, ARRAY_COUNT(CAUSES)) {
+        int members = why_count(w, lately(cause->word));
+        if (members == 0)
+            continue;
+        why_say(w, WHY_FACT, "%s %s.", why_counted(w, members, "member"), cause->what);
+        why_cite(w, lately(cause->word), 3);
+    }
+    if (count == 0)
+        why_history(w, "These were the last changes of its members.",
+                    (struct why_filter){.kinds = "group"}, 4);
+}
+
+struct lag {
+    int64_t total, most;
+    const struct committed_offset *worst;
+    int known, behind; /* numbers of partitions */
+    int told;
+};
+
+static void partition_add(struct why *w, const struct committed_offset *o, struct lag *lag)
+{
+    const struct image_topic *topic = image_find_topic(w->img, o->topic);
+    const struct image_partition *p = topic ? image_find_partition(topic, o->partition) : NULL;
+    if (p == NULL || o->offset < 0)
+        return;
+    const struct node_facts_replica *r = why_replica(w, topic, o->partition, p->leader);
+    if (p->leader < 0 && lag->told++ < WHY_SHOWN)
+        why_say(w, WHY_PROBLEM, "It cannot read " SLICE_FMT "-%d, which has no leader.",
+                SLICE_ARG(o->topic), o->partition);
+    if (r == NULL)
+        return;
+    if (o->offset < r->start_offset && lag->told++ < WHY_SHOWN)
+        why_say(w, WHY_PROBLEM,
+                "Its offset in " SLICE_FMT "-%d is %lld, but the records below %lld are deleted. "
+                "auto.offset.reset decides where it continues.",
+                SLICE_ARG(o->topic), o->partition, (long long)o->offset,
+                (long long)r->start_offset);
+    if (o->offset <= r->txn_offset && lag->told < WHY_SHOWN)
+        lag->told += why_transaction(w, topic, o->partition);
+    int64_t records = MAX(r->watermark - MAX(o->offset, r->start_offset), 0);
+    lag->known++;
+    lag->behind += records > 0;
+    lag->total += records;
+    if (records > lag->most) {
+        lag->most = records;
+        lag->worst = o;
+    }
+}
+
+static void lag_tell(struct why *w, const struct committed_offset *offsets, int count)
+{
+    struct lag lag = {0};
+    FOR_EACH (o, offsets, count)
+        partition_add(w, o, &lag);
+    if (lag.worst == NULL) {
+        if (lag.known > 0)
+            why_say(w, WHY_FACT, "It has read %s to the end.",
+                    why_counted(w, lag.known, "partition"));
+        return;
+    }
+    int64_t idle_ms = w->now_ms - lag.worst->commit_time_ms;
+    bool empty = slice_equals_text(w->group_state, "Empty");
+    why_say(w, idle_ms > COMMIT_OLD_MS ? WHY_PROBLEM : WHY_FACT, "It is %s behind, in %d of %s%s.",
+            why_counted(w, lag.total, "record"), lag.behind, why_counted(w, lag.known, "partition"),
+            empty ? ", and has no member to read them" : "");
+    why_more(w, " The largest lag is %lld in " SLICE_FMT "-%d, where it last committed %s ago.",
+             (long long)lag.most, SLICE_ARG(lag.worst->topic), lag.worst->partition,
+             why_duration(w, idle_ms));
+    if (!empty && lag.known > 1 && lag.most >= SLOW_LAG_MIN && lag.most >= lag.total / 5 * 4)
+        why_more(w, " One partition has most of the lag, so more members would not help. Usually "
+                    "its member is stuck, or one key has most of the records.");
+}
+
+/* The partitions of the group's topics in which it has no offset. `offsets` is sorted. */
+static void unread_tell(struct why *w, const struct committed_offset *offsets, int count)
+{
+    int64_t records = 0, partitions = 0;
+    for (int first = 0, end = 0; first < count; first = end) {
+        const struct image_topic *topic = image_find_topic(w->img, offsets[first].topic);
+        while (end < count && slice_equal(offsets[end].topic, offsets[first].topic))
+            end++;
+        for (int32_t i = 0, at = first; topic != NULL && i < topic->partitions_count; i++) {
+            bool named = at < end && offsets[at].partition == i;
+            if (named && offsets[at++].offset >= 0)
+                continue;
+            const struct node_facts_replica *r =
+                why_replica(w, topic, i, topic->partitions[i].leader);
+            records += r != NULL ? MAX(r->watermark - r->start_offset, 0) : 0;
+            partitions++;
+        }
+    }
+    if (records > 0)
+        why_say(w, WHY_FACT,
+                "It has committed no offset in %s with %s. They do not count as lag. "
+                "auto.offset.reset decides whether the group reads them.",
+                why_counted(w, partitions, "partition"), why_counted(w, records, "record"));
+}
+
+enum error_code why_group(struct why *w, struct slice name, const struct committed_offset *offsets,
+                          int count)
+{
+    int32_t coordinator = w->img->slots[image_slot_of(name)].node_id;
+    if (slice_equals_text(w->group_state, "Dead")) {
+        why_say(w, WHY_PROBLEM, "The group does not exist any more.");
+        why_cite(w, (struct why_filter){0}, 3);
+        return w->events_count > 0 ? ERR_NONE : ERR_GROUP_ID_NOT_FOUND;
+    }
+    if (w->group_state.size == 0)
+        why_say(w, WHY_PROBLEM, "No broker answers as the coordinator of the group at the moment.");
+    else
+        why_say(w, WHY_FACT,
+                "The group has %s, and its state is " SLICE_FMT ". Broker %d coordinates it.",
+                why_counted(w, w->group_members, "member"), SLICE_ARG(w->group_state), coordinator);
+    if (slice_equals_text(w->group_state, "PreparingRebalance"))
+        why_more(w, " It waits until every member has polled and joined again.");
+    else if (slice_equals_text(w->group_state, "CompletingRebalance"))
+        why_more(w, " It waits until its leader sends the assignment.");
+    else if (slice_equals_text(w->group_state, "Reconciling"))
+        why_more(w, " It waits until its members have given up or taken partitions.");
+    else if (slice_equals_text(w->group_state, "NotReady"))
+        why_say(w, WHY_PROBLEM,
+                "No task runs, because topics of its topology are missing or have the wrong number "
+                "of partitions. The application's log names them.");
+    if (w->queue != NULL)
+        why_queue(w);
+    lag_tell(w, offsets, count);
+    unread_tell(w, offsets, count);
+    rebalances_tell(w);
+    why_history(w, "These were the last changes from outside the group.",
+                (struct why_filter){.kinds = "offsets,config"}, 3);
+    return ERR_NONE;
+}

@@ -1,0 +1,113 @@
+/* Why the records of a share group wait, come again, or get lost. */
+#include "broker/core/config/share_settings.h"
+#include "broker/observe/why/why.h"
+#include "proto/text/queue_sums.h"
+
+#define OLD_MS 300000
+
+static void depth_tell(struct why *w, const struct queue_row *sum)
+{
+    const struct why_queue *q = w->queue;
+    if (sum->lag == 0) {
+        why_say(w, WHY_FACT, "It is a share group, and no record waits.");
+        return;
+    }
+    int64_t age_ms = queue_age_ms(sum, w->now_ms);
+    why_say(w, age_ms - q->settings->delay_ms > OLD_MS ? WHY_PROBLEM : WHY_FACT,
+            "It is a share group with %s to finish: %lld available, %lld held, %lld delayed.",
+            why_counted(w, sum->lag, "record"), (long long)sum->available, (long long)sum->held,
+            (long long)sum->delayed);
+    if (sum->archiving > 0)
+        why_more(w, " The rest waits for dead letters.");
+    if (age_ms > 0)
+        why_more(w, " The oldest one that is available or held is %s old.",
+                 why_duration(w, age_ms));
+    if (sum->available > 0 && slice_equals_text(w->group_state, "Empty"))
+        why_more(w, " It has no member to take them.");
+    else if (sum->available > 0 && sum->held > 0 && q->shows_settings && q->settings->by_key)
+        why_more(w, " With share.ordering=key, a record waits for earlier ones with its key.");
+}
+
+/* Returns true if it has said something. */
+static bool row_tell(struct why *w, const struct queue_row *row)
+{
+    const struct why_queue *q = w->queue;
+    const char *name =
+        (const char *)arena_printf(w->arena, SLICE_FMT "-%d", SLICE_ARG(row->topic), row->partition)
+            .data;
+    if (!row->loaded)
+        why_say(w, WHY_PROBLEM, "Nothing is known of %s. " SLICE_FMT, name, SLICE_ARG(row->why));
+    else if (row->why.size > 0 && row->archiving > 0)
+        why_say(w, WHY_PROBLEM, "In %s, dead letters of %s are not written yet. " SLICE_FMT, name,
+                why_counted(w, row->archiving, "record"), SLICE_ARG(row->why));
+    else if (row->why.size > 0)
+        why_say(w, WHY_PROBLEM, "%s waits. " SLICE_FMT, name, SLICE_ARG(row->why));
+    else if (row->crowded)
+        why_say(w, WHY_PROBLEM,
+                "%s has so many unfinished records between finished ones that later records wait "
+                "until earlier ones are finished.",
+                name);
+    else if (row->available > 0 && row->held >= q->settings->locks_max)
+        why_say(w, WHY_FACT,
+                "In %s the members hold as many records as share.partition.max.record.locks "
+                "allows. More members would not help.",
+                name);
+    else
+        return false;
+    return true;
+}
+
+/* These counts begin when a leader loads a share-partition. */
+static void counts_tell(struct why *w)
+{
+    const struct why_queue *q = w->queue;
+    struct queue_row all = {0};
+    int unbegun = 0;
+    FOR_EACH (row, q->rows, q->count) {
+        all.expired += row->expired;
+        all.rejected += row->rejected + row->exhausted;
+        all.dropped += row->dropped;
+        all.bad_due += row->bad_due;
+        all.late_due += row->late_due;
+        unbegun += row->loaded && row->start_offset < 0;
+    }
+    if (unbegun > 0)
+        why_say(w, WHY_FACT,
+                "No member has fetched from %s yet. share.auto.offset.reset decides where the "
+                "group begins there.",
+                why_counted(w, unbegun, "partition"));
+    if (all.expired > 0)
+        why_say(w, WHY_FACT,
+                "The locks of %s ended before an acknowledgement. Usually the work takes longer "
+                "than share.record.lock.duration.ms.",
+                why_counted(w, all.expired, "record"));
+    if (all.rejected > 0)
+        why_say(w, WHY_FACT, "It gave up %s, after a rejection or the last delivery.%s",
+                why_counted(w, all.rejected, "record"),
+                q->shows_settings && q->settings->letters_topic.size == 0
+                    ? " It has no topic for dead letters."
+                    : "");
+    if (all.dropped > 0)
+        why_say(w, WHY_PROBLEM, "Retention or DeleteRecords removed %s that it had not finished.",
+                why_counted(w, all.dropped, "record"));
+    if (all.bad_due > 0)
+        why_say(w, WHY_PROBLEM, "It delivered %s at once, because share.delay.header had no time.",
+                why_counted(w, all.bad_due, "record"));
+    if (all.late_due > 0)
+        why_say(w, WHY_PROBLEM, "Retention will remove %s before the due time. Raise retention.ms.",
+                why_counted(w, all.late_due, "record"));
+}
+
+void why_queue(struct why *w)
+{
+    const struct why_queue *q = w->queue;
+    struct queue_row sum = queue_sums(q->rows, q->count);
+    int told = 0;
+    if (q->settings->paused)
+        why_say(w, WHY_PROBLEM, "It is paused. `millrace queue resume` starts deliveries again.");
+    if (sum.loaded && q->count > 0)
+        depth_tell(w, &sum);
+    FOR_EACH (row, q->rows, q->count)
+        told += told < WHY_SHOWN && row_tell(w, row);
+    counts_tell(w);
+}

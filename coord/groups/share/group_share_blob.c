@@ -1,0 +1,88 @@
+/*
+ * The durable state of a share group, in Kafka's flexible encoding:
+ *
+ *   [version 3] [time] [epoch] [assignment epoch] [topics hash] [members] [tags]
+ */
+#include <errno.h>
+
+#include "coord/groups/consumer/group_consumer_internal.h"
+#include "coord/groups/share/group_share.h"
+#include "proto/wire.h"
+
+#define MEMBER_WIRE_MIN 16
+
+static void member_encode(struct wire_writer *w, const struct group_share_member *m)
+{
+    wire_put_string(w, true, false, m->id);
+    wire_put_string(w, true, true, m->rack);
+    wire_put_string(w, true, false, m->client_id);
+    wire_put_string(w, true, false, m->client_host);
+    wire_put_count(w, true, false, m->topics.count);
+    FOR_EACH (name, m->topics.items, m->topics.count)
+        wire_put_string(w, true, false, *name);
+    wire_put_i32(w, m->epoch);
+    wire_put_i32(w, m->previous_epoch);
+    consumer_set_encode(w, &m->assigned);
+    consumer_set_encode(w, &m->target);
+    wire_put_uvarint(w, 0);
+}
+
+void group_share_encode(const struct group_share *g, int64_t time_ms, struct buffer *out)
+{
+    struct wire_writer w;
+    wire_writer_init(&w, out);
+    wire_put_i8(&w, SHARE_BLOB_VERSION);
+    wire_put_i64(&w, time_ms);
+    wire_put_i32(&w, g->epoch);
+    wire_put_i32(&w, g->assignment_epoch);
+    wire_put_i64(&w, (int64_t)g->topics_hash);
+    wire_put_count(&w, true, false, (int32_t)g->members.count);
+    FOR_EACH (m, g->members.items, g->members.count)
+        member_encode(&w, m);
+    wire_put_uvarint(&w, 0);
+    wire_writer_deinit(&w);
+}
+
+static void member_decode(struct wire_reader *r, struct group_share_member *m)
+{
+    int32_t count = 0;
+    m->id = group_slice_copy(wire_get_string(r, true, false));
+    m->rack = group_slice_copy(wire_get_string(r, true, true));
+    m->client_id = group_slice_copy(wire_get_string(r, true, false));
+    m->client_host = group_slice_copy(wire_get_string(r, true, false));
+    struct wire_item item = {1, sizeof(struct slice)};
+    struct slice *names = wire_get_array(r, true, false, item, &count);
+    for (int32_t i = 0; i < count; i++)
+        names[i] = wire_get_string(r, true, false);
+    consumer_names_set(&m->topics, names, r->err == 0 ? count : 0);
+    m->epoch = wire_get_i32(r);
+    m->previous_epoch = wire_get_i32(r);
+    consumer_set_decode(r, &m->assigned);
+    consumer_set_decode(r, &m->target);
+    wire_skip_tags(r);
+}
+
+int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms, int64_t *time_ms)
+{
+    struct arena arena;
+    struct wire_reader r;
+    int32_t count = 0;
+    arena_init(&arena, 0);
+    wire_reader_init(&r, blob, &arena);
+    bool good = wire_get_i8(&r) == SHARE_BLOB_VERSION;
+    *time_ms = wire_get_i64(&r);
+    g->epoch = wire_get_i32(&r);
+    g->assignment_epoch = wire_get_i32(&r);
+    g->topics_hash = (uint64_t)wire_get_i64(&r);
+    (void)wire_get_array(&r, true, false, (struct wire_item){MEMBER_WIRE_MIN, 1}, &count);
+    for (int32_t i = 0; i < count && good && r.err == 0; i++) {
+        struct group_share_member m = {.heard_ms = now_ms};
+        member_decode(&r, &m);
+        good = i == 0 || slice_compare(g->members.items[i - 1].id, m.id) < 0;
+        vec_push(&g->members, m);
+    }
+    wire_skip_tags(&r);
+    arena_deinit(&arena);
+    good = good && g->epoch > 0 && g->assignment_epoch > 0;
+    return good && r.err == 0 && wire_remaining(&r) == 0 ? 0 : -EBADMSG;
+}

@@ -1,0 +1,360 @@
+/* The node's open log files. */
+#include "replication/log/files/file_cache.h"
+
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "proto/base/thread.h"
+#include "proto/base/vec.h"
+#include "proto/base/waiting.h"
+
+struct file_cache {
+    struct fs fs; /* constant; a copy, because files may live longer than the log's table */
+    int open_max; /* constant */
+    atomic_int refs;
+    struct mutex lock;
+    pthread_cond_t evicted;          /* a sync of a file has ended */
+    struct list idle;                /* guarded by lock; files without unsynced bytes */
+    struct list idle_dirty;          /* guarded by lock */
+    int open_count;                  /* guarded by lock */
+    VEC(const struct fs *) evictors; /* guarded by lock; the tables that have an eviction to do */
+};
+
+struct lone_sync {
+    bool orphaned; /* the file's owner is gone, so the syncing thread closes it */
+};
+
+struct eviction {
+    struct file_cache *cache; /* with a reference */
+    const struct fs *fs;
+};
+
+struct file_cache *file_cache_new(const struct fs *fs, int open_max)
+{
+    struct file_cache *cache = mem_zalloc(sizeof(*cache));
+    cache->fs = *fs;
+    cache->open_max = open_max;
+    atomic_init(&cache->refs, 1);
+    mutex_init_brief(&cache->lock);
+    pthread_cond_init(&cache->evicted, NULL);
+    list_init(&cache->idle);
+    list_init(&cache->idle_dirty);
+    return cache;
+}
+
+struct file_cache *file_cache_ref(struct file_cache *cache)
+{
+    atomic_fetch_add_explicit(&cache->refs, 1, memory_order_relaxed);
+    return cache;
+}
+
+void file_cache_unref(struct file_cache *cache)
+{
+    if (cache == NULL || atomic_fetch_sub_explicit(&cache->refs, 1, memory_order_acq_rel) > 1)
+        return;
+    mutex_deinit(&cache->lock);
+    pthread_cond_destroy(&cache->evicted);
+    vec_deinit(&cache->evictors);
+    free(cache);
+}
+
+int file_cache_open_count(struct file_cache *cache)
+{
+    mutex_lock(&cache->lock);
+    int count = cache->open_count;
+    mutex_unlock(&cache->lock);
+    return count;
+}
+
+static const struct fs *fs_of(const struct file_cache *cache, const struct cached_file *f)
+{
+    return f->fs != NULL ? f->fs : &cache->fs;
+}
+
+static void close_unlocked(struct file_cache *cache, const struct fs *fs, struct fs_file file)
+    HOLDS(cache->lock)
+{
+    cache->open_count--;
+    mutex_unlock(&cache->lock);
+    fs->close(fs->arg, file);
+    mutex_lock(&cache->lock);
+}
+
+/* The lock is released meanwhile. */
+static void close_file(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
+{
+    struct fs_file file = f->file;
+    list_remove(&f->link);
+    f->file = FS_FILE_NONE;
+    close_unlocked(cache, fs_of(cache, f), file);
+}
+
+static void note_error(struct cached_file *f, int err)
+{
+    if (f->sync_error == 0)
+        f->sync_error = err;
+    if (f->any_error == 0)
+        f->any_error = err;
+}
+
+/* Syncs a file without the lock. The file counts as in use meanwhile. */
+static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
+{
+    struct lone_sync *sync = mem_zalloc(sizeof(*sync));
+    const struct fs *fs = fs_of(cache, f);
+    struct fs_file file = f->file;
+    list_remove(&f->link);
+    f->users++;
+    f->evicting = sync;
+    while (f->syncs > 0) /* the kernel reports an error to only one of two syncs */
+        pthread_cond_wait(&cache->evicted, &cache->lock.m);
+    f->dirty = false;
+    mutex_unlock(&cache->lock);
+    int err = fs->sync(fs->arg, file);
+    mutex_lock(&cache->lock);
+    bool orphaned = sync->orphaned;
+    free(sync);
+    if (orphaned) {
+        close_unlocked(cache, fs, file);
+        return;
+    }
+    f->evicting = NULL;
+    pthread_cond_broadcast(&cache->evicted);
+    note_error(f, err);
+    if (--f->users == 0)
+        list_push_front(f->dirty ? &cache->idle_dirty : &cache->idle, &f->link);
+}
+
+static void eviction_await(struct file_cache *cache, const struct cached_file *f) HOLDS(cache->lock)
+{
+    while (f->evicting != NULL)
+        pthread_cond_wait(&cache->evicted, &cache->lock.m);
+}
+
+/* Closes idle files that need no sync. Returns whether too many are still open. */
+static bool close_clean(struct file_cache *cache, int open_max) HOLDS(cache->lock)
+{
+    while (cache->open_count > open_max && !list_is_empty(&cache->idle))
+        close_file(cache, CONTAINER_OF(cache->idle.next, struct cached_file, link));
+    return cache->open_count > open_max;
+}
+
+static struct cached_file *dirty_find(struct file_cache *cache, const struct fs *fs)
+    HOLDS(cache->lock)
+{
+    LIST_FOR_EACH (f, &cache->idle_dirty, struct cached_file, link)
+        if (fs_of(cache, f) == fs)
+            return f;
+    return NULL;
+}
+
+/* Syncs only files of `fs`, because another disk may hang. */
+static void evict_now(struct file_cache *cache, const struct fs *fs, int open_max)
+    HOLDS(cache->lock)
+{
+    for (struct cached_file *f;
+         close_clean(cache, open_max) && (f = dirty_find(cache, fs)) != NULL;)
+        sync_unlocked(cache, f);
+}
+
+static size_t evictor_find(struct file_cache *cache, const struct fs *fs) HOLDS(cache->lock)
+{
+    size_t i = 0;
+    while (i < cache->evictors.count && cache->evictors.items[i] != fs)
+        i++;
+    return i;
+}
+
+static void eviction_run(void *arg)
+{
+    struct eviction *e = arg;
+    mutex_lock(&e->cache->lock);
+    evict_now(e->cache, e->fs, e->cache->open_max);
+    size_t at = evictor_find(e->cache, e->fs);
+    vec_remove(&e->cache->evictors, at);
+    mutex_unlock(&e->cache->lock);
+    file_cache_unref(e->cache);
+    free(e);
+}
+
+static void evict_later(struct file_cache *cache, const struct fs *fs) HOLDS(cache->lock)
+{
+    if (fs->later == NULL || evictor_find(cache, fs) < cache->evictors.count)
+        return;
+    struct eviction *e = mem_alloc(sizeof(*e));
+    *e = (struct eviction){file_cache_ref(cache), fs};
+    vec_push(&cache->evictors, fs);
+    fs->later(fs->arg, eviction_run, e);
+}
+
+/* `fs` is the table that the caller works with. */
+static void evict(struct file_cache *cache, const struct fs *fs, int open_max) HOLDS(cache->lock)
+{
+    if (!close_clean(cache, open_max) || list_is_empty(&cache->idle_dirty))
+        return;
+    evict_later(cache,
+                fs_of(cache, CONTAINER_OF(cache->idle_dirty.next, struct cached_file, link)));
+    evict_later(cache, fs);
+    waiting_allow_begin();
+    evict_now(cache, fs, fs->later != NULL ? open_max + open_max / 2 : open_max);
+    waiting_allow_end();
+}
+
+bool file_cache_spare(struct file_cache *cache)
+{
+    mutex_lock(&cache->lock);
+    int before = cache->open_count;
+    bool any = !list_is_empty(&cache->idle);
+    (void)close_clean(cache, before / 2);
+    mutex_unlock(&cache->lock);
+    return any;
+}
+
+void file_cache_add(struct file_cache *cache, struct cached_file *f, struct fs_file file)
+{
+    mutex_lock(&cache->lock);
+    evict(cache, fs_of(cache, f), cache->open_max - 1);
+    f->file = file;
+    cache->open_count++;
+    list_push_back(&cache->idle, &f->link);
+    mutex_unlock(&cache->lock);
+}
+
+static bool use_if_open(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
+{
+    (void)cache;
+    if (f->file.fd < 0)
+        return false;
+    list_remove(&f->link);
+    f->users++;
+    return true;
+}
+
+bool file_cache_acquire_open(struct file_cache *cache, struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    bool is_open = use_if_open(cache, f);
+    mutex_unlock(&cache->lock);
+    return is_open;
+}
+
+int file_cache_acquire(struct file_cache *cache, struct cached_file *f, const char *path)
+{
+    mutex_lock(&cache->lock);
+    if (use_if_open(cache, f)) {
+        mutex_unlock(&cache->lock);
+        return 0;
+    }
+    evict(cache, fs_of(cache, f), cache->open_max - 1);
+    cache->open_count++;
+    mutex_unlock(&cache->lock);
+
+    const struct fs *fs = fs_of(cache, f);
+    struct fs_file file;
+    int err = fs->open(fs->arg, path, FS_WRITE, &file);
+    if ((err == -EMFILE || err == -ENFILE) && file_cache_spare(cache))
+        err = fs->open(fs->arg, path, FS_WRITE, &file);
+    mutex_lock(&cache->lock);
+    if (err == 0 && f->file.fd < 0) {
+        f->file = file;
+        f->users++;
+    } else {
+        cache->open_count--;
+        if (err == 0) { /* another thread has opened it meanwhile */
+            cache->fs.close(cache->fs.arg, file);
+            list_remove(&f->link);
+            f->users++;
+        }
+    }
+    mutex_unlock(&cache->lock);
+    return err;
+}
+
+void file_cache_release(struct file_cache *cache, struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    if (--f->users == 0) {
+        list_push_back(f->dirty ? &cache->idle_dirty : &cache->idle, &f->link);
+        evict(cache, fs_of(cache, f), cache->open_max);
+    }
+    mutex_unlock(&cache->lock);
+}
+
+void file_cache_remove(struct file_cache *cache, struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    if (f->evicting != NULL)
+        f->evicting->orphaned = true;
+    else if (f->file.fd >= 0)
+        close_file(cache, f);
+    mutex_unlock(&cache->lock);
+}
+
+void file_cache_wrote(struct file_cache *cache, struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    f->dirty = true;
+    mutex_unlock(&cache->lock);
+}
+
+int file_cache_sync(struct file_cache *cache, struct cached_file *f)
+{
+    const struct fs *fs = fs_of(cache, f);
+    bool unlocked = waiting_begin(WAITING_SURELY);
+    mutex_lock(&cache->lock);
+    eviction_await(cache, f); /* the kernel reports an error to only one of two syncs */
+    f->dirty = false;
+    f->syncs++;
+    int err = f->sync_error;
+    mutex_unlock(&cache->lock);
+    if (err == 0)
+        err = fs->sync(fs->arg, f->file);
+    mutex_lock(&cache->lock);
+    f->syncs--;
+    if (f->any_error == 0)
+        f->any_error = err;
+    pthread_cond_broadcast(&cache->evicted);
+    mutex_unlock(&cache->lock);
+    waiting_end(unlocked);
+    return err;
+}
+
+void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    bool wanted = f->dirty && use_if_open(cache, f);
+    mutex_unlock(&cache->lock);
+    if (!wanted)
+        return;
+    cache->fs.write_back(cache->fs.arg, f->file);
+    file_cache_release(cache, f);
+}
+
+int file_cache_settle(struct file_cache *cache, struct cached_file *f)
+{
+    bool unlocked = waiting_begin(WAITING_SURELY);
+    mutex_lock(&cache->lock);
+    eviction_await(cache, f);
+    if (f->dirty || f->syncs > 0) /* then it is open */
+        sync_unlocked(cache, f);
+    int err = f->any_error;
+    mutex_unlock(&cache->lock);
+    waiting_end(unlocked);
+    return err;
+}
+
+void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err)
+{
+    mutex_lock(&cache->lock);
+    note_error(f, err);
+    mutex_unlock(&cache->lock);
+}
+
+int file_cache_error(struct file_cache *cache, const struct cached_file *f)
+{
+    mutex_lock(&cache->lock);
+    int err = f->any_error;
+    mutex_unlock(&cache->lock);
+    return err;
+}

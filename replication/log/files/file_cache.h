@@ -1,0 +1,73 @@
+/*
+ * Limits how many log files of a node are open. The files that were not used for the longest time
+ * are closed first.
+ *
+ *   closed --acquire--> in use (counted) --last release--> idle --evicted--> closed
+ *
+ * Only idle files are closed. So if more files are in use at the same time, their number may exceed
+ * the limit. A file with unsynced bytes is synced before it is closed, because a write error would
+ * not be reported after it is opened again. If that sync fails, the error is kept with the file.
+ * A thread of the file's disk does that sync (fs->later). Only if the limit is exceeded by half,
+ * the caller has to, so that the node keeps descriptors for its connections.
+ *
+ * Any thread may call these functions; a lock inside is held briefly. The cache is
+ * reference-counted: its creator and every file in it have a reference.
+ */
+#pragma once
+
+#include "proto/base/list.h"
+#include "replication/log/files/fs.h"
+
+struct file_cache;
+
+/* Embedded in the owner of the file. All fields belong to the cache. The owner may only read
+ * `file`, while it is in use. */
+struct cached_file {
+    /* In a list of idle files, which begins with the one not used for the longest time. */
+    struct list link;
+    struct fs_file file;
+    const struct fs *fs; /* the owner may set it at first; NULL: the table of the cache */
+    int users;
+    bool dirty;                 /* written since the last sync began */
+    struct lone_sync *evicting; /* some thread syncs it, in order to close or to settle it */
+    int syncs;                  /* running calls of file_cache_sync() */
+    int sync_error;             /* error of such a sync alone; all later syncs fail with it */
+    int any_error;              /* the first error of any sync */
+};
+
+/* The caller owns the reference. open_max >= 1. */
+struct file_cache *file_cache_new(const struct fs *fs, int open_max);
+struct file_cache *file_cache_ref(struct file_cache *cache);
+void file_cache_unref(struct file_cache *cache);
+int file_cache_open_count(struct file_cache *cache);
+/* Call this when no file descriptor is left. Closes up to half of the files, if they need no sync.
+ * Returns false if none was closed. */
+bool file_cache_spare(struct file_cache *cache);
+
+/* Takes over a file that was just opened, and is not in use. */
+void file_cache_add(struct file_cache *cache, struct cached_file *f, struct fs_file file);
+/* Opens the file if necessary, and keeps it open until file_cache_release(). 0 or -errno. */
+int file_cache_acquire(struct file_cache *cache, struct cached_file *f,
+                       const char *path) MUST_CHECK;
+/* Does the same if the file is open, so that the caller need not make the path. */
+bool file_cache_acquire_open(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
+void file_cache_release(struct file_cache *cache, struct cached_file *f);
+/* Closes the file, which is not in use. */
+void file_cache_remove(struct file_cache *cache, struct cached_file *f);
+
+/* Notes that bytes were written to a file in use. Call it after the write. */
+void file_cache_wrote(struct file_cache *cache, struct cached_file *f);
+/* Syncs a file in use. 0 or -errno, which may come from an earlier sync. */
+int file_cache_sync(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
+
+/* These work with a file that need not be in use, or open, or have its name any more. */
+
+/* Starts to write its unsynced bytes to the disk, so that a later sync has less to wait for. */
+void file_cache_write_back(struct file_cache *cache, struct cached_file *f);
+/* Makes sure that all bytes written so far are on disk. 0, or -errno if any sync of the file has
+ * ever failed. */
+int file_cache_settle(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
+/* Notes an error as if a sync had failed with it. */
+void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err);
+/* Returns that error, without a sync. */
+int file_cache_error(struct file_cache *cache, const struct cached_file *f) MUST_CHECK;

@@ -1,0 +1,106 @@
+/* Moves the end of a log to a separate folder: see log_aside.h. */
+#include "replication/log/recovery/log_aside.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/logging.h"
+#include "replication/log/files/partition_metadata.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/log_journal.h"
+
+#define COPY_CHUNK (1024 * 1024)
+
+int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,
+                   const char *path)
+{
+    struct fs_file to;
+    int err = fs->open(fs->arg, path, FS_CREATE, &to);
+    if (err != 0)
+        return err;
+    uint8_t *chunk = mem_alloc(COPY_CHUNK);
+    for (int64_t at = position; err == 0 && at < end;) {
+        size_t size = (size_t)MIN(end - at, (int64_t)COPY_CHUNK);
+        int64_t got = fs->read(fs->arg, from, chunk, size, at);
+        if (got <= 0)
+            err = got < 0 ? (int)got : -EIO;
+        else
+            err = fs_write_at(fs, to, chunk, (size_t)got, at - position);
+        at += MAX(got, (int64_t)0);
+    }
+    free(chunk);
+    if (err == 0)
+        err = fs->sync(fs->arg, to);
+    fs->close(fs->arg, to);
+    return err;
+}
+
+/* Copies the batches from `offset` on, if their segment also has earlier batches. */
+static int copy_end(const struct log *log, struct segment *seg, int64_t offset, const char *aside)
+{
+    struct batch_header h;
+    int64_t position;
+    char path[FS_PATH_MAX + 32];
+    int found = segment_find(seg, offset, &position, &h);
+    if (found <= 0)
+        return found;
+    snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", aside, h.base_offset);
+    int err = segment_acquire(seg);
+    if (err == 0) {
+        err = log_copy_bytes(log->fs, seg->log.file, position, seg->size, path);
+        segment_release(seg);
+    }
+    return err;
+}
+
+/* Moves whole segments, the last one first. So the log has no gap at any moment. */
+static int move_segments(const struct log *log, size_t from, const char *aside)
+{
+    for (size_t i = log->segments.count; i > from; i--) {
+        const struct segment *seg = log->segments.items[i - 1];
+        char path[FS_PATH_MAX], to[FS_PATH_MAX + 32];
+        segment_path(seg, ".log", path);
+        snprintf(to, sizeof(to), "%s/%020" PRId64 ".log", aside, seg->base_offset);
+        int err = log->fs->rename(log->fs->arg, path, to);
+        if (err != 0)
+            return err;
+    }
+    return 0;
+}
+
+static enum error_code set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
+{
+    size_t first = log_segment_floor(log, offset);
+    bool within = log->segments.items[first]->base_offset < offset;
+    char parent[FS_PATH_MAX];
+    int err = partition_folder_stray(log->fs, log->dir, log->topic_id, aside);
+    if (err == 0)
+        err = log->fs->make_dir(log->fs->arg, aside);
+    if (err == 0 && within)
+        err = copy_end(log, log->segments.items[first], offset, aside);
+    if (err != 0) { /* there may be a part of a copy */
+        if (log_remove_folder(log->fs, aside) != 0)
+            LOG_WARN("could not remove a half-made copy", "dir=%s", aside);
+        return log_disk_error(log, "set records aside", err);
+    }
+    fs_folder_of(log->dir, parent);
+    err = move_segments(log, first + within, aside);
+    if (err == 0)
+        err = log->fs->sync_dir(log->fs->arg, aside);
+    if (err == 0)
+        err = log->fs->sync_dir(log->fs->arg, parent);
+    return err == 0 ? ERR_NONE : log_half_done(log, "set records aside", err);
+}
+
+enum error_code log_set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
+{
+    aside[0] = '\0';
+    if (log->failed)
+        return ERR_KAFKA_STORAGE_ERROR;
+    if (offset >= log_end_offset(log))
+        return ERR_NONE;
+    int err = log_leave_journal(log); /* no replay would find a segment that was moved */
+    return err == 0 ? set_aside(log, offset, aside) : log_disk_error(log, "set records aside", err);
+}

@@ -1,0 +1,137 @@
+/* See state_record.h. */
+#include "replication/queues/state_record.h"
+
+#include "proto/wire.h"
+
+void home_key_encode(struct buffer *out, const struct home_key *key)
+{
+    struct wire_writer w = {.out = out};
+    wire_put_uuid(&w, key->topic_id);
+    wire_put_i32(&w, key->partition);
+    buffer_append_slice(out, key->group);
+}
+
+int home_key_decode(struct slice bytes, struct home_key *out)
+{
+    struct wire_reader r;
+    wire_reader_init(&r, bytes, NULL);
+    out->topic_id = wire_get_uuid(&r);
+    out->partition = wire_get_i32(&r);
+    out->group = slice_of(r.at, wire_remaining(&r));
+    return r.err;
+}
+
+/* --- Updates --- */
+
+static void range_put(struct wire_writer *w, const struct share_range *range)
+{
+    wire_put_i64(w, range->first_offset);
+    wire_put_i64(w, range->end_offset);
+    wire_put_i16(w, range->deliveries);
+    wire_put_i8(w, range->state);
+    wire_put_i8(w, range->cause);
+    wire_put_bool(w, range->due_ms != 0);
+    if (range->due_ms != 0)
+        wire_put_i64(w, range->due_ms);
+}
+
+void home_update_encode(struct buffer *out, const struct share_update *update)
+{
+    struct wire_writer w = {.out = out};
+    wire_put_i64(&w, update->start_offset);
+    wire_put_i32(&w, update->ranges_count);
+    FOR_EACH (range, update->ranges, update->ranges_count)
+        range_put(&w, range);
+}
+
+void home_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs)
+{
+    struct wire_writer w = {.out = out};
+    wire_put_i64(&w, start_offset);
+    wire_put_i32(&w, (int32_t)rs->count);
+    RANGES_FOR_EACH (s, rs, SPAN_ANY, 0)
+        range_put(&w, &s.range);
+}
+
+bool home_walk_update(struct home_walk *w)
+{
+    struct wire_reader r;
+    wire_reader_init(&r, w->rest, NULL);
+    int64_t start_offset = wire_get_i64(&r);
+    int32_t count = wire_get_i32(&r);
+    if (r.err != 0)
+        return false;
+    *w = (struct home_walk){slice_of(r.at, wire_remaining(&r)), start_offset, count};
+    return true;
+}
+
+bool home_walk_range(struct home_walk *w, struct share_range *out)
+{
+    struct wire_reader r;
+    if (w->ranges_left <= 0)
+        return false;
+    wire_reader_init(&r, w->rest, NULL);
+    out->first_offset = wire_get_i64(&r);
+    out->end_offset = wire_get_i64(&r);
+    out->deliveries = wire_get_i16(&r);
+    out->state = wire_get_i8(&r);
+    out->cause = wire_get_i8(&r);
+    out->due_ms = wire_get_bool(&r) ? wire_get_i64(&r) : 0;
+    if (r.err != 0)
+        return false;
+    w->rest = slice_of(r.at, wire_remaining(&r));
+    w->ranges_left--;
+    return true;
+}
+
+static bool range_is_valid(const struct share_range *r, int64_t from)
+{
+    return r->first_offset >= from && r->end_offset > r->first_offset && r->deliveries >= 0 &&
+           (r->state == SHARE_AVAILABLE || r->state == SHARE_FINISHED ||
+            r->state == SHARE_ARCHIVING);
+}
+
+static bool updates_are_valid(struct slice updates)
+{
+    struct home_walk w = {.rest = updates};
+    struct share_range range;
+    while (home_walk_update(&w)) {
+        for (int64_t from = w.start_offset; home_walk_range(&w, &range); from = range.end_offset)
+            if (!range_is_valid(&range, from))
+                return false;
+        if (w.ranges_left != 0 || w.start_offset < 0)
+            return false;
+    }
+    return w.rest.size == 0;
+}
+
+/* --- Values --- */
+
+void home_value_encode(struct buffer *out, const struct home_value *value)
+{
+    struct wire_writer w = {.out = out};
+    wire_put_i8(&w, value->kind);
+    wire_put_i64(&w, value->state_epoch);
+    wire_put_i64(&w, value->ticket);
+    wire_put_i64(&w, value->after);
+    wire_put_i64(&w, value->number);
+    wire_put_i32(&w, value->stamp.leader_epoch);
+    wire_put_i64(&w, value->stamp.start_offset);
+    buffer_append_slice(out, value->updates);
+}
+
+int home_value_decode(struct slice bytes, struct home_value *out)
+{
+    struct wire_reader r;
+    wire_reader_init(&r, bytes, NULL);
+    out->kind = wire_get_i8(&r);
+    out->state_epoch = wire_get_i64(&r);
+    out->ticket = wire_get_i64(&r);
+    out->after = wire_get_i64(&r);
+    out->number = wire_get_i64(&r);
+    out->stamp.leader_epoch = wire_get_i32(&r);
+    out->stamp.start_offset = wire_get_i64(&r);
+    out->updates = slice_of(r.at, wire_remaining(&r));
+    bool known = out->kind >= HOME_CLAIM && out->kind <= HOME_SNAPSHOT;
+    return r.err == 0 && known && updates_are_valid(out->updates) ? 0 : -EBADMSG;
+}

@@ -1,0 +1,165 @@
+/* The keys of restore points, and the lists of their tails. */
+#include "replication/tier/restore_points.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/base/crc32c.h"
+#include "proto/wire.h"
+#include "replication/tier/job_internal.h"
+
+#define FORMAT     "1"
+#define FIELDS     8
+#define PIECE_SIZE 69
+#define AT_ONCE    8 /* lists that are read side by side */
+
+void point_key(const char *prefix, const struct point_object *o, char key[STORE_KEY_SIZE])
+{
+    const int64_t fields[FIELDS] = {o->generation, o->index, o->needs_index, o->written_ms,
+                                    o->node_id,    o->bytes, o->list_size,   o->list_crc};
+    int at = snprintf(key, STORE_KEY_SIZE, "%spoints/" FORMAT, prefix);
+    FOR_EACH (field, fields, FIELDS)
+        at += snprintf(key + at, (size_t)(STORE_KEY_SIZE - at), "-%" PRIx64, (uint64_t)*field);
+    snprintf(key + at, (size_t)(STORE_KEY_SIZE - at), o->is_tail ? ".tail" : ".point");
+}
+
+static bool key_parse(const char *prefix, const char *key, struct point_object *out)
+{
+    char again[STORE_KEY_SIZE];
+    int64_t n[FIELDS];
+    char *at = strchr(key + strlen(prefix), '-');
+    FOR_EACH (field, n, FIELDS)
+        if (at == NULL || *at != '-' || (*field = strtoll(at + 1, &at, 16)) < 0)
+            return false;
+    *out = (struct point_object){n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7], at[1] == 't'};
+    point_key(prefix, out, again);
+    return strcmp(key, again) == 0;
+}
+
+void piece_append(struct buffer *list, const struct piece *p)
+{
+    const int64_t numbers[] = {p->start_offset, p->base_offset, p->end_offset, p->position,
+                               p->size};
+    uint8_t *at = buffer_reserve(list, PIECE_SIZE);
+    memcpy(at, &p->key.topic_id, 16);
+    wire_store(at + 16, (uint32_t)p->key.partition, 4);
+    wire_store(at + 20, (uint32_t)p->leader_epoch, 4);
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
+        wire_store(at + 24 + 8 * i, (uint64_t)numbers[i], 8);
+    wire_store(at + 64, p->crc, 4);
+    at[68] = (uint8_t)p->kind;
+    list->size += PIECE_SIZE;
+}
+
+static struct piece piece_at(const uint8_t *at)
+{
+    struct piece p = {.key.partition = (int32_t)wire_load(at + 16, 4),
+                      .leader_epoch = (int32_t)wire_load(at + 20, 4),
+                      .start_offset = (int64_t)wire_load(at + 24, 8),
+                      .base_offset = (int64_t)wire_load(at + 32, 8),
+                      .end_offset = (int64_t)wire_load(at + 40, 8),
+                      .position = (int64_t)wire_load(at + 48, 8),
+                      .size = (int64_t)wire_load(at + 56, 8),
+                      .crc = (uint32_t)wire_load(at + 64, 4),
+                      .kind = at[68]};
+    memcpy(&p.key.topic_id, at, 16);
+    return p;
+}
+
+bool piece_covers(const struct point_object *tail, const struct piece *piece, int64_t index,
+                  int32_t leader_epoch)
+{
+    return tail->index >= index && piece->leader_epoch >= leader_epoch && piece->kind != PIECE_PART;
+}
+
+int64_t points_floor(const struct point_objects *all, int64_t generation, int64_t index)
+{
+    int64_t floor = index;
+    FOR_EACH (o, all->list.items, all->list.count)
+        if (o->is_tail && o->generation == generation && o->index >= index)
+            floor = MIN(floor, o->needs_index);
+    return floor;
+}
+
+static int by_age(const void *a, const void *b)
+{
+    const struct point_object *x = a, *y = b;
+    int64_t order = x->generation != y->generation ? x->generation - y->generation
+                    : x->index != y->index         ? x->index - y->index
+                                                   : x->written_ms - y->written_ms;
+    return (order > 0) - (order < 0);
+}
+
+int points_list(const struct tier_hands *hands, const char *prefix, struct point_objects *out,
+                struct tier_outcome *outcome)
+{
+    struct store_call call = {0};
+    struct point_object o;
+    int err;
+    snprintf(call.key, sizeof(call.key), "%spoints/", prefix);
+    vec_clear(&out->list);
+    do {
+        vec_clear(&call.keys);
+        err = job_call(hands, STORE_LIST, &call, outcome);
+        FOR_EACH (key, call.keys.items, call.keys.count)
+            if (key_parse(prefix, key->text, &o))
+                vec_push(&out->list, o);
+    } while (err == 0 && call.more.size > 0);
+    store_call_deinit(&call);
+    if (out->list.count > 0)
+        qsort(out->list.items, out->list.count, sizeof(o), by_age);
+    return err;
+}
+
+int points_put(const struct tier_hands *hands, const char *prefix, const struct point_object *o,
+               const struct store_part parts[2], struct tier_outcome *outcome)
+{
+    struct store_call call = {.parts = parts, .parts_count = o->is_tail ? 2 : 1};
+    point_key(prefix, o, call.key);
+    return job_call(hands, STORE_PUT, &call, outcome);
+}
+
+static int show_list(const struct store_call *call, const struct point_object *tail,
+                     const struct piece_reader *reader, struct tier_outcome *outcome)
+{
+    const struct buffer *list = &call->bytes;
+    if (call->err != 0)
+        return call->err == -ENOENT ? 0 : job_store_error(call, outcome);
+    if (crc32c(0, list->data, list->size) != tail->list_crc) {
+        snprintf(outcome->reason, sizeof(outcome->reason), "%.230s is damaged", call->key);
+        return -EBADMSG;
+    }
+    for (size_t at = 0; at + PIECE_SIZE <= list->size; at += PIECE_SIZE) {
+        struct piece piece = piece_at(list->data + at);
+        reader->each(reader->arg, tail, &piece);
+    }
+    return 0;
+}
+
+int points_read_pieces(const struct tier_hands *hands, const char *prefix,
+                       const struct point_objects *all, const struct piece_reader *reader,
+                       struct tier_outcome *outcome)
+{
+    int err = 0;
+    for (size_t next = 0; (err == 0 || err == -EBADMSG) && next < all->list.count;) {
+        struct store_call calls[AT_ONCE] = {0};
+        const struct point_object *tails[AT_ONCE];
+        int count = 0;
+        for (; count < AT_ONCE && next < all->list.count; next++) {
+            const struct point_object *o = tails[count] = &all->list.items[next];
+            if (!o->is_tail || o->generation != reader->generation || o->index < reader->index)
+                continue;
+            point_key(prefix, o, calls[count].key);
+            calls[count].position = o->bytes;
+            calls[count++].size = o->list_size;
+        }
+        hands->call(hands->arg, STORE_GET, calls, count);
+        for (int i = 0; i < count; i++) {
+            int shown = show_list(&calls[i], tails[i], reader, outcome);
+            err = shown != 0 && (err == 0 || err == -EBADMSG) ? shown : err;
+            store_call_deinit(&calls[i]);
+        }
+    }
+    return err;
+}
