@@ -69,12 +69,12 @@ static void on_published(void *arg, struct image *img)
     if (!atomic_load(&n->up))
         return; /* parts_are_up() repeats it */
     replica_throttle_published(n->replica_throttle, img);
-    tiering_published(n->tiering, img);
+    tiers_published(n->tiers, img);
     wiring_published(n->wiring, img);
     link_status_changed(n->link); /* the image may have a registration or a fencing */
     groups_published(n->groups);
     txns_published(n->txns, img);
-    moving_published(n->moving, img);
+    mirror_control_published(n->mirror_control, img);
     events_published(n->events, img, decided_by(n, img));
 }
 
@@ -164,10 +164,10 @@ static void on_applied(void *arg, const struct image *img)
     server_resize(n->server, node_network_threads(&n->config, img));
     peers_look_up(n->peers, img);
     publisher_applied(n->publisher, img);
-    tiering_wake(n->tiering);
+    tiers_wake(n->tiers);
     mirrors_apply(n->mirrors, img);
-    homes_applied(n->homes, img);
-    shares_applied(n->shares, img);
+    queue_states_applied(n->queue_states, img);
+    queues_applied(n->queues, img);
 }
 
 static void on_roles_lost(void *arg)
@@ -193,7 +193,7 @@ static void on_broker_lost(struct node *n, uint64_t connection)
 
 static void on_member_lost(struct node *n, uint64_t connection)
 {
-    shares_connection_lost(n->shares, connection);
+    queues_connection_lost(n->queues, connection);
 }
 
 /* --- Start --- */
@@ -239,7 +239,7 @@ static bool is_serving(struct node *n, int64_t *unfenced_ms)
     img = wiring_image(n->wiring); /* Metadata answers from this one */
     if (serving && clock_monotonic_ms() - *unfenced_ms < FIRST_TOPICS_MS)
         serving = !n->config.is_broker ||
-                  (!first_topics_awaited(&n->config, img) && !tiering_is_awaited(n->tiering, img));
+                  (!first_topics_awaited(&n->config, img) && !tiers_is_awaited(n->tiers, img));
     image_unref(img);
     return serving;
 }
@@ -360,9 +360,9 @@ static int cluster_start(struct node *n)
                                   .arg = n};
     int rc = wiring_start(&wiring, &n->wiring);
     if (rc == 0)
-        rc = tiering_start(
-            &(struct tiering_parts){&n->config, &n->self, n->quorum, n->replicas, n->wiring},
-            &n->tiering);
+        rc = tiers_start(
+            &(struct tiers_parts){&n->config, &n->self, n->quorum, n->replicas, n->wiring},
+            &n->tiers);
     n->barrier = (struct barrier){
         .node_id = n->self.id, .quorum = n->quorum, .wiring = n->wiring, .peers = n->peers};
     return rc;
@@ -405,7 +405,7 @@ static void server_open(struct node *n)
                                                    .quorum = n->quorum,
                                                    .replicas = n->replicas,
                                                    .wiring = n->wiring,
-                                                   .tiering = n->tiering,
+                                                   .tiers = n->tiers,
                                                    .barrier = &n->barrier,
                                                    .quotas = n->quotas,
                                                    .memory = n->memory,
@@ -432,10 +432,11 @@ static void coordinators_start(struct node *n)
     n->groups = groups_start(&parts);
     n->txns = txns_start(&parts);
     n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
-    n->homes = homes_start(
-        &(struct homes_parts){&n->config, &n->self, n->quorum, n->replicas, n->peers, &n->net});
-    n->shares = shares_start(&(struct shares_parts){&n->config, &n->self, &n->net, n->quorum,
-                                                    n->replicas, n->peers, n->homes, n->memory});
+    n->queue_states = queue_states_start(&(struct queue_states_parts){
+        &n->config, &n->self, n->quorum, n->replicas, n->peers, &n->net});
+    n->queues =
+        queues_start(&(struct queues_parts){&n->config, &n->self, &n->net, n->quorum, n->replicas,
+                                            n->peers, n->queue_states, n->memory});
 }
 
 static int events_begin(struct node *n)
@@ -447,7 +448,7 @@ static int events_begin(struct node *n)
                                      .quorum = n->quorum,
                                      .replicas = n->replicas,
                                      .groups = n->groups,
-                                     .tiering = n->tiering};
+                                     .tiers = n->tiers};
     return events_start(
         n->events, events_table_new(n->quorum_dir, config_number(&n->config, CONFIG_EVENTS_ROWS),
                                     config_number(&n->config, CONFIG_EVENTS_BYTES)));
@@ -498,9 +499,9 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
-    n->moving = moving_new(&(struct moving_parts){&n->config, &n->self, &n->net, n->quorum,
-                                                  n->peers, n->mirrors, .groups = n->groups});
-    n->inspector = inspector_new(n->quorum, n->replicas, n->shares);
+    n->mirror_control = mirror_control_new(&(struct mirror_control_parts){
+        &n->config, &n->self, &n->net, n->quorum, n->peers, n->mirrors, .groups = n->groups});
+    n->inspector = inspector_new(n->quorum, n->replicas, n->queues);
     n->checksummer = checksummer_new(&n->config, n->replicas);
     n->patrol = patrol_start(&(struct patrol_parts){&n->config, n->self.id, n->quorum, n->peers,
                                                     net_data_thread(&n->net, 0)});
@@ -550,7 +551,7 @@ static void linger(const struct node *n)
 static void parts_free(struct node *n)
 {
     web_port_free(n->web_port);
-    tiering_free(n->tiering);
+    tiers_free(n->tiers);
     replicas_close(n->replicas);
     net_free(&n->net);
     events_free(n->events);
@@ -563,11 +564,11 @@ static void parts_free(struct node *n)
     publisher_free(n->publisher);
     mirrors_free(n->mirrors);
     scans_free(n->scans);
-    moving_free(n->moving);
+    mirror_control_free(n->mirror_control);
     groups_free(n->groups);
     txns_free(n->txns);
-    shares_free(n->shares);
-    homes_free(n->homes);
+    queues_free(n->queues);
+    queue_states_free(n->queue_states);
     txn_batches_free(n->txn_batches);
     producer_ids_free(n->producer_ids);
     suspects_free(n->suspects);
@@ -587,7 +588,7 @@ void node_stop(struct node *n)
     LOG_INFO("stopping, handing leaderships over", "node_id=%d", n->self.id);
     replicas_cancel_load(n->replicas);
     pthread_join(n->loader, NULL);
-    shares_drain(n->shares); /* first: their homes take no updates during the handover */
+    queues_drain(n->queues); /* first: their state partitions take no updates during the handover */
     /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
      * enough to wait for it. */
     if (has_successor(n))
@@ -599,9 +600,9 @@ void node_stop(struct node *n)
         linger(n);
     atomic_store(&n->self.stopping, true);
     server_stop(n->server);
-    tiering_stop(n->tiering);
+    tiers_stop(n->tiers);
     web_port_stop(n->web_port);
-    moving_stop(n->moving);
+    mirror_control_stop(n->mirror_control);
     events_stop(n->events); /* its readers use the groups */
     peers_stop(n->facts->peers);
     inspector_free(n->inspector);
@@ -609,8 +610,8 @@ void node_stop(struct node *n)
     checksummer_free(n->checksummer);
     groups_stop(n->groups);
     txns_stop(n->txns);
-    shares_stop(n->shares);
-    homes_stop(n->homes);
+    queues_stop(n->queues);
+    queue_states_stop(n->queue_states);
     scans_stop(n->scans); /* groups and transactions use it */
     peers_stop(n->peers);
     controller_host_stop(n->controller);

@@ -26,10 +26,10 @@ struct groups;
 struct txns;
 struct txn_batches;
 struct publisher;
-struct shares;
+struct queues;
 struct mirrors;
-struct moving;
-struct homes;
+struct mirror_control;
+struct queue_states;
 struct producer_ids;
 struct fetch_sessions;
 struct quotas;
@@ -41,7 +41,7 @@ struct metrics;
 struct inspector;
 struct checksummer;
 struct patrol;
-struct tiering;
+struct tiers;
 struct web_port;
 
 struct node {
@@ -71,10 +71,11 @@ struct node {
     struct txn_batches *txn_batches; /* batches that wait for their transaction */
     struct publisher *publisher;     /* fills __consumer_offsets */
     struct mirrors *mirrors;         /* copies the records of mirrored partitions */
-    struct moving *moving;           /* copies all else of a mirror, and promotes its topics */
-    struct shares *shares;           /* the share-partitions that this node leads */
-    struct homes *homes;             /* stores their state */
-    struct tiering *tiering;         /* tiered storage; NULL: it is switched off */
+    struct mirror_control
+        *mirror_control;               /* copies all else of a mirror, and promotes its topics */
+    struct queues *queues;             /* the share-partitions that this node leads */
+    struct queue_states *queue_states; /* stores their state */
+    struct tiers *tiers;               /* tiered storage; NULL: it is switched off */
     struct producer_ids *producer_ids;
     struct mutex fetch_sessions_lock;
     struct fetch_sessions *fetch_sessions; /* guarded by fetch_sessions_lock */

@@ -451,7 +451,7 @@ static void put_share(struct database *s, const struct image *img, const struct 
     database_bind_blob(st, 2, MAP_KEY(c->topic_id));
     sqlite3_bind_int(st, 3, c->partition);
     if (share != NULL) {
-        sqlite3_bind_int(st, 4, share->home);
+        sqlite3_bind_int(st, 4, share->state_partition);
         sqlite3_bind_int64(st, 5, share->epoch);
         sqlite3_bind_int64(st, 6, share->start_offset);
     }

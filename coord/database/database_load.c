@@ -300,7 +300,7 @@ static void load_shares(struct database *s, struct metadata *m, struct arena *ar
         struct image_share share = {.group = copy_column(st, 0, arena),
                                     .topic_id = database_column_uuid(st, 1),
                                     .partition = sqlite3_column_int(st, 2),
-                                    .home = sqlite3_column_int(st, 3),
+                                    .state_partition = sqlite3_column_int(st, 3),
                                     .epoch = sqlite3_column_int64(st, 4),
                                     .start_offset = sqlite3_column_int64(st, 5)};
         vec_push(&list, share);

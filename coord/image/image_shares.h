@@ -1,7 +1,7 @@
 /*
  * The share-partitions of the cluster: one row for each share group and partition. A row changes
  * only when the group begins to use the partition, and when its offsets are reset or deleted. It is
- * deleted with its topic or group. The state of the records is in the row's home.
+ * deleted with its topic or group. The state of the records is in the row's state partition.
  */
 #pragma once
 
@@ -13,7 +13,7 @@ struct image_share {
     struct slice group;
     struct uuid topic_id;
     int32_t partition;
-    int32_t home; /* the partition of the internal topic that stores the state */
+    int32_t state_partition; /* the partition of the internal topic that stores the state */
     /* The state epoch. It grows over the whole cluster and is never given out twice. State of
      * another epoch is void. */
     int64_t epoch;

@@ -347,7 +347,7 @@ static void fields_put_shares(const struct codec *k, struct put_shares *c)
     FOR_EACH (share, c->shares, c->shares_count) {
         codec_uuid(k, &share->topic_id);
         codec_i32(k, &share->partition);
-        codec_i32(k, &share->home);
+        codec_i32(k, &share->state_partition);
         codec_i64(k, &share->start_offset);
     }
 }

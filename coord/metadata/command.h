@@ -353,7 +353,7 @@ struct delete_offsets {
 struct command_share {
     struct uuid topic_id;
     int32_t partition;
-    int32_t home;
+    int32_t state_partition;
     int64_t start_offset;
 };
 

@@ -139,7 +139,7 @@ static void digest_shares(struct wire_writer *w, const struct image *img)
         wire_put_bytes(w, true, true, share->group);
         wire_put_uuid(w, share->topic_id);
         wire_put_i32(w, share->partition);
-        wire_put_i32(w, share->home);
+        wire_put_i32(w, share->state_partition);
         wire_put_i64(w, share->epoch);
         wire_put_i64(w, share->start_offset);
     }

@@ -71,7 +71,7 @@ enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
         struct image_share row = {.group = c->group,
                                   .topic_id = s->topic_id,
                                   .partition = s->partition,
-                                  .home = MAX(s->home, 0),
+                                  .state_partition = MAX(s->state_partition, 0),
                                   .start_offset = MAX(s->start_offset, SHARE_START_UNSET)};
         vec_push(&rows.list, row);
     }

@@ -105,16 +105,20 @@ enum mutant {
     MUTANT_SHARE_CLOSE_KEEPS = 127,       /* a session's end releases nothing */
     MUTANT_SHARE_POISON_SHARED = 128,     /* a last delivery has several records */
     MUTANT_SHARE_COUNT_UNSTORED = 129,    /* a release is not stored */
-    MUTANT_ANY_TICKET_UPDATES = 130,      /* a home takes updates of a claim that was replaced */
-    MUTANT_LATE_UPDATE_COUNTS = 131,  /* a home applies an update that comes after a newer one */
-    MUTANT_HOME_CUT_EARLY = 132,      /* a home's log is cut before all have a newer snapshot */
+    MUTANT_ANY_TICKET_UPDATES =
+        130, /* a state partition takes updates of a claim that was replaced */
+    MUTANT_LATE_UPDATE_COUNTS =
+        131, /* a state partition applies an update that comes after a newer one */
+    MUTANT_HOME_CUT_EARLY =
+        132, /* a state partition's log is cut before all have a newer snapshot */
     MUTANT_OLD_STATE_KEPT = 133,      /* a claim gets the state of an older state epoch */
     MUTANT_STATE_BEYOND_LOG = 134,    /* loaded state is not cut where the log differs */
     MUTANT_LOST_UPDATE_DROPPED = 135, /* an update without an answer is not sent again */
-    MUTANT_HOME_ANSWERS_EARLY = 136,  /* a home answers before the update is committed */
-    MUTANT_UPDATE_GAP_IGNORED = 137,  /* a home takes an update although it has lost earlier ones */
-    MUTANT_SHARE_CALL_LOST = 138,     /* a fetch that was called leaves, and no other is called */
-    MUTANT_SHARE_DUE_UNTIMED = 139,   /* no timer is set for a due time */
+    MUTANT_HOME_ANSWERS_EARLY = 136,  /* a state partition answers before the update is committed */
+    MUTANT_UPDATE_GAP_IGNORED =
+        137, /* a state partition takes an update although it has lost earlier ones */
+    MUTANT_SHARE_CALL_LOST = 138,   /* a fetch that was called leaves, and no other is called */
+    MUTANT_SHARE_DUE_UNTIMED = 139, /* no timer is set for a due time */
     MUTANT_TIER_COMMIT_OF_ANY_EPOCH = 140, /* a replaced leader commits its objects */
     MUTANT_TIER_LOCAL_GOES_FIRST = 141,    /* segments are deleted before their object counts */
     MUTANT_TIER_START_RAISED_LATE = 142,   /* objects are deleted before the start is raised */

@@ -21,7 +21,7 @@
 #include "replication/queues/share_figures.h"
 
 /* For share_set_room(). A million records that are finished in any order need half as many spans.
- * Twice this number must fit into one batch of a home. */
+ * Twice this number must fit into one batch of a state partition. */
 #define SHARE_RANGES_MAX 600000
 
 /* The settings in force. */

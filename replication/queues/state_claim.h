@@ -1,5 +1,6 @@
 /*
- * What the leader of a share-partition sends to the home, and what it makes of the answers.
+ * What the leader of a share-partition sends to the state partition, and what it makes of the
+ * answers.
  *
  * One question is under way at a time. It holds all updates that are not known to be stored. So
  * after a lost answer the next question repeats them, and nothing is ever undone.
@@ -9,10 +10,10 @@
 #include "proto/base/arena.h"
 #include "replication/queues/state_record.h"
 
-struct home_claim {
+struct state_claim {
     int64_t state_epoch;
     int64_t ticket; /* -1: not loaded yet */
-    struct home_stamp stamp;
+    struct state_partition_stamp stamp;
     int64_t end_offset;    /* no update has told of this offset or a later one */
     struct buffer pending; /* encoded updates after `stored` */
     int64_t number;        /* of the last update */
@@ -23,22 +24,23 @@ struct home_claim {
     struct ranges letters;
 };
 
-void home_claim_init(struct home_claim *c, int64_t state_epoch);
-void home_claim_deinit(struct home_claim *c);
+void state_claim_init(struct state_claim *c, int64_t state_epoch);
+void state_claim_deinit(struct state_claim *c);
 
 /* Takes an update, after the load. Numbers grow. */
-void home_claim_update(struct home_claim *c, int64_t number, const struct share_update *update);
+void state_claim_update(struct state_claim *c, int64_t number, const struct share_update *update);
 /* Whether there is something to ask. */
-bool home_claim_waits(const struct home_claim *c);
+bool state_claim_waits(const struct state_claim *c);
 /* Encodes the next question. `stamp` belongs to the offset before c->end_offset. */
-void home_claim_ask(struct home_claim *c, struct home_stamp stamp, struct buffer *value);
-/* The home has committed the updates of that question. */
-void home_claim_stored(struct home_claim *c);
+void state_claim_ask(struct state_claim *c, struct state_partition_stamp stamp,
+                     struct buffer *value);
+/* The state partition has committed the updates of that question. */
+void state_claim_stored(struct state_claim *c);
 /* The question got no answer. */
-void home_claim_failed(struct home_claim *c);
+void state_claim_failed(struct state_claim *c);
 
 /* Where the stamp's leader epoch ends in this leader's log, as for OffsetForLeaderEpoch. */
-struct home_epoch_end {
+struct state_epoch_end {
     int32_t leader_epoch;
     int64_t end_offset; /* -1: the log knows no epoch */
 };
@@ -47,5 +49,5 @@ struct home_epoch_end {
  * power cut with write.caching, or a restore. New records would then pass for finished. So what
  * lies beyond `end` is forgotten, here and with the next update.
  * Returns the state in the arena, or NULL if nothing is stored. */
-struct share_update *home_claim_loaded(struct home_claim *c, const struct home_value *snapshot,
-                                       struct home_epoch_end end, struct arena *arena);
+struct share_update *state_claim_loaded(struct state_claim *c, const struct state_value *snapshot,
+                                        struct state_epoch_end end, struct arena *arena);

@@ -10,33 +10,33 @@
 #define RANGE_BYTES     29
 #define SNAPSHOTS_BYTES (256 << 10) /* a batch begins no further snapshot after this size */
 
-struct home_state {
+struct stored_state {
     struct list link; /* in by_age */
     struct buffer key;
     int64_t state_epoch, ticket, number;
-    struct home_stamp stamp;
+    struct state_partition_stamp stamp;
     int64_t start_offset; /* -1: there was no update yet */
     struct ranges ranges;
     /* The record from which on the log has all of this state, and the bytes before its batch. */
     int64_t base_offset, base_bytes;
 };
 
-void home_init(struct home *h, int64_t tail_bytes)
+void state_partition_init(struct state_partition *h, int64_t tail_bytes)
 {
-    *h = (struct home){.tail_bytes = tail_bytes};
+    *h = (struct state_partition){.tail_bytes = tail_bytes};
     list_init(&h->by_age);
 }
 
-static void state_clear(struct home *h, struct home_state *s)
+static void state_clear(struct state_partition *h, struct stored_state *s)
 {
     h->ranges_count -= s->ranges.count;
     ranges_deinit(&s->ranges);
     s->ranges = (struct ranges){0};
     s->start_offset = -1;
-    s->stamp = (struct home_stamp){.leader_epoch = -1};
+    s->stamp = (struct state_partition_stamp){.leader_epoch = -1};
 }
 
-static void state_free(struct home *h, struct home_state *s)
+static void state_free(struct state_partition *h, struct stored_state *s)
 {
     state_clear(h, s);
     map_remove(&h->states, buffer_slice(&s->key));
@@ -45,25 +45,26 @@ static void state_free(struct home *h, struct home_state *s)
     free(s);
 }
 
-void home_deinit(struct home *h)
+void state_partition_deinit(struct state_partition *h)
 {
-    LIST_FOR_EACH (s, &h->by_age, struct home_state, link)
+    LIST_FOR_EACH (s, &h->by_age, struct stored_state, link)
         state_free(h, s);
     map_deinit(&h->states);
 }
 
 /* --- Folding --- */
 
-static void state_apply(struct home *h, struct home_state *s, const struct home_value *v)
+static void state_apply(struct state_partition *h, struct stored_state *s,
+                        const struct state_value *v)
 {
-    struct home_walk w = {.rest = v->updates};
+    struct state_walk w = {.rest = v->updates};
     struct span span = {0};
     h->ranges_count -= s->ranges.count;
-    while (home_walk_update(&w)) {
+    while (state_walk_update(&w)) {
         if (w.start_offset > MAX(s->start_offset, 0))
             ranges_erase(&s->ranges, 0, w.start_offset);
         s->start_offset = w.start_offset;
-        while (home_walk_range(&w, &span.range)) {
+        while (state_walk_range(&w, &span.range)) {
             if (share_range_is_blank(&span.range))
                 ranges_erase(&s->ranges, span.range.first_offset, span.range.end_offset);
             else
@@ -76,9 +77,10 @@ static void state_apply(struct home *h, struct home_state *s, const struct home_
 }
 
 /* Returns the state, which needs no record before `offset` from now on. */
-static struct home_state *state_rebase(struct home *h, struct slice key, int64_t offset)
+static struct stored_state *state_rebase(struct state_partition *h, struct slice key,
+                                         int64_t offset)
 {
-    struct home_state *s = map_find(&h->states, key);
+    struct stored_state *s = map_find(&h->states, key);
     if (s == NULL) {
         s = mem_zalloc(sizeof(*s));
         buffer_append_slice(&s->key, key);
@@ -93,12 +95,12 @@ static struct home_state *state_rebase(struct home *h, struct slice key, int64_t
 }
 
 /* An offset alone can come again after an unclean election. */
-static int64_t ticket_of(const struct home *h, int64_t offset)
+static int64_t ticket_of(const struct state_partition *h, int64_t offset)
 {
     return (int64_t)(((uint64_t)h->leader_epoch << 40 ^ (uint64_t)offset) & INT64_MAX);
 }
 
-static bool is_claimed_by(const struct home_state *s, const struct home_value *v)
+static bool is_claimed_by(const struct stored_state *s, const struct state_value *v)
 {
     return s != NULL && s->state_epoch == v->state_epoch &&
            (s->ticket == v->ticket || MUTANT(MUTANT_ANY_TICKET_UPDATES));
@@ -106,28 +108,30 @@ static bool is_claimed_by(const struct home_state *s, const struct home_value *v
 
 /* After a cut, the log may begin with claims and updates of a state that it does not have yet. They
  * do no harm, because that state's snapshot follows. */
-static void record_see(struct home *h, struct slice key, const struct home_value *v, int64_t offset)
+static void record_see(struct state_partition *h, struct slice key, const struct state_value *v,
+                       int64_t offset)
 {
-    struct home_state *s = map_find(&h->states, key);
-    if (v->kind == HOME_UPDATE) {
+    struct stored_state *s = map_find(&h->states, key);
+    if (v->kind == STATE_UPDATE) {
         if (is_claimed_by(s, v) && (v->after <= s->number || MUTANT(MUTANT_UPDATE_GAP_IGNORED)) &&
             (v->number > s->number || MUTANT(MUTANT_LATE_UPDATE_COUNTS)))
             state_apply(h, s, v);
         return;
     }
-    if (s == NULL || v->kind == HOME_SNAPSHOT ||
+    if (s == NULL || v->kind == STATE_SNAPSHOT ||
         (s->state_epoch != v->state_epoch && !MUTANT(MUTANT_OLD_STATE_KEPT))) {
         s = state_rebase(h, key, offset);
         state_clear(h, s);
     }
     s->state_epoch = v->state_epoch;
-    s->ticket = v->kind == HOME_CLAIM ? ticket_of(h, offset) : v->ticket;
+    s->ticket = v->kind == STATE_CLAIM ? ticket_of(h, offset) : v->ticket;
     s->number = 0;
-    if (v->kind == HOME_SNAPSHOT)
+    if (v->kind == STATE_SNAPSHOT)
         state_apply(h, s, v);
 }
 
-int home_see(struct home *h, struct slice batch, const struct batch_header *header, bool own)
+int state_partition_see(struct state_partition *h, struct slice batch,
+                        const struct batch_header *header, bool own)
 {
     struct buffer scratch = {0};
     struct slice body = SLICE("");
@@ -136,16 +140,16 @@ int home_see(struct home *h, struct slice batch, const struct batch_header *head
     h->leader_epoch = header->leader_epoch;
     struct record_iter it = record_iter(err == 0 ? body : SLICE(""));
     for (int more; (more = record_next(&it, &r)) != 0;) {
-        struct home_key key;
-        struct home_value value;
+        struct state_key key;
+        struct state_value value;
         if (more < 0) {
             err = more;
             break;
         }
         int64_t offset = header->base_offset + r.offset_delta;
-        if (own && r.value.data[0] == HOME_SNAPSHOT)
+        if (own && r.value.data[0] == STATE_SNAPSHOT)
             state_rebase(h, r.key, offset);
-        else if (home_key_decode(r.key, &key) == 0 && home_value_decode(r.value, &value) == 0)
+        else if (state_key_decode(r.key, &key) == 0 && state_value_decode(r.value, &value) == 0)
             record_see(h, r.key, &value, offset);
         else
             err = -EBADMSG;
@@ -158,24 +162,25 @@ int home_see(struct home *h, struct slice batch, const struct batch_header *head
 
 /* --- Snapshots and cuts --- */
 
-static void state_encode(const struct home_state *s, struct buffer *out)
+static void state_encode(const struct stored_state *s, struct buffer *out)
 {
-    home_value_encode(out, &(struct home_value){.kind = HOME_SNAPSHOT,
-                                                .state_epoch = s->state_epoch,
-                                                .ticket = s->ticket,
-                                                .number = s->number,
-                                                .stamp = s->stamp});
+    state_value_encode(out, &(struct state_value){.kind = STATE_SNAPSHOT,
+                                                  .state_epoch = s->state_epoch,
+                                                  .ticket = s->ticket,
+                                                  .number = s->number,
+                                                  .stamp = s->stamp});
     if (s->start_offset >= 0)
-        home_state_encode(out, s->start_offset, &s->ranges);
+        stored_state_encode(out, s->start_offset, &s->ranges);
 }
 
 /* Snapshots take about a third of what is written, or less. */
-void home_snapshots(const struct home *h, int64_t now_ms, struct batch_builder *batch)
+void state_partition_snapshots(const struct state_partition *h, int64_t now_ms,
+                               struct batch_builder *batch)
 {
     size_t live_bytes = h->states.count * STATE_BYTES + h->ranges_count * RANGE_BYTES;
     int64_t due_bytes = h->seen_bytes - h->tail_bytes - 3 * (int64_t)live_bytes;
     struct buffer value = {0};
-    LIST_FOR_EACH (s, &h->by_age, struct home_state, link) {
+    LIST_FOR_EACH (s, &h->by_age, struct stored_state, link) {
         if (s->base_bytes >= due_bytes || batch->body.size >= SNAPSHOTS_BYTES)
             break;
         buffer_clear(&value);
@@ -186,12 +191,12 @@ void home_snapshots(const struct home *h, int64_t now_ms, struct batch_builder *
     buffer_deinit(&value);
 }
 
-int64_t home_cut(struct home *h)
+int64_t state_partition_cut(struct state_partition *h)
 {
     if (list_is_empty(&h->by_age))
         return -1;
     struct list *first = MUTANT(MUTANT_HOME_CUT_EARLY) ? h->by_age.prev : h->by_age.next;
-    const struct home_state *oldest = CONTAINER_OF(first, struct home_state, link);
+    const struct stored_state *oldest = CONTAINER_OF(first, struct stored_state, link);
     if (oldest->base_bytes - h->cut_bytes < h->tail_bytes / 2)
         return -1;
     h->cut_bytes = oldest->base_bytes;
@@ -200,11 +205,11 @@ int64_t home_cut(struct home *h)
 
 /* --- Questions --- */
 
-enum error_code home_answer(const struct home *h, struct slice key, const struct home_value *asked,
-                            int64_t offset, struct buffer *state)
+enum error_code state_answer(const struct state_partition *h, struct slice key,
+                             const struct state_value *asked, int64_t offset, struct buffer *state)
 {
-    const struct home_state *s = map_find(&h->states, key);
-    if (asked->kind == HOME_UPDATE)
+    const struct stored_state *s = map_find(&h->states, key);
+    if (asked->kind == STATE_UPDATE)
         return is_claimed_by(s, asked) && s->number >= asked->number ? ERR_NONE
                                                                      : ERR_FENCED_STATE_EPOCH;
     if (s == NULL || s->ticket != ticket_of(h, offset))
@@ -213,12 +218,13 @@ enum error_code home_answer(const struct home *h, struct slice key, const struct
     return ERR_NONE;
 }
 
-void home_sweep(struct home *h, bool (*keeps)(void *arg, const struct home_key *, int64_t epoch),
-                void *arg)
+void state_partition_sweep(struct state_partition *h,
+                           bool (*keeps)(void *arg, const struct state_key *, int64_t epoch),
+                           void *arg)
 {
-    LIST_FOR_EACH (s, &h->by_age, struct home_state, link) {
-        struct home_key key;
-        CHECK(home_key_decode(buffer_slice(&s->key), &key) == 0);
+    LIST_FOR_EACH (s, &h->by_age, struct stored_state, link) {
+        struct state_key key;
+        CHECK(state_key_decode(buffer_slice(&s->key), &key) == 0);
         if (!keeps(arg, &key, s->state_epoch))
             state_free(h, s);
     }

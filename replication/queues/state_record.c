@@ -3,7 +3,7 @@
 
 #include "proto/wire.h"
 
-void home_key_encode(struct buffer *out, const struct home_key *key)
+void state_key_encode(struct buffer *out, const struct state_key *key)
 {
     struct wire_writer w = {.out = out};
     wire_put_uuid(&w, key->topic_id);
@@ -11,7 +11,7 @@ void home_key_encode(struct buffer *out, const struct home_key *key)
     buffer_append_slice(out, key->group);
 }
 
-int home_key_decode(struct slice bytes, struct home_key *out)
+int state_key_decode(struct slice bytes, struct state_key *out)
 {
     struct wire_reader r;
     wire_reader_init(&r, bytes, NULL);
@@ -35,7 +35,7 @@ static void range_put(struct wire_writer *w, const struct share_range *range)
         wire_put_i64(w, range->due_ms);
 }
 
-void home_update_encode(struct buffer *out, const struct share_update *update)
+void state_update_encode(struct buffer *out, const struct share_update *update)
 {
     struct wire_writer w = {.out = out};
     wire_put_i64(&w, update->start_offset);
@@ -44,7 +44,7 @@ void home_update_encode(struct buffer *out, const struct share_update *update)
         range_put(&w, range);
 }
 
-void home_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs)
+void stored_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs)
 {
     struct wire_writer w = {.out = out};
     wire_put_i64(&w, start_offset);
@@ -53,7 +53,7 @@ void home_state_encode(struct buffer *out, int64_t start_offset, const struct ra
         range_put(&w, &s.range);
 }
 
-bool home_walk_update(struct home_walk *w)
+bool state_walk_update(struct state_walk *w)
 {
     struct wire_reader r;
     wire_reader_init(&r, w->rest, NULL);
@@ -61,11 +61,11 @@ bool home_walk_update(struct home_walk *w)
     int32_t count = wire_get_i32(&r);
     if (r.err != 0)
         return false;
-    *w = (struct home_walk){slice_of(r.at, wire_remaining(&r)), start_offset, count};
+    *w = (struct state_walk){slice_of(r.at, wire_remaining(&r)), start_offset, count};
     return true;
 }
 
-bool home_walk_range(struct home_walk *w, struct share_range *out)
+bool state_walk_range(struct state_walk *w, struct share_range *out)
 {
     struct wire_reader r;
     if (w->ranges_left <= 0)
@@ -93,10 +93,10 @@ static bool range_is_valid(const struct share_range *r, int64_t from)
 
 static bool updates_are_valid(struct slice updates)
 {
-    struct home_walk w = {.rest = updates};
+    struct state_walk w = {.rest = updates};
     struct share_range range;
-    while (home_walk_update(&w)) {
-        for (int64_t from = w.start_offset; home_walk_range(&w, &range); from = range.end_offset)
+    while (state_walk_update(&w)) {
+        for (int64_t from = w.start_offset; state_walk_range(&w, &range); from = range.end_offset)
             if (!range_is_valid(&range, from))
                 return false;
         if (w.ranges_left != 0 || w.start_offset < 0)
@@ -107,7 +107,7 @@ static bool updates_are_valid(struct slice updates)
 
 /* --- Values --- */
 
-void home_value_encode(struct buffer *out, const struct home_value *value)
+void state_value_encode(struct buffer *out, const struct state_value *value)
 {
     struct wire_writer w = {.out = out};
     wire_put_i8(&w, value->kind);
@@ -120,7 +120,7 @@ void home_value_encode(struct buffer *out, const struct home_value *value)
     buffer_append_slice(out, value->updates);
 }
 
-int home_value_decode(struct slice bytes, struct home_value *out)
+int state_value_decode(struct slice bytes, struct state_value *out)
 {
     struct wire_reader r;
     wire_reader_init(&r, bytes, NULL);
@@ -132,6 +132,6 @@ int home_value_decode(struct slice bytes, struct home_value *out)
     out->stamp.leader_epoch = wire_get_i32(&r);
     out->stamp.start_offset = wire_get_i64(&r);
     out->updates = slice_of(r.at, wire_remaining(&r));
-    bool known = out->kind >= HOME_CLAIM && out->kind <= HOME_SNAPSHOT;
+    bool known = out->kind >= STATE_CLAIM && out->kind <= STATE_SNAPSHOT;
     return r.err == 0 && known && updates_are_valid(out->updates) ? 0 : -EBADMSG;
 }

@@ -1,5 +1,6 @@
 /*
- * The records of a home's log. Leaders of share-partitions send them in this format, too.
+ * The records of a state partition's log. Leaders of share-partitions send them in this format,
+ * too.
  *
  *   key    topic id, partition, group
  *   value  kind, state epoch, ticket, after, number, stamp, update*
@@ -13,53 +14,53 @@
 #include "proto/base/buffer.h"
 #include "replication/queues/ranges.h"
 
-struct home_key {
+struct state_key {
     struct uuid topic_id;
     int32_t partition;
     struct slice group;
 };
 
-void home_key_encode(struct buffer *out, const struct home_key *key);
+void state_key_encode(struct buffer *out, const struct state_key *key);
 /* 0 or -EBADMSG. The group points into `bytes`. */
-int home_key_decode(struct slice bytes, struct home_key *out) MUST_CHECK;
+int state_key_decode(struct slice bytes, struct state_key *out) MUST_CHECK;
 
 /* The leader epoch of the highest offset that a state knows, and where that epoch began. By it a
  * later leader finds out whether its log has the same records. */
-struct home_stamp {
+struct state_partition_stamp {
     int32_t leader_epoch; /* -1: not known */
     int64_t start_offset;
 };
 
-enum home_kind {
-    HOME_CLAIM = 1,   /* its place in the log is the ticket; state of another epoch is dropped */
-    HOME_UPDATE = 2,  /* counts only with the newest ticket */
-    HOME_SNAPSHOT = 3 /* all of the state, in one update or none */
+enum state_kind {
+    STATE_CLAIM = 1,   /* its place in the log is the ticket; state of another epoch is dropped */
+    STATE_UPDATE = 2,  /* counts only with the newest ticket */
+    STATE_SNAPSHOT = 3 /* all of the state, in one update or none */
 };
 
-struct home_value {
-    int8_t kind; /* enum home_kind */
+struct state_value {
+    int8_t kind; /* enum state_kind */
     int64_t state_epoch;
     int64_t ticket;
     int64_t after;  /* the updates follow the one with this number */
     int64_t number; /* of the last of them */
-    struct home_stamp stamp;
+    struct state_partition_stamp stamp;
     struct slice updates; /* encoded */
 };
 
-void home_value_encode(struct buffer *out, const struct home_value *value);
+void state_value_encode(struct buffer *out, const struct state_value *value);
 /* 0 or -EBADMSG. It checks the updates, too. They point into `bytes`. */
-int home_value_decode(struct slice bytes, struct home_value *out) MUST_CHECK;
+int state_value_decode(struct slice bytes, struct state_value *out) MUST_CHECK;
 
-void home_update_encode(struct buffer *out, const struct share_update *update);
+void state_update_encode(struct buffer *out, const struct share_update *update);
 /* Encodes a whole state as one update. */
-void home_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs);
+void stored_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs);
 
 /* Walks over updates that are well formed. */
-struct home_walk {
+struct state_walk {
     struct slice rest;
     int64_t start_offset; /* of the current update */
     int32_t ranges_left;
 };
 /* Moves to the next update, after all ranges of the current one were taken. */
-bool home_walk_update(struct home_walk *w);
-bool home_walk_range(struct home_walk *w, struct share_range *out);
+bool state_walk_update(struct state_walk *w);
+bool state_walk_range(struct state_walk *w, struct share_range *out);

@@ -9,30 +9,29 @@
 #include "proto/base/list.h"
 #include "replication/queues/share_partition.h"
 
-/* A zeroed one is in no line. */
+/* A zeroed one is in no wait list. */
 struct share_seat {
     struct list link;
     bool seated;
     bool called;
 };
 
-struct share_line {
+struct wait_list {
     struct list seats;
     int called; /* seats that were called and have not come yet */
 };
 
-void share_line_init(struct share_line *l);
+void wait_list_init(struct wait_list *l);
 
-/* A seat that is in the line already keeps its place. */
-void share_line_join(struct share_line *l, struct share_seat *seat);
+/* A seat that is in the wait list already keeps its place. */
+void wait_list_join(struct wait_list *l, struct share_seat *seat);
 /* The fetch looks for records now, whether it was called or not. */
-void share_line_come(struct share_line *l, struct share_seat *seat);
-void share_line_leave(struct share_line *l, struct share_seat *seat);
+void wait_list_come(struct wait_list *l, struct share_seat *seat);
+void wait_list_leave(struct wait_list *l, struct share_seat *seat);
 
 /* Like share_next(), but returns false if no fetch waits. */
-bool share_line_wants(const struct share_line *l, const struct share_partition *sp,
-                      int64_t *offset);
+bool wait_list_wants(const struct wait_list *l, const struct share_partition *sp, int64_t *offset);
 /* The log has that offset. Returns the seat whose turn it is, or NULL if one is on its way. */
-struct share_seat *share_line_next(const struct share_line *l);
+struct share_seat *wait_list_next(const struct wait_list *l);
 /* The caller wakes the fetch. */
-void share_line_call(struct share_line *l, struct share_seat *seat);
+void wait_list_call(struct wait_list *l, struct share_seat *seat);

@@ -14,7 +14,8 @@
 #define PIECE_SIZE 69
 #define AT_ONCE    8 /* lists that are read side by side */
 
-void point_key(const char *prefix, const struct point_object *o, char key[STORE_KEY_SIZE])
+void restore_object_key(const char *prefix, const struct restore_object *o,
+                        char key[STORE_KEY_SIZE])
 {
     const int64_t fields[FIELDS] = {o->generation, o->index, o->needs_index, o->written_ms,
                                     o->node_id,    o->bytes, o->list_size,   o->list_crc};
@@ -24,7 +25,7 @@ void point_key(const char *prefix, const struct point_object *o, char key[STORE_
     snprintf(key + at, (size_t)(STORE_KEY_SIZE - at), o->is_tail ? ".tail" : ".point");
 }
 
-static bool key_parse(const char *prefix, const char *key, struct point_object *out)
+static bool key_parse(const char *prefix, const char *key, struct restore_object *out)
 {
     char again[STORE_KEY_SIZE];
     int64_t n[FIELDS];
@@ -32,8 +33,8 @@ static bool key_parse(const char *prefix, const char *key, struct point_object *
     FOR_EACH (field, n, FIELDS)
         if (at == NULL || *at != '-' || (*field = strtoll(at + 1, &at, 16)) < 0)
             return false;
-    *out = (struct point_object){n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7], at[1] == 't'};
-    point_key(prefix, out, again);
+    *out = (struct restore_object){n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7], at[1] == 't'};
+    restore_object_key(prefix, out, again);
     return strcmp(key, again) == 0;
 }
 
@@ -67,13 +68,13 @@ static struct piece piece_at(const uint8_t *at)
     return p;
 }
 
-bool piece_covers(const struct point_object *tail, const struct piece *piece, int64_t index,
+bool piece_covers(const struct restore_object *tail, const struct piece *piece, int64_t index,
                   int32_t leader_epoch)
 {
     return tail->index >= index && piece->leader_epoch >= leader_epoch && piece->kind != PIECE_PART;
 }
 
-int64_t points_floor(const struct point_objects *all, int64_t generation, int64_t index)
+int64_t restore_points_floor(const struct restore_objects *all, int64_t generation, int64_t index)
 {
     int64_t floor = index;
     FOR_EACH (o, all->list.items, all->list.count)
@@ -84,18 +85,18 @@ int64_t points_floor(const struct point_objects *all, int64_t generation, int64_
 
 static int by_age(const void *a, const void *b)
 {
-    const struct point_object *x = a, *y = b;
+    const struct restore_object *x = a, *y = b;
     int64_t order = x->generation != y->generation ? x->generation - y->generation
                     : x->index != y->index         ? x->index - y->index
                                                    : x->written_ms - y->written_ms;
     return (order > 0) - (order < 0);
 }
 
-int points_list(const struct tier_hands *hands, const char *prefix, struct point_objects *out,
-                struct tier_outcome *outcome)
+int restore_points_list(const struct tier_hands *hands, const char *prefix,
+                        struct restore_objects *out, struct tier_outcome *outcome)
 {
     struct store_call call = {0};
-    struct point_object o;
+    struct restore_object o;
     int err;
     snprintf(call.key, sizeof(call.key), "%spoints/", prefix);
     vec_clear(&out->list);
@@ -112,15 +113,16 @@ int points_list(const struct tier_hands *hands, const char *prefix, struct point
     return err;
 }
 
-int points_put(const struct tier_hands *hands, const char *prefix, const struct point_object *o,
-               const struct store_part parts[2], struct tier_outcome *outcome)
+int restore_points_put(const struct tier_hands *hands, const char *prefix,
+                       const struct restore_object *o, const struct store_part parts[2],
+                       struct tier_outcome *outcome)
 {
     struct store_call call = {.parts = parts, .parts_count = o->is_tail ? 2 : 1};
-    point_key(prefix, o, call.key);
+    restore_object_key(prefix, o, call.key);
     return job_call(hands, STORE_PUT, &call, outcome);
 }
 
-static int show_list(const struct store_call *call, const struct point_object *tail,
+static int show_list(const struct store_call *call, const struct restore_object *tail,
                      const struct piece_reader *reader, struct tier_outcome *outcome)
 {
     const struct buffer *list = &call->bytes;
@@ -137,20 +139,20 @@ static int show_list(const struct store_call *call, const struct point_object *t
     return 0;
 }
 
-int points_read_pieces(const struct tier_hands *hands, const char *prefix,
-                       const struct point_objects *all, const struct piece_reader *reader,
-                       struct tier_outcome *outcome)
+int restore_points_read_pieces(const struct tier_hands *hands, const char *prefix,
+                               const struct restore_objects *all, const struct piece_reader *reader,
+                               struct tier_outcome *outcome)
 {
     int err = 0;
     for (size_t next = 0; (err == 0 || err == -EBADMSG) && next < all->list.count;) {
         struct store_call calls[AT_ONCE] = {0};
-        const struct point_object *tails[AT_ONCE];
+        const struct restore_object *tails[AT_ONCE];
         int count = 0;
         for (; count < AT_ONCE && next < all->list.count; next++) {
-            const struct point_object *o = tails[count] = &all->list.items[next];
+            const struct restore_object *o = tails[count] = &all->list.items[next];
             if (!o->is_tail || o->generation != reader->generation || o->index < reader->index)
                 continue;
-            point_key(prefix, o, calls[count].key);
+            restore_object_key(prefix, o, calls[count].key);
             calls[count].position = o->bytes;
             calls[count++].size = o->list_size;
         }

@@ -15,7 +15,7 @@
 #include "replication/tier/job.h"
 
 /* All of this is in its key. */
-struct point_object {
+struct restore_object {
     int64_t generation;
     int64_t index; /* of the metadata log. A tail's watermarks were read after it was applied */
     int64_t needs_index; /* a tail builds on those from this index on */
@@ -25,8 +25,8 @@ struct point_object {
     bool is_tail;
 };
 
-struct point_objects {
-    VEC(struct point_object) list; /* the oldest first */
+struct restore_objects {
+    VEC(struct restore_object) list; /* the oldest first */
 };
 
 enum piece_kind {
@@ -50,27 +50,29 @@ struct piece {
     enum piece_kind kind;
 };
 
-void point_key(const char *prefix, const struct point_object *o, char key[STORE_KEY_SIZE]);
+void restore_object_key(const char *prefix, const struct restore_object *o,
+                        char key[STORE_KEY_SIZE]);
 void piece_append(struct buffer *list, const struct piece *piece);
 /* Whether the piece shows how far a log must reach for metadata with this index and epoch. */
-bool piece_covers(const struct point_object *tail, const struct piece *piece, int64_t index,
+bool piece_covers(const struct restore_object *tail, const struct piece *piece, int64_t index,
                   int32_t leader_epoch);
 /* The tails below this index are not needed for metadata of that generation and index. */
-int64_t points_floor(const struct point_objects *all, int64_t generation, int64_t index);
+int64_t restore_points_floor(const struct restore_objects *all, int64_t generation, int64_t index);
 
 /* These wait for the store. They return 0, or -errno with the reason in the outcome. */
-int points_list(const struct tier_hands *hands, const char *prefix, struct point_objects *out,
-                struct tier_outcome *outcome) MUST_CHECK;
-int points_put(const struct tier_hands *hands, const char *prefix, const struct point_object *o,
-               const struct store_part parts[2], struct tier_outcome *outcome) MUST_CHECK;
+int restore_points_list(const struct tier_hands *hands, const char *prefix,
+                        struct restore_objects *out, struct tier_outcome *outcome) MUST_CHECK;
+int restore_points_put(const struct tier_hands *hands, const char *prefix,
+                       const struct restore_object *o, const struct store_part parts[2],
+                       struct tier_outcome *outcome) MUST_CHECK;
 
 /* Shows the pieces of a generation's tails from an index on. A tail that is gone is left out. So is
  * a damaged one, and the result is -EBADMSG then. */
 struct piece_reader {
     int64_t generation, index;
-    void (*each)(void *arg, const struct point_object *tail, const struct piece *piece);
+    void (*each)(void *arg, const struct restore_object *tail, const struct piece *piece);
     void *arg;
 };
-int points_read_pieces(const struct tier_hands *hands, const char *prefix,
-                       const struct point_objects *all, const struct piece_reader *reader,
-                       struct tier_outcome *outcome) MUST_CHECK;
+int restore_points_read_pieces(const struct tier_hands *hands, const char *prefix,
+                               const struct restore_objects *all, const struct piece_reader *reader,
+                               struct tier_outcome *outcome) MUST_CHECK;

@@ -22,7 +22,7 @@ struct chain {
     int64_t needs_index, next_offset, next_index;
 };
 
-void tails_begin(struct tails *t, const struct point_object *object, struct fs_file file)
+void tails_begin(struct tails *t, const struct restore_object *object, struct fs_file file)
 {
     t->object = *object;
     t->object.is_tail = true;
@@ -171,7 +171,7 @@ int tails_send(struct tails *t, const struct tier_hands *hands, const char *pref
     t->object.list_size = parts[1].size;
     t->object.list_crc = crc32c(0, t->list.data, t->list.size);
     t->has_news = t->has_news && t->list.size > 0;
-    int err = t->has_news ? points_put(hands, prefix, &t->object, parts, outcome) : 0;
+    int err = t->has_news ? restore_points_put(hands, prefix, &t->object, parts, outcome) : 0;
     t->sent_index = err == 0 ? t->object.index : -1;
     MAP_FOR_EACH (entry, &t->chains) {
         struct chain *c = entry->value;

@@ -10,7 +10,7 @@ struct tails {
     struct map chains; /* struct piece_key -> how far this partition's pieces reach */
     int64_t sent_index;
     /* The tail that is being made: */
-    struct point_object object;
+    struct restore_object object;
     struct fs_file file; /* its bytes */
     struct buffer list;
     bool has_news; /* it tells more than the last one */
@@ -19,7 +19,7 @@ struct tails {
 
 /* `object` has generation, index, time and node. Read the index after the image that names the
  * leaders. `file` is an empty file, which the caller closes. */
-void tails_begin(struct tails *t, const struct point_object *object, struct fs_file file);
+void tails_begin(struct tails *t, const struct restore_object *object, struct fs_file file);
 /* Adds a piece if the replica leads in this epoch, and can be read. 0, or -errno of the file. */
 int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r,
               int32_t leader_epoch) MUST_CHECK;

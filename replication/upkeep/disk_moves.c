@@ -570,14 +570,14 @@ static enum progress turn(struct mover *m, struct replica_entry *e)
 
 /* --- All replicas --- */
 
-struct moving {
+struct mirror_control {
     /* Keys instead of references, which would keep the files of removed replicas. */
     VEC(struct replica_key) keys;
 };
 
 static void consider(void *arg, struct replica *r)
 {
-    struct moving *moving = arg;
+    struct mirror_control *moving = arg;
     mutex_lock(&r->lock);
     bool is = ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->move != NULL;
     mutex_unlock(&r->lock);
@@ -599,7 +599,7 @@ static void rest_by_rate(struct mover *m)
  * once, else PROGRESS_AWAITED if any needs a pause. */
 static enum progress turns(struct mover *m)
 {
-    struct moving moving = {0};
+    struct mirror_control moving = {0};
     enum progress most = PROGRESS_NONE;
     replicas_each(m->replicas, consider, &moving);
     FOR_EACH (key, moving.keys.items, (ptrdiff_t)moving.keys.count) {

@@ -102,7 +102,7 @@ static int run(uint64_t first, uint64_t count)
 }
 
 /* Runs seeds until one finds the mutant. */
-static int hunt(uint64_t try_first, uint64_t first, uint64_t count)
+static int search(uint64_t try_first, uint64_t first, uint64_t count)
 {
     int64_t counters[COUNTERS_MAX] = {0};
     bool found = try_first > 0 && !run_one(try_first, counters);
@@ -160,5 +160,5 @@ int cli_main(const struct simulation *s, int argc, char **argv)
     watch_death();
     setvbuf(stdout, NULL, _IOLBF, 0);
     log_set_level(getenv("SIM_LOG") ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
-    return mutant_active ? hunt(try_first, first, count) : run(first, count);
+    return mutant_active ? search(try_first, first, count) : run(first, count);
 }

@@ -72,13 +72,14 @@ struct broker_health *health_brokers(const struct image *img, struct arena *aren
 
 /* --- Problems --- */
 
-struct census {
+struct queue_stats {
     int64_t total, of[HEALTHS];
     int64_t unwritable;    /* below min.insync.replicas */
     struct buffer example; /* why the first offline partition is */
 };
 
-static void topic_count(struct census *n, const struct image *img, const struct image_topic *topic)
+static void topic_count(struct queue_stats *n, const struct image *img,
+                        const struct image_topic *topic)
 {
     int64_t min_isr = 0;
     FOR_EACH (p, topic->partitions, topic->partitions_count) {
@@ -191,7 +192,7 @@ static void broker_put(struct verdict *v, const struct broker_health *b)
 void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
                 bool has_controller, struct causes causes, struct arena *arena)
 {
-    struct census n = {0};
+    struct queue_stats n = {0};
     struct verdict v = {.out = b, .arena = arena, .state = "good"};
     FOR_EACH (topic, img->topics, img->topics_count)
         topic_count(&n, img, *topic);

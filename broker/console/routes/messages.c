@@ -49,7 +49,7 @@ static size_t text_bytes(struct slice s)
 }
 
 /* Charges the hits' text, and the copy that is made to send it. Returns call_ok(). */
-static bool text_charge(const struct hunt *h)
+static bool text_charge(const struct topic_search *h)
 {
     size_t bytes = 0;
     FOR_EACH (one, h->selection.hits.items, h->selection.hits.count) {
@@ -67,14 +67,14 @@ static struct position from_read(struct call *c, enum position_kind otherwise)
 }
 
 /* Logs who reads what, before the first record leaves. What is searched for may be personal data,
- * so only the names of the filters are logged. Stops the hunt if it returns false. */
-static bool reading_begin(struct hunt *h, const char *operation)
+ * so only the names of the filters are logged. Stops the search if it returns false. */
+static bool reading_begin(struct topic_search *h, const char *operation)
 {
     static const char *const FILTERS[] = {"key", "text", "json", "after"};
     struct call *c = h->call;
     struct buffer asked = {0};
     if (!call_needs(c, ACL_TOPIC, h->topic->name, ACL_READ)) {
-        hunt_stop(h);
+        topic_search_stop(h);
         return false;
     }
     for (const struct json *q = c->query->first; q != NULL; q = q->next) {
@@ -101,19 +101,20 @@ void route_messages(struct call *c)
     int32_t limit = argument_number(c, "limit", 1, LIMIT_MAX);
     const struct json *after = argument(c, "after");
     struct buffer *b = &c->out;
-    struct hunt h;
-    if (!hunt_start(&h, c, from_read(c, POSITION_BEFORE_END)) || !reading_begin(&h, "Search"))
+    struct topic_search h;
+    if (!topic_search_start(&h, c, from_read(c, POSITION_BEFORE_END)) ||
+        !reading_begin(&h, "Search"))
         return;
     h.in.cut_bytes = cut_read(c);
     if (after != NULL)
-        hunt_cursor_read(&h, after->text);
-    const char *stopped = hunt_run(&h, limit > 0 ? limit : LIMIT_USUAL, SEARCH_MS);
+        topic_search_cursor_read(&h, after->text);
+    const char *stopped = topic_search_run(&h, limit > 0 ? limit : LIMIT_USUAL, SEARCH_MS);
     if (!text_charge(&h)) {
-        hunt_stop(&h);
+        topic_search_stop(&h);
         return;
     }
     json_open(b, '{');
-    hunt_cursor_put(&h, b);
+    topic_search_cursor_put(&h, b);
     put_open(b, "read", '{');
     json_key_number(b, "records", h.read_records);
     json_key_number(b, "bytes", h.read_bytes);
@@ -130,10 +131,10 @@ void route_messages(struct call *c)
         message_put(b, h.topic->name, &(*one)->hit);
     json_close(b, ']');
     json_close(b, '}');
-    hunt_stop(&h);
+    topic_search_stop(&h);
 }
 
-static bool lines_send(const struct hunt *h)
+static bool lines_send(const struct topic_search *h)
 {
     if (!text_charge(h))
         return false;
@@ -149,23 +150,25 @@ static bool lines_send(const struct hunt *h)
 void route_tail(struct call *c)
 {
     int64_t began_ms = clock_wall_ms();
-    struct hunt h;
-    if (!hunt_start(&h, c, (struct position){POSITION_BEFORE_END, 0}) || !reading_begin(&h, "Tail"))
+    struct topic_search h;
+    if (!topic_search_start(&h, c, (struct position){POSITION_BEFORE_END, 0}) ||
+        !reading_begin(&h, "Tail"))
         return;
     h.in.backwards = false;
     h.in.cut_bytes = cut_read(c);
     do {
-        hunt_run(&h, SELECTION_HITS_MAX, PIECE_MS);
+        topic_search_run(&h, SELECTION_HITS_MAX, PIECE_MS);
         h.in.from_time = began_ms; /* for a partition that had no leader to tell its end */
-    } while (lines_send(&h) && hunt_again(&h, true));
-    hunt_stop(&h);
+    } while (lines_send(&h) && topic_search_again(&h, true));
+    topic_search_stop(&h);
 }
 
 void route_download(struct call *c)
 {
     int64_t left = argument_whole(c, argument(c, "limit"), 1, INT64_MAX);
-    struct hunt h;
-    if (!hunt_start(&h, c, from_read(c, POSITION_BEGINNING)) || !reading_begin(&h, "Download"))
+    struct topic_search h;
+    if (!topic_search_start(&h, c, from_read(c, POSITION_BEGINNING)) ||
+        !reading_begin(&h, "Download"))
         return;
     left = left > 0 ? left : INT64_MAX;
     /* A topic's name has only letters, digits and . _ - */
@@ -175,8 +178,8 @@ void route_download(struct call *c)
     c->header = "Content-Disposition";
     c->header_value = (const char *)file.data;
     do {
-        hunt_run(&h, (int32_t)MIN(left, SELECTION_HITS_MAX), PIECE_MS);
+        topic_search_run(&h, (int32_t)MIN(left, SELECTION_HITS_MAX), PIECE_MS);
         left -= (int64_t)h.selection.hits.count;
-    } while (lines_send(&h) && left > 0 && hunt_again(&h, false));
-    hunt_stop(&h);
+    } while (lines_send(&h) && left > 0 && topic_search_again(&h, false));
+    topic_search_stop(&h);
 }

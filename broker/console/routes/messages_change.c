@@ -116,15 +116,15 @@ static void keys_find(struct call *c, const struct spot *spots, size_t count, st
 {
     int64_t deadline_ms = clock_monotonic_ms() + KEYS_MS_MAX;
     size_t bytes = 0;
-    struct hunt h;
-    if (!hunt_start(&h, c, (struct position){POSITION_BEGINNING, 0}))
+    struct topic_search h;
+    if (!topic_search_start(&h, c, (struct position){POSITION_BEGINNING, 0}))
         return;
     h.in.keys_only = true;
     do {
         if (bytes > KEYS_BYTES_MAX || clock_monotonic_ms() > deadline_ms)
             call_invalid(c, "There are too many keys. Take one partition at a time, or add "
                             "\"delete\" to the topic's cleanup.policy.");
-        hunt_run(&h, SELECTION_HITS_MAX, KEYS_MS_MAX);
+        topic_search_run(&h, SELECTION_HITS_MAX, KEYS_MS_MAX);
         FOR_EACH (one, h.selection.hits.items, h.selection.hits.count) {
             const struct search_records_hit *hit = &(*one)->hit;
             size_t i = count > 1 ? (size_t)hit->partition : 0;
@@ -135,8 +135,8 @@ static void keys_find(struct call *c, const struct spot *spots, size_t count, st
             else if (map_put(&keys[i], hit->key, c) == NULL)
                 bytes += hit->key.size + KEY_BYTES_MORE;
         }
-    } while (hunt_again(&h, false));
-    hunt_stop(&h);
+    } while (topic_search_again(&h, false));
+    topic_search_stop(&h);
 }
 
 static void tombstones_send(struct call *c, const struct spot *to, const struct map *keys)

@@ -66,7 +66,7 @@ static void origins_redrive(struct call *c, struct slice group, struct origin *a
     }
 }
 
-static struct tally letters_redrive(struct hunt *h, struct slice group, bool dry_run)
+static struct tally letters_redrive(struct topic_search *h, struct slice group, bool dry_run)
 {
     struct call *c = h->call;
     struct origin *all = CALL_ARRAY(c, struct origin, h->selection.hits.count + 1);
@@ -98,18 +98,18 @@ void route_redrive(struct call *c)
     bool dry_run = argument_flag(c, "dry_run", false);
     const struct json *after = argument(c, "after");
     struct position from = argument_position(c, "from", false);
-    struct hunt h;
+    struct topic_search h;
     if (from.kind == POSITION_BEFORE_END)
         call_invalid(c, "\"from\" has to be oldest, offset:N or time:T.");
     from.kind = from.kind != POSITION_NONE ? from.kind : POSITION_BEGINNING;
-    if (!hunt_start(&h, c, from))
+    if (!topic_search_start(&h, c, from))
         return;
     call_needs(c, ACL_TOPIC, h.topic->name, ACL_READ);
     /* Records that fail again get new letters, which must not be taken in the same run. */
     h.in.until_time = h.in.until_time >= 0 ? h.in.until_time : clock_wall_ms();
     if (after != NULL)
-        hunt_cursor_read(&h, after->text);
-    hunt_run(&h, limit > 0 ? limit : LETTERS_MAX, SEARCH_MS);
+        topic_search_cursor_read(&h, after->text);
+    topic_search_run(&h, limit > 0 ? limit : LETTERS_MAX, SEARCH_MS);
     FOR_EACH (part, h.parts.items, h.parts.count)
         if (part->at.state == PART_FAILED)
             call_fail(c, ERR_LEADER_NOT_AVAILABLE, "Partition %d of the letters cannot be read.",
@@ -120,7 +120,7 @@ void route_redrive(struct call *c)
     json_key_number(&c->out, "redriven", t.redriven);
     json_key_number(&c->out, "gone", t.gone);
     put_time(&c->out, "until", h.in.until_time);
-    hunt_cursor_put(&h, &c->out);
+    topic_search_cursor_put(&h, &c->out);
     json_close(&c->out, '}');
-    hunt_stop(&h);
+    topic_search_stop(&h);
 }

@@ -36,12 +36,12 @@ static void filters_read(struct call *c, struct search_records_request *in)
     filter_free(tried);
 }
 
-static bool is_asked(const struct hunt *h, int32_t index)
+static bool is_asked(const struct topic_search *h, int32_t index)
 {
     return h->only < 0 || index == h->only;
 }
 
-static void parts_add(struct hunt *h, int32_t count, int64_t position)
+static void parts_add(struct topic_search *h, int32_t count, int64_t position)
 {
     for (int32_t i = (int32_t)h->parts.count; i < count; i++) {
         struct selection_part part = {{.index = i,
@@ -53,9 +53,9 @@ static void parts_add(struct hunt *h, int32_t count, int64_t position)
     }
 }
 
-bool hunt_start(struct hunt *h, struct call *c, struct position from)
+bool topic_search_start(struct topic_search *h, struct call *c, struct position from)
 {
-    *h = (struct hunt){.call = c, .topic = argument_topic(c)};
+    *h = (struct topic_search){.call = c, .topic = argument_topic(c)};
     h->only = argument_partition(c, h->topic);
     filters_read(c, &h->in);
     if (!call_ok(c))
@@ -69,13 +69,13 @@ bool hunt_start(struct hunt *h, struct call *c, struct position from)
     return true;
 }
 
-void hunt_stop(struct hunt *h)
+void topic_search_stop(struct topic_search *h)
 {
     selection_deinit(&h->selection);
     vec_deinit(&h->parts);
 }
 
-static bool any_is(const struct hunt *h, enum part_state state)
+static bool any_is(const struct topic_search *h, enum part_state state)
 {
     FOR_EACH (part, h->parts.items, h->parts.count)
         if (part->at.state == (int8_t)state)
@@ -87,7 +87,7 @@ static bool any_is(const struct hunt *h, enum part_state state)
 
 /* Returns the number of requests: one for each leader of an open partition. Each round begins with
  * another partition, because a leader may not get to the last of thousands. */
-static size_t asks_make(struct hunt *h, const struct image_topic *topic, struct ask *asks)
+static size_t asks_make(struct topic_search *h, const struct image_topic *topic, struct ask *asks)
 {
     size_t count = 0, total = h->parts.count;
     struct search_records_request **ins =
@@ -113,7 +113,8 @@ static size_t asks_make(struct hunt *h, const struct image_topic *topic, struct 
     return count;
 }
 
-static void failure_take(struct hunt *h, const struct search_records_request *in, int16_t err)
+static void failure_take(struct topic_search *h, const struct search_records_request *in,
+                         int16_t err)
 {
     if (err == ERR_TOPIC_AUTHORIZATION_FAILED || err == ERR_INVALID_REQUEST)
         call_check(h->call, err, SLICE_NULL);
@@ -123,7 +124,7 @@ static void failure_take(struct hunt *h, const struct search_records_request *in
     }
 }
 
-static void answer_take(struct hunt *h, const struct search_records_response *out)
+static void answer_take(struct topic_search *h, const struct search_records_response *out)
 {
     h->read_records += out->read_records;
     h->read_bytes += out->read_bytes;
@@ -141,7 +142,7 @@ static void answer_take(struct hunt *h, const struct search_records_response *ou
     selection_narrow(&h->selection, out->bound);
 }
 
-static void round_run(struct hunt *h)
+static void round_run(struct topic_search *h)
 {
     struct call *c = h->call;
     struct arena kept = call_scratch(c);
@@ -165,7 +166,7 @@ static void round_run(struct hunt *h)
     call_scratch_end(c, kept);
 }
 
-const char *hunt_run(struct hunt *h, int32_t limit, int64_t time_ms)
+const char *topic_search_run(struct topic_search *h, int32_t limit, int64_t time_ms)
 {
     int64_t deadline_ms = clock_monotonic_ms() + time_ms, before = h->read_bytes;
     h->in.limit = limit;
@@ -189,7 +190,7 @@ const char *hunt_run(struct hunt *h, int32_t limit, int64_t time_ms)
 
 /* --- Going on --- */
 
-static void failures_judge(struct hunt *h, bool follow)
+static void failures_judge(struct topic_search *h, bool follow)
 {
     int64_t now_ms = clock_monotonic_ms();
     h->failing_ms = !any_is(h, PART_FAILED) ? 0 : h->failing_ms != 0 ? h->failing_ms : now_ms;
@@ -202,7 +203,7 @@ static void failures_judge(struct hunt *h, bool follow)
     }
 }
 
-bool hunt_again(struct hunt *h, bool follow)
+bool topic_search_again(struct topic_search *h, bool follow)
 {
     bool idle = !any_is(h, PART_OPEN) && !any_is(h, PART_ENOUGH);
     selection_deinit(&h->selection);
@@ -224,7 +225,7 @@ bool hunt_again(struct hunt *h, bool follow)
 /* --- The cursor: the direction, then for each partition a dot and its position + 1 in hex. A
  * partition that is done has no number. --- */
 
-void hunt_cursor_put(const struct hunt *h, struct buffer *b)
+void topic_search_cursor_put(const struct topic_search *h, struct buffer *b)
 {
     struct buffer text = {0};
     buffer_printf(&text, h->in.backwards ? "b" : "f");
@@ -239,7 +240,7 @@ void hunt_cursor_put(const struct hunt *h, struct buffer *b)
     buffer_deinit(&text);
 }
 
-void hunt_cursor_read(struct hunt *h, struct slice cursor)
+void topic_search_cursor_read(struct topic_search *h, struct slice cursor)
 {
     struct slice word;
     bool valid =

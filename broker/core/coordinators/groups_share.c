@@ -125,7 +125,8 @@ static void put_encode(const struct kind_event *e, struct put_shares *c, struct 
     c->group = e->id;
     FOR_EACH (s, c->shares, c->shares_count) {
         const struct image_topic *topic = image_find_topic_by_id(e->img, s->topic_id);
-        s->home = topic != NULL ? home_choose(e->img, topic, s->partition) : 0;
+        s->state_partition =
+            topic != NULL ? state_partition_choose(e->img, topic, s->partition) : 0;
     }
     command_encode_put_shares(command, c);
 }

@@ -323,8 +323,8 @@ static enum error_code try_now(struct request *req, const struct config_change *
     enum error_code err;
     struct alter_configs all = wide(c);
     struct alter_resource one = narrow(c);
-    struct tiering_status store;
-    tiering_status(req->parts->tiering, &store);
+    struct tiers_status store;
+    tiers_status(req->parts->tiers, &store);
     if (is_wide(c))
         err = metadata_check_alter_configs(req->image, &all, reason);
     else

@@ -48,7 +48,7 @@ struct server_parts {
     struct quorum *quorum;
     struct replicas *replicas;
     struct wiring *wiring;
-    struct tiering *tiering; /* NULL: the node has no store */
+    struct tiers *tiers; /* NULL: the node has no store */
     const struct barrier *barrier;
     struct quotas *quotas;
     struct budget *memory;                /* client.memory.max.bytes */

@@ -20,8 +20,8 @@ struct coming {
     int32_t node_id;
     struct places places;
     struct stored stored;
-    struct point_objects all;
-    const struct point_object *point;
+    struct restore_objects all;
+    const struct restore_object *point;
     int64_t newest_ms; /* of its tails */
     char path[FS_PATH_MAX];
     struct point_file file;
@@ -76,7 +76,7 @@ static int find_cluster(struct coming *k)
         size_t size = strlen(folder->text);
         if (err != 0 || size >= TIER_PREFIX_SIZE || folder->text[size - 1] != '/')
             continue;
-        err = stored_report(s, points_list(&s->hands, folder->text, &k->all, &s->outcome));
+        err = stored_report(s, restore_points_list(&s->hands, folder->text, &k->all, &s->outcome));
         if (err != 0 || stored_newest_point(&k->all) == NULL)
             continue;
         if (s->prefix[0] != '\0') {
@@ -155,7 +155,7 @@ static int read_metadata(struct coming *k)
     return err == 0 ? backup_file_read(k->path, &k->metadata) : err;
 }
 
-static void piece_seen(void *arg, const struct point_object *tail, const struct piece *piece)
+static void piece_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
 {
     struct coming *k = arg;
     struct rebuild *r = map_find(&k->by_key, MAP_KEY(piece->key));
@@ -174,7 +174,7 @@ static int bear_damage(const struct coming *k, int err)
 static int read_tails(struct coming *k)
 {
     struct stored *s = &k->stored;
-    const struct point_object *point = k->point;
+    const struct restore_object *point = k->point;
     k->logs = mem_zalloc((k->file.logs.count + 1) * sizeof(*k->logs));
     for (size_t i = 0; i < k->file.logs.count; i++) {
         struct point_log *log = &k->file.logs.items[i];
@@ -183,10 +183,11 @@ static int read_tails(struct coming *k)
         if (log->tiered)
             map_put(&k->by_key, MAP_KEY(key), &k->logs[i]);
     }
-    struct piece_reader reader = {
-        point->generation, points_floor(&k->all, point->generation, point->index), piece_seen, k};
+    struct piece_reader reader = {point->generation,
+                                  restore_points_floor(&k->all, point->generation, point->index),
+                                  piece_seen, k};
     k->newest_ms = point->written_ms;
-    int err = points_read_pieces(&s->hands, s->prefix, &k->all, &reader, &s->outcome);
+    int err = restore_points_read_pieces(&s->hands, s->prefix, &k->all, &reader, &s->outcome);
     return bear_damage(k, stored_report(s, err));
 }
 

@@ -33,8 +33,8 @@ struct building {
     int64_t segment_bytes;
 };
 
-void rebuild_see(struct rebuild *r, const struct point_object *point,
-                 const struct point_object *tail, const struct piece *piece)
+void rebuild_see(struct rebuild *r, const struct restore_object *point,
+                 const struct restore_object *tail, const struct piece *piece)
 {
     bool covers = piece_covers(tail, piece, point->index, r->log->leader_epoch);
     r->left_out = r->left_out || (covers && piece->kind == PIECE_LEFT_OUT);
@@ -123,7 +123,7 @@ static int source_take(struct building *b, struct rebuild_source *s)
     snprintf(path, sizeof(path), "%s.download", b->dir);
     s->piece.size = 0;
     if (s->tail != NULL)
-        point_key(stored->prefix, s->tail, call.key);
+        restore_object_key(stored->prefix, s->tail, call.key);
     else
         tier_entry_key(&b->place, &s->object, call.key);
     int err = stored_get(stored, &call);

@@ -9,7 +9,7 @@
 
 /* Batches in the store. */
 struct rebuild_source {
-    const struct point_object *tail; /* NULL: `object` has them */
+    const struct restore_object *tail; /* NULL: `object` has them */
     struct tier_entry object;
     struct piece piece; /* of an object, too, but without a checksum */
 };
@@ -25,14 +25,14 @@ struct rebuild {
 
 struct rebuild_parts {
     struct stored *stored;
-    const struct point_object *point;
+    const struct restore_object *point;
     const struct backup_file *metadata;
     bool skip_damaged;
     VEC(const struct txn *) ending; /* the metadata's transactions that are ending */
 };
 
-void rebuild_see(struct rebuild *r, const struct point_object *point,
-                 const struct point_object *tail, const struct piece *piece);
+void rebuild_see(struct rebuild *r, const struct restore_object *point,
+                 const struct restore_object *tail, const struct piece *piece);
 /* Writes the log's folder, durably. Prints why it fails.
  * -EBADMSG: records are missing or damaged. */
 int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char *dir) MUST_CHECK;

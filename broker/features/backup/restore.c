@@ -288,7 +288,7 @@ static int add_front(struct restoring *r, const struct backup_log *log, const ch
     struct rebuild front = {.log = map_find(&r->tiered, MAP_KEY(key))};
     struct rebuild_parts parts = {.stored = &r->stored,
                                   .point =
-                                      &(struct point_object){.generation = r->heads.generation},
+                                      &(struct restore_object){.generation = r->heads.generation},
                                   .metadata = &r->first,
                                   .skip_damaged = r->options->skip_damaged};
     int err = front.log != NULL ? bear_damage(r, rebuild_front(&front, &parts, dir)) : 0;

@@ -105,14 +105,14 @@ static int unseal(const char *secret, const char *from, const char *to)
     return err;
 }
 
-int stored_get_point(struct stored *s, const struct config *c, const struct point_object *point,
+int stored_get_point(struct stored *s, const struct config *c, const struct restore_object *point,
                      const char *path)
 {
     char sealed[FS_PATH_MAX + 8];
     const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
     struct store_call call = {.size = point->bytes, .path = sealed};
     snprintf(sealed, sizeof(sealed), "%s.sealed", path);
-    point_key(s->prefix, point, call.key);
+    restore_object_key(s->prefix, point, call.key);
     int err = stored_report(s, stored_get(s, &call));
     if (err == 0 && (err = unseal(secret != NULL ? secret : "", sealed, path)) != -EBADMSG)
         place_report(err, "write", path);
@@ -128,19 +128,19 @@ int stored_get_point(struct stored *s, const struct config *c, const struct poin
 }
 
 /* A generation marks the store before its first point. People take it back by deleting the mark. */
-int stored_list_points(struct stored *s, struct point_objects *out)
+int stored_list_points(struct stored *s, struct restore_objects *out)
 {
     char folder[STORE_KEY_SIZE];
     struct stored_keys marks = {0};
     int64_t newest = 0;
     size_t size = (size_t)snprintf(folder, sizeof(folder), "%sgenerations/", s->prefix);
-    int err = stored_report(s, points_list(&s->hands, s->prefix, out, &s->outcome));
+    int err = stored_report(s, restore_points_list(&s->hands, s->prefix, out, &s->outcome));
     if (err == 0)
         err = stored_list(s, folder, &marks);
     FOR_EACH (mark, marks.list.items, marks.list.count)
         newest = MAX(newest, (int64_t)strtoll(mark->text + size, NULL, 10));
     vec_deinit(&marks.list);
-    struct point_objects marked = *out;
+    struct restore_objects marked = *out;
     while (marked.list.count > 0 && marked.list.items[marked.list.count - 1].generation > newest)
         marked.list.count--;
     if (stored_newest_point(&marked) != NULL) /* else any point is better than none */
@@ -148,7 +148,7 @@ int stored_list_points(struct stored *s, struct point_objects *out)
     return err;
 }
 
-const struct point_object *stored_newest_point(const struct point_objects *all)
+const struct restore_object *stored_newest_point(const struct restore_objects *all)
 {
     for (size_t i = all->list.count; i-- > 0;)
         if (!all->list.items[i].is_tail)

@@ -34,9 +34,9 @@ int stored_list(struct stored *s, const char *folder, struct stored_keys *out) M
 int stored_list_entries(struct stored *s, const struct tier_place *place, int64_t above,
                         struct stored_entries *out) MUST_CHECK;
 /* Decrypts a point's metadata into a new file. */
-int stored_get_point(struct stored *s, const struct config *c, const struct point_object *point,
+int stored_get_point(struct stored *s, const struct config *c, const struct restore_object *point,
                      const char *path) MUST_CHECK;
 /* The cluster's points and tails, without those of a restore that was taken back. */
-int stored_list_points(struct stored *s, struct point_objects *out) MUST_CHECK;
+int stored_list_points(struct stored *s, struct restore_objects *out) MUST_CHECK;
 /* NULL: there is none. */
-const struct point_object *stored_newest_point(const struct point_objects *all);
+const struct restore_object *stored_newest_point(const struct restore_objects *all);

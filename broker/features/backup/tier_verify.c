@@ -125,9 +125,9 @@ static int check_point(struct walk *w, const struct config *c, const char *path)
 {
     char taken[32];
     struct stored *s = &w->stored;
-    struct point_objects all = {0};
+    struct restore_objects all = {0};
     int err = stored_list_points(s, &all);
-    const struct point_object *point = stored_newest_point(&all);
+    const struct restore_object *point = stored_newest_point(&all);
     if (err == 0 && point == NULL)
         printf("The store has no restore point.\n");
     if (err == 0 && point != NULL && (err = stored_get_point(s, c, point, path)) == 0) {

@@ -16,7 +16,7 @@
 #define TURN_MS_MAX  90000 /* the request waits meanwhile */
 
 struct action {
-    struct errand *e;
+    struct mirror_task *task;
     const struct alter_mirror_request *in;
     struct alter_mirror_response *out;
     const struct image_topic **topics; /* those that are named, or all */
@@ -85,43 +85,44 @@ static void setting_put(struct image_resource *r, struct slice name, struct slic
     qsort(r->configs, (size_t)count, sizeof(*r->configs), by_name);
 }
 
-/* Lets the errand work with the mirror as it would be after the request. NULL after a problem. */
+/* Lets the task work with the mirror as it would be after the request. NULL after a problem. */
 static struct image_resource *suppose(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     const struct alter_mirror_request *in = a->in;
-    int old_count = e->exists ? e->mirror->configs_count : 0;
-    struct image_resource *r = ERRAND_ARRAY(e, struct image_resource, 1);
+    int old_count = task->exists ? task->mirror->configs_count : 0;
+    struct image_resource *r = TASK_ARRAY(task, struct image_resource, 1);
     *r = (struct image_resource){
-        RESOURCE_MIRROR, e->name,
-        ERRAND_ARRAY(e, struct image_config, old_count + in->settings_count + 2), old_count};
+        RESOURCE_MIRROR, task->name,
+        TASK_ARRAY(task, struct image_config, old_count + in->settings_count + 2), old_count};
     if (old_count > 0)
-        memcpy(r->configs, e->mirror->configs, sizeof(*r->configs) * (size_t)old_count);
+        memcpy(r->configs, task->mirror->configs, sizeof(*r->configs) * (size_t)old_count);
     FOR_EACH (s, in->settings, in->settings_count) {
-        const char *wrong = setting_wrong(s, !e->exists);
+        const char *wrong = setting_wrong(s, !task->exists);
         if (wrong != NULL) {
-            errand_problem(e, "The setting " SLICE_FMT " has to be %s.", SLICE_ARG(s->name), wrong);
+            task_problem(task, "The setting " SLICE_FMT " has to be %s.", SLICE_ARG(s->name),
+                         wrong);
             return NULL;
         }
         setting_put(r, s->name, s->value);
     }
     if (in->source.size > 0 && in->source.size <= VALUE_MAX) {
         setting_put(r, SLICE(MIRROR_SOURCE), in->source);
-    } else if (!e->exists || !slice_is_null(in->source)) {
-        errand_problem(e, "Name the source's brokers: --source HOST:PORT,...");
+    } else if (!task->exists || !slice_is_null(in->source)) {
+        task_problem(task, "Name the source's brokers: --source HOST:PORT,...");
         return NULL;
     }
-    return errand_suppose(e, r) ? r : NULL;
+    return task_suppose(task, r) ? r : NULL;
 }
 
-static bool settings_submit(struct errand *e, struct command_config_op *ops, int32_t count)
+static bool settings_submit(struct mirror_task *task, struct command_config_op *ops, int32_t count)
 {
     struct buffer command = {0};
     command_encode_alter_resource(
         &command,
-        &(struct alter_resource){RESOURCE_MIRROR, e->name, .ops = ops, .ops_count = count});
-    errand_submit(e, &command, "change mirror", e->name);
-    return errand_wait(e);
+        &(struct alter_resource){RESOURCE_MIRROR, task->name, .ops = ops, .ops_count = count});
+    task_submit(task, &command, "change mirror", task->name);
+    return task_wait(task);
 }
 
 /* --- Actions --- */
@@ -130,58 +131,59 @@ static bool check(struct action *a)
 {
     if (suppose(a) == NULL)
         return false;
-    (void)check_source(a->e);
+    (void)check_source(a->task);
     return true;
 }
 
 static bool compare(struct action *a)
 {
-    check_copy(a->e, a->topics, a->count);
+    check_copy(a->task, a->topics, a->count);
     return true;
 }
 
-bool mirror_create(struct errand *e, struct image_resource *mirror, struct slice cluster_id)
+bool mirror_create(struct mirror_task *task, struct image_resource *mirror, struct slice cluster_id)
 {
     struct buffer command = {0};
     setting_put(mirror, SLICE(MIRROR_CLUSTER_ID), cluster_id);
-    ledger_clear(e);
+    ledger_clear(task);
     command_encode_create_mirror(
-        &command, &(struct create_mirror){e->name, mirror->configs, mirror->configs_count});
-    errand_submit(e, &command, "create mirror", e->name);
-    return errand_wait(e) && errand_refresh(e);
+        &command, &(struct create_mirror){task->name, mirror->configs, mirror->configs_count});
+    task_submit(task, &command, "create mirror", task->name);
+    return task_wait(task) && task_refresh(task);
 }
 
 /* From CREATE_MIRROR on, problems are only reported. The controller tries again. */
 static bool create(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     struct image_resource *mirror = suppose(a);
-    const struct metadata_response *m = mirror != NULL ? check_source(e) : NULL;
-    if (m == NULL || !slice_is_null(errand_first_problem(e)))
+    const struct metadata_response *m = mirror != NULL ? check_source(task) : NULL;
+    if (m == NULL || !slice_is_null(task_first_problem(task)))
         return false;
-    if (!mirror_create(e, mirror, m->cluster_id))
+    if (!mirror_create(task, mirror, m->cluster_id))
         return false;
     int32_t ignored;
-    if (acls_copy(e, &ignored) && errand_refresh(e))
-        (void)topics_copy(e, m);
+    if (acls_copy(task, &ignored) && task_refresh(task))
+        (void)topics_copy(task, m);
     return true;
 }
 
 static bool set(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     const struct alter_mirror_request *in = a->in;
     struct command_config_op *ops =
-        ERRAND_ARRAY(e, struct command_config_op, in->settings_count + 1);
+        TASK_ARRAY(task, struct command_config_op, in->settings_count + 1);
     int32_t count = 0;
-    if (suppose(a) == NULL || (!slice_is_null(in->source) && topics_ask(e, NULL, 0, false) == NULL))
+    if (suppose(a) == NULL ||
+        (!slice_is_null(in->source) && topics_ask(task, NULL, 0, false) == NULL))
         return false;
     FOR_EACH (s, in->settings, in->settings_count)
         ops[count++] = (struct command_config_op){
             s->name, slice_is_null(s->value) ? CONFIG_DELETE : CONFIG_SET, s->value};
     if (!slice_is_null(in->source))
         ops[count++] = (struct command_config_op){SLICE(MIRROR_SOURCE), CONFIG_SET, in->source};
-    return settings_submit(e, ops, count);
+    return settings_submit(task, ops, count);
 }
 
 /* Keeps the topics that are in these states. Other ones are a problem if they were named, unless
@@ -194,10 +196,10 @@ static bool topics_keep(struct action *a, int states, enum mirror_state goal)
         if ((MIRROR_BIT(m->state) & states) != 0)
             a->topics[count++] = *it;
         else if (m->state != (int8_t)goal && (a->in->topics_count > 0 || goal == MIRROR_PROMOTED))
-            return errand_problem(a->e,
-                                  "Topic " SLICE_FMT " is %s%s" SLICE_FMT ". Nothing was changed.",
-                                  SLICE_ARG((*it)->name), mirror_state_name(m->state),
-                                  m->reason.size > 0 ? ": " : "", SLICE_ARG(m->reason));
+            return task_problem(a->task,
+                                "Topic " SLICE_FMT " is %s%s" SLICE_FMT ". Nothing was changed.",
+                                SLICE_ARG((*it)->name), mirror_state_name(m->state),
+                                m->reason.size > 0 ? ": " : "", SLICE_ARG(m->reason));
     }
     a->count = count;
     return true;
@@ -207,40 +209,40 @@ static bool pause_all(struct action *a, bool paused)
 {
     struct command_config_op op = {SLICE(MIRROR_IS_PAUSED), paused ? CONFIG_SET : CONFIG_DELETE,
                                    paused ? SLICE("true") : SLICE_NULL};
-    return a->in->topics_count > 0 || errand_is_paused(a->e) == paused ||
-           settings_submit(a->e, &op, 1);
+    return a->in->topics_count > 0 || task_is_paused(a->task) == paused ||
+           settings_submit(a->task, &op, 1);
 }
 
-static bool is_not_closing(struct errand *e)
+static bool is_not_closing(struct mirror_task *task)
 {
     int32_t count;
-    (void)errand_topics(e, MIRROR_BIT(MIRROR_CLOSING), &count);
-    return count == 0 || errand_problem(e, "A promotion of mirror " SLICE_FMT " is under way.",
-                                        SLICE_ARG(e->name));
+    (void)task_topics(task, MIRROR_BIT(MIRROR_CLOSING), &count);
+    return count == 0 || task_problem(task, "A promotion of mirror " SLICE_FMT " is under way.",
+                                      SLICE_ARG(task->name));
 }
 
 static bool pause_some(struct action *a)
 {
     if (a->in->topics_count == 0)
-        return is_not_closing(a->e) && pause_all(a, true);
+        return is_not_closing(a->task) && pause_all(a, true);
     if (!topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PAUSED))
         return false;
     states_change(
-        a->e, a->topics, a->count,
+        a->task, a->topics, a->count,
         (struct change_mirrored){.from = MIRROR_BIT(MIRROR_FOLLOWING), .state = MIRROR_PAUSED});
-    return errand_wait(a->e);
+    return task_wait(a->task);
 }
 
 /* The request's settings are partitions, with the offsets at which their copy goes on. */
 static bool skips_submit(struct action *a)
 {
-    struct errand *e = a->e;
-    struct note_mirrored c = {ERRAND_ARRAY(e, struct mirror_note, a->in->settings_count), 0};
+    struct mirror_task *task = a->task;
+    struct note_mirrored c = {TASK_ARRAY(task, struct mirror_note, a->in->settings_count), 0};
     struct progress progress;
     struct buffer command = {0};
     if (a->in->topics_count != 1 || a->count != 1)
-        return errand_problem(e, "--from needs the name of one topic that is stopped or paused.");
-    progress_gather(e, a->topics, 1, false, &progress);
+        return task_problem(task, "--from needs the name of one topic that is stopped or paused.");
+    progress_gather(task, a->topics, 1, false, &progress);
     FOR_EACH (s, a->in->settings, a->in->settings_count) {
         int32_t index = (int32_t)number_of(s->name, INT32_MAX);
         const struct mirror_progress_partition *p =
@@ -252,11 +254,11 @@ static bool skips_submit(struct action *a)
     }
     progress_deinit(&progress);
     if (c.notes_count < a->in->settings_count)
-        return errand_problem(
-            e, "--from needs partitions that have a leader, and offsets above their ends here.");
+        return task_problem(
+            task, "--from needs partitions that have a leader, and offsets above their ends here.");
     command_encode_note_mirrored(&command, &c);
-    errand_submit(e, &command, "skip records of topic", a->topics[0]->name);
-    return errand_wait(e);
+    task_submit(task, &command, "skip records of topic", a->topics[0]->name);
+    return task_wait(task);
 }
 
 static bool resume(struct action *a)
@@ -265,52 +267,52 @@ static bool resume(struct action *a)
     if (!topics_keep(a, from, MIRROR_FOLLOWING) || (a->in->settings_count > 0 && !skips_submit(a)))
         return false;
     if (a->count > 0)
-        states_change(a->e, a->topics, a->count,
+        states_change(a->task, a->topics, a->count,
                       (struct change_mirrored){.from = (int8_t)from, .state = MIRROR_FOLLOWING});
-    return errand_wait(a->e) && pause_all(a, false);
+    return task_wait(a->task) && pause_all(a, false);
 }
 
 static bool topics_find(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     struct map named = {0};
-    a->topics = errand_topics(e, MIRROR_ALL_STATES, &a->count);
+    a->topics = task_topics(task, MIRROR_ALL_STATES, &a->count);
     a->count = a->in->topics_count > 0 ? 0 : a->count;
     FOR_EACH (name, a->in->topics, a->in->topics_count) {
-        const struct image_topic *topic = image_find_topic(e->img, *name);
-        if (!errand_owns(e, topic))
-            errand_problem(e, "Topic " SLICE_FMT " is not a topic of mirror " SLICE_FMT ".",
-                           SLICE_ARG(*name), SLICE_ARG(e->name));
+        const struct image_topic *topic = image_find_topic(task->img, *name);
+        if (!task_owns(task, topic))
+            task_problem(task, "Topic " SLICE_FMT " is not a topic of mirror " SLICE_FMT ".",
+                         SLICE_ARG(*name), SLICE_ARG(task->name));
         else if (map_put(&named, *name, a) == NULL)
             a->topics[a->count++] = topic;
     }
     map_deinit(&named);
-    return slice_is_null(errand_first_problem(e));
+    return slice_is_null(task_first_problem(task));
 }
 
 /* If all topics are meant, that includes those that the source has created a moment ago. */
 static bool promote(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     const struct alter_mirror_request *in = a->in;
     int32_t ignored;
-    if (errand_is_paused(e))
-        return errand_problem(e, "Mirror " SLICE_FMT " is paused. Resume it first.",
-                              SLICE_ARG(e->name));
+    if (task_is_paused(task))
+        return task_problem(task, "Mirror " SLICE_FMT " is paused. Resume it first.",
+                            SLICE_ARG(task->name));
     if (in->timeout_ms <= 0 || in->timeout_ms > LIMIT_MS_MAX)
-        return errand_problem(e, "The time limit has to be 1 to %d ms.", LIMIT_MS_MAX);
+        return task_problem(task, "The time limit has to be 1 to %d ms.", LIMIT_MS_MAX);
     const struct metadata_response *m =
-        is_not_closing(e) ? topics_ask(e, NULL, in->topics_count > 0 ? 0 : -1, false) : NULL;
+        is_not_closing(task) ? topics_ask(task, NULL, in->topics_count > 0 ? 0 : -1, false) : NULL;
     if (m == NULL ||
-        (!errand_is_over(e) && (!acls_copy(e, &ignored) || !quotas_copy(e, &ignored))) ||
-        !topics_copy(e, m) || !errand_refresh(e) || !topics_find(a) ||
+        (!task_is_over(task) && (!acls_copy(task, &ignored) || !quotas_copy(task, &ignored))) ||
+        !topics_copy(task, m) || !task_refresh(task) || !topics_find(a) ||
         !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED))
         return false;
     if (a->count == 0)
         return true;
     a->out->attempt = promote_begin(
-        e, a->topics, a->count, (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0),
-        in->timeout_ms);
+        task, a->topics, a->count,
+        (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0), in->timeout_ms);
     return a->out->attempt != 0;
 }
 
@@ -319,59 +321,60 @@ static bool back(struct action *a)
     if (!topics_keep(a, MIRROR_BIT(MIRROR_PROMOTED), MIRROR_PROMOTED))
         return false;
     FOR_EACH (topic, a->topics, a->count)
-        if (slice_is_null(ledger_get(a->e, LEDGER_BACK, (*topic)->name)))
-            ledger_put(a->e, LEDGER_BACK, (*topic)->name, SLICE("true"));
-    return errand_wait(a->e) && fence_lift(a->e, a->topics, a->count);
+        if (slice_is_null(ledger_get(a->task, LEDGER_BACK, (*topic)->name)))
+            ledger_put(a->task, LEDGER_BACK, (*topic)->name, SLICE("true"));
+    return task_wait(a->task) && fence_lift(a->task, a->topics, a->count);
 }
 
 static bool drop(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     struct buffer command = {0};
-    if (!is_not_closing(e))
+    if (!is_not_closing(task))
         return false;
     FOR_EACH (topic, a->topics, a->in->force ? 0 : a->count)
         if ((*topic)->mirror->state != MIRROR_PROMOTED)
-            return errand_problem(
-                e,
+            return task_problem(
+                task,
                 "Topic " SLICE_FMT " is %s, not promoted. With --force the mirror is "
                 "deleted anyway, and the topic stays as it is, without writes.",
                 SLICE_ARG((*topic)->name), mirror_state_name((*topic)->mirror->state));
     command_encode_delete_mirror(
-        &command, &(struct delete_mirror){e->name, a->in->force, self_wall_ms(e->parts->self)});
-    errand_submit(e, &command, "delete mirror", e->name);
-    if (!errand_wait(e))
+        &command,
+        &(struct delete_mirror){task->name, a->in->force, self_wall_ms(task->parts->self)});
+    task_submit(task, &command, "delete mirror", task->name);
+    if (!task_wait(task))
         return false;
-    (void)errand_refresh(e);
-    ledger_clear(e);
-    (void)errand_wait(e);
+    (void)task_refresh(task);
+    ledger_clear(task);
+    (void)task_wait(task);
     return true;
 }
 
 static bool users(struct action *a)
 {
-    struct errand *e = a->e;
-    if (!users_import(e, a->in->users, a->in->users_count, a->in->force))
+    struct mirror_task *task = a->task;
+    if (!users_import(task, a->in->users, a->in->users_count, a->in->force))
         return false;
-    if (errand_refresh(e) && users_missing(e, true) == 0)
-        errand_note(e, "Each SCRAM user of the source has a password here.");
+    if (task_refresh(task) && users_missing(task, true) == 0)
+        task_note(task, "Each SCRAM user of the source has a password here.");
     return true;
 }
 
 static bool users_of_source(struct action *a)
 {
     const struct mirror_facts_response *facts =
-        facts_ask(a->e, (struct mirror_facts_request){.wants_users = true});
+        facts_ask(a->task, (struct mirror_facts_request){.wants_users = true});
     if (facts == NULL)
         return false;
     struct alter_mirror_user *all =
-        ERRAND_ARRAY(a->e, struct alter_mirror_user, facts->users_count);
+        TASK_ARRAY(a->task, struct alter_mirror_user, facts->users_count);
     for (int32_t i = 0; i < facts->users_count; i++) {
         const struct mirror_facts_user *u = &facts->users[i];
         all[i] = (struct alter_mirror_user){u->name, u->mechanism,  u->iterations,
                                             u->salt, u->stored_key, u->server_key};
     }
-    return users_import(a->e, all, facts->users_count, a->in->force);
+    return users_import(a->task, all, facts->users_count, a->in->force);
 }
 
 /* Topics whose mirror was deleted can fail over, too. */
@@ -380,13 +383,14 @@ static bool failover(struct action *a)
     bool consistent = slice_equals_text(a->in->action, "failover-consistent");
     if (!topics_find(a))
         return false;
-    if (a->count == 0 && !a->e->exists)
-        return errand_problem(a->e, "There is no mirror " SLICE_FMT ". See millrace mirror status.",
-                              SLICE_ARG(a->e->name));
+    if (a->count == 0 && !a->task->exists)
+        return task_problem(a->task,
+                            "There is no mirror " SLICE_FMT ". See millrace mirror status.",
+                            SLICE_ARG(a->task->name));
     if (!topics_keep(a, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED)),
                      MIRROR_PROMOTED))
         return false;
-    return a->count == 0 || sites_failover(a->e, a->topics, a->count, consistent);
+    return a->count == 0 || sites_failover(a->task, a->topics, a->count, consistent);
 }
 
 static bool turn(struct action *a)
@@ -394,9 +398,9 @@ static bool turn(struct action *a)
     struct turn t = {.reverses = slice_equals_text(a->in->action, "reverse"),
                      .timeout_ms = a->in->timeout_ms};
     if (t.reverses && (t.timeout_ms <= 0 || t.timeout_ms > TURN_MS_MAX))
-        return errand_problem(a->e, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);
+        return task_problem(a->task, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);
     t.mirror = suppose(a);
-    if (t.mirror == NULL || (a->e->exists && !set(a)) || !sites_turn(a->e, &t))
+    if (t.mirror == NULL || (a->task->exists && !set(a)) || !sites_turn(a->task, &t))
         return false;
     a->topics = t.topics;
     a->count = t.count;
@@ -428,57 +432,57 @@ static const struct {
                {"reverse", turn, EITHER, true}};
 
 /* So that the client's next request finds the change on any broker. */
-void brokers_await(struct errand *e)
+void brokers_await(struct mirror_task *task)
 {
-    struct question *all = ERRAND_ARRAY(e, struct question, e->img->brokers_count);
-    struct await_image_request in = {e->img->index};
+    struct question *all = TASK_ARRAY(task, struct question, task->img->brokers_count);
+    struct await_image_request in = {task->img->index};
     size_t count = 0;
-    FOR_EACH (b, e->img->brokers, e->img->brokers_count)
+    FOR_EACH (b, task->img->brokers, task->img->brokers_count)
         if (!(*b)->fenced)
             all[count++] = (struct question){.broker = (*b)->node_id, .in = &in};
-    errand_ask_peers(e, API_AWAIT_IMAGE, all, count);
+    task_ask_peers(task, API_AWAIT_IMAGE, all, count);
 }
 
 static enum error_code run(struct action *a)
 {
-    struct errand *e = a->e;
+    struct mirror_task *task = a->task;
     const struct alter_mirror_request *in = a->in;
     size_t i = 0;
     while (i < ARRAY_COUNT(ACTIONS) && !slice_equals_text(in->action, ACTIONS[i].word))
         i++;
-    (void)errand_begin(e, in->mirror);
+    (void)task_begin(task, in->mirror);
     enum error_code err = ERR_INVALID_REQUEST;
     if (i == ARRAY_COUNT(ACTIONS)) {
-        errand_problem(e, "This broker does not know the action " SLICE_FMT ".",
-                       SLICE_ARG(in->action));
-    } else if (level_of(e->img) < LEVEL_MIRRORS) {
-        errand_problem(e, "Mirrors need a finished upgrade: millrace cluster upgrade.");
+        task_problem(task, "This broker does not know the action " SLICE_FMT ".",
+                     SLICE_ARG(in->action));
+    } else if (level_of(task->img) < LEVEL_MIRRORS) {
+        task_problem(task, "Mirrors need a finished upgrade: millrace cluster upgrade.");
     } else if (!topic_name_valid(in->mirror) || in->mirror.size > MIRROR_NAME_MAX) {
-        errand_problem(e, "A mirror's name has 1 to %d letters, digits, '.', '_' and '-'.",
-                       MIRROR_NAME_MAX);
-    } else if (ACTIONS[i].mirror == (e->exists ? IS_NEW : EXISTS)) {
-        err = e->exists ? ERR_DUPLICATE_RESOURCE : ERR_RESOURCE_NOT_FOUND;
-        errand_problem(e,
-                       e->exists ? "Mirror " SLICE_FMT
-                                   " exists already. See millrace mirror status."
-                                 : "There is no mirror " SLICE_FMT ". See millrace mirror status.",
-                       SLICE_ARG(in->mirror));
+        task_problem(task, "A mirror's name has 1 to %d letters, digits, '.', '_' and '-'.",
+                     MIRROR_NAME_MAX);
+    } else if (ACTIONS[i].mirror == (task->exists ? IS_NEW : EXISTS)) {
+        err = task->exists ? ERR_DUPLICATE_RESOURCE : ERR_RESOURCE_NOT_FOUND;
+        task_problem(task,
+                     task->exists ? "Mirror " SLICE_FMT
+                                    " exists already. See millrace mirror status."
+                                  : "There is no mirror " SLICE_FMT ". See millrace mirror status.",
+                     SLICE_ARG(in->mirror));
     } else if ((ACTIONS[i].mirror != EXISTS || topics_find(a)) && ACTIONS[i].run(a)) {
         err = ERR_NONE;
-        (void)errand_refresh(e);
+        (void)task_refresh(task);
         if (ACTIONS[i].changes && a->out->attempt == 0)
-            brokers_await(e);
+            brokers_await(task);
     }
     return err;
 }
 
-void actions_run(struct errand *e, const struct alter_mirror_request *in, struct arena *arena,
-                 struct alter_mirror_response *out)
+void actions_run(struct mirror_task *task, const struct alter_mirror_request *in,
+                 struct arena *arena, struct alter_mirror_response *out)
 {
-    struct action a = {e, in, out, NULL, 0};
+    struct action a = {task, in, out, NULL, 0};
     out->error_code = (int16_t)run(&a);
-    (void)errand_wait(e);
-    out->findings = errand_findings(e, arena, &out->findings_count);
+    (void)task_wait(task);
+    out->findings = task_findings(task, arena, &out->findings_count);
     FOR_EACH (it, out->findings, out->error_code != ERR_NONE ? out->findings_count : 0)
         if (it->problem && slice_is_null(out->error_message))
             out->error_message = it->sentence;

@@ -1,20 +1,20 @@
-/* The answers to AlterMirror and DescribeMirrors. They run in an errand of their own. */
+/* The answers to AlterMirror and DescribeMirrors. They run in a task of their own. */
 #pragma once
 
 #include "broker/features/mirror/task.h"
 
-void actions_run(struct errand *e, const struct alter_mirror_request *in, struct arena *arena,
-                 struct alter_mirror_response *out);
-void status_run(struct errand *e, const struct describe_mirrors_request *in, struct arena *arena,
-                struct describe_mirrors_response *out);
+void actions_run(struct mirror_task *task, const struct alter_mirror_request *in,
+                 struct arena *arena, struct alter_mirror_response *out);
+void status_run(struct mirror_task *task, const struct describe_mirrors_request *in,
+                struct arena *arena, struct describe_mirrors_response *out);
 
 /* Names the ranges that the source has deleted before they were copied. */
-void status_tell_lost(struct errand *e, const struct image_topic *topic);
+void status_tell_lost(struct mirror_task *task, const struct image_topic *topic);
 
 /* --- check.c --- */
 
 /* Reads the source of a mirror that does not exist yet, and says what a mirror would do. Returns
  * the source's topics, or NULL if it does not answer. */
-const struct metadata_response *check_source(struct errand *e);
+const struct metadata_response *check_source(struct mirror_task *task);
 /* Reports how groups, settings, ACLs and quotas differ. */
-void check_copy(struct errand *e, const struct image_topic **topics, int32_t count);
+void check_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count);

@@ -12,14 +12,14 @@ static bool allows(const struct metadata_topic_result *topic, enum acl_operation
 }
 
 /* Returns the bytes of one replica of each chosen topic, or -1. */
-static double bytes_read(struct errand *e, const struct metadata_response *m,
+static double bytes_read(struct mirror_task *task, const struct metadata_response *m,
                          const struct map *chosen)
 {
     struct describe_log_dirs_request in = {.topics_count = -1};
     double bytes = 0;
     FOR_EACH (broker, m->brokers, m->brokers_count) {
         const struct describe_log_dirs_response *out =
-            errand_try(e, broker->node_id, API_DESCRIBE_LOG_DIRS, &in, "the size of its topics");
+            task_try(task, broker->node_id, API_DESCRIBE_LOG_DIRS, &in, "the size of its topics");
         if (out == NULL || out->results_count <= 0)
             return -1;
         FOR_EACH (dir, out->results, out->results_count) {
@@ -34,116 +34,116 @@ static double bytes_read(struct errand *e, const struct metadata_response *m,
     return bytes;
 }
 
-static void topics_tell(struct errand *e, const struct metadata_response *m)
+static void topics_tell(struct mirror_task *task, const struct metadata_response *m)
 {
     struct map chosen = {0};
     int64_t partitions = 0;
     int16_t replicas = 0;
     FOR_EACH (topic, m->topics, m->topics_count) {
-        if (topic->partitions_count <= 0 || topic->is_internal || !topics_choose(e, topic->name))
+        if (topic->partitions_count <= 0 || topic->is_internal || !topics_choose(task, topic->name))
             continue;
         map_put(&chosen, topic->name, topic);
         partitions += topic->partitions_count;
-        replicas = MAX(replicas, topics_replicas(e, topic));
+        replicas = MAX(replicas, topics_replicas(task, topic));
         if (!allows(topic, ACL_READ))
-            errand_problem(e,
-                           "The source refuses the records of topic " SLICE_FMT
-                           ": the mirror's user needs READ on it.",
-                           SLICE_ARG(topic->name));
+            task_problem(task,
+                         "The source refuses the records of topic " SLICE_FMT
+                         ": the mirror's user needs READ on it.",
+                         SLICE_ARG(topic->name));
     }
-    double bytes = chosen.count > 0 ? bytes_read(e, m, &chosen) : -1;
+    double bytes = chosen.count > 0 ? bytes_read(task, m, &chosen) : -1;
     if (chosen.count == 0)
-        errand_note(
-            e,
+        task_note(
+            task,
             "No topic is chosen yet. Topics without DESCRIBE for the mirror's user are not seen.");
     else
-        errand_note(e, "Topics: %zu, with %lld partitions. Replicas here: up to %d.", chosen.count,
-                    (long long)partitions, replicas);
+        task_note(task, "Topics: %zu, with %lld partitions. Replicas here: up to %d.", chosen.count,
+                  (long long)partitions, replicas);
     if (bytes >= 0)
-        errand_note(e, "One replica of all of them takes %.1f %s.",
-                    bytes / (bytes < 1e9 ? 1e6 : 1e9), bytes < 1e9 ? "MB" : "GB");
+        task_note(task, "One replica of all of them takes %.1f %s.",
+                  bytes / (bytes < 1e9 ? 1e6 : 1e9), bytes < 1e9 ? "MB" : "GB");
     map_deinit(&chosen);
 }
 
-const struct metadata_response *check_source(struct errand *e)
+const struct metadata_response *check_source(struct mirror_task *task)
 {
     struct groups_seen seen;
     int32_t acls, quotas;
-    const struct metadata_response *m = topics_ask(e, NULL, -1, true);
+    const struct metadata_response *m = topics_ask(task, NULL, -1, true);
     if (m == NULL)
         return NULL;
-    if (m->cluster_id.size == 0 || slice_equal(m->cluster_id, e->img->cluster_id)) {
-        errand_problem(e, m->cluster_id.size == 0 ? "The source has no cluster id."
-                                                  : "The source is this cluster itself.");
+    if (m->cluster_id.size == 0 || slice_equal(m->cluster_id, task->img->cluster_id)) {
+        task_problem(task, m->cluster_id.size == 0 ? "The source has no cluster id."
+                                                   : "The source is this cluster itself.");
         return NULL;
     }
-    errand_note(e, "The source is cluster " SLICE_FMT ". Brokers: %d.", SLICE_ARG(m->cluster_id),
-                m->brokers_count);
-    e->dry = true;
-    topics_tell(e, m);
-    (void)topics_copy(e, m);
-    if (offsets_compare(e, NULL, &seen))
-        errand_note(e, "Groups: %d, of which %d have members.", seen.groups, seen.with_members);
+    task_note(task, "The source is cluster " SLICE_FMT ". Brokers: %d.", SLICE_ARG(m->cluster_id),
+              m->brokers_count);
+    task->dry = true;
+    topics_tell(task, m);
+    (void)topics_copy(task, m);
+    if (offsets_compare(task, NULL, &seen))
+        task_note(task, "Groups: %d, of which %d have members.", seen.groups, seen.with_members);
     if (seen.share_groups > 0)
-        errand_note(e, "Share groups are not copied. The source has %d.", seen.share_groups);
-    bool known = acls_copy(e, &acls);
-    if (quotas_copy(e, &quotas) && known)
-        errand_note(e, "ACLs: %d. Quotas: %d.", acls, quotas);
-    (void)users_missing(e, false);
-    errand_note(
-        e, "Not copied: delegation tokens, settings of groups, and what is in the files of the "
-           "source's brokers, such as super.users and the rules for principals.");
-    e->dry = false;
+        task_note(task, "Share groups are not copied. The source has %d.", seen.share_groups);
+    bool known = acls_copy(task, &acls);
+    if (quotas_copy(task, &quotas) && known)
+        task_note(task, "ACLs: %d. Quotas: %d.", acls, quotas);
+    (void)users_missing(task, false);
+    task_note(task,
+              "Not copied: delegation tokens, settings of groups, and what is in the files of the "
+              "source's brokers, such as super.users and the rules for principals.");
+    task->dry = false;
     return m;
 }
 
-static bool nothing(struct errand *e)
+static bool nothing(struct mirror_task *task)
 {
-    (void)e;
+    (void)task;
     return true;
 }
 
-static void rest_copy(struct errand *e, const struct image_topic **topics, int32_t count)
+static void rest_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count)
 {
-    const struct image_topic **copying = ERRAND_ARRAY(e, const struct image_topic *, count);
+    const struct image_topic **copying = TASK_ARRAY(task, const struct image_topic *, count);
     int32_t found = 0, ignored;
     FOR_EACH (topic, topics, count) {
-        const struct image_topic *now = image_find_topic_by_id(e->img, (*topic)->id);
+        const struct image_topic *now = image_find_topic_by_id(task->img, (*topic)->id);
         if (topic_mirror_state(now) == MIRROR_FOLLOWING)
             copying[found++] = now;
     }
-    (void)settings_copy(e, copying, found);
-    if (errand_is_over(e))
+    (void)settings_copy(task, copying, found);
+    if (task_is_over(task))
         return;
-    (void)acls_copy(e, &ignored);
-    (void)quotas_copy(e, &ignored);
+    (void)acls_copy(task, &ignored);
+    (void)quotas_copy(task, &ignored);
 }
 
 /* What has changed a moment ago is no difference. So the mirror first does what it would do
  * soon. */
-void check_copy(struct errand *e, const struct image_topic **topics, int32_t count)
+void check_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count)
 {
     struct groups_seen seen;
-    bool paused = errand_is_paused(e);
-    const struct metadata_response *m = topics_ask(e, NULL, -1, false);
+    bool paused = task_is_paused(task);
+    const struct metadata_response *m = topics_ask(task, NULL, -1, false);
     if (m == NULL)
         return;
     if (!paused)
-        rest_copy(e, topics, count);
-    e->dry = errand_refresh(e);
-    if (!e->dry)
+        rest_copy(task, topics, count);
+    task->dry = task_refresh(task);
+    if (!task->dry)
         return;
-    rest_copy(e, topics, count);
-    if (offsets_compare(e, paused ? nothing : offsets_freshen, &seen))
-        errand_note(e, "Groups whose offsets were compared: %d.", seen.groups);
-    FOR_EACH (topic, m->topics, errand_is_over(e) ? 0 : m->topics_count)
-        if (!topic->is_internal && topics_choose(e, topic->name) &&
-            !errand_owns(e, image_find_topic(e->img, topic->name)) &&
-            slice_is_null(ledger_get(e, LEDGER_PROMOTED, MAP_KEY(topic->topic_id))))
-            errand_problem(e, "The source's topic " SLICE_FMT " is not copied yet.",
-                           SLICE_ARG(topic->name));
+    rest_copy(task, topics, count);
+    if (offsets_compare(task, paused ? nothing : offsets_freshen, &seen))
+        task_note(task, "Groups whose offsets were compared: %d.", seen.groups);
+    FOR_EACH (topic, m->topics, task_is_over(task) ? 0 : m->topics_count)
+        if (!topic->is_internal && topics_choose(task, topic->name) &&
+            !task_owns(task, image_find_topic(task->img, topic->name)) &&
+            slice_is_null(ledger_get(task, LEDGER_PROMOTED, MAP_KEY(topic->topic_id))))
+            task_problem(task, "The source's topic " SLICE_FMT " is not copied yet.",
+                         SLICE_ARG(topic->name));
     FOR_EACH (topic, topics, count)
-        status_tell_lost(e, *topic);
-    (void)users_missing(e, false);
-    e->dry = false;
+        status_tell_lost(task, *topic);
+    (void)users_missing(task, false);
+    task->dry = false;
 }

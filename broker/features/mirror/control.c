@@ -5,53 +5,53 @@
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/worker.h"
 
-/* A thread for requests, with the errand in which they run. */
-struct desk {
+/* A thread for requests, with the task in which they run. */
+struct task_queue {
     struct scans *thread; /* NULL: no request has come yet */
-    struct errand errand;
+    struct mirror_task task;
 };
 
-struct moving {
-    struct moving_parts parts;
+struct mirror_control {
+    struct mirror_control_parts parts;
     struct mutex lock;
     /* guarded by lock */
-    VEC(struct crew *) crews;
-    struct desk changes, looks; /* a slow source must not hold up the status */
+    VEC(struct mirror_workers *) all_workers;
+    struct task_queue changes, looks; /* a slow source must not hold up the status */
     bool stopped;
 };
 
-struct moving *moving_new(const struct moving_parts *parts)
+struct mirror_control *mirror_control_new(const struct mirror_control_parts *parts)
 {
-    struct moving *m = mem_zalloc(sizeof(*m));
+    struct mirror_control *m = mem_zalloc(sizeof(*m));
     m->parts = *parts;
-    m->parts.moving = m;
+    m->parts.control = m;
     mutex_init(&m->lock);
-    errand_init(&m->changes.errand, &m->parts);
-    errand_init(&m->looks.errand, &m->parts);
+    task_init(&m->changes.task, &m->parts);
+    task_init(&m->looks.task, &m->parts);
     return m;
 }
 
-void moving_stop(struct moving *m)
+void mirror_control_stop(struct mirror_control *m)
 {
     mutex_lock(&m->lock);
-    __typeof__(m->crews) crews = m->crews;
-    m->crews = (__typeof__(m->crews)){0};
+    __typeof__(m->all_workers) all_workers = m->all_workers;
+    m->all_workers = (__typeof__(m->all_workers)){0};
     m->stopped = true;
     mutex_unlock(&m->lock);
-    FOR_EACH (c, crews.items, crews.count)
-        crew_end(*c);
-    struct desk *desks[] = {&m->changes, &m->looks};
-    FOR_EACH (desk, desks, 2) {
-        errand_cancel(&(*desk)->errand);
-        scans_stop((*desk)->thread);
-        errand_deinit(&(*desk)->errand);
+    FOR_EACH (c, all_workers.items, all_workers.count)
+        workers_end(*c);
+    struct task_queue *desks[] = {&m->changes, &m->looks};
+    FOR_EACH (queue, desks, 2) {
+        task_cancel(&(*queue)->task);
+        scans_stop((*queue)->thread);
+        task_deinit(&(*queue)->task);
     }
-    FOR_EACH (c, crews.items, crews.count)
-        crew_free(*c);
-    vec_deinit(&crews);
+    FOR_EACH (c, all_workers.items, all_workers.count)
+        workers_free(*c);
+    vec_deinit(&all_workers);
 }
 
-void moving_free(struct moving *m)
+void mirror_control_free(struct mirror_control *m)
 {
     scans_free(m->changes.thread);
     scans_free(m->looks.thread);
@@ -59,41 +59,43 @@ void moving_free(struct moving *m)
     free(m);
 }
 
-static struct crew *crew_find(struct moving *m, struct slice name) HOLDS(m->lock);
-static struct crew *crew_find(struct moving *m, struct slice name)
+static struct mirror_workers *workers_find(struct mirror_control *m, struct slice name)
+    HOLDS(m->lock);
+static struct mirror_workers *workers_find(struct mirror_control *m, struct slice name)
 {
-    FOR_EACH (c, m->crews.items, m->crews.count)
+    FOR_EACH (c, m->all_workers.items, m->all_workers.count)
         if (!(*c)->ended && slice_equals_text(name, (*c)->name))
             return *c;
     return NULL;
 }
 
-/* A crew is freed with a later image than the one that ends it, so nothing waits here. */
-void moving_published(struct moving *m, const struct image *img)
+/* The workers are freed with a later image than the one that ends them, so nothing waits here. */
+void mirror_control_published(struct mirror_control *m, const struct image *img)
 {
     int count;
     const struct image_resource *mirrors = image_mirrors(img, &count);
     mutex_lock(&m->lock);
-    for (size_t i = m->crews.count; i-- > 0;) {
-        struct crew *c = m->crews.items[i];
+    for (size_t i = m->all_workers.count; i-- > 0;) {
+        struct mirror_workers *c = m->all_workers.items[i];
         const struct image_resource *mirror = image_find_mirror(img, slice_from_text(c->name));
         if (c->running == 0) {
-            vec_remove(&m->crews, i);
-            crew_free(c);
+            vec_remove(&m->all_workers, i);
+            workers_free(c);
         } else if (mirror == NULL ||
                    !slice_equals_text(mirror_setting(mirror, MIRROR_CLUSTER_ID), c->cluster_id)) {
-            crew_end(c);
+            workers_end(c);
         } else {
             rest_cut(&c->topics.rest); /* a promotion may have begun */
         }
     }
     FOR_EACH (mirror, mirrors, m->stopped ? 0 : count)
-        if (crew_find(m, mirror->name) == NULL)
-            vec_push(&m->crews, crew_start(&m->parts, mirror));
+        if (workers_find(m, mirror->name) == NULL)
+            vec_push(&m->all_workers, workers_start(&m->parts, mirror));
     mutex_unlock(&m->lock);
 }
 
-bool moving_holds_group(struct moving *m, const struct image *img, struct slice group)
+bool mirror_control_holds_group(struct mirror_control *m, const struct image *img,
+                                struct slice group)
 {
     int count = 0;
     const struct image_resource *mirrors = img != NULL ? image_mirrors(img, &count) : NULL;
@@ -103,8 +105,8 @@ bool moving_holds_group(struct moving *m, const struct image *img, struct slice 
         return false;
     mutex_lock(&m->lock);
     FOR_EACH (mirror, mirrors, count) {
-        struct crew *c = crew_find(m, mirror->name);
-        holds = c == NULL || crew_holds_group(c, mirror, group) || holds;
+        struct mirror_workers *c = workers_find(m, mirror->name);
+        holds = c == NULL || workers_holds_group(c, mirror, group) || holds;
     }
     mutex_unlock(&m->lock);
     return holds;
@@ -114,41 +116,41 @@ bool moving_holds_group(struct moving *m, const struct image *img, struct slice 
 
 static void alter_run(struct request *req)
 {
-    struct errand *e = req->state;
-    actions_run(e, req->in, &req->arena, req->out);
-    errand_end(e);
+    struct mirror_task *task = req->state;
+    actions_run(task, req->in, &req->arena, req->out);
+    task_end(task);
 }
 
 static void describe_run(struct request *req)
 {
-    struct errand *e = req->state;
-    status_run(e, req->in, &req->arena, req->out);
-    errand_end(e);
+    struct mirror_task *task = req->state;
+    status_run(task, req->in, &req->arena, req->out);
+    task_end(task);
 }
 
-static void desk_take(struct moving *m, struct desk *desk, struct request *req,
-                      void (*run)(struct request *req)) ON(NET)
+static void task_queue_take(struct mirror_control *m, struct task_queue *queue, struct request *req,
+                            void (*run)(struct request *req)) ON(NET)
 {
     mutex_lock(&m->lock);
-    if (desk->thread == NULL)
-        desk->thread = scans_start();
+    if (queue->thread == NULL)
+        queue->thread = scans_start();
     mutex_unlock(&m->lock);
-    req->state = &desk->errand;
-    scans_reply(desk->thread, req, run);
+    req->state = &queue->task;
+    scans_reply(queue->thread, req, run);
 }
 
-void moving_alter(struct moving *m, struct request *req)
+void mirror_control_alter(struct mirror_control *m, struct request *req)
 {
-    desk_take(m, &m->changes, req, alter_run);
+    task_queue_take(m, &m->changes, req, alter_run);
 }
 
-void moving_describe(struct moving *m, struct request *req)
+void mirror_control_describe(struct mirror_control *m, struct request *req)
 {
-    desk_take(m, &m->looks, req, describe_run);
+    task_queue_take(m, &m->looks, req, describe_run);
 }
 
-static void topic_progress(struct moving *m, const struct image_topic *topic, struct arena *arena,
-                           struct mirror_progress_response *out)
+static void topic_progress(struct mirror_control *m, const struct image_topic *topic,
+                           struct arena *arena, struct mirror_progress_response *out)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct mirror_progress p;
@@ -170,17 +172,17 @@ static void topic_progress(struct moving *m, const struct image_topic *topic, st
     }
 }
 
-void moving_progress(struct moving *m, const struct mirror_progress_request *in,
-                     struct arena *arena, struct mirror_progress_response *out)
+void mirror_control_progress(struct mirror_control *m, const struct mirror_progress_request *in,
+                             struct arena *arena, struct mirror_progress_response *out)
 {
     struct image *img = quorum_image(m->parts.quorum);
     struct map topics = {0};
     int32_t count = 0;
     mirror_progress_response_init(out);
     mutex_lock(&m->lock);
-    struct crew *c = crew_find(m, in->mirror);
+    struct mirror_workers *c = workers_find(m, in->mirror);
     if (c != NULL)
-        crew_report(c, arena, out);
+        workers_report(c, arena, out);
     if (c != NULL && in->wants_offsets)
         rest_cut(&c->offsets.rest);
     mutex_unlock(&m->lock);

@@ -11,21 +11,22 @@
 #include "broker/core/requests/request.h"
 #include "broker/features/mirror/task.h"
 
-struct moving *moving_new(const struct moving_parts *parts);
+struct mirror_control *mirror_control_new(const struct mirror_control_parts *parts);
 /* Ends the threads. Call it after the server has stopped, and before the parts do. */
-void moving_stop(struct moving *m);
+void mirror_control_stop(struct mirror_control *m);
 /* Call it after the network threads have ended. */
-void moving_free(struct moving *m);
+void mirror_control_free(struct mirror_control *m);
 /* QUORUM thread. */
-void moving_published(struct moving *m, const struct image *img);
+void mirror_control_published(struct mirror_control *m, const struct image *img);
 
 /* Returns true if a new member has to ask again, because its group may still be at a source. The
  * offsets are then copied once more. Any thread. */
-bool moving_holds_group(struct moving *m, const struct image *img, struct slice group);
+bool mirror_control_holds_group(struct mirror_control *m, const struct image *img,
+                                struct slice group);
 
 /* These answer AlterMirror and DescribeMirrors. */
-void moving_alter(struct moving *m, struct request *req) ON(NET);
-void moving_describe(struct moving *m, struct request *req) ON(NET);
+void mirror_control_alter(struct mirror_control *m, struct request *req) ON(NET);
+void mirror_control_describe(struct mirror_control *m, struct request *req) ON(NET);
 /* What this node knows of a mirror. The answer is in the arena. Any thread. */
-void moving_progress(struct moving *m, const struct mirror_progress_request *in,
-                     struct arena *arena, struct mirror_progress_response *out);
+void mirror_control_progress(struct mirror_control *m, const struct mirror_progress_request *in,
+                             struct arena *arena, struct mirror_progress_response *out);

@@ -27,25 +27,25 @@ static void answer_take(struct progress *p, const struct image *img, const struc
     }
 }
 
-void progress_gather(struct errand *e, const struct image_topic **topics, int32_t count,
+void progress_gather(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                      bool wants_offsets, struct progress *out)
 {
-    struct mirror_progress_request in = {e->name, ERRAND_ARRAY(e, struct uuid, count), count,
+    struct mirror_progress_request in = {task->name, TASK_ARRAY(task, struct uuid, count), count,
                                          wants_offsets};
-    struct mirror_progress_response *own = ERRAND_ARRAY(e, struct mirror_progress_response, 1);
-    int32_t self = e->parts->self->id;
+    struct mirror_progress_response *own = TASK_ARRAY(task, struct mirror_progress_response, 1);
+    int32_t self = task->parts->self->id;
     for (int32_t i = 0; i < count; i++)
         in.topics[i] = topics[i]->id;
-    *out =
-        (struct progress){.brokers = ERRAND_ARRAY(e, struct question, e->img->brokers_count + 1)};
-    FOR_EACH (b, e->img->brokers, e->img->brokers_count)
+    *out = (struct progress){.brokers =
+                                 TASK_ARRAY(task, struct question, task->img->brokers_count + 1)};
+    FOR_EACH (b, task->img->brokers, task->img->brokers_count)
         if (!(*b)->fenced && (*b)->node_id != self)
             out->brokers[out->count++] = (struct question){.broker = (*b)->node_id, .in = &in};
-    errand_ask_peers(e, API_MIRROR_PROGRESS, out->brokers, out->count);
-    moving_progress(e->parts->moving, &in, &e->arena, own);
+    task_ask_peers(task, API_MIRROR_PROGRESS, out->brokers, out->count);
+    mirror_control_progress(task->parts->control, &in, &task->arena, own);
     out->brokers[out->count++] = (struct question){.broker = self, .out = own};
     FOR_EACH (q, out->brokers, out->count)
-        answer_take(out, e->img, q);
+        answer_take(out, task->img, q);
 }
 
 void progress_deinit(struct progress *p)
@@ -62,13 +62,13 @@ const struct mirror_progress_partition *progress_find(const struct progress *p,
 
 /* --- The source --- */
 
-static const struct list_offsets_request *question_make(struct errand *e, int32_t broker,
+static const struct list_offsets_request *question_make(struct mirror_task *task, int32_t broker,
                                                         const struct source_ends *all,
                                                         int32_t count, bool stable)
 {
-    struct list_offsets_request *in = ERRAND_ARRAY(e, struct list_offsets_request, 1);
+    struct list_offsets_request *in = TASK_ARRAY(task, struct list_offsets_request, 1);
     *in = (struct list_offsets_request){-1, stable,
-                                        .topics = list_offsets_topic_array(&e->arena, count)};
+                                        .topics = list_offsets_topic_array(&task->arena, count)};
     FOR_EACH (ends, all, count) {
         struct list_offsets_topic topic = {0};
         FOR_EACH (p, ends->topic != NULL ? ends->topic->partitions : NULL, ends->count) {
@@ -76,7 +76,7 @@ static const struct list_offsets_request *question_make(struct errand *e, int32_
                 continue;
             if (topic.partitions == NULL)
                 topic = (struct list_offsets_topic){
-                    ends->topic->name, list_offsets_partition_array(&e->arena, ends->count), 0};
+                    ends->topic->name, list_offsets_partition_array(&task->arena, ends->count), 0};
             topic.partitions[topic.partitions_count++] =
                 (struct list_offsets_partition){p->partition_index, p->leader_epoch, LATEST};
         }
@@ -97,11 +97,11 @@ static void ends_take(const struct map *by_name, const struct list_offsets_respo
     }
 }
 
-struct source_ends *source_ends_read(struct errand *e, const struct metadata_response *m,
+struct source_ends *source_ends_read(struct mirror_task *task, const struct metadata_response *m,
                                      const struct image_topic **topics, int32_t count, bool stable)
 {
-    struct source_ends *all = ERRAND_ARRAY(e, struct source_ends, count);
-    struct question *questions = ERRAND_ARRAY(e, struct question, m->brokers_count);
+    struct source_ends *all = TASK_ARRAY(task, struct source_ends, count);
+    struct question *questions = TASK_ARRAY(task, struct question, m->brokers_count);
     struct map by_name = {0};
     size_t asked = 0;
     for (int32_t i = 0; i < count; i++)
@@ -112,16 +112,16 @@ struct source_ends *source_ends_read(struct errand *e, const struct metadata_res
             !uuid_equal(source->topic_id, topics[ends - all]->mirror->source_id))
             continue;
         *ends = (struct source_ends){source, source->partitions_count,
-                                     ERRAND_ARRAY(e, int64_t, source->partitions_count)};
+                                     TASK_ARRAY(task, int64_t, source->partitions_count)};
         FOR_EACH (offset, ends->offsets, ends->count)
             *offset = -1;
     }
     FOR_EACH (b, m->brokers, m->brokers_count) {
-        const struct list_offsets_request *in = question_make(e, b->node_id, all, count, stable);
+        const struct list_offsets_request *in = question_make(task, b->node_id, all, count, stable);
         if (in->topics_count > 0)
             questions[asked++] = (struct question){.broker = b->node_id, .in = in};
     }
-    errand_ask_all(e, API_LIST_OFFSETS, questions, asked);
+    task_ask_all(task, API_LIST_OFFSETS, questions, asked);
     FOR_EACH (q, questions, asked)
         if (q->out != NULL)
             ends_take(&by_name, q->out);

@@ -11,7 +11,7 @@ struct progress {
 };
 
 /* Asks all live brokers. Call progress_deinit() afterwards. */
-void progress_gather(struct errand *e, const struct image_topic **topics, int32_t count,
+void progress_gather(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                      bool wants_offsets, struct progress *out);
 void progress_deinit(struct progress *p);
 /* NULL: its leader has not answered. */
@@ -27,5 +27,5 @@ struct source_ends {
 
 /* Reads the high watermarks, or with `stable` the last stable offsets. `m` is the source's answer
  * for these topics. The result is in their order. */
-struct source_ends *source_ends_read(struct errand *e, const struct metadata_response *m,
+struct source_ends *source_ends_read(struct mirror_task *task, const struct metadata_response *m,
                                      const struct image_topic **topics, int32_t count, bool stable);

@@ -2,59 +2,60 @@
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/progress.h"
 
-void status_tell_lost(struct errand *e, const struct image_topic *topic)
+void status_tell_lost(struct mirror_task *task, const struct image_topic *topic)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct mirror_partition p = topic_mirror_partition(topic, i);
         if (p.lost_end_offset > 0)
-            errand_problem(e,
-                           "Offsets %lld to %lld of topic " SLICE_FMT
-                           ", partition %d, were not copied: "
-                           "the source had deleted them, or they were skipped.",
-                           (long long)p.lost_offset, (long long)p.lost_end_offset - 1,
-                           SLICE_ARG(topic->name), i);
+            task_problem(task,
+                         "Offsets %lld to %lld of topic " SLICE_FMT
+                         ", partition %d, were not copied: "
+                         "the source had deleted them, or they were skipped.",
+                         (long long)p.lost_offset, (long long)p.lost_end_offset - 1,
+                         SLICE_ARG(topic->name), i);
     }
 }
 
-static void topic_tell(struct errand *e, const struct image_topic *topic)
+static void topic_tell(struct mirror_task *task, const struct image_topic *topic)
 {
     const struct topic_mirror *m = topic->mirror;
     if (m->state == MIRROR_STOPPED)
-        errand_problem(e, "Topic " SLICE_FMT " is stopped: " SLICE_FMT ". Its records stay here.",
-                       SLICE_ARG(topic->name), SLICE_ARG(m->reason));
+        task_problem(task, "Topic " SLICE_FMT " is stopped: " SLICE_FMT ". Its records stay here.",
+                     SLICE_ARG(topic->name), SLICE_ARG(m->reason));
     else if (m->state == MIRROR_PAUSED)
-        errand_note(e, "Topic " SLICE_FMT " is paused.", SLICE_ARG(topic->name));
+        task_note(task, "Topic " SLICE_FMT " is paused.", SLICE_ARG(topic->name));
     else if (m->state == MIRROR_FOLLOWING && m->attempt != 0 && m->reason.size > 0)
-        errand_note(e, "The last promotion was undone. " SLICE_FMT, SLICE_ARG(m->reason));
+        task_note(task, "The last promotion was undone. " SLICE_FMT, SLICE_ARG(m->reason));
     else if (m->state == MIRROR_SEALED)
-        errand_problem(e,
-                       "Topic " SLICE_FMT " takes no writes until millrace mirror reverse has "
-                       "ended. If that was cut short, repeat it.",
-                       SLICE_ARG(topic->name));
+        task_problem(task,
+                     "Topic " SLICE_FMT " takes no writes until millrace mirror reverse has "
+                     "ended. If that was cut short, repeat it.",
+                     SLICE_ARG(topic->name));
     else if (m->state == MIRROR_CLOSING)
-        errand_note(e, "A promotion is under way. Producers wait for it.");
+        task_note(task, "A promotion is under way. Producers wait for it.");
     if (m->state == MIRROR_PROMOTED && topic_mirror_partition(topic, 0).held_offset >= 0)
-        errand_note(e,
-                    "The way back is open: retention and compaction stop at what the source lacks, "
-                    "until the mirror is deleted.");
-    status_tell_lost(e, topic);
+        task_note(task,
+                  "The way back is open: retention and compaction stop at what the source lacks, "
+                  "until the mirror is deleted.");
+    status_tell_lost(task, topic);
 }
 
-static void partitions_describe(struct errand *e, const struct image_topic *topic,
+static void partitions_describe(struct mirror_task *task, const struct image_topic *topic,
                                 const struct progress *progress, struct describe_mirrors_topic *out)
 {
     bool follows = topic_is_mirrored(topic), known = true;
-    bool copies = (MIRROR_BIT(topic->mirror->state) & MIRROR_COPYING) != 0 && !errand_is_paused(e);
+    bool copies = (MIRROR_BIT(topic->mirror->state) & MIRROR_COPYING) != 0 && !task_is_paused(task);
     int64_t lag = 0;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
         struct mirror_partition m = topic_mirror_partition(topic, i);
         if (p == NULL && copies)
-            errand_problem(e, "Topic " SLICE_FMT ", partition %d, has no leader here that answers.",
-                           SLICE_ARG(topic->name), i);
+            task_problem(task,
+                         "Topic " SLICE_FMT ", partition %d, has no leader here that answers.",
+                         SLICE_ARG(topic->name), i);
         else if (p != NULL && copies && p->why.size > 0)
-            errand_problem(e, "Broker %d does not copy records: " SLICE_FMT ".",
-                           topic->partitions[i].leader, SLICE_ARG(p->why));
+            task_problem(task, "Broker %d does not copy records: " SLICE_FMT ".",
+                         topic->partitions[i].leader, SLICE_ARG(p->why));
         known = known && p != NULL && p->lag >= 0;
         lag += known ? MIN(p->lag, INT64_MAX / 2 - lag) : 0;
         out->lag_ms = p != NULL && follows ? MAX(out->lag_ms, p->lag_ms) : out->lag_ms;
@@ -71,68 +72,69 @@ static void partitions_describe(struct errand *e, const struct image_topic *topi
     out->lag = known && follows ? lag : -1;
 }
 
-static void brokers_hear(struct errand *e, const struct progress *progress,
+static void brokers_hear(struct mirror_task *task, const struct progress *progress,
                          struct describe_mirrors_mirror *out)
 {
     FOR_EACH (q, progress->brokers, progress->count) {
         const struct mirror_progress_response *said = q->out;
         if (said == NULL) {
-            errand_problem(e, "Broker %d does not answer.", q->broker);
+            task_problem(task, "Broker %d does not answer.", q->broker);
             continue;
         }
         FOR_EACH (it, said->findings, said->findings_count) {
             if (it->problem)
-                errand_problem(e, SLICE_FMT, SLICE_ARG(it->sentence));
+                task_problem(task, SLICE_FMT, SLICE_ARG(it->sentence));
             else
-                errand_note(e, SLICE_FMT, SLICE_ARG(it->sentence));
+                task_note(task, SLICE_FMT, SLICE_ARG(it->sentence));
         }
         FOR_EACH (it, said->forgotten, said->forgotten_count) {
-            const struct image_topic *topic = image_find_topic_by_id(e->img, it->topic_id);
+            const struct image_topic *topic = image_find_topic_by_id(task->img, it->topic_id);
             FOR_EACH (t, out->topics, topic != NULL ? out->topics_count : 0)
                 t->forgotten = slice_equal(t->name, topic->name) ? it->records : t->forgotten;
         }
     }
     FOR_EACH (t, out->topics, out->topics_count)
         if (t->forgotten > 0)
-            errand_problem(
-                e,
+            task_problem(
+                task,
                 "A producer was forgotten: the source has taken %lld records of topic " SLICE_FMT
                 " since the promotion. They are not here.",
                 (long long)t->forgotten, SLICE_ARG(t->name));
 }
 
-static void progress_describe(struct errand *e, const struct image_topic **topics,
+static void progress_describe(struct mirror_task *task, const struct image_topic **topics,
                               struct describe_mirrors_mirror *out)
 {
     struct progress progress;
-    progress_gather(e, topics, out->topics_count, false, &progress);
+    progress_gather(task, topics, out->topics_count, false, &progress);
     if (out->paused)
-        errand_note(e, "The mirror is paused. Nothing is copied.");
-    brokers_hear(e, &progress, out);
+        task_note(task, "The mirror is paused. Nothing is copied.");
+    brokers_hear(task, &progress, out);
     for (int32_t i = 0; i < out->topics_count; i++) {
-        topic_tell(e, topics[i]);
-        partitions_describe(e, topics[i], &progress, &out->topics[i]);
+        topic_tell(task, topics[i]);
+        partitions_describe(task, topics[i], &progress, &out->topics[i]);
     }
-    out->offsets_age_ms = errand_copies(e, "groups") ? progress.offsets_age_ms : -1;
-    if (errand_is_over(e))
-        errand_note(e, "The move is over. When the source is no longer needed, delete the mirror.");
+    out->offsets_age_ms = task_copies(task, "groups") ? progress.offsets_age_ms : -1;
+    if (task_is_over(task))
+        task_note(task,
+                  "The move is over. When the source is no longer needed, delete the mirror.");
     progress_deinit(&progress);
 }
 
-static void mirror_describe(struct errand *e, const struct describe_mirrors_request *in,
+static void mirror_describe(struct mirror_task *task, const struct describe_mirrors_request *in,
                             struct arena *arena, struct describe_mirrors_mirror *out)
 {
-    const char *folder = config_text(e->parts->config, CONFIG_MIRROR_DIR);
-    const struct image_topic **topics = errand_topics(e, MIRROR_ALL_STATES, &out->topics_count);
-    out->name = arena_copy(arena, e->name);
-    out->source = arena_copy(arena, mirror_setting(e->mirror, MIRROR_SOURCE));
-    out->cluster_id = arena_copy(arena, mirror_setting(e->mirror, MIRROR_CLUSTER_ID));
-    out->file = folder != NULL
-                    ? arena_printf(arena, "%s/" SLICE_FMT ".properties", folder, SLICE_ARG(e->name))
-                    : SLICE("");
-    out->paused = errand_is_paused(e);
-    out->settings = describe_mirrors_setting_array(arena, e->mirror->configs_count);
-    FOR_EACH (it, e->mirror->configs, e->mirror->configs_count)
+    const char *folder = config_text(task->parts->config, CONFIG_MIRROR_DIR);
+    const struct image_topic **topics = task_topics(task, MIRROR_ALL_STATES, &out->topics_count);
+    out->name = arena_copy(arena, task->name);
+    out->source = arena_copy(arena, mirror_setting(task->mirror, MIRROR_SOURCE));
+    out->cluster_id = arena_copy(arena, mirror_setting(task->mirror, MIRROR_CLUSTER_ID));
+    out->file = folder != NULL ? arena_printf(arena, "%s/" SLICE_FMT ".properties", folder,
+                                              SLICE_ARG(task->name))
+                               : SLICE("");
+    out->paused = task_is_paused(task);
+    out->settings = describe_mirrors_setting_array(arena, task->mirror->configs_count);
+    FOR_EACH (it, task->mirror->configs, task->mirror->configs_count)
         out->settings[out->settings_count++] = (struct describe_mirrors_setting){
             arena_copy(arena, it->name), arena_copy(arena, it->value)};
     out->topics = describe_mirrors_topic_array(arena, out->topics_count);
@@ -146,21 +148,21 @@ static void mirror_describe(struct errand *e, const struct describe_mirrors_requ
         t->partitions = in->partitions ? describe_mirrors_partition_array(arena, t->count) : NULL;
     }
     if (!in->states)
-        progress_describe(e, topics, out);
-    out->findings = errand_findings(e, arena, &out->findings_count);
+        progress_describe(task, topics, out);
+    out->findings = task_findings(task, arena, &out->findings_count);
 }
 
-void status_run(struct errand *e, const struct describe_mirrors_request *in, struct arena *arena,
-                struct describe_mirrors_response *out)
+void status_run(struct mirror_task *task, const struct describe_mirrors_request *in,
+                struct arena *arena, struct describe_mirrors_response *out)
 {
-    struct image *img = quorum_image(e->parts->quorum);
+    struct image *img = quorum_image(task->parts->quorum);
     int count;
     const struct image_resource *mirrors = image_mirrors(img, &count);
     out->mirrors = describe_mirrors_mirror_array(arena, count);
     FOR_EACH (mirror, mirrors, count)
         if ((slice_is_null(in->mirror) || slice_equal(in->mirror, mirror->name)) &&
-            errand_begin(e, mirror->name))
-            mirror_describe(e, in, arena, &out->mirrors[out->mirrors_count++]);
+            task_begin(task, mirror->name))
+            mirror_describe(task, in, arena, &out->mirrors[out->mirrors_count++]);
     if (!slice_is_null(in->mirror) && out->mirrors_count == 0) {
         out->error_code = ERR_RESOURCE_NOT_FOUND;
         out->error_message =

@@ -26,120 +26,121 @@ static const struct {
                 {API_INCREMENTAL_ALTER_CONFIGS, 0, 1},
                 {API_FETCH, 12, 12}};
 
-void errand_init(struct errand *e, const struct moving_parts *parts)
+void task_init(struct mirror_task *task, const struct mirror_control_parts *parts)
 {
-    *e = (struct errand){.parts = parts, .thread = net_data_thread(parts->net, 0)};
-    sem_init(&e->answered, 0, 0);
-    sem_init(&e->applied, 0, 0);
+    *task = (struct mirror_task){.parts = parts, .thread = net_data_thread(parts->net, 0)};
+    sem_init(&task->answered, 0, 0);
+    sem_init(&task->applied, 0, 0);
 }
 
-static void await(struct errand *e, size_t count)
+static void await(struct mirror_task *task, size_t count)
 {
     while (count > 0)
-        count -= sem_wait(&e->answered) == 0;
+        count -= sem_wait(&task->answered) == 0;
 }
 
 static void disconnect(void *arg)
 {
-    struct errand *e = arg;
+    struct mirror_task *task = arg;
     thread_assert(&NET);
-    source_free(e->source);
-    e->source = NULL;
-    MAP_FOR_EACH (entry, &e->clients)
+    source_free(task->source);
+    task->source = NULL;
+    MAP_FOR_EACH (entry, &task->clients)
         client_free(entry->value);
-    map_deinit(&e->clients);
-    e->clients = (struct map){0};
+    map_deinit(&task->clients);
+    task->clients = (struct map){0};
 }
 
-void errand_cancel(struct errand *e)
+void task_cancel(struct mirror_task *task)
 {
-    e->canceled = true;
-    net_call_wait(e->thread, disconnect, e);
+    task->canceled = true;
+    net_call_wait(task->thread, disconnect, task);
 }
 
-static void forget(struct errand *e)
+static void forget(struct mirror_task *task)
 {
-    (void)errand_wait(e);
-    FOR_EACH (img, e->images.items, e->images.count)
+    (void)task_wait(task);
+    FOR_EACH (img, task->images.items, task->images.count)
         image_unref(*img);
-    vec_clear(&e->images);
-    vec_clear(&e->findings);
-    arena_deinit(&e->arena);
-    e->mirror = NULL;
-    e->dry = false;
+    vec_clear(&task->images);
+    vec_clear(&task->findings);
+    arena_deinit(&task->arena);
+    task->mirror = NULL;
+    task->dry = false;
 }
 
-static void filters_free(struct errand *e)
+static void filters_free(struct mirror_task *task)
 {
-    topic_regex_free(e->topics);
-    topic_regex_free(e->groups);
-    e->topics = e->groups = NULL;
+    topic_regex_free(task->topics);
+    topic_regex_free(task->groups);
+    task->topics = task->groups = NULL;
 }
 
-void errand_end(struct errand *e)
+void task_end(struct mirror_task *task)
 {
-    forget(e);
-    net_call_wait(e->thread, disconnect, e);
+    forget(task);
+    net_call_wait(task->thread, disconnect, task);
 }
 
-void errand_deinit(struct errand *e)
+void task_deinit(struct mirror_task *task)
 {
-    forget(e);
-    filters_free(e);
-    vec_deinit(&e->images);
-    vec_deinit(&e->findings);
-    vec_deinit(&e->submitted);
-    buffer_deinit(&e->connected);
-    sem_destroy(&e->answered);
-    sem_destroy(&e->applied);
+    forget(task);
+    filters_free(task);
+    vec_deinit(&task->images);
+    vec_deinit(&task->findings);
+    vec_deinit(&task->submitted);
+    buffer_deinit(&task->connected);
+    sem_destroy(&task->answered);
+    sem_destroy(&task->applied);
 }
 
-bool errand_refresh(struct errand *e)
+bool task_refresh(struct mirror_task *task)
 {
-    e->img = quorum_image(e->parts->quorum);
-    vec_push(&e->images, e->img);
-    const struct image_resource *mirror = image_find_mirror(e->img, e->name);
-    e->mirror = mirror != NULL ? mirror : e->mirror;
-    e->exists = mirror != NULL;
-    return e->exists;
+    task->img = quorum_image(task->parts->quorum);
+    vec_push(&task->images, task->img);
+    const struct image_resource *mirror = image_find_mirror(task->img, task->name);
+    task->mirror = mirror != NULL ? mirror : task->mirror;
+    task->exists = mirror != NULL;
+    return task->exists;
 }
 
-bool errand_begin(struct errand *e, struct slice name)
+bool task_begin(struct mirror_task *task, struct slice name)
 {
-    forget(e);
-    e->acls = ACLS_UNTRIED;
-    e->name = arena_copy(&e->arena, name);
-    return errand_refresh(e) && errand_suppose(e, e->mirror);
+    forget(task);
+    task->acls = ACLS_UNTRIED;
+    task->name = arena_copy(&task->arena, name);
+    return task_refresh(task) && task_suppose(task, task->mirror);
 }
 
-static bool filter_make(struct errand *e, const char *key, struct topic_regex **out)
+static bool filter_make(struct mirror_task *task, const char *key, struct topic_regex **out)
 {
-    struct slice pattern = mirror_setting(e->mirror, key);
+    struct slice pattern = mirror_setting(task->mirror, key);
     char reason[160];
     return slice_is_null(pattern) || topic_regex_new(pattern, out, reason) == 0 ||
-           errand_problem(e, "The expression for %s is not valid: %s", key, reason);
+           task_problem(task, "The expression for %s is not valid: %s", key, reason);
 }
 
-bool errand_suppose(struct errand *e, const struct image_resource *mirror)
+bool task_suppose(struct mirror_task *task, const struct image_resource *mirror)
 {
-    e->mirror = mirror;
+    task->mirror = mirror;
     struct slice wanted =
-        arena_printf(&e->arena, SLICE_FMT " " SLICE_FMT " " SLICE_FMT, SLICE_ARG(e->name),
+        arena_printf(&task->arena, SLICE_FMT " " SLICE_FMT " " SLICE_FMT, SLICE_ARG(task->name),
                      SLICE_ARG(mirror_setting(mirror, MIRROR_SOURCE)),
                      SLICE_ARG(mirror_setting(mirror, MIRROR_CLUSTER_ID)));
-    if (e->connected.size > 0 && !slice_equal(wanted, buffer_slice(&e->connected)))
-        net_call_wait(e->thread, disconnect, e);
-    buffer_clear(&e->connected);
-    buffer_append_slice(&e->connected, wanted);
-    filters_free(e);
-    return filter_make(e, MIRROR_TOPICS, &e->topics) && filter_make(e, MIRROR_GROUPS, &e->groups);
+    if (task->connected.size > 0 && !slice_equal(wanted, buffer_slice(&task->connected)))
+        net_call_wait(task->thread, disconnect, task);
+    buffer_clear(&task->connected);
+    buffer_append_slice(&task->connected, wanted);
+    filters_free(task);
+    return filter_make(task, MIRROR_TOPICS, &task->topics) &&
+           filter_make(task, MIRROR_GROUPS, &task->groups);
 }
 
 /* --- The mirror --- */
 
-bool errand_copies(const struct errand *e, const char *what)
+bool task_copies(const struct mirror_task *task, const char *what)
 {
-    return mirror_copies(e->mirror, what);
+    return mirror_copies(task->mirror, what);
 }
 
 bool mirror_copies(const struct image_resource *mirror, const char *what)
@@ -151,45 +152,46 @@ bool mirror_copies(const struct image_resource *mirror, const char *what)
     return true;
 }
 
-bool errand_is_paused(const struct errand *e)
+bool task_is_paused(const struct mirror_task *task)
 {
-    return slice_equals_text(mirror_setting(e->mirror, MIRROR_IS_PAUSED), "true");
+    return slice_equals_text(mirror_setting(task->mirror, MIRROR_IS_PAUSED), "true");
 }
 
-bool errand_owns(const struct errand *e, const struct image_topic *topic)
+bool task_owns(const struct mirror_task *task, const struct image_topic *topic)
 {
-    return topic != NULL && topic->mirror != NULL && e->name.size > 0 &&
-           slice_equal(topic->mirror->name, e->name);
+    return topic != NULL && topic->mirror != NULL && task->name.size > 0 &&
+           slice_equal(topic->mirror->name, task->name);
 }
 
-const struct image_topic **errand_topics(struct errand *e, int states, int32_t *count)
+const struct image_topic **task_topics(struct mirror_task *task, int states, int32_t *count)
 {
     const struct image_topic **topics =
-        ERRAND_ARRAY(e, const struct image_topic *, e->img->topics_count);
+        TASK_ARRAY(task, const struct image_topic *, task->img->topics_count);
     *count = 0;
-    FOR_EACH (topic, e->img->topics, e->img->topics_count)
-        if (errand_owns(e, *topic) && (MIRROR_BIT((*topic)->mirror->state) & states) != 0)
+    FOR_EACH (topic, task->img->topics, task->img->topics_count)
+        if (task_owns(task, *topic) && (MIRROR_BIT((*topic)->mirror->state) & states) != 0)
             topics[(*count)++] = *topic;
     return topics;
 }
 
-bool errand_is_over(struct errand *e)
+bool task_is_over(struct mirror_task *task)
 {
     int seen = 0, over = MIRROR_BIT(MIRROR_PROMOTED);
-    FOR_EACH (topic, e->img->topics, e->img->topics_count)
-        seen |= errand_owns(e, *topic) ? MIRROR_BIT((*topic)->mirror->state) : 0;
+    FOR_EACH (topic, task->img->topics, task->img->topics_count)
+        seen |= task_owns(task, *topic) ? MIRROR_BIT((*topic)->mirror->state) : 0;
     return (seen & ~MIRROR_BIT(MIRROR_STOPPED)) == over;
 }
 
 /* --- Sentences --- */
 
-static void finding_add(struct errand *e, bool problem, const char *fmt, va_list args) PRINTF(3, 0);
-static void finding_add(struct errand *e, bool problem, const char *fmt, va_list args)
+static void finding_add(struct mirror_task *task, bool problem, const char *fmt, va_list args)
+    PRINTF(3, 0);
+static void finding_add(struct mirror_task *task, bool problem, const char *fmt, va_list args)
 {
     char text[1000];
     int same = 0;
     vsnprintf(text, sizeof(text), fmt, args);
-    FOR_EACH (f, e->findings.items, e->findings.count) {
+    FOR_EACH (f, task->findings.items, task->findings.count) {
         if (slice_equals_text(f->said.sentence, text))
             return;
         if (f->kind == fmt && strcmp(fmt, "%.*s") != 0 && ++same == KIND_SHOWN) {
@@ -197,47 +199,49 @@ static void finding_add(struct errand *e, bool problem, const char *fmt, va_list
             return;
         }
     }
-    struct finding f = {.said = {problem, arena_text(&e->arena, text)}, .kind = fmt};
-    vec_push(&e->findings, f);
+    struct finding f = {.said = {problem, arena_text(&task->arena, text)}, .kind = fmt};
+    vec_push(&task->findings, f);
 }
 
-void errand_note(struct errand *e, const char *fmt, ...)
+void task_note(struct mirror_task *task, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    finding_add(e, false, fmt, args);
+    finding_add(task, false, fmt, args);
     va_end(args);
 }
 
-bool errand_problem(struct errand *e, const char *fmt, ...)
+bool task_problem(struct mirror_task *task, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    finding_add(e, true, fmt, args);
+    finding_add(task, true, fmt, args);
     va_end(args);
     return false;
 }
 
-bool errand_denied(struct errand *e, int16_t error_code, const char *what, const char *right)
+bool task_denied(struct mirror_task *task, int16_t error_code, const char *what, const char *right)
 {
     if (strstr(error_name(error_code), "AUTHORIZATION") != NULL)
-        return errand_problem(e, "The source refuses %s: the mirror's user needs %s.", what, right);
-    return errand_problem(e, "The source does not give %s now: %s.", what, error_name(error_code));
+        return task_problem(task, "The source refuses %s: the mirror's user needs %s.", what,
+                            right);
+    return task_problem(task, "The source does not give %s now: %s.", what, error_name(error_code));
 }
 
-struct slice errand_first_problem(const struct errand *e)
+struct slice task_first_problem(const struct mirror_task *task)
 {
-    FOR_EACH (f, e->findings.items, e->findings.count)
+    FOR_EACH (f, task->findings.items, task->findings.count)
         if (f->said.problem)
             return f->said.sentence;
     return SLICE_NULL;
 }
 
-struct mirror_finding *errand_findings(const struct errand *e, struct arena *arena, int32_t *count)
+struct mirror_finding *task_findings(const struct mirror_task *task, struct arena *arena,
+                                     int32_t *count)
 {
-    struct mirror_finding *all = arena_need(arena, sizeof(*all) * (e->findings.count + 1));
+    struct mirror_finding *all = arena_need(arena, sizeof(*all) * (task->findings.count + 1));
     *count = 0;
-    FOR_EACH (f, e->findings.items, e->findings.count)
+    FOR_EACH (f, task->findings.items, task->findings.count)
         all[(*count)++] = (struct mirror_finding){
             f->said.problem, f->more == 0 ? arena_copy(arena, f->said.sentence)
                                           : arena_printf(arena, SLICE_FMT " (%d more like this)",
@@ -249,7 +253,7 @@ struct mirror_finding *errand_findings(const struct errand *e, struct arena *are
 
 /* An answer is valid only on the network thread. So it travels encoded. */
 struct asked {
-    struct errand *errand;
+    struct mirror_task *task;
     const struct api_info *api;
     const struct question *question;
     int16_t version; /* -1: there is no answer */
@@ -273,7 +277,7 @@ static void answer_keep(struct asked *a, int16_t version, const void *response, 
     else
         buffer_printf(&a->bytes, "%s", why);
     wire_writer_deinit(&w);
-    sem_post(&a->errand->answered);
+    sem_post(&a->task->answered);
 }
 
 static void source_said(void *arg, const struct source_answer *answer)
@@ -286,20 +290,20 @@ static void peer_said(void *arg, int err, const void *response)
     answer_keep(arg, 0, err == 0 ? response : NULL, "");
 }
 
-static void peer_send(struct errand *e, struct asked *a) ON(NET)
+static void peer_send(struct mirror_task *task, struct asked *a) ON(NET)
 {
     int32_t id = a->question->broker;
-    struct client *client = map_find(&e->clients, MAP_KEY(id));
-    if (!peers_connect_as_node(e->parts->peers, e->thread, image_find_broker(e->img, id),
+    struct client *client = map_find(&task->clients, MAP_KEY(id));
+    if (!peers_connect_as_node(task->parts->peers, task->thread, image_find_broker(task->img, id),
                                "millrace-mirror", &client)) {
         peer_said(a, -ECANCELED, NULL);
         return;
     }
-    map_put(&e->clients, MAP_KEY(id), client);
+    map_put(&task->clients, MAP_KEY(id), client);
     client_send(client, a->api->key, 0, a->question->in, PEER_MS, peer_said, a);
 }
 
-static void source_ask(struct errand *e, struct asked *a) ON(NET)
+static void source_ask(struct mirror_task *task, struct asked *a) ON(NET)
 {
     struct source_request r = {.broker = a->question->broker,
                                .api_key = a->api->key,
@@ -309,15 +313,15 @@ static void source_ask(struct errand *e, struct asked *a) ON(NET)
         r.version_min = v->api_key == r.api_key ? v->min : r.version_min;
         r.version_max = v->api_key == r.api_key ? v->max : r.version_max;
     }
-    if (e->source == NULL)
-        e->source = source_new(
-            e->thread,
-            &(struct source_options){.config = e->parts->config,
-                                     .net = e->parts->net,
-                                     .name = e->name,
-                                     .addresses = mirror_setting(e->mirror, MIRROR_SOURCE),
-                                     .cluster_id = mirror_setting(e->mirror, MIRROR_CLUSTER_ID)});
-    source_send(e->source, &r, source_said, a);
+    if (task->source == NULL)
+        task->source = source_new(
+            task->thread, &(struct source_options){
+                              .config = task->parts->config,
+                              .net = task->parts->net,
+                              .name = task->name,
+                              .addresses = mirror_setting(task->mirror, MIRROR_SOURCE),
+                              .cluster_id = mirror_setting(task->mirror, MIRROR_CLUSTER_ID)});
+    source_send(task->source, &r, source_said, a);
 }
 
 static void send_all(void *arg)
@@ -325,80 +329,83 @@ static void send_all(void *arg)
     const struct asking *asking = arg;
     thread_assert(&NET);
     FOR_EACH (a, asking->all, asking->count) {
-        if (a->errand->canceled)
+        if (a->task->canceled)
             answer_keep(a, 0, NULL, "this node is stopping");
         else if (asking->of_peers)
-            peer_send(a->errand, a);
+            peer_send(a->task, a);
         else
-            source_ask(a->errand, a);
+            source_ask(a->task, a);
     }
 }
 
-static const void *answer_decode(struct errand *e, const struct asked *a)
+static const void *answer_decode(struct mirror_task *task, const struct asked *a)
 {
-    void *out = arena_need(&e->arena, a->api->response.struct_size);
+    void *out = arena_need(&task->arena, a->api->response.struct_size);
     struct wire_reader r;
-    wire_reader_init(&r, arena_copy(&e->arena, buffer_slice(&a->bytes)), &e->arena);
+    wire_reader_init(&r, arena_copy(&task->arena, buffer_slice(&a->bytes)), &task->arena);
     return a->api->response.decode(&r, a->version, out) == 0 ? out : NULL;
 }
 
-static bool ask(struct errand *e, int16_t api_key, struct question *questions, struct asking asking)
+static bool ask(struct mirror_task *task, int16_t api_key, struct question *questions,
+                struct asking asking)
 {
     bool all = true;
-    asking.all = ERRAND_ARRAY(e, struct asked, asking.count);
+    asking.all = TASK_ARRAY(task, struct asked, asking.count);
     for (size_t i = 0; i < asking.count; i++)
-        asking.all[i] = (struct asked){e, api_find(api_key), &questions[i], .version = -1};
+        asking.all[i] = (struct asked){task, api_find(api_key), &questions[i], .version = -1};
     if (asking.count > 0)
-        net_call_wait(e->thread, send_all, &asking);
-    await(e, asking.count);
+        net_call_wait(task->thread, send_all, &asking);
+    await(task, asking.count);
     for (size_t i = 0; i < asking.count; i++) {
         struct asked *a = &asking.all[i];
-        questions[i].out = a->version >= 0 ? answer_decode(e, a) : NULL;
+        questions[i].out = a->version >= 0 ? answer_decode(task, a) : NULL;
         all = all && questions[i].out != NULL;
         struct slice why = a->version < 0 ? buffer_slice(&a->bytes) : SLICE("bad answer");
         if (questions[i].out == NULL && asking.optional != NULL)
-            errand_note(e, "The source does not name %s: " SLICE_FMT ".", asking.optional,
-                        SLICE_ARG(why));
+            task_note(task, "The source does not name %s: " SLICE_FMT ".", asking.optional,
+                      SLICE_ARG(why));
         else if (questions[i].out == NULL && !asking.of_peers)
-            errand_problem(e, "Node %d cannot use the source: " SLICE_FMT ".", e->parts->self->id,
-                           SLICE_ARG(why));
+            task_problem(task, "Node %d cannot use the source: " SLICE_FMT ".",
+                         task->parts->self->id, SLICE_ARG(why));
         buffer_deinit(&a->bytes);
     }
     return all;
 }
 
-bool errand_ask_all(struct errand *e, int16_t api_key, struct question *questions, size_t count)
+bool task_ask_all(struct mirror_task *task, int16_t api_key, struct question *questions,
+                  size_t count)
 {
-    return ask(e, api_key, questions, (struct asking){.count = count});
+    return ask(task, api_key, questions, (struct asking){.count = count});
 }
 
-void errand_ask_peers(struct errand *e, int16_t api_key, struct question *questions, size_t count)
+void task_ask_peers(struct mirror_task *task, int16_t api_key, struct question *questions,
+                    size_t count)
 {
-    ask(e, api_key, questions, (struct asking){.count = count, .of_peers = true});
+    ask(task, api_key, questions, (struct asking){.count = count, .of_peers = true});
 }
 
-const void *errand_ask(struct errand *e, int32_t broker, int16_t api_key, const void *in)
+const void *task_ask(struct mirror_task *task, int32_t broker, int16_t api_key, const void *in)
 {
     struct question q = {.broker = broker, .in = in};
-    errand_ask_all(e, api_key, &q, 1);
+    task_ask_all(task, api_key, &q, 1);
     return q.out;
 }
 
-const void *errand_try(struct errand *e, int32_t broker, int16_t api_key, const void *in,
-                       const char *what)
+const void *task_try(struct mirror_task *task, int32_t broker, int16_t api_key, const void *in,
+                     const char *what)
 {
     struct question q = {.broker = broker, .in = in};
-    ask(e, api_key, &q, (struct asking){.count = 1, .optional = what});
+    ask(task, api_key, &q, (struct asking){.count = 1, .optional = what});
     return q.out;
 }
 
-struct question *errand_ask_each(struct errand *e, const struct metadata_response *m,
-                                 int16_t api_key, const void *in)
+struct question *task_ask_each(struct mirror_task *task, const struct metadata_response *m,
+                               int16_t api_key, const void *in)
 {
-    struct question *all = ERRAND_ARRAY(e, struct question, m->brokers_count);
+    struct question *all = TASK_ARRAY(task, struct question, m->brokers_count);
     for (int32_t i = 0; i < m->brokers_count; i++)
         all[i] = (struct question){.broker = m->brokers[i].node_id, .in = in};
-    errand_ask_all(e, api_key, all, (size_t)MAX(m->brokers_count, 0));
+    task_ask_all(task, api_key, all, (size_t)MAX(m->brokers_count, 0));
     return all;
 }
 
@@ -422,40 +429,41 @@ static void applied(void *arg, enum error_code err, struct slice value)
     sem_post(s->applied);
 }
 
-static void commands_await(struct errand *e)
+static void commands_await(struct mirror_task *task)
 {
-    for (size_t left = e->submitted.count; left > 0;)
-        left -= sem_wait(&e->applied) == 0;
-    FOR_EACH (it, e->submitted.items, e->submitted.count) {
+    for (size_t left = task->submitted.count; left > 0;)
+        left -= sem_wait(&task->applied) == 0;
+    FOR_EACH (it, task->submitted.items, task->submitted.count) {
         const struct submitted *s = *it;
-        e->refused = e->refused || s->err != ERR_NONE;
+        task->refused = task->refused || s->err != ERR_NONE;
         if (s->err != ERR_NONE)
-            errand_problem(e, "Could not %s " SLICE_FMT ": %s.", s->what, SLICE_ARG(s->name),
-                           s->reason);
+            task_problem(task, "Could not %s " SLICE_FMT ": %s.", s->what, SLICE_ARG(s->name),
+                         s->reason);
     }
-    vec_clear(&e->submitted);
+    vec_clear(&task->submitted);
 }
 
-void errand_submit(struct errand *e, struct buffer *command, const char *what, struct slice name)
+void task_submit(struct mirror_task *task, struct buffer *command, const char *what,
+                 struct slice name)
 {
-    struct submitted *s = arena_need(&e->arena, sizeof(*s));
-    CHECK(!e->dry);
-    if (e->submitted.count == COMMANDS_AHEAD)
-        commands_await(e);
+    struct submitted *s = arena_need(&task->arena, sizeof(*s));
+    CHECK(!task->dry);
+    if (task->submitted.count == COMMANDS_AHEAD)
+        commands_await(task);
     *s = (struct submitted){
-        .applied = &e->applied, .what = what, .name = arena_copy(&e->arena, name)};
-    vec_push(&e->submitted, s);
-    if (e->canceled)
+        .applied = &task->applied, .what = what, .name = arena_copy(&task->arena, name)};
+    vec_push(&task->submitted, s);
+    if (task->canceled)
         applied(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
     else
-        quorum_submit(e->parts->quorum, buffer_slice(command), COMMAND_MS, applied, s);
+        quorum_submit(task->parts->quorum, buffer_slice(command), COMMAND_MS, applied, s);
     buffer_deinit(command);
 }
 
-bool errand_wait(struct errand *e)
+bool task_wait(struct mirror_task *task)
 {
-    commands_await(e);
-    bool refused = e->refused;
-    e->refused = false;
+    commands_await(task);
+    bool refused = task->refused;
+    task->refused = false;
     return !refused;
 }

@@ -2,7 +2,7 @@
  * One piece of work for a mirror, on a thread that may wait: it asks the source and the other
  * brokers, submits commands, and collects sentences about what it found.
  *
- * Answers and sentences live in the arena until the next errand_begin().
+ * Answers and sentences live in the arena until the next task_begin().
  */
 #pragma once
 
@@ -21,9 +21,9 @@
 #define MIRROR_WITHOUT  "without"  /* some of groups, settings, acls and quotas, with commas */
 
 struct groups;
-struct moving;
+struct mirror_control;
 
-struct moving_parts {
+struct mirror_control_parts {
     const struct config *config;
     struct self *self;
     struct net *net;
@@ -31,7 +31,7 @@ struct moving_parts {
     struct peers *peers;
     struct mirrors *mirrors;
     struct groups *groups;
-    struct moving *moving; /* moving_new() sets it */
+    struct mirror_control *control; /* mirror_control_new() sets it */
 };
 
 struct finding {
@@ -40,8 +40,8 @@ struct finding {
     int more;         /* of the same kind, which were left out */
 };
 
-struct errand {
-    const struct moving_parts *parts;
+struct mirror_task {
+    const struct mirror_control_parts *parts;
     struct arena arena;
     struct image *img;
     const struct image_resource *mirror; /* of `img`, or one that is not created yet */
@@ -49,7 +49,7 @@ struct errand {
     struct topic_regex *topics, *groups; /* NULL: all */
     bool exists;                         /* the mirror is in the metadata */
     bool dry;                            /* it changes nothing, and reports differences */
-    enum { ACLS_UNTRIED, ACLS_COPIED, ACLS_FAILED } acls; /* since errand_begin() */
+    enum { ACLS_UNTRIED, ACLS_COPIED, ACLS_FAILED } acls; /* since task_begin() */
     VEC(struct finding) findings;
     _Atomic bool canceled;
     /* private */
@@ -63,46 +63,47 @@ struct errand {
     bool refused;
 };
 
-void errand_init(struct errand *e, const struct moving_parts *parts);
-/* It must have no connections: see errand_cancel() and errand_end(). */
-void errand_deinit(struct errand *e);
+void task_init(struct mirror_task *task, const struct mirror_control_parts *parts);
+/* It must have no connections: see task_cancel() and task_end(). */
+void task_deinit(struct mirror_task *task);
 /* Makes all its questions fail, now and later. Any thread but a network thread. */
-void errand_cancel(struct errand *e);
+void task_cancel(struct mirror_task *task);
 
 /* Forgets all results, and takes the newest image. Returns false if it lacks this mirror. */
-bool errand_begin(struct errand *e, struct slice name);
+bool task_begin(struct mirror_task *task, struct slice name);
 /* Frees the results, and closes the connections. */
-void errand_end(struct errand *e);
+void task_end(struct mirror_task *task);
 /* Works with these settings of a mirror, which must stay valid. Returns false after a problem. */
-bool errand_suppose(struct errand *e, const struct image_resource *mirror);
-/* Takes the newest image. The old one stays valid until errand_begin(). Returns false if the mirror
+bool task_suppose(struct mirror_task *task, const struct image_resource *mirror);
+/* Takes the newest image. The old one stays valid until task_begin(). Returns false if the mirror
  * is gone. */
-bool errand_refresh(struct errand *e);
+bool task_refresh(struct mirror_task *task);
 
-#define ERRAND_ARRAY(e, type, count)                                                               \
-    ((type *)arena_need(&(e)->arena, sizeof(type) * ((size_t)MAX(count, 0) + 1)))
+#define TASK_ARRAY(task, type, count)                                                              \
+    ((type *)arena_need(&(task)->arena, sizeof(type) * ((size_t)MAX(count, 0) + 1)))
 
 /* --- The mirror --- */
 
 bool mirror_copies(const struct image_resource *mirror, const char *what); /* see MIRROR_WITHOUT */
-bool errand_copies(const struct errand *e, const char *what);
-bool errand_is_paused(const struct errand *e);
-bool errand_owns(const struct errand *e, const struct image_topic *topic); /* NULL: false */
+bool task_copies(const struct mirror_task *task, const char *what);
+bool task_is_paused(const struct mirror_task *task);
+bool task_owns(const struct mirror_task *task, const struct image_topic *topic); /* NULL: false */
 /* The mirror's topics in these states (MIRROR_BIT), by name. */
-const struct image_topic **errand_topics(struct errand *e, int states, int32_t *count);
+const struct image_topic **task_topics(struct mirror_task *task, int states, int32_t *count);
 #define MIRROR_ALL_STATES (-1)
 #define MIRROR_COPYING    (MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_CLOSING))
 /* Whether the move is over: topics were promoted, and none is copied any more. */
-bool errand_is_over(struct errand *e);
+bool task_is_over(struct mirror_task *task);
 
 /* --- Sentences. Of each format only the first few are kept. --- */
 
-void errand_note(struct errand *e, const char *fmt, ...) PRINTF(2, 3);
-bool errand_problem(struct errand *e, const char *fmt, ...) PRINTF(2, 3); /* returns false */
+void task_note(struct mirror_task *task, const char *fmt, ...) PRINTF(2, 3);
+bool task_problem(struct mirror_task *task, const char *fmt, ...) PRINTF(2, 3); /* returns false */
 /* The source has answered with this error. `what` was asked for. Returns false. */
-bool errand_denied(struct errand *e, int16_t error_code, const char *what, const char *right);
-struct slice errand_first_problem(const struct errand *e); /* null: there is none */
-struct mirror_finding *errand_findings(const struct errand *e, struct arena *arena, int32_t *count);
+bool task_denied(struct mirror_task *task, int16_t error_code, const char *what, const char *right);
+struct slice task_first_problem(const struct mirror_task *task); /* null: there is none */
+struct mirror_finding *task_findings(const struct mirror_task *task, struct arena *arena,
+                                     int32_t *count);
 
 /* --- Questions --- */
 
@@ -112,20 +113,23 @@ struct question {
     const void *out; /* NULL: there is no answer */
 };
 /* Sends all at once, and waits. A missing answer is a problem. Returns whether all have come. */
-bool errand_ask_all(struct errand *e, int16_t api_key, struct question *questions, size_t count);
-const void *errand_ask(struct errand *e, int32_t broker, int16_t api_key, const void *in);
+bool task_ask_all(struct mirror_task *task, int16_t api_key, struct question *questions,
+                  size_t count);
+const void *task_ask(struct mirror_task *task, int32_t broker, int16_t api_key, const void *in);
 /* Asks each broker of the source the same. The result is in the order of m->brokers. */
-struct question *errand_ask_each(struct errand *e, const struct metadata_response *m,
-                                 int16_t api_key, const void *in);
+struct question *task_ask_each(struct mirror_task *task, const struct metadata_response *m,
+                               int16_t api_key, const void *in);
 /* Asks the source what a mirror can do without. A missing answer is only a note. */
-const void *errand_try(struct errand *e, int32_t broker, int16_t api_key, const void *in,
-                       const char *what);
+const void *task_try(struct mirror_task *task, int32_t broker, int16_t api_key, const void *in,
+                     const char *what);
 /* Asks brokers of this cluster. A missing answer is no problem by itself. */
-void errand_ask_peers(struct errand *e, int16_t api_key, struct question *questions, size_t count);
+void task_ask_peers(struct mirror_task *task, int16_t api_key, struct question *questions,
+                    size_t count);
 
 /* --- Commands. They are applied in this order. --- */
 
 /* Frees the bytes. `what` completes the sentence "Could not …". */
-void errand_submit(struct errand *e, struct buffer *command, const char *what, struct slice name);
+void task_submit(struct mirror_task *task, struct buffer *command, const char *what,
+                 struct slice name);
 /* Waits for all commands. Returns false if one has failed since the last call. */
-bool errand_wait(struct errand *e);
+bool task_wait(struct mirror_task *task);

@@ -28,29 +28,29 @@ static struct slice first_problem(const struct worker *w)
 /* Only this worker's thread changes its findings, so it reads them without the lock. */
 static void publish(struct worker *w, const char *what)
 {
-    struct slice before = first_problem(w), now = errand_first_problem(&w->errand);
-    if (w->crew->ended)
+    struct slice before = first_problem(w), now = task_first_problem(&w->task);
+    if (w->workers->ended)
         return;
     if (!slice_is_null(now) && slice_is_null(before))
         LOG_WARN("a mirror has a problem", "mirror=%s copies=%s reason=\"" SLICE_FMT "\"",
-                 w->crew->name, what, SLICE_ARG(now));
+                 w->workers->name, what, SLICE_ARG(now));
     else if (slice_is_null(now) && !slice_is_null(before))
-        LOG_INFO("a mirror's problem is over", "mirror=%s copies=%s", w->crew->name, what);
-    mutex_lock(&w->crew->lock);
+        LOG_INFO("a mirror's problem is over", "mirror=%s copies=%s", w->workers->name, what);
+    mutex_lock(&w->workers->lock);
     arena_deinit(&w->arena);
-    w->findings = errand_findings(&w->errand, &w->arena, &w->findings_count);
-    mutex_unlock(&w->crew->lock);
+    w->findings = task_findings(&w->task, &w->arena, &w->findings_count);
+    mutex_unlock(&w->workers->lock);
 }
 
 static bool begin(struct worker *w)
 {
-    return errand_begin(&w->errand, slice_from_text(w->crew->name)) && !w->crew->ended;
+    return task_begin(&w->task, slice_from_text(w->workers->name)) && !w->workers->ended;
 }
 
 static void end(struct worker *w)
 {
-    errand_end(&w->errand);
-    w->crew->running--;
+    task_end(&w->task);
+    w->workers->running--;
 }
 
 /* --- Offsets --- */
@@ -62,21 +62,21 @@ static bool copies_groups(const struct image_resource *mirror)
 }
 
 /* Returns true if a group still waits. */
-static bool offsets_round(struct crew *c, int64_t began_ms)
+static bool offsets_round(struct mirror_workers *c, int64_t began_ms)
 {
-    struct errand *e = &c->offsets.errand;
-    bool returned = offsets_have_returned(e), waits = false, coordinates = false;
+    struct mirror_task *task = &c->offsets.task;
+    bool returned = offsets_have_returned(task), waits = false, coordinates = false;
     size_t count;
-    FOR_EACH (slot, e->img->slots, COORDINATOR_SLOTS)
+    FOR_EACH (slot, task->img->slots, COORDINATOR_SLOTS)
         coordinates = coordinates || slot->node_id == c->parts->self->id;
     mutex_lock(&c->lock);
     c->returned = returned;
-    struct gate_group *groups = gate_list(&c->gate, began_ms, &e->arena, &count);
+    struct gate_group *groups = gate_list(&c->gate, began_ms, &task->arena, &count);
     mutex_unlock(&c->lock);
-    bool *was_open = ERRAND_ARRAY(e, bool, count);
+    bool *was_open = TASK_ARRAY(task, bool, count);
     for (size_t i = 0; i < count; i++)
         was_open[i] = groups[i].open;
-    bool whole = !coordinates || offsets_copy(e, groups, count);
+    bool whole = !coordinates || offsets_copy(task, groups, count);
     mutex_lock(&c->lock);
     c->offsets_ms = whole ? began_ms : c->offsets_ms;
     for (size_t i = 0; i < count; i++) {
@@ -90,10 +90,10 @@ static bool offsets_round(struct crew *c, int64_t began_ms)
 
 static void offsets_run(void *arg)
 {
-    struct crew *c = arg;
+    struct mirror_workers *c = arg;
     for (int64_t due_ms = 0; !rest_for(&c->offsets.rest, MAX(due_ms - clock_monotonic_ms(), 0));) {
         int64_t began_ms = clock_monotonic_ms();
-        bool waits = begin(&c->offsets) && copies_groups(c->offsets.errand.mirror) &&
+        bool waits = begin(&c->offsets) && copies_groups(c->offsets.task.mirror) &&
                      offsets_round(c, began_ms);
         publish(&c->offsets, "offsets");
         due_ms = began_ms + (waits ? WAITING_MS : OFFSETS_MS);
@@ -102,8 +102,8 @@ static void offsets_run(void *arg)
     end(&c->offsets);
 }
 
-static void groups_choose(struct crew *c, struct slice text) HOLDS(c->lock);
-static void groups_choose(struct crew *c, struct slice text)
+static void groups_choose(struct mirror_workers *c, struct slice text) HOLDS(c->lock);
+static void groups_choose(struct mirror_workers *c, struct slice text)
 {
     char reason[160];
     if (slice_is_null(text) ? c->groups_text == NULL
@@ -116,7 +116,8 @@ static void groups_choose(struct crew *c, struct slice text)
         c->groups = NULL;
 }
 
-bool crew_holds_group(struct crew *c, const struct image_resource *mirror, struct slice group)
+bool workers_holds_group(struct mirror_workers *c, const struct image_resource *mirror,
+                         struct slice group)
 {
     if (!copies_groups(mirror))
         return false;
@@ -137,7 +138,7 @@ bool crew_holds_group(struct crew *c, const struct image_resource *mirror, struc
 
 /* --- Topics, and all else that the active controller does --- */
 
-static void forgotten_keep(struct crew *c, const struct mirror_progress_forgotten *all,
+static void forgotten_keep(struct mirror_workers *c, const struct mirror_progress_forgotten *all,
                            int32_t count)
 {
     struct map now = {0};
@@ -146,7 +147,7 @@ static void forgotten_keep(struct crew *c, const struct mirror_progress_forgotte
         if (map_find(&c->forgotten, MAP_KEY(it->topic_id)) == NULL)
             LOG_ERROR("a producer still writes to the source of a promoted topic",
                       "mirror=%s topic=" SLICE_FMT " records=%lld manual=docs/moving.md", c->name,
-                      SLICE_ARG(image_find_topic_by_id(c->topics.errand.img, it->topic_id)->name),
+                      SLICE_ARG(image_find_topic_by_id(c->topics.task.img, it->topic_id)->name),
                       (long long)it->records);
     }
     mutex_lock(&c->lock);
@@ -156,43 +157,44 @@ static void forgotten_keep(struct crew *c, const struct mirror_progress_forgotte
 }
 
 /* Settings take most of the work. So with many topics, each round looks at the next few. */
-static void settings_round(struct errand *e, int32_t *next)
+static void settings_round(struct mirror_task *task, int32_t *next)
 {
     int32_t count;
-    const struct image_topic **topics = errand_topics(e, MIRROR_BIT(MIRROR_FOLLOWING), &count);
+    const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_FOLLOWING), &count);
     int32_t from = *next < count ? *next : 0;
     *next = MIN(from + SETTINGS_AT_ONCE, count);
-    (void)settings_copy(e, topics + from, *next - from);
+    (void)settings_copy(task, topics + from, *next - from);
 }
 
-static void topics_round(struct crew *c, int32_t *next, struct buffer *point)
+static void topics_round(struct mirror_workers *c, int32_t *next, struct buffer *point)
 {
-    struct errand *e = &c->topics.errand;
+    struct mirror_task *task = &c->topics.task;
     int32_t count;
-    watch_note_promoted(e);
-    const struct metadata_response *m = errand_refresh(e) ? topics_ask(e, NULL, -1, false) : NULL;
+    watch_note_promoted(task);
+    const struct metadata_response *m =
+        task_refresh(task) ? topics_ask(task, NULL, -1, false) : NULL;
     if (m == NULL)
         return;
     const struct image_topic **unpromoted =
-        errand_topics(e, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_CLOSING)), &count);
-    (void)fence_lift(e, unpromoted, count);
-    if (!errand_is_over(e)) {
-        (void)acls_copy(e, &count);
-        (void)quotas_copy(e, &count);
+        task_topics(task, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_CLOSING)), &count);
+    (void)fence_lift(task, unpromoted, count);
+    if (!task_is_over(task)) {
+        (void)acls_copy(task, &count);
+        (void)quotas_copy(task, &count);
     }
-    if (!errand_refresh(e))
+    if (!task_refresh(task))
         return;
-    (void)topics_copy(e, m);
-    settings_round(e, next);
-    if (errand_refresh(e))
-        point_advance(e, point);
-    const struct mirror_progress_forgotten *forgotten = watch_promoted(e, m, &count);
+    (void)topics_copy(task, m);
+    settings_round(task, next);
+    if (task_refresh(task))
+        failover_point_advance(task, point);
+    const struct mirror_progress_forgotten *forgotten = watch_promoted(task, m, &count);
     forgotten_keep(c, forgotten, count);
 }
 
 static void topics_run(void *arg)
 {
-    struct crew *c = arg;
+    struct mirror_workers *c = arg;
     struct worker *w = &c->topics;
     int32_t next = 0;
     struct buffer point = {0};
@@ -202,8 +204,8 @@ static void topics_run(void *arg)
         quorum_status(c->parts->quorum, &status);
         if (!status.leader && w->findings_count == 0 && c->forgotten.count == 0)
             continue;
-        bool works = begin(w) && status.leader && !errand_is_paused(&w->errand);
-        if (works && (promote_drive(&w->errand, &w->rest) || clock_monotonic_ms() < due_ms))
+        bool works = begin(w) && status.leader && !task_is_paused(&w->task);
+        if (works && (promote_drive(&w->task, &w->rest) || clock_monotonic_ms() < due_ms))
             continue;
         if (!works) /* another controller may store a newer one */
             buffer_deinit(&point);
@@ -220,7 +222,8 @@ static void topics_run(void *arg)
 
 /* --- Both --- */
 
-void crew_report(struct crew *c, struct arena *arena, struct mirror_progress_response *out)
+void workers_report(struct mirror_workers *c, struct arena *arena,
+                    struct mirror_progress_response *out)
 {
     mutex_lock(&c->lock);
     out->offsets_age_ms = c->offsets_ms < 0 ? -1 : clock_monotonic_ms() - c->offsets_ms;
@@ -242,17 +245,19 @@ void crew_report(struct crew *c, struct arena *arena, struct mirror_progress_res
     mutex_unlock(&c->lock);
 }
 
-static void worker_start(struct crew *c, struct worker *w, const char *name, void (*run)(void *))
+static void worker_start(struct mirror_workers *c, struct worker *w, const char *name,
+                         void (*run)(void *))
 {
-    w->crew = c;
+    w->workers = c;
     rest_init(&w->rest);
-    errand_init(&w->errand, c->parts);
+    task_init(&w->task, c->parts);
     CHECK(thread_start(&w->thread, &BACKGROUND, name, run, c) == 0);
 }
 
-struct crew *crew_start(const struct moving_parts *parts, const struct image_resource *mirror)
+struct mirror_workers *workers_start(const struct mirror_control_parts *parts,
+                                     const struct image_resource *mirror)
 {
-    struct crew *c = mem_zalloc(sizeof(*c));
+    struct mirror_workers *c = mem_zalloc(sizeof(*c));
     c->parts = parts;
     c->name = slice_to_text(mirror->name);
     c->cluster_id = slice_to_text(mirror_setting(mirror, MIRROR_CLUSTER_ID));
@@ -264,25 +269,25 @@ struct crew *crew_start(const struct moving_parts *parts, const struct image_res
     return c;
 }
 
-void crew_end(struct crew *c)
+void workers_end(struct mirror_workers *c)
 {
     if (atomic_exchange(&c->ended, true))
         return;
-    c->offsets.errand.canceled = c->topics.errand.canceled = true;
+    c->offsets.task.canceled = c->topics.task.canceled = true;
     rest_end(&c->offsets.rest);
     rest_end(&c->topics.rest);
 }
 
-void crew_free(struct crew *c)
+void workers_free(struct mirror_workers *c)
 {
     struct worker *both[] = {&c->offsets, &c->topics};
-    crew_end(c);
+    workers_end(c);
     FOR_EACH (w, both, c->running > 0 ? 2 : 0)
-        errand_cancel(&(*w)->errand);
+        task_cancel(&(*w)->task);
     FOR_EACH (w, both, 2)
         pthread_join((*w)->thread, NULL);
     FOR_EACH (w, both, 2) {
-        errand_deinit(&(*w)->errand);
+        task_deinit(&(*w)->task);
         rest_deinit(&(*w)->rest);
         arena_deinit(&(*w)->arena);
     }

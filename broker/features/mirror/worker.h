@@ -5,18 +5,18 @@
 #include "broker/features/mirror/task.h"
 
 struct worker {
-    struct crew *crew;
+    struct mirror_workers *workers;
     pthread_t thread;
     struct rest rest;
-    struct errand errand;
-    /* guarded by the crew's lock */
+    struct mirror_task task;
+    /* guarded by the lock of mirror_workers */
     struct arena arena;
     struct mirror_finding *findings;
     int32_t findings_count;
 };
 
-struct crew {
-    const struct moving_parts *parts;
+struct mirror_workers {
+    const struct mirror_control_parts *parts;
     char *name, *cluster_id;
     struct worker offsets, topics;
     _Atomic int running; /* threads */
@@ -31,12 +31,15 @@ struct crew {
     struct map forgotten;       /* topic id -> records */
 };
 
-struct crew *crew_start(const struct moving_parts *parts, const struct image_resource *mirror);
+struct mirror_workers *workers_start(const struct mirror_control_parts *parts,
+                                     const struct image_resource *mirror);
 /* Lets the threads end after their present step. Any thread. */
-void crew_end(struct crew *c);
+void workers_end(struct mirror_workers *c);
 /* Cancels their questions, and waits for them. Not on a network thread. */
-void crew_free(struct crew *c);
+void workers_free(struct mirror_workers *c);
 
-bool crew_holds_group(struct crew *c, const struct image_resource *mirror, struct slice group);
+bool workers_holds_group(struct mirror_workers *c, const struct image_resource *mirror,
+                         struct slice group);
 /* Fills in all but the partitions. */
-void crew_report(struct crew *c, struct arena *arena, struct mirror_progress_response *out);
+void workers_report(struct mirror_workers *c, struct arena *arena,
+                    struct mirror_progress_response *out);

@@ -15,13 +15,13 @@ enum caller_state { CALLER_RUNS, CALLER_PARKED, CALLER_WOKEN };
 static void on_message(struct inbox_message *message);
 static void on_data(struct waiter *w, enum error_code err);
 
-struct queue *queue_new(struct shares *s, const struct image_share *row, int32_t leader_epoch,
+struct queue *queue_new(struct queues *s, const struct image_share *row, int32_t leader_epoch,
                         int64_t image_index)
 {
     size_t prefix = strlen(PAYER);
     struct queue *q = mem_alloc(sizeof(*q) + prefix + row->group.size);
     uint8_t *name = (uint8_t *)(q + 1);
-    *q = (struct queue){.shares = s,
+    *q = (struct queue){.queues = s,
                         .row = *row,
                         .payer = slice_of(name, prefix + row->group.size),
                         .image_index = image_index,
@@ -38,7 +38,7 @@ struct queue *queue_new(struct shares *s, const struct image_share *row, int32_t
     q->row.group = slice_of(name + prefix, row->group.size);
     mutex_init(&q->lock);
     list_init(&q->waits);
-    share_line_init(&q->line);
+    wait_list_init(&q->wait_list);
     return q;
 }
 
@@ -66,14 +66,14 @@ int32_t queue_lock_ms(const struct queue *q)
 
 struct share_time queue_time(const struct queue *q)
 {
-    return (struct share_time){clock_monotonic_ms(), self_wall_ms(q->shares->parts.self)};
+    return (struct share_time){clock_monotonic_ms(), self_wall_ms(q->queues->parts.self)};
 }
 
 /* Has serve() run soon. Any thread, under any lock. */
 static void post(struct queue *q)
 {
     if (!atomic_exchange(&q->posted, true))
-        net_post(q->shares->thread, &queue_ref(q)->message);
+        net_post(q->queues->thread, &queue_ref(q)->message);
 }
 
 static void on_data(struct waiter *w, enum error_code err)
@@ -110,7 +110,7 @@ void queue_leave(struct queue *q, struct queue_seat *seat)
         return;
     mutex_lock(&q->lock);
     bool called = seat->place.called;
-    share_line_leave(&q->line, &seat->place);
+    wait_list_leave(&q->wait_list, &seat->place);
     if (called)
         queue_settle(q);
     mutex_unlock(&q->lock);
@@ -118,13 +118,13 @@ void queue_leave(struct queue *q, struct queue_seat *seat)
 
 static void call(struct queue *q, struct share_seat *place) HOLDS(q->lock)
 {
-    share_line_call(&q->line, place);
+    wait_list_call(&q->wait_list, place);
     queue_caller_wake(CONTAINER_OF(place, struct queue_seat, place)->caller);
 }
 
 static void call_all(struct queue *q) HOLDS(q->lock)
 {
-    LIST_FOR_EACH (place, &q->line.seats, struct share_seat, link)
+    LIST_FOR_EACH (place, &q->wait_list.seats, struct share_seat, link)
         call(q, place);
 }
 
@@ -172,7 +172,7 @@ static void charge_follow(struct queue *q) HOLDS(q->lock)
     bool refused = q->sp.ranges_max < SHARE_RANGES_MAX;
     if (!refused && bytes <= MAX(charged, (size_t)UNCHARGED_MAX) && bytes >= charged / 2)
         return;
-    struct payer payer = {q->shares->parts.memory, q->payer};
+    struct payer payer = {q->queues->parts.memory, q->payer};
     if (charge_set(&q->charge, payer, bytes <= UNCHARGED_MAX ? 0 : bytes + bytes / 4)) {
         share_set_room(&q->sp, SHARE_RANGES_MAX);
         return;
@@ -201,13 +201,14 @@ static void watch(struct queue *q) HOLDS(q->lock)
     replica_unref(r);
 }
 
-static void serve_line(struct queue *q) HOLDS(q->lock)
+static void serve_wait_list(struct queue *q) HOLDS(q->lock)
 {
     struct share_look look;
     int64_t offset;
-    bool wanted = !atomic_load(&q->shares->draining) && share_line_wants(&q->line, &q->sp, &offset);
+    bool wanted =
+        !atomic_load(&q->queues->draining) && wait_list_wants(&q->wait_list, &q->sp, &offset);
     bool there = wanted && queue_log_has(q, offset);
-    struct share_seat *next = there ? share_line_next(&q->line) : NULL;
+    struct share_seat *next = there ? wait_list_next(&q->wait_list) : NULL;
     if (next != NULL)
         call(q, next);
     if (!q->watching && q->retry_ms == 0 &&
@@ -241,11 +242,11 @@ static bool follow(struct queue *q) HOLDS(q->lock)
     }
     if (q->phase == QUEUE_LEAVING && (queue_is_quiet(q) || clock_monotonic_ms() >= q->leave_ms)) {
         queue_end(q);
-        shares_sync_soon(q->shares);
+        queues_sync_soon(q->queues);
         return false;
     }
     if (q->phase == QUEUE_SERVING && q->started)
-        serve_line(q);
+        serve_wait_list(q);
     return true;
 }
 
@@ -264,7 +265,7 @@ static void timer_set(struct queue *q, int64_t at_ms) HOLDS(q->lock) ON(NET)
     int64_t ms = MAX(at_ms - clock_monotonic_ms(), (int64_t)0);
     struct timeval after = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
     if (q->timer == NULL)
-        q->timer = evtimer_new(q->shares->thread->base, on_timer, q);
+        q->timer = evtimer_new(q->queues->thread->base, on_timer, q);
     CHECK(q->timer != NULL && event_add(q->timer, &after) == 0);
     q->timer_ms = at_ms;
 }
@@ -310,7 +311,7 @@ static void serve(struct queue *q) ON(NET)
     }
     mutex_unlock(&q->lock);
     if (work)
-        offload_run(q->shares->parts.net->offload, queue_work, queue_ref(q));
+        offload_run(q->queues->parts.net->offload, queue_work, queue_ref(q));
 }
 
 static void on_message(struct inbox_message *message)
@@ -394,7 +395,7 @@ static void on_fenced(void *arg)
     mutex_lock(&q->lock);
     if (q->phase != QUEUE_GONE) {
         queue_end(q);
-        shares_sync_soon(q->shares);
+        queues_sync_soon(q->queues);
     }
     mutex_unlock(&q->lock);
 }
@@ -415,11 +416,11 @@ void queue_claim(struct queue *q)
                                 .topic_id = q->row.topic_id,
                                 .partition = q->row.partition,
                                 .state_epoch = q->row.epoch,
-                                .home = q->row.home};
+                                .state_partition = q->row.state_partition};
     if (q->phase != QUEUE_AWAITING)
         return;
     q->phase = QUEUE_LOADING;
-    q->claim = homes_claim(q->shares->parts.homes, &terms, &CALLBACKS, queue_ref(q));
+    q->claim = queue_states_claim(q->queues->parts.states, &terms, &CALLBACKS, queue_ref(q));
 }
 
 void queue_configure(struct queue *q, const struct queue_settings *settings)

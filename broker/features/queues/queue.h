@@ -16,13 +16,13 @@ struct queue;
 struct sessions;
 
 /* Returns the queue of this row with a reference, or NULL if this node does not have it now. */
-struct queue *shares_find(struct shares *s, const struct image_share *row);
+struct queue *queues_find(struct queues *s, const struct image_share *row);
 void queue_unref(struct queue *q); /* NULL is fine */
 
 /* share.record.lock.duration.ms, without a look-up. */
 int32_t queue_lock_ms(const struct queue *q);
 
-struct sessions *shares_sessions(struct shares *s);
+struct sessions *queues_sessions(struct queues *s);
 
 /* --- Acknowledging --- */
 
@@ -61,7 +61,7 @@ void queue_caller_begin(struct queue_caller *c);
 void queue_caller_park(struct queue_caller *c);
 void queue_caller_wake(struct queue_caller *c);
 
-/* A fetch's place in the line of one queue. */
+/* A fetch's place in the wait list of one queue. */
 struct queue_seat {
     struct queue_caller *caller;
     struct share_seat place; /* private */
@@ -96,6 +96,7 @@ struct queue_got {
     bool unsure;
 };
 
-/* Acquires records. If there are none, the seat joins the line. Errors are those of the log. */
+/* Acquires records. If there are none, the seat joins the wait list. Errors are those of the
+ * log. */
 enum error_code queue_take(struct queue *q, struct queue_seat *seat, const struct queue_ask *ask,
                            struct queue_got *got) MUST_CHECK;

@@ -7,7 +7,7 @@
  *
  * Each phase also ends with GONE when the row changes, or when the claim is fenced.
  *
- * Lock order: shares.sync_lock, shares.lock, a queue's lock, a replica's lock.
+ * Lock order: queues.sync_lock, queues.lock, a queue's lock, a replica's lock.
  */
 #pragma once
 
@@ -19,8 +19,8 @@
 
 struct succession;
 
-struct shares {
-    struct shares_parts parts; /* constant */
+struct queues {
+    struct queues_parts parts; /* constant */
     struct net_thread *thread; /* constant; runs the timers */
     struct sessions *sessions; /* constant */
     _Atomic bool draining;
@@ -52,7 +52,7 @@ struct queue_settings {
 
 struct queue {
     /* constant */
-    struct shares *shares;
+    struct queues *queues;
     struct image_share row;
     struct slice payer;  /* "share group G"; row.group is its end */
     int64_t image_index; /* this node leads from this image on, at the latest */
@@ -76,7 +76,7 @@ struct queue {
     struct share_partition sp;
     struct charge charge;
     struct list waits; /* struct queue_wait, in the order of their numbers */
-    struct share_line line;
+    struct wait_list wait_list;
     int64_t asked_ms;  /* the first fetch while there was no start; 0: none */
     int64_t asked_end; /* the log's end then; -1: not known */
     int64_t load_ms;
@@ -99,7 +99,7 @@ struct queue {
 
 /* --- queue.c --- */
 
-struct queue *queue_new(struct shares *s, const struct image_share *row, int32_t leader_epoch,
+struct queue *queue_new(struct queues *s, const struct image_share *row, int32_t leader_epoch,
                         int64_t image_index);
 struct queue *queue_ref(struct queue *q);
 struct share_time queue_time(const struct queue *q);
@@ -145,11 +145,11 @@ void queue_work(void *queue);
 /* --- queues.c --- */
 
 /* A queue has ended by itself. Any thread. */
-void shares_sync_soon(struct shares *s);
+void queues_sync_soon(struct queues *s);
 
 struct queue_list {
     VEC(struct queue *) queues;
 };
 /* Takes a reference to each queue in one of these phases (1 << phase). */
-struct queue_list shares_list(struct shares *s, unsigned phases);
+struct queue_list queues_list(struct queues *s, unsigned phases);
 void queue_list_deinit(struct queue_list *list);

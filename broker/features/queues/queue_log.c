@@ -16,7 +16,7 @@
 
 struct replica *queue_replica(const struct queue *q)
 {
-    struct replica *r = replicas_find(q->shares->parts.replicas, q->row.topic_id, q->row.partition);
+    struct replica *r = replicas_find(q->queues->parts.replicas, q->row.topic_id, q->row.partition);
     if (r == NULL || !replica_is_truncating(r))
         return r;
     replica_unref(r);
@@ -91,7 +91,7 @@ bool queue_is_starting(struct queue *q, struct queue_seat *seat)
         return false;
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&q->lock);
-    share_line_come(&q->line, &seat->place);
+    wait_list_come(&q->wait_list, &seat->place);
     if (q->asked_ms == 0)
         q->asked_ms = now_ms;
     if (q->asked_end < 0 && q->phase != QUEUE_GONE)
@@ -99,7 +99,7 @@ bool queue_is_starting(struct queue *q, struct queue_seat *seat)
     bool starting = q->phase < QUEUE_LEAVING && !atomic_load(&q->start_stored) &&
                     now_ms - q->asked_ms < START_WAIT_MS;
     if (starting)
-        share_line_join(&q->line, &seat->place);
+        wait_list_join(&q->wait_list, &seat->place);
     queue_settle(q);
     mutex_unlock(&q->lock);
     return starting;
@@ -237,9 +237,9 @@ static enum error_code take_locked(struct queue *q, struct taking *t) HOLDS(q->l
     bool again = true;
     if (q->phase == QUEUE_GONE)
         return ERR_NOT_LEADER_OR_FOLLOWER;
-    if (q->phase == QUEUE_LEAVING || atomic_load(&q->shares->draining))
+    if (q->phase == QUEUE_LEAVING || atomic_load(&q->queues->draining))
         return ERR_NONE;
-    if (t->replica == NULL || !self_has_lease(q->shares->parts.self))
+    if (t->replica == NULL || !self_has_lease(q->queues->parts.self))
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (!q->started)
         return ERR_NONE;
@@ -272,14 +272,14 @@ enum error_code queue_take(struct queue *q, struct queue_seat *seat, const struc
     struct taking t = {.replica = queue_replica(q), .ask = ask, .got = got};
     got->range.size = 0;
     mutex_lock(&q->lock);
-    share_line_come(&q->line, &seat->place);
+    wait_list_come(&q->wait_list, &seat->place);
     enum error_code err = take_locked(q, &t);
     if (got->range.size == 0)
         got->take.records = 0;
     if (err == ERR_NONE && got->take.records == 0 && !t.cold && ask->at_least_one)
-        share_line_join(&q->line, &seat->place);
+        wait_list_join(&q->wait_list, &seat->place);
     else
-        share_line_leave(&q->line, &seat->place);
+        wait_list_leave(&q->wait_list, &seat->place);
     queue_settle(q);
     mutex_unlock(&q->lock);
     if (got->take.records > 0)

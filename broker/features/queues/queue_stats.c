@@ -11,7 +11,7 @@
 #define AGAIN_MS   40
 #define NAMED_MAX  16 /* for more groups it is cheaper to ask for all */
 
-struct census {
+struct queue_stats {
     struct arena *arena;
     const struct image *img;
     struct queue_figures_request question;
@@ -20,21 +20,22 @@ struct census {
     struct queue_row *all;             /* instead of them; NULL: not all are wanted */
     int missing;                       /* rows with a leader that are not loaded */
 
-    struct request *req; /* for census_gather() */
-    struct shares *shares;
+    struct request *req; /* for queue_stats_gather() */
+    struct queues *queues;
     struct peers *peers;
     void (*ready)(struct request *req);
     int64_t deadline_ms;
 };
 
-struct census *census_new(struct arena *arena, const struct image *img)
+struct queue_stats *queue_stats_new(struct arena *arena, const struct image *img)
 {
-    struct census *c = arena_need(arena, sizeof(*c));
-    *c = (struct census){.arena = arena, .img = img, .question.groups = c->groups};
+    struct queue_stats *c = arena_need(arena, sizeof(*c));
+    *c = (struct queue_stats){.arena = arena, .img = img, .question.groups = c->groups};
     return c;
 }
 
-static const struct image_share *shares_of(const struct census *c, struct slice group, int *count)
+static const struct image_share *shares_of(const struct queue_stats *c, struct slice group,
+                                           int *count)
 {
     *count = 0;
     if (c->img == NULL)
@@ -43,7 +44,7 @@ static const struct image_share *shares_of(const struct census *c, struct slice 
                                 : image_shares_of(c->img, group, count);
 }
 
-static struct queue_row *rows_of(const struct census *c, struct slice group, int *count)
+static struct queue_row *rows_of(const struct queue_stats *c, struct slice group, int *count)
 {
     int all;
     const struct image_share *first = shares_of(c, group, count);
@@ -56,20 +57,20 @@ static struct queue_row *rows_of(const struct census *c, struct slice group, int
     return NULL;
 }
 
-static struct queue_row *rows_new(struct census *c, struct slice group)
+static struct queue_row *rows_new(struct queue_stats *c, struct slice group)
 {
     int count;
-    const struct image_share *shares = shares_of(c, group, &count);
+    const struct image_share *queues = shares_of(c, group, &count);
     struct queue_row *rows = queue_figures_queue_row_array(c->arena, count);
     for (int i = 0; i < count; i++) {
-        const struct image_topic *topic = image_find_topic_by_id(c->img, shares[i].topic_id);
-        int32_t leader = topic->partitions[shares[i].partition].leader;
-        rows[i] = (struct queue_row){.group = shares[i].group,
+        const struct image_topic *topic = image_find_topic_by_id(c->img, queues[i].topic_id);
+        int32_t leader = topic->partitions[queues[i].partition].leader;
+        rows[i] = (struct queue_row){.group = queues[i].group,
                                      .topic = topic->name,
                                      .topic_id = topic->id,
-                                     .partition = shares[i].partition,
+                                     .partition = queues[i].partition,
                                      .leader = leader,
-                                     .state_epoch = shares[i].epoch,
+                                     .state_epoch = queues[i].epoch,
                                      .start_offset = -1,
                                      .end_offset = -1,
                                      .lag = -1,
@@ -81,7 +82,7 @@ static struct queue_row *rows_new(struct census *c, struct slice group)
     return rows;
 }
 
-void census_want(struct census *c, struct slice group)
+void queue_stats_want(struct queue_stats *c, struct slice group)
 {
     int count;
     if (c->all != NULL || shares_of(c, group, &count) == NULL || rows_of(c, group, &count) != NULL)
@@ -96,12 +97,12 @@ void census_want(struct census *c, struct slice group)
     c->groups[c->question.groups_count++] = group;
 }
 
-const struct queue_row *census_of(const struct census *c, struct slice group, int *count)
+const struct queue_row *queue_stats_of(const struct queue_stats *c, struct slice group, int *count)
 {
     return rows_of(c, group, count);
 }
 
-static struct queue_row *find(const struct census *c, struct slice group, struct uuid topic_id,
+static struct queue_row *find(const struct queue_stats *c, struct slice group, struct uuid topic_id,
                               int32_t partition)
 {
     int count;
@@ -111,13 +112,13 @@ static struct queue_row *find(const struct census *c, struct slice group, struct
     return share != NULL ? rows + (share - image_shares_of(c->img, group, &count)) : NULL;
 }
 
-const struct queue_row *census_find(const struct census *c, struct slice group,
-                                    struct uuid topic_id, int32_t partition)
+const struct queue_row *queue_stats_find(const struct queue_stats *c, struct slice group,
+                                         struct uuid topic_id, int32_t partition)
 {
     return find(c, group, topic_id, partition);
 }
 
-struct queue_row census_without_settings(struct queue_row row)
+struct queue_row queue_stats_without_settings(struct queue_row row)
 {
     if (row.loaded && row.why.size > 0)
         row.why = SLICE("To see the reason, you need DESCRIBE_CONFIGS on the group.");
@@ -126,13 +127,13 @@ struct queue_row census_without_settings(struct queue_row row)
 
 /* --- Asking --- */
 
-const struct queue_figures_request *census_question(const struct census *c)
+const struct queue_figures_request *queue_stats_question(const struct queue_stats *c)
 {
     return &c->question;
 }
 
 /* Around a change of leader two brokers may report a row. The newer one counts. */
-void census_take(struct census *c, const struct queue_figures_response *answer)
+void queue_stats_take(struct queue_stats *c, const struct queue_figures_response *answer)
 {
     FOR_EACH (told, answer->rows, answer->rows_count) {
         struct queue_row *row = find(c, told->group, told->topic_id, told->partition);
@@ -182,15 +183,16 @@ static struct queue_row row_of(const struct queue_figures *f)
                               .why = slice_from_text(f->why)};
 }
 
-struct queue_figures_response census_own(struct shares *s, const struct queue_figures_request *in,
-                                         struct arena *arena)
+struct queue_figures_response queue_stats_own(struct queues *s,
+                                              const struct queue_figures_request *in,
+                                              struct arena *arena)
 {
     VEC(struct queue_row) rows = {0};
     bool all = in->groups_count < 0 || in->groups_count > NAMED_MAX;
     for (int32_t i = 0; i < (all ? 1 : in->groups_count); i++) {
         int32_t count;
         const struct queue_figures *figures =
-            shares_figures(s, all ? SLICE_NULL : in->groups[i], arena, &count);
+            queues_figures(s, all ? SLICE_NULL : in->groups[i], arena, &count);
         FOR_EACH (f, figures, count)
             vec_push(&rows, row_of(f));
     }
@@ -209,7 +211,7 @@ static void round_begin(struct request *req);
 static void round_ended(struct request *req, void *arg)
 {
     thread_assert(&NET);
-    struct census *c = arg;
+    struct queue_stats *c = arg;
     if (req->abandoned)
         request_reply(req);
     else if (c->missing > 0 && clock_monotonic_ms() < c->deadline_ms)
@@ -222,23 +224,23 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
 {
     (void)node_id;
     if (err == 0)
-        census_take(arg, response);
+        queue_stats_take(arg, response);
 }
 
 static void all_answered(void *arg)
 {
-    struct census *c = arg;
+    struct queue_stats *c = arg;
     request_resume(c->req, round_ended, c);
 }
 
 static void round_begin(struct request *req)
 {
     thread_assert(&NET);
-    struct census *c = req->state;
+    struct queue_stats *c = req->state;
     struct arena scratch;
     arena_init(&scratch, 0);
-    struct queue_figures_response own = census_own(c->shares, &c->question, &scratch);
-    census_take(c, &own);
+    struct queue_figures_response own = queue_stats_own(c->queues, &c->question, &scratch);
+    queue_stats_take(c, &own);
     arena_deinit(&scratch);
     if (c->missing == 0) {
         c->ready(req);
@@ -255,12 +257,12 @@ static void round_begin(struct request *req)
                                        .arg = c});
 }
 
-void census_gather(struct census *c, struct request *req, struct shares *s, struct peers *peers,
-                   void (*ready)(struct request *req))
+void queue_stats_gather(struct queue_stats *c, struct request *req, struct queues *s,
+                        struct peers *peers, void (*ready)(struct request *req))
 {
     req->state = c;
     c->req = req;
-    c->shares = s;
+    c->queues = s;
     c->peers = peers;
     c->ready = ready;
     c->deadline_ms = clock_monotonic_ms() + LOADING_MS;

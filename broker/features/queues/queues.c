@@ -27,7 +27,7 @@ static struct queue_key key_of(const struct image_share *row)
     return (struct queue_key){row->epoch, row->topic_id, row->partition};
 }
 
-struct queue *shares_find(struct shares *s, const struct image_share *row)
+struct queue *queues_find(struct queues *s, const struct image_share *row)
 {
     struct queue_key key = key_of(row);
     mutex_lock(&s->lock);
@@ -37,12 +37,12 @@ struct queue *shares_find(struct shares *s, const struct image_share *row)
     return q;
 }
 
-struct sessions *shares_sessions(struct shares *s)
+struct sessions *queues_sessions(struct queues *s)
 {
     return s->sessions;
 }
 
-struct queue_list shares_list(struct shares *s, unsigned phases)
+struct queue_list queues_list(struct queues *s, unsigned phases)
 {
     struct queue_list list = {0};
     mutex_lock(&s->lock);
@@ -101,7 +101,7 @@ static bool goes_on(const struct queue *q, const struct image *img, int32_t lead
 }
 
 /* `img` is NULL at the stop. */
-static void queue_follow(struct shares *s, struct queue *q, const struct image *img)
+static void queue_follow(struct queues *s, struct queue *q, const struct image *img)
     HOLDS(s->sync_lock)
 {
     const struct image_partition *p = partition_of(img, &q->row);
@@ -127,7 +127,7 @@ static void queue_follow(struct shares *s, struct queue *q, const struct image *
     queue_unref(q);
 }
 
-static struct queue_settings settings_of(const struct shares *s, const struct image *img,
+static struct queue_settings settings_of(const struct queues *s, const struct image *img,
                                          const struct image_share *row,
                                          const struct share_settings *group)
 {
@@ -166,7 +166,7 @@ static bool has_no_predecessor(const struct image *before, const struct image_sh
 }
 
 /* Returns true if the queue waits for its former leader. */
-static bool row_follow(struct shares *s, const struct image *before, const struct image_share *row,
+static bool row_follow(struct queues *s, const struct image *before, const struct image_share *row,
                        const struct queue_settings *settings) HOLDS(s->sync_lock)
 {
     const struct image_partition *p = partition_of(s->image, row);
@@ -192,18 +192,18 @@ static bool row_follow(struct shares *s, const struct image *before, const struc
 static void ask_soon(void *arg)
 {
     thread_assert(&NET);
-    succession_ask(((struct shares *)arg)->succession);
+    succession_ask(((struct queues *)arg)->succession);
 }
 
-static void all_follow(struct shares *s, const struct image *img) HOLDS(s->sync_lock)
+static void all_follow(struct queues *s, const struct image *img) HOLDS(s->sync_lock)
 {
-    struct queue_list list = shares_list(s, ALL_PHASES);
+    struct queue_list list = queues_list(s, ALL_PHASES);
     FOR_EACH (q, list.queues.items, list.queues.count)
         queue_follow(s, *q, img);
     queue_list_deinit(&list);
 }
 
-static void table_sync(struct shares *s, const struct image *before) HOLDS(s->sync_lock)
+static void table_sync(struct queues *s, const struct image *before) HOLDS(s->sync_lock)
 {
     const struct image_share *last = NULL;
     struct share_settings group;
@@ -229,7 +229,7 @@ static void table_sync(struct shares *s, const struct image *before) HOLDS(s->sy
         net_call(s->thread, ask_soon, s);
 }
 
-void shares_applied(struct shares *s, const struct image *img)
+void queues_applied(struct queues *s, const struct image *img)
 {
     mutex_lock(&s->sync_lock);
     struct image *before = s->image;
@@ -243,7 +243,7 @@ void shares_applied(struct shares *s, const struct image *img)
 static void on_sync_timer(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
-    struct shares *s = arg;
+    struct queues *s = arg;
     mutex_lock(&s->sync_lock);
     if (!s->stopped)
         table_sync(s, s->image);
@@ -252,12 +252,12 @@ static void on_sync_timer(evutil_socket_t fd, short what, void *arg)
 
 static void sync_timer_set(void *arg)
 {
-    struct shares *s = arg;
+    struct queues *s = arg;
     if (s->sync_timer != NULL && !evtimer_pending(s->sync_timer, NULL))
         event_add(s->sync_timer, &(struct timeval){.tv_usec = SYNC_MS * 1000});
 }
 
-void shares_sync_soon(struct shares *s)
+void queues_sync_soon(struct queues *s)
 {
     net_call(s->thread, sync_timer_set, s);
 }
@@ -267,15 +267,15 @@ void shares_sync_soon(struct shares *s)
 static void timers_start(void *arg)
 {
     thread_assert(&NET);
-    struct shares *s = arg;
+    struct queues *s = arg;
     s->succession = succession_new(s);
     s->sync_timer = evtimer_new(s->thread->base, on_sync_timer, s);
     CHECK(s->sync_timer != NULL);
 }
 
-struct shares *shares_start(const struct shares_parts *parts)
+struct queues *queues_start(const struct queues_parts *parts)
 {
-    struct shares *s = mem_zalloc(sizeof(*s));
+    struct queues *s = mem_zalloc(sizeof(*s));
     s->parts = *parts;
     s->thread = net_data_thread(parts->net, 0);
     s->sessions = sessions_new((int32_t)config_number(parts->config, CONFIG_SHARE_SESSIONS_MAX));
@@ -286,11 +286,11 @@ struct shares *shares_start(const struct shares_parts *parts)
     return s;
 }
 
-void shares_drain(struct shares *s)
+void queues_drain(struct queues *s)
 {
     int64_t end_ms = clock_monotonic_ms() + DRAIN_MS;
     atomic_store(&s->draining, true);
-    struct queue_list list = shares_list(s, ALL_PHASES);
+    struct queue_list list = queues_list(s, ALL_PHASES);
     for (size_t i = 0; i < list.queues.count;) {
         struct queue *q = list.queues.items[i];
         mutex_lock(&q->lock);
@@ -307,13 +307,13 @@ void shares_drain(struct shares *s)
 static void timers_stop(void *arg)
 {
     thread_assert(&NET);
-    struct shares *s = arg;
+    struct queues *s = arg;
     succession_stop(s->succession);
     event_free(s->sync_timer);
     s->sync_timer = NULL;
 }
 
-void shares_stop(struct shares *s)
+void queues_stop(struct queues *s)
 {
     mutex_lock(&s->sync_lock);
     s->stopped = true;
@@ -322,7 +322,7 @@ void shares_stop(struct shares *s)
     net_call_wait(s->thread, timers_stop, s);
 }
 
-void shares_free(struct shares *s)
+void queues_free(struct queues *s)
 {
     succession_free(s->succession);
     sessions_free(s->sessions);
@@ -335,13 +335,13 @@ void shares_free(struct shares *s)
 
 /* --- Sessions --- */
 
-void shares_release(struct shares *s, struct slice group, const struct session_view *view,
+void queues_release(struct queues *s, struct slice group, const struct session_view *view,
                     bool clean)
 {
     struct image *img = quorum_image(s->parts.quorum);
     FOR_EACH (p, view->partitions, view->count) {
         const struct image_share *row = image_find_share(img, group, p->topic_id, p->index);
-        struct queue *q = row != NULL ? shares_find(s, row) : NULL;
+        struct queue *q = row != NULL ? queues_find(s, row) : NULL;
         if (q != NULL)
             queue_release(q, view->holder, clean);
         queue_unref(q);
@@ -351,12 +351,12 @@ void shares_release(struct shares *s, struct slice group, const struct session_v
 
 static void session_lost(void *arg, struct slice group, const struct session_view *view)
 {
-    struct shares *s = arg;
+    struct queues *s = arg;
     if (!atomic_load(&s->parts.self->stopping)) /* the deliveries have not failed */
-        shares_release(s, group, view, false);
+        queues_release(s, group, view, false);
 }
 
-void shares_connection_lost(struct shares *s, uint64_t connection)
+void queues_connection_lost(struct queues *s, uint64_t connection)
 {
     sessions_lose(s->sessions, connection, session_lost, s);
 }
@@ -401,10 +401,10 @@ static void figures_fill(struct queue *q, struct queue_figures *out) HOLDS(q->lo
     queue_settle(q);
 }
 
-struct queue_figures *shares_figures(struct shares *s, struct slice group, struct arena *arena,
+struct queue_figures *queues_figures(struct queues *s, struct slice group, struct arena *arena,
                                      int32_t *count)
 {
-    struct queue_list list = shares_list(s, (1 << QUEUE_LEAVING) - 1);
+    struct queue_list list = queues_list(s, (1 << QUEUE_LEAVING) - 1);
     size_t wanted = 0;
     FOR_EACH (q, list.queues.items, list.queues.count)
         wanted += slice_is_null(group) || slice_equal(group, (*q)->row.group);
@@ -428,9 +428,9 @@ struct queue_figures *shares_figures(struct shares *s, struct slice group, struc
     return all;
 }
 
-struct shares_totals shares_totals(struct shares *s)
+struct queues_totals queues_totals(struct queues *s)
 {
-    struct shares_totals totals = {.sessions = sessions_count(s->sessions)};
+    struct queues_totals totals = {.sessions = sessions_count(s->sessions)};
     mutex_lock(&s->lock);
     totals.records = s->retired;
     MAP_FOR_EACH (e, &s->queues) {
@@ -448,7 +448,7 @@ struct shares_totals shares_totals(struct shares *s)
 
 struct redriving {
     struct queue_wait wait;
-    struct shares_redrive redrive;
+    struct queues_redrive redrive;
     int32_t reopened;
 };
 
@@ -461,7 +461,7 @@ static void redriven(struct queue_wait *w, enum error_code err)
 
 static enum error_code reopen(struct queue *q, struct redriving *r) HOLDS(q->lock)
 {
-    const struct shares_redrive *in = &r->redrive;
+    const struct queues_redrive *in = &r->redrive;
     if (q->phase < QUEUE_SERVING)
         return ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (q->phase > QUEUE_SERVING || queue_see_log(q) != ERR_NONE)
@@ -478,14 +478,14 @@ static enum error_code reopen(struct queue *q, struct redriving *r) HOLDS(q->loc
     return ERR_NONE;
 }
 
-void shares_redrive(struct shares *s, const struct shares_redrive *redrive)
+void queues_redrive(struct queues *s, const struct queues_redrive *redrive)
 {
     struct redriving *r = mem_alloc(sizeof(*r));
     *r = (struct redriving){.wait = {.done = redriven}, .redrive = *redrive};
     struct image *img = quorum_image(s->parts.quorum);
     const struct image_share *row =
         img ? image_find_share(img, redrive->group, redrive->topic_id, redrive->partition) : NULL;
-    struct queue *q = row != NULL ? shares_find(s, row) : NULL;
+    struct queue *q = row != NULL ? queues_find(s, row) : NULL;
     enum error_code err = row == NULL ? ERR_GROUP_ID_NOT_FOUND : ERR_NOT_LEADER_OR_FOLLOWER;
     if (q != NULL) {
         mutex_lock(&q->lock);

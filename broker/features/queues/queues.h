@@ -1,8 +1,8 @@
 /*
  * The share-partitions whose partitions this node leads. Here they are called queues.
  *
- * A queue is loaded from its home (queue_states.h) as soon as this node leads, also without
- * members. It is dropped when another node leads, or when its row in the image changes.
+ * A queue is loaded from its state partition (queue_states.h) as soon as this node leads, also
+ * without members. It is dropped when another node leads, or when its row in the image changes.
  */
 #pragma once
 
@@ -15,33 +15,33 @@
 #include "replication/replicas.h"
 
 struct budget;
-struct homes;
+struct queue_states;
 struct peers;
-struct shares;
+struct queues;
 
-struct shares_parts {
+struct queues_parts {
     const struct config *config;
     struct self *self;
     struct net *net;
     struct quorum *quorum;
     struct replicas *replicas;
     struct peers *peers;
-    struct homes *homes;
+    struct queue_states *states;
     struct budget *memory; /* client.memory.max.bytes */
 };
 
-struct shares *shares_start(const struct shares_parts *parts);
+struct queues *queues_start(const struct queues_parts *parts);
 /* The replicas have the roles of this image. */
-void shares_applied(struct shares *s, const struct image *img);
+void queues_applied(struct queues *s, const struct image *img);
 /* Ends the sessions of a connection, and releases what their members hold. Any thread. */
-void shares_connection_lost(struct shares *s, uint64_t connection);
+void queues_connection_lost(struct queues *s, uint64_t connection);
 /* Before a clean stop: hands out no more records, and gives the members a moment to acknowledge
  * those that they hold. Main thread. */
-void shares_drain(struct shares *s);
-/* Call it after the connections were closed, and before the homes stop. Main thread. */
-void shares_stop(struct shares *s);
+void queues_drain(struct queues *s);
+/* Call it after the connections were closed, and before the state partitions stop. Main thread. */
+void queues_stop(struct queues *s);
 /* Call it after the network threads have ended. */
-void shares_free(struct shares *s);
+void queues_free(struct queues *s);
 
 /* --- Figures. Any thread; they do not wait. --- */
 
@@ -66,20 +66,20 @@ struct queue_figures {
 
 /* Returns the figures of all queues of this group whose partitions this node leads, or of all
  * groups if `group` is null. */
-struct queue_figures *shares_figures(struct shares *s, struct slice group, struct arena *arena,
+struct queue_figures *queues_figures(struct queues *s, struct slice group, struct arena *arena,
                                      int32_t *count);
 
 /* Since the start of the process. */
-struct shares_totals {
+struct queues_totals {
     struct share_counts records;
     int64_t sessions; /* open now */
     int64_t queues;   /* loaded now */
 };
-struct shares_totals shares_totals(struct shares *s);
+struct queues_totals queues_totals(struct queues *s);
 
 /* --- Redrive --- */
 
-struct shares_redrive {
+struct queues_redrive {
     struct slice group;
     struct uuid topic_id;
     int32_t partition;
@@ -100,4 +100,4 @@ struct shares_redrive {
 
 /* Makes finished records available again to this group alone, with a delivery count of 0. Records
  * that are not finished stay as they are. Any thread. */
-void shares_redrive(struct shares *s, const struct shares_redrive *redrive);
+void queues_redrive(struct queues *s, const struct queues_redrive *redrive);

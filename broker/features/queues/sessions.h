@@ -53,7 +53,7 @@ enum error_code sessions_begin(struct sessions *ss, const struct session_request
 void sessions_leave(struct sessions *ss, const struct session_request *in, int32_t turn);
 
 /* Releases what the member of a session that has ended holds. In queues.c. */
-void shares_release(struct shares *s, struct slice group, const struct session_view *view,
+void queues_release(struct queues *s, struct slice group, const struct session_view *view,
                     bool clean);
 
 /* Closes the sessions of a connection. each() is called for each of them, without a lock. */

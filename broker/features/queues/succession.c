@@ -10,7 +10,7 @@
 #define AGAIN_MS_MAX 100
 
 struct succession {
-    struct shares *shares;
+    struct queues *queues;
     struct event *timer; /* NULL: stopped */
     int64_t rounds;      /* the number of the newest one */
     int64_t again_ms;
@@ -50,7 +50,7 @@ static void round_done(void *arg)
 {
     struct round *r = arg;
     struct succession *su = r->succession;
-    struct queue_list awaiting = shares_list(su->shares, 1 << QUEUE_AWAITING);
+    struct queue_list awaiting = queues_list(su->queues, 1 << QUEUE_AWAITING);
     bool open = false;
     if (r->leaving.count > 1)
         qsort(r->leaving.items, r->leaving.count, sizeof(*r->leaving.items),
@@ -77,13 +77,13 @@ static void round_done(void *arg)
  * joins later, cannot have led them since. An earlier round may still wait for a dead broker. */
 static void round_begin(struct succession *su) ON(NET)
 {
-    const struct shares_parts *parts = &su->shares->parts;
+    const struct queues_parts *parts = &su->queues->parts;
     struct list_leaving_shares_request in;
     struct round *r = mem_alloc(sizeof(*r));
     *r = (struct round){su, ++su->rounds, .image = quorum_image(parts->quorum)};
     r->heard = r->image->index;
     list_leaving_shares_request_init(&in);
-    peers_ask(parts->peers, su->shares->thread, r->image,
+    peers_ask(parts->peers, su->queues->thread, r->image,
               &(struct peers_question){.api_key = API_LIST_LEAVING_SHARES,
                                        .message = &in,
                                        .timeout_ms = ANSWER_MS,
@@ -109,10 +109,10 @@ void succession_ask(struct succession *su)
     round_begin(su);
 }
 
-struct succession *succession_new(struct shares *s)
+struct succession *succession_new(struct queues *s)
 {
     struct succession *su = mem_zalloc(sizeof(*su));
-    su->shares = s;
+    su->queues = s;
     su->timer = evtimer_new(s->thread->base, on_timer, su);
     CHECK(su->timer != NULL);
     return su;
@@ -129,11 +129,11 @@ void succession_free(struct succession *su)
     free(su);
 }
 
-void succession_answer(struct shares *s, struct arena *arena,
+void succession_answer(struct queues *s, struct arena *arena,
                        struct list_leaving_shares_response *out)
 {
     out->image_index = atomic_load(&s->image_index); /* first: its queues are leaving by then */
-    struct queue_list leaving = shares_list(s, 1 << QUEUE_LEAVING);
+    struct queue_list leaving = queues_list(s, 1 << QUEUE_LEAVING);
     out->partitions = arena_need(arena, sizeof(*out->partitions) * leaving.queues.count);
     FOR_EACH (q, leaving.queues.items, leaving.queues.count)
         out->partitions[out->partitions_count++] = (struct list_leaving_shares_partition){

@@ -16,7 +16,7 @@
 
 struct succession;
 
-struct succession *succession_new(struct shares *s) ON(NET);
+struct succession *succession_new(struct queues *s) ON(NET);
 void succession_stop(struct succession *su) ON(NET);
 /* Call it after the network threads have ended. */
 void succession_free(struct succession *su);
@@ -24,5 +24,5 @@ void succession_free(struct succession *su);
 void succession_ask(struct succession *su) ON(NET);
 
 /* Answers another broker. Any thread. */
-void succession_answer(struct shares *s, struct arena *arena,
+void succession_answer(struct queues *s, struct arena *arena,
                        struct list_leaving_shares_response *out);

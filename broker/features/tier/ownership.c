@@ -18,7 +18,7 @@
 #define VERIFIES_PER_DELAY 4 /* so that a copy is found before it deletes anything */
 
 struct chore {
-    struct tiering *t;
+    struct tiers *t;
     struct image *img; /* with a reference */
     struct tier_options options;
     struct tier_outcome outcome;
@@ -30,8 +30,8 @@ struct chore {
  * restore points would replace those that can bring the real one back. */
 static int check_unused(struct chore *c)
 {
-    struct point_objects all = {0};
-    int err = points_list(&c->t->hands, c->options.prefix, &all, &c->outcome);
+    struct restore_objects all = {0};
+    int err = restore_points_list(&c->t->hands, c->options.prefix, &all, &c->outcome);
     FOR_EACH (o, all.list.items, all.list.count) {
         if (err != 0 || o->is_tail || o->generation < c->options.generation)
             continue;
@@ -68,16 +68,16 @@ static int propose_store(struct chore *c)
         return err;
     command_encode_alter_resource(
         &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
-    (void)!tiering_submit(c->t, &command);
+    (void)!tiers_submit(c->t, &command);
     return -ESTALE; /* the next image tells whose id counts */
 }
 
 static int count_commit(void *arg, int64_t number)
 {
-    struct tiering *t = arg;
+    struct tiers *t = arg;
     char name[32];
     snprintf(name, sizeof(name), TIER_COUNT "%d", t->parts.self->id);
-    if (tiering_set(t, name, number) != ERR_NONE)
+    if (tiers_set(t, name, number) != ERR_NONE)
         return -ESTALE;
     t->count = number;
     return 0;
@@ -85,7 +85,7 @@ static int count_commit(void *arg, int64_t number)
 
 static int look_for_copy(struct chore *c)
 {
-    struct tiering *t = c->t;
+    struct tiers *t = c->t;
     int32_t id = t->parts.self->id;
     struct tier_count count = {.store_id = image_tier_store(c->img),
                                .node_id = id,
@@ -122,7 +122,7 @@ static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
     s->deleted = s->deleted || (partition < 0 && uuid_equal(topic_id, s->topic_id));
 }
 
-static bool is_spared(struct tiering *t, struct uuid topic_id)
+static bool is_spared(struct tiers *t, struct uuid topic_id)
 {
     bool spared = false;
     int64_t now_ms = clock_monotonic_ms();
@@ -157,12 +157,12 @@ static int sweep_topics(struct chore *c)
 static void chore_run(void *arg)
 {
     struct chore *c = arg;
-    struct tiering *t = c->t;
+    struct tiers *t = c->t;
     int err = c->outcome.err = c->verifies ? verify(c) : sweep_topics(c);
     c->outcome.store_failed = c->outcome.store_failed || (c->verifies && err != 0);
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&t->lock);
-    if (tiering_note(t, &c->outcome))
+    if (tiers_note(t, &c->outcome))
         LOG_WARN("could not delete the objects of deleted topics", "reason=\"%s\"",
                  c->outcome.reason);
     bool soon = c->verifies || t->topics_again || (c->found > 0 && err == 0);
@@ -179,15 +179,15 @@ static void chore_run(void *arg)
     t->verified = t->verified || err == 0;
     if (err == -ESTALE)
         t->retry_ms = now_ms + AGAIN_MS_MIN;
-    t->house_busy = false;
+    t->ownership_busy = false;
     mutex_unlock(&t->lock);
-    tiering_wake(t);
+    tiers_wake(t);
     image_unref(c->img);
     free(c);
 }
 
 /* Topics that were deleted before this process began need no note: its first search waits, too. */
-static void note_lost(struct tiering *t, const struct image *before, const struct image *img,
+static void note_lost(struct tiers *t, const struct image *before, const struct image *img,
                       int64_t now_ms)
 {
     int64_t until_ms = now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS);
@@ -206,7 +206,7 @@ static void note_lost(struct tiering *t, const struct image *before, const struc
     }
 }
 
-void house_keep(struct tiering *t, const struct image *before, const struct image *img)
+void ownership_tend(struct tiers *t, const struct image *before, const struct image *img)
 {
     int64_t now_ms = clock_monotonic_ms();
     note_lost(t, before, img, now_ms);
@@ -220,15 +220,15 @@ void house_keep(struct tiering *t, const struct image *before, const struct imag
     bool verifies = now_ms >= t->verify_ms;
     bool sweeps = t->verified && in_charge && now_ms >= t->topics_ms;
     bool may = now_ms >= t->retry_ms || (named && t->failures == 0);
-    bool begins = !t->house_busy && may && (verifies || sweeps);
-    t->house_busy = t->house_busy || begins;
+    bool begins = !t->ownership_busy && may && (verifies || sweeps);
+    t->ownership_busy = t->ownership_busy || begins;
     mutex_unlock(&t->lock);
     if (!begins)
         return;
     struct chore *c = mem_zalloc(sizeof(*c));
     *c = (struct chore){.t = t,
                         .img = image_ref((struct image *)img),
-                        .options = tiering_options(t, img),
+                        .options = tiers_options(t, img),
                         .verifies = verifies};
     offload_run(t->workers, chore_run, c);
 }

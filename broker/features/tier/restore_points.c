@@ -19,7 +19,7 @@
 #define TELL_MS         60000
 
 struct restore_points {
-    struct tiering *t;
+    struct tiers *t;
     pthread_t thread;
     struct rest rest;
     int64_t interval_ms;
@@ -33,7 +33,7 @@ struct restore_points {
     int64_t told_ms;
     bool is_waiting; /* `file` waits for its tails */
     struct point_file file;
-    struct point_object object;
+    struct restore_object object;
     struct map uncovered; /* struct piece_key -> struct point_log */
     int64_t taken_ms;     /* monotonic */
     int64_t first_ms;     /* when this process uploaded its first point; 0: never */
@@ -48,26 +48,26 @@ static int fail(struct restore_points *p, int err, const char *what)
 /* The file has no name, so a crash leaves nothing behind. It is too large for the quorum's disk. */
 static int scratch_open(struct restore_points *p, struct fs_file *out)
 {
-    snprintf(p->scratch, sizeof(p->scratch), "%s/restore-point.upload", tiering_log_dir(p->t));
+    snprintf(p->scratch, sizeof(p->scratch), "%s/restore-point.upload", tiers_log_dir(p->t));
     unlink(p->scratch);
     int err = fs_real.open(NULL, p->scratch, FS_CREATE_NEW, out);
     unlink(p->scratch);
     return err != 0 ? fail(p, err, p->scratch) : 0;
 }
 
-static struct point_object object_at(const struct restore_points *p, int64_t index)
+static struct restore_object object_at(const struct restore_points *p, int64_t index)
 {
-    return (struct point_object){.generation = p->options.generation,
-                                 .index = index,
-                                 .written_ms = clock_wall_ms(),
-                                 .node_id = p->t->parts.self->id};
+    return (struct restore_object){.generation = p->options.generation,
+                                   .index = index,
+                                   .written_ms = clock_wall_ms(),
+                                   .node_id = p->t->parts.self->id};
 }
 
 /* --- Tails --- */
 
 static int tail_add_topic(struct restore_points *p, const struct image_topic *topic)
 {
-    struct tiering *t = p->t;
+    struct tiers *t = p->t;
     int err = 0;
     for (int32_t i = 0; err == 0 && i < topic->partitions_count; i++) {
         const struct image_partition *part = &topic->partitions[i];
@@ -90,7 +90,7 @@ static int tail_write(struct restore_points *p, const struct image *img)
     if (err != 0)
         return err;
     quorum_status(p->t->parts.quorum, &status);
-    struct point_object object = object_at(p, MAX(status.applied_index, img->index));
+    struct restore_object object = object_at(p, MAX(status.applied_index, img->index));
     tails_begin(&p->tails, &object, file);
     FOR_EACH (topic, img->topics, img->topics_count)
         if (err == 0 && image_topic_is_tiered(img, *topic))
@@ -136,7 +136,7 @@ static int metadata_take(struct restore_points *p)
     return err;
 }
 
-static void piece_seen(void *arg, const struct point_object *tail, const struct piece *piece)
+static void piece_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
 {
     struct restore_points *p = arg;
     const struct point_log *log = map_find(&p->uncovered, MAP_KEY(piece->key));
@@ -154,9 +154,9 @@ static int metadata_put(struct restore_points *p)
         int64_t size = p->object.bytes =
             seal_close(config_text(p->t->parts.config, CONFIG_TIER_RESTORE_KEY), plain, sealed);
         const struct store_part parts[2] = {{.fd = sealed.fd, .size = size}};
-        err = size < 0
-                  ? fail(p, (int)size, p->scratch)
-                  : points_put(&p->t->hands, p->options.prefix, &p->object, parts, &p->outcome);
+        err = size < 0 ? fail(p, (int)size, p->scratch)
+                       : restore_points_put(&p->t->hands, p->options.prefix, &p->object, parts,
+                                            &p->outcome);
         fs_real.close(NULL, sealed);
     }
     fs_real.close(NULL, plain);
@@ -165,7 +165,7 @@ static int metadata_put(struct restore_points *p)
 
 /* The point before the new one stays, for a restore that has just begun. Those of earlier
  * generations stay for remote.storage.delete.delay.ms, for another try. */
-static int delete_outdated(struct restore_points *p, const struct point_objects *all)
+static int delete_outdated(struct restore_points *p, const struct restore_objects *all)
 {
     int64_t generation = p->object.generation, kept = 0;
     p->first_ms = p->first_ms != 0 ? p->first_ms : clock_monotonic_ms();
@@ -173,13 +173,13 @@ static int delete_outdated(struct restore_points *p, const struct point_objects 
     FOR_EACH (o, all->list.items, all->list.count)
         if (!o->is_tail && o->generation == generation && o->index <= p->object.index)
             kept = o->index;
-    int64_t floor = points_floor(all, generation, kept);
+    int64_t floor = restore_points_floor(all, generation, kept);
     struct store_call call = {0};
     int err = 0;
     for (size_t i = 0; err == 0 && i < all->list.count; i++) {
-        const struct point_object *o = &all->list.items[i];
+        const struct restore_object *o = &all->list.items[i];
         struct store_key key = {0};
-        point_key(p->options.prefix, o, key.text);
+        restore_object_key(p->options.prefix, o, key.text);
         if (o->generation == generation ? o->index < (o->is_tail ? floor : kept)
                                         : o->generation < generation && earlier_go)
             vec_push(&call.keys, key);
@@ -208,15 +208,15 @@ static int metadata_give_up(struct restore_points *p)
 static int metadata_go_on(struct restore_points *p)
 {
     const struct tier_hands *hands = &p->t->hands;
-    struct point_objects all = {0};
+    struct restore_objects all = {0};
     struct piece_reader reader = {p->object.generation, p->object.index, piece_seen, p};
     p->has_asked = true;
-    int err = points_list(hands, p->options.prefix, &all, &p->outcome);
+    int err = restore_points_list(hands, p->options.prefix, &all, &p->outcome);
     if (err == 0)
-        err = points_read_pieces(hands, p->options.prefix, &all, &reader, &p->outcome);
+        err = restore_points_read_pieces(hands, p->options.prefix, &all, &reader, &p->outcome);
     bool covered = err == 0 && p->uncovered.count == 0;
     if (covered && (err = metadata_put(p)) == 0) {
-        (void)!tiering_set(p->t, TIER_POINT_MS, p->object.written_ms);
+        (void)!tiers_set(p->t, TIER_POINT_MS, p->object.written_ms);
         err = delete_outdated(p, &all);
     } else if (err == 0 && clock_monotonic_ms() - p->taken_ms > p->interval_ms + PATIENCE_MS) {
         err = metadata_give_up(p);
@@ -256,11 +256,11 @@ static int check_replaced(struct restore_points *p)
 
 static void round_note(struct restore_points *p)
 {
-    struct tiering *t = p->t;
+    struct tiers *t = p->t;
     const struct tier_outcome *o = &p->outcome;
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&t->lock);
-    bool tell = (p->has_asked || o->err != 0) && tiering_note(t, o) &&
+    bool tell = (p->has_asked || o->err != 0) && tiers_note(t, o) &&
                 (now_ms - p->told_ms >= TELL_MS || (o->err == -EPERM && !p->is_replaced));
     mutex_unlock(&t->lock);
     p->is_replaced = o->store_failed ? p->is_replaced : o->err == -EPERM;
@@ -273,7 +273,7 @@ static void round_note(struct restore_points *p)
 static void points_run(void *arg)
 {
     struct restore_points *p = arg;
-    struct tiering *t = p->t;
+    struct tiers *t = p->t;
     int64_t pause_ms = p->interval_ms / TAILS_PER_POINT;
     bool hurries = false;
     while (!rest_for(&p->rest, hurries ? 1 : pause_ms)) {
@@ -283,7 +283,7 @@ static void points_run(void *arg)
         mutex_unlock(&t->lock);
         hurries = false;
         if (img != NULL && may && !image_tier_is_read_only(img)) {
-            p->options = tiering_options(t, img);
+            p->options = tiers_options(t, img);
             p->outcome = (struct tier_outcome){0};
             p->has_asked = false;
             p->outcome.err = p->is_replaced ? check_replaced(p) : round_run(p, img);
@@ -294,7 +294,7 @@ static void points_run(void *arg)
     }
 }
 
-int restore_points_start(struct tiering *t, struct restore_points **out)
+int restore_points_start(struct tiers *t, struct restore_points **out)
 {
     const struct config *c = t->parts.config;
     const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);

@@ -5,9 +5,9 @@
 #include "proto/base/check.h"
 
 struct restore_points;
-struct tiering;
+struct tiers;
 
 /* 0, or -errno after logging it. *out stays NULL without the key. */
-int restore_points_start(struct tiering *t, struct restore_points **out) MUST_CHECK;
+int restore_points_start(struct tiers *t, struct restore_points **out) MUST_CHECK;
 /* Call it after the store was stopped. It frees them. NULL is allowed. */
 void restore_points_stop(struct restore_points *p);

@@ -32,7 +32,7 @@ struct slot {
 };
 
 struct run {
-    struct tiering *t;
+    struct tiers *t;
     struct slot *slot;
     enum tier_task task;
     int64_t ran_ms;
@@ -46,11 +46,11 @@ struct runs {
 static void run_end(const struct run *run, const struct replica *r,
                     const struct tier_outcome *outcome)
 {
-    struct tiering *t = run->t;
+    struct tiers *t = run->t;
     struct slot *slot = run->slot;
     bool in_store = run->task != TIER_RETENTION, failed = outcome->err != 0;
     mutex_lock(&t->lock);
-    bool tell = (in_store || failed) && tiering_note(t, outcome) &&
+    bool tell = (in_store || failed) && tiers_note(t, outcome) &&
                 (slot->failure == NULL || strcmp(slot->failure, outcome->reason) != 0);
     if (outcome->err != -ESTALE && (in_store || failed)) {
         free(slot->failure);
@@ -71,7 +71,7 @@ static void run_end(const struct run *run, const struct replica *r,
 static void run_job(void *arg)
 {
     struct run *run = arg;
-    struct tiering *t = run->t;
+    struct tiers *t = run->t;
     struct slot *slot = run->slot;
     struct tier_outcome outcome = {.err = -ESTALE};
     struct replica *r = replicas_find(t->parts.replicas, slot->key.topic_id, slot->key.index);
@@ -79,12 +79,12 @@ static void run_job(void *arg)
         outcome = tier_run(run->task, &slot->work, r, &run->options, &t->hands);
     run_end(run, r, &outcome);
     replica_unref(r);
-    tiering_wake(t);
+    tiers_wake(t);
     free(run);
 }
 
 /* Returns NULL while it has a job. */
-static struct slot *slot_take(struct tiering *t, struct slot_key key)
+static struct slot *slot_take(struct tiers *t, struct slot_key key)
 {
     mutex_lock(&t->lock);
     struct slot *slot = map_find(&t->slots, MAP_KEY(key));
@@ -100,7 +100,7 @@ static struct slot *slot_take(struct tiering *t, struct slot_key key)
 }
 
 /* Its replica is gone. NULL is allowed. */
-static void slot_rest(struct tiering *t, struct slot *slot)
+static void slot_rest(struct tiers *t, struct slot *slot)
 {
     if (slot == NULL)
         return;
@@ -112,7 +112,7 @@ static void slot_rest(struct tiering *t, struct slot *slot)
 
 static void ask(struct run run, struct slot_key key, bool store_works, struct runs *runs)
 {
-    struct tiering *t = run.t;
+    struct tiers *t = run.t;
     struct slot *slot = run.slot = slot_take(t, key);
     struct replica *r = slot ? replicas_find(t->parts.replicas, key.topic_id, key.index) : NULL;
     if (r == NULL) {
@@ -150,7 +150,7 @@ static int by_turn(const void *a, const void *b)
     return (x->ran_ms > y->ran_ms) - (x->ran_ms < y->ran_ms);
 }
 
-static bool may_begin(const struct tiering *t, enum tier_task task) HOLDS(t->lock)
+static bool may_begin(const struct tiers *t, enum tier_task task) HOLDS(t->lock)
 {
     if (task == TIER_RETENTION)
         return true;
@@ -162,7 +162,7 @@ static bool may_begin(const struct tiering *t, enum tier_task task) HOLDS(t->loc
 
 static void begin(const struct run *run)
 {
-    struct tiering *t = run->t;
+    struct tiers *t = run->t;
     mutex_lock(&t->lock);
     bool compacts = run->task == TIER_COMPACT;
     bool begins = run->slot->busy =
@@ -178,7 +178,7 @@ static void begin(const struct run *run)
     offload_run(t->workers, run_job, copy);
 }
 
-static void slot_free(struct tiering *t, struct slot *slot)
+static void slot_free(struct tiers *t, struct slot *slot)
 {
     t->compacting = t->compacting == slot ? NULL : t->compacting;
     tier_work_deinit(&slot->work);
@@ -186,7 +186,7 @@ static void slot_free(struct tiering *t, struct slot *slot)
     free(slot);
 }
 
-static void forget_unseen(struct tiering *t)
+static void forget_unseen(struct tiers *t)
 {
     VEC(struct slot_key) gone = {0};
     mutex_lock(&t->lock);
@@ -202,10 +202,10 @@ static void forget_unseen(struct tiering *t)
     vec_deinit(&gone);
 }
 
-void schedule_jobs(struct tiering *t, const struct image *img)
+void schedule_jobs(struct tiers *t, const struct image *img)
 {
     struct runs runs = {0};
-    struct run run = {.t = t, .options = tiering_options(t, img)};
+    struct run run = {.t = t, .options = tiers_options(t, img)};
     mutex_lock(&t->lock);
     run.options.may_read = t->verified;
     bool store_works = t->verified && !image_tier_is_read_only(img);
@@ -227,18 +227,18 @@ void schedule_jobs(struct tiering *t, const struct image *img)
     forget_unseen(t);
 }
 
-void schedule_deinit(struct tiering *t)
+void schedule_deinit(struct tiers *t)
 {
     MAP_FOR_EACH (entry, &t->slots)
         slot_free(t, entry->value);
     map_deinit(&t->slots);
 }
 
-bool tiering_partition(struct tiering *t, struct uuid topic_id, int32_t index,
-                       struct tiering_partition *out)
+bool tiers_partition(struct tiers *t, struct uuid topic_id, int32_t index,
+                     struct tiers_partition *out)
 {
     struct slot_key key = {topic_id, index};
-    *out = (struct tiering_partition){0};
+    *out = (struct tiers_partition){0};
     if (t == NULL)
         return false;
     mutex_lock(&t->lock);

@@ -36,7 +36,7 @@ static int64_t hands_now_ms(void *arg)
 
 static void hands_call(void *arg, enum store_op op, struct store_call *calls, int count)
 {
-    struct tiering *t = arg;
+    struct tiers *t = arg;
     const struct store *s = &t->host.store;
     void (*const begin[STORE_OPS])(void *, struct store_call *) = {s->put, s->get, s->list,
                                                                    s->delete};
@@ -68,7 +68,7 @@ static void submitted(void *arg, enum error_code err, struct slice value)
     sem_post(&s->ended);
 }
 
-enum error_code tiering_submit(struct tiering *t, struct buffer *command)
+enum error_code tiers_submit(struct tiers *t, struct buffer *command)
 {
     struct submitted s = {.err = ERR_REQUEST_TIMED_OUT};
     CHECK(sem_init(&s.ended, 0, 0) == 0);
@@ -82,7 +82,7 @@ enum error_code tiering_submit(struct tiering *t, struct buffer *command)
     return s.err;
 }
 
-enum error_code tiering_set(struct tiering *t, const char *name, int64_t number)
+enum error_code tiers_set(struct tiers *t, const char *name, int64_t number)
 {
     char text[24];
     snprintf(text, sizeof(text), "%lld", (long long)number);
@@ -90,7 +90,7 @@ enum error_code tiering_set(struct tiering *t, const char *name, int64_t number)
     struct buffer command = {0};
     command_encode_alter_resource(
         &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
-    return tiering_submit(t, &command);
+    return tiers_submit(t, &command);
 }
 
 static enum error_code hands_commit(void *arg, const struct tier_change *c)
@@ -106,7 +106,7 @@ static enum error_code hands_commit(void *arg, const struct tier_change *c)
                                                                .bytes = c->bytes,
                                                                .objects = c->objects,
                                                                .index = c->index});
-    return tiering_submit(arg, &command);
+    return tiers_submit(arg, &command);
 }
 
 static void forget(void *arg, enum error_code err, struct slice value)
@@ -114,8 +114,7 @@ static void forget(void *arg, enum error_code err, struct slice value)
     (void)arg, (void)err, (void)value;
 }
 
-void tiering_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
-                         int64_t timeout_ms)
+void tiers_raise_start(struct quorum *quorum, struct replica *r, int64_t offset, int64_t timeout_ms)
 {
     struct replica_view view = replica_view(r);
     struct buffer command = {0};
@@ -131,7 +130,7 @@ void tiering_raise_start(struct quorum *quorum, struct replica *r, int64_t offse
     buffer_deinit(&command);
 }
 
-static struct tier_cleaner cleaner_of(const struct tiering *t, const struct image *img)
+static struct tier_cleaner cleaner_of(const struct tiers *t, const struct image *img)
 {
     const struct config *c = t->parts.config;
     bool enabled = config_number(c, CONFIG_CLEANER) != 0;
@@ -143,7 +142,7 @@ static struct tier_cleaner cleaner_of(const struct tiering *t, const struct imag
         .path = t->compacted_path};
 }
 
-struct tier_options tiering_options(struct tiering *t, const struct image *img)
+struct tier_options tiers_options(struct tiers *t, const struct image *img)
 {
     const struct config *c = t->parts.config;
     const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
@@ -167,7 +166,7 @@ struct tier_options tiering_options(struct tiering *t, const struct image *img)
 
 /* --- The store's health --- */
 
-bool tiering_note(struct tiering *t, const struct tier_outcome *outcome)
+bool tiers_note(struct tiers *t, const struct tier_outcome *outcome)
 {
     int64_t now_ms = clock_monotonic_ms();
     if (atomic_load(&t->stopping) || outcome->err == -ESTALE)
@@ -191,9 +190,9 @@ bool tiering_note(struct tiering *t, const struct tier_outcome *outcome)
     return false;
 }
 
-bool tiering_status(struct tiering *t, struct tiering_status *out)
+bool tiers_status(struct tiers *t, struct tiers_status *out)
 {
-    *out = (struct tiering_status){.failing_ms = -1, .reads_failing_ms = -1};
+    *out = (struct tiers_status){.failing_ms = -1, .reads_failing_ms = -1};
     if (t == NULL)
         return false;
     int64_t now_ms = clock_monotonic_ms();
@@ -210,16 +209,16 @@ bool tiering_status(struct tiering *t, struct tiering_status *out)
     return true;
 }
 
-bool tiering_is_awaited(struct tiering *t, const struct image *img)
+bool tiers_is_awaited(struct tiers *t, const struct image *img)
 {
-    struct tiering_status status;
-    return tiering_status(t, &status) && status.failing_ms < 0 &&
+    struct tiers_status status;
+    return tiers_status(t, &status) && status.failing_ms < 0 &&
            (img == NULL || (level_of(img) >= LEVEL_TIERS && slice_is_null(image_tier_store(img))));
 }
 
 /* --- The thread --- */
 
-static void rates_apply(struct tiering *t, const struct image *img)
+static void rates_apply(struct tiers *t, const struct image *img)
 {
     int64_t rate = node_setting_number(t->parts.config, img, CONFIG_TIER_COPY_RATE);
     tier_cache_set_rate(t->reader.cache,
@@ -231,9 +230,9 @@ static void rates_apply(struct tiering *t, const struct image *img)
     mutex_unlock(&t->lock);
 }
 
-static void tiering_run(void *arg)
+static void tiers_run(void *arg)
 {
-    struct tiering *t = arg;
+    struct tiers *t = arg;
     struct image *before = NULL;
     int64_t tended_ms = 0;
     int64_t wait_ms = MIN(config_number(t->parts.config, CONFIG_TIER_TASK_MS), (int64_t)INT32_MAX);
@@ -243,7 +242,7 @@ static void tiering_run(void *arg)
         struct image *img = wiring_image(t->parts.wiring);
         if (img != NULL && level_of(img) >= LEVEL_TIERS) {
             rates_apply(t, img);
-            house_keep(t, before, img);
+            ownership_tend(t, before, img);
             schedule_jobs(t, img);
         }
         image_unref(before);
@@ -258,7 +257,7 @@ static void tiering_run(void *arg)
     image_unref(before);
 }
 
-void tiering_published(struct tiering *t, const struct image *img)
+void tiers_published(struct tiers *t, const struct image *img)
 {
     if (t == NULL || slice_is_null(img->cluster_id))
         return;
@@ -269,7 +268,7 @@ void tiering_published(struct tiering *t, const struct image *img)
     mutex_unlock(&t->lock);
 }
 
-void tiering_wake(struct tiering *t)
+void tiers_wake(struct tiers *t)
 {
     if (t != NULL && !atomic_exchange(&t->woken, true))
         rest_cut(&t->rest);
@@ -279,11 +278,11 @@ void tiering_wake(struct tiering *t)
 
 static void loaded(void *arg, struct uuid topic_id, int32_t partition)
 {
-    const struct tiering *t = arg;
+    const struct tiers *t = arg;
     replicas_tier_loaded(t->parts.replicas, topic_id, partition);
 }
 
-const char *tiering_log_dir(const struct tiering *t)
+const char *tiers_log_dir(const struct tiers *t)
 {
     struct replicas *rs = t->parts.replicas;
     int at = 0;
@@ -292,10 +291,10 @@ const char *tiering_log_dir(const struct tiering *t)
     return replicas_dir_path(rs, at);
 }
 
-static struct tier_cache *cache_make(struct tiering *t)
+static struct tier_cache *cache_make(struct tiers *t)
 {
     char dir[FS_PATH_MAX];
-    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, tiering_log_dir(t));
+    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, tiers_log_dir(t));
     snprintf(t->compacted_path, sizeof(t->compacted_path), "%s/compacted", dir);
     return tier_cache_new(&(struct tier_cache_parts){
         .store = &t->host.store,
@@ -307,7 +306,7 @@ static struct tier_cache *cache_make(struct tiering *t)
         .loaded = loaded});
 }
 
-int tiering_start(const struct tiering_parts *parts, struct tiering **out)
+int tiers_start(const struct tiers_parts *parts, struct tiers **out)
 {
     struct store_host host;
     *out = NULL;
@@ -319,7 +318,7 @@ int tiering_start(const struct tiering_parts *parts, struct tiering **out)
     int err = store_open(parts->config, &host);
     if (err != 0)
         return err;
-    struct tiering *t = *out = mem_zalloc(sizeof(*t));
+    struct tiers *t = *out = mem_zalloc(sizeof(*t));
     t->parts = *parts;
     t->host = host;
     t->hands = (struct tier_hands){t, hands_call, hands_commit, first_read_check, hands_now_ms};
@@ -330,11 +329,11 @@ int tiering_start(const struct tiering_parts *parts, struct tiering **out)
     rest_init(&t->rest);
     t->reader.cache = cache_make(t);
     replicas_set_tier(parts->replicas, &t->reader);
-    err = thread_start(&t->thread, &BACKGROUND, "tiering", tiering_run, t);
+    err = thread_start(&t->thread, &BACKGROUND, "tiering", tiers_run, t);
     return err == 0 ? restore_points_start(t, &t->points) : err;
 }
 
-void tiering_stop(struct tiering *t)
+void tiers_stop(struct tiers *t)
 {
     if (t == NULL)
         return;
@@ -347,7 +346,7 @@ void tiering_stop(struct tiering *t)
     offload_stop(t->workers);
 }
 
-void tiering_free(struct tiering *t)
+void tiers_free(struct tiers *t)
 {
     if (t == NULL)
         return;

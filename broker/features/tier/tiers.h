@@ -1,7 +1,7 @@
 /*
  * Tiered storage on this broker: opens the store, gives the replicas their reader, and runs the
  * jobs of the partitions that it leads (replication/tier/). A node without a store has none of
- * this, and all calls but tiering_start() take NULL.
+ * this, and all calls but tiers_start() take NULL.
  */
 #pragma once
 
@@ -10,9 +10,9 @@
 #include "replication/tier/cache.h"
 #include "replication/tier/job.h"
 
-struct tiering;
+struct tiers;
 
-struct tiering_parts {
+struct tiers_parts {
     const struct config *config;
     struct self *self;
     struct quorum *quorum;
@@ -22,29 +22,29 @@ struct tiering_parts {
 
 /* Call it before the logs are loaded. 0, or -errno after logging it. *out stays NULL if the tier is
  * switched off. */
-int tiering_start(const struct tiering_parts *parts, struct tiering **out) MUST_CHECK;
+int tiers_start(const struct tiers_parts *parts, struct tiers **out) MUST_CHECK;
 /* Ends all jobs. Reads from the store fail from now on. The quorum still runs. */
-void tiering_stop(struct tiering *t);
+void tiers_stop(struct tiers *t);
 /* Call it when nothing reads a replica any more, before the replicas are closed. */
-void tiering_free(struct tiering *t);
+void tiers_free(struct tiers *t);
 
 /* Call the first before the replicas get an image, and the second afterwards. Any thread. */
-void tiering_published(struct tiering *t, const struct image *img);
-void tiering_wake(struct tiering *t);
+void tiers_published(struct tiers *t, const struct image *img);
+void tiers_wake(struct tiers *t);
 /* Whether the cluster is about to note its store. Until then, no topic can be tiered. */
-bool tiering_is_awaited(struct tiering *t, const struct image *img);
+bool tiers_is_awaited(struct tiers *t, const struct image *img);
 
 /* For DeleteRecords: commits the start of a tiered partition, unless the replica has it already. It
  * does not wait, and needs no store. */
-void tiering_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
-                         int64_t timeout_ms);
+void tiers_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
+                       int64_t timeout_ms);
 
-struct tiering_calls {
+struct tiers_calls {
     int64_t requests, bytes, errors;
 };
 
-struct tiering_status {
-    struct tiering_calls calls[STORE_OPS]; /* without the cache's */
+struct tiers_status {
+    struct tiers_calls calls[STORE_OPS]; /* without the cache's */
     struct tier_cache_counts cache;
     int64_t failing_ms;             /* for how long the store has failed; -1: it works */
     char reason[STORE_REASON_SIZE]; /* of that */
@@ -53,10 +53,10 @@ struct tiering_status {
 };
 
 /* Returns false without a store. Any thread. */
-bool tiering_status(struct tiering *t, struct tiering_status *out);
+bool tiers_status(struct tiers *t, struct tiers_status *out);
 
 /* A partition that this broker leads, as of the last check. */
-struct tiering_partition {
+struct tiers_partition {
     int64_t lag_bytes;                          /* committed records that wait for their upload */
     int64_t lag_ms;                             /* since when */
     bool overdue;                               /* their upload is due */
@@ -66,5 +66,5 @@ struct tiering_partition {
 };
 
 /* Returns false if it is not tiered, or not led here. Any thread. */
-bool tiering_partition(struct tiering *t, struct uuid topic_id, int32_t index,
-                       struct tiering_partition *out);
+bool tiers_partition(struct tiers *t, struct uuid topic_id, int32_t index,
+                     struct tiers_partition *out);

@@ -11,9 +11,9 @@ struct lost_topic {
     int64_t until_ms; /* its objects stay that long */
 };
 
-struct tiering {
+struct tiers {
     /* constant */
-    struct tiering_parts parts;
+    struct tiers_parts parts;
     struct store_host host;
     struct tier_reader reader; /* its prefix is set once, before a replica has a role */
     struct tier_hands hands;
@@ -36,9 +36,9 @@ struct tiering {
     char reason[STORE_REASON_SIZE];
     int64_t paid_us; /* uploads have used their rate up to this time */
     int64_t bytes_per_second;
-    struct tiering_calls calls[STORE_OPS];
+    struct tiers_calls calls[STORE_OPS];
     /* ownership.c, guarded by lock */
-    bool house_busy;
+    bool ownership_busy;
     bool verified;     /* the store is the cluster's, and knows this generation */
     int64_t verify_ms; /* when that is checked again */
     int64_t count;     /* the last one that this process has committed; belongs to the chore */
@@ -48,17 +48,17 @@ struct tiering {
 };
 
 /* tiers.c */
-struct tier_options tiering_options(struct tiering *t, const struct image *img);
-const char *tiering_log_dir(const struct tiering *t); /* the first one that works */
-enum error_code tiering_submit(struct tiering *t, struct buffer *command) MUST_CHECK;
+struct tier_options tiers_options(struct tiers *t, const struct image *img);
+const char *tiers_log_dir(const struct tiers *t); /* the first one that works */
+enum error_code tiers_submit(struct tiers *t, struct buffer *command) MUST_CHECK;
 /* Commits a setting of TIER_RESOURCE. */
-enum error_code tiering_set(struct tiering *t, const char *name, int64_t number) MUST_CHECK;
+enum error_code tiers_set(struct tiers *t, const char *name, int64_t number) MUST_CHECK;
 /* Notes how a job ended that needed the store. Returns true if its failure is to be logged. */
-bool tiering_note(struct tiering *t, const struct tier_outcome *outcome) HOLDS(t->lock);
+bool tiers_note(struct tiers *t, const struct tier_outcome *outcome) HOLDS(t->lock);
 
 /* schedule.c. Both run on `thread`. */
-void schedule_jobs(struct tiering *t, const struct image *img);
-void schedule_deinit(struct tiering *t);
+void schedule_jobs(struct tiers *t, const struct image *img);
+void schedule_deinit(struct tiers *t);
 
 /* ownership.c: what is not about one partition. `before` is the image of the last call, or NULL. */
-void house_keep(struct tiering *t, const struct image *before, const struct image *img);
+void ownership_tend(struct tiers *t, const struct image *before, const struct image *img);

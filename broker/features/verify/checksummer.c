@@ -4,7 +4,7 @@
 #include "broker/core/requests/scans.h"
 #include "replication/verify/checksums.h"
 
-struct lane {
+struct pool {
     int64_t bytes_per_second;
     /* set once, under the lock */
     struct scans *thread;
@@ -14,25 +14,25 @@ struct lane {
 struct checksummer {
     struct replicas *replicas;
     struct mutex lock;
-    struct lane lanes[2]; /* by checksum_replica_request.background */
+    struct pool pools[2]; /* by checksum_replica_request.background */
 };
 
 struct checksummer *checksummer_new(const struct config *config, struct replicas *replicas)
 {
     struct checksummer *c = mem_zalloc(sizeof(*c));
     c->replicas = replicas;
-    c->lanes[false].bytes_per_second = config_number(config, CONFIG_VERIFY_RATE);
-    c->lanes[true].bytes_per_second = config_number(config, CONFIG_SCRUB_RATE);
+    c->pools[false].bytes_per_second = config_number(config, CONFIG_VERIFY_RATE);
+    c->pools[true].bytes_per_second = config_number(config, CONFIG_SCRUB_RATE);
     mutex_init(&c->lock);
     return c;
 }
 
 void checksummer_free(struct checksummer *c)
 {
-    FOR_EACH (lane, c->lanes, 2) {
-        scans_stop(lane->thread);
-        scans_free(lane->thread);
-        checksums_free(lane->checksums);
+    FOR_EACH (pool, c->pools, 2) {
+        scans_stop(pool->thread);
+        scans_free(pool->thread);
+        checksums_free(pool->checksums);
     }
     mutex_deinit(&c->lock);
     free(c);
@@ -47,18 +47,18 @@ void checksummer_reply(struct checksummer *c, struct request *req)
 {
     const struct checksum_replica_request *in = req->in;
     struct checksum_replica_response *out = req->out;
-    struct lane *lane = &c->lanes[in->background];
-    if (lane->bytes_per_second == 0) {
+    struct pool *pool = &c->pools[in->background];
+    if (pool->bytes_per_second == 0) {
         out->error_code = ERR_POLICY_VIOLATION;
         request_reply(req);
         return;
     }
     mutex_lock(&c->lock);
-    if (lane->thread == NULL) {
-        lane->checksums = checksums_new(c->replicas, lane->bytes_per_second, CHECKSUMS_JOB_BYTES);
-        lane->thread = scans_start();
+    if (pool->thread == NULL) {
+        pool->checksums = checksums_new(c->replicas, pool->bytes_per_second, CHECKSUMS_JOB_BYTES);
+        pool->thread = scans_start();
     }
     mutex_unlock(&c->lock);
-    req->state = lane->checksums;
-    scans_reply(lane->thread, req, fill);
+    req->state = pool->checksums;
+    scans_reply(pool->thread, req, fill);
 }

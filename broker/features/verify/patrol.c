@@ -27,7 +27,7 @@ struct doubt {
 };
 
 /* The connection to one broker. */
-struct line {
+struct connection {
     struct patrol *patrol;
     int32_t node_id;
     struct client *client;
@@ -46,7 +46,7 @@ struct patrol {
     VEC(struct place) due;
     size_t planned, equal; /* partitions of this pass */
     struct map doubts;     /* struct place -> struct doubt */
-    VEC(struct line *) lines;
+    VEC(struct connection *) connections;
     bool comparing;
     struct place place;
     struct comparison comparison;
@@ -122,27 +122,27 @@ static void go_on(struct patrol *p)
 
 static void answered(void *arg, int err, const void *response)
 {
-    struct line *line = arg;
-    struct patrol *p = line->patrol;
+    struct connection *connection = arg;
+    struct patrol *p = connection->patrol;
     if (p->stopped)
         return;
     if (err == 0)
-        comparison_answer(&p->comparison, line->asked, response);
+        comparison_answer(&p->comparison, connection->asked, response);
     else
-        comparison_drop(&p->comparison, line->asked, VERDICT_DOWN);
+        comparison_drop(&p->comparison, connection->asked, VERDICT_DOWN);
     if (--p->awaited == 0)
         go_on(p);
 }
 
-static struct line *line_get(struct patrol *p, int32_t node_id)
+static struct connection *connection_get(struct patrol *p, int32_t node_id)
 {
-    FOR_EACH (line, p->lines.items, p->lines.count)
-        if ((*line)->node_id == node_id)
-            return *line;
-    struct line *line = mem_alloc(sizeof(*line));
-    *line = (struct line){.patrol = p, .node_id = node_id};
-    vec_push(&p->lines, line);
-    return line;
+    FOR_EACH (connection, p->connections.items, p->connections.count)
+        if ((*connection)->node_id == node_id)
+            return *connection;
+    struct connection *connection = mem_alloc(sizeof(*connection));
+    *connection = (struct connection){.patrol = p, .node_id = node_id};
+    vec_push(&p->connections, connection);
+    return connection;
 }
 
 static void ask_all(struct patrol *p, const struct image *img) ON(NET)
@@ -150,18 +150,19 @@ static void ask_all(struct patrol *p, const struct image *img) ON(NET)
     struct comparison *c = &p->comparison;
     FOR_EACH (r, c->replicas.items, c->replicas.count) {
         const struct image_broker *b = image_find_broker(img, r->node_id);
-        struct line *line = line_get(p, r->node_id);
+        struct connection *connection = connection_get(p, r->node_id);
         if (!r->asked)
             continue;
         if (b == NULL || b->fenced ||
             !peers_connect_as_node(p->parts.peers, p->parts.thread, b, "millrace-verify",
-                                   &line->client)) {
+                                   &connection->client)) {
             comparison_drop(c, r, VERDICT_DOWN);
             continue;
         }
-        line->asked = r;
+        connection->asked = r;
         p->awaited++;
-        client_send(line->client, API_CHECKSUM_REPLICA, 0, &c->question, ANSWER_MS, answered, line);
+        client_send(connection->client, API_CHECKSUM_REPLICA, 0, &c->question, ANSWER_MS, answered,
+                    connection);
     }
     if (p->awaited == 0)
         go_on(p);
@@ -251,9 +252,9 @@ static void end(void *arg)
     thread_assert(&NET);
     p->stopped = true;
     event_free(p->timer);
-    FOR_EACH (line, p->lines.items, p->lines.count) {
-        client_free((*line)->client);
-        free(*line);
+    FOR_EACH (connection, p->connections.items, p->connections.count) {
+        client_free((*connection)->client);
+        free(*connection);
     }
 }
 
@@ -265,7 +266,7 @@ void patrol_stop(struct patrol *p)
     MAP_FOR_EACH (entry, &p->doubts)
         free(entry->value);
     map_deinit(&p->doubts);
-    vec_deinit(&p->lines);
+    vec_deinit(&p->connections);
     vec_deinit(&p->due);
     comparison_deinit(&p->comparison);
     free(p);

@@ -27,18 +27,19 @@ static const struct why_queue *queue_of(struct gathering *g, struct slice name)
 {
     struct request *req = g->req;
     int count;
-    const struct queue_row *rows = census_of(req->state, name, &count);
+    const struct queue_row *rows = queue_stats_of(req->state, name, &count);
     if (count == 0)
         return NULL;
     struct queue_row *shown = describe_queues_queue_row_array(&req->arena, count);
     struct share_settings *settings = arena_need(&req->arena, sizeof(*settings));
     struct why_queue *q = arena_need(&req->arena, sizeof(*q));
     *settings = share_settings_of(&req->node->config, req->image, name);
-    *q = (struct why_queue){shown, 0, settings,
-                            sight_allows(g->sight, ACL_GROUP, name, ACL_DESCRIBE_CONFIGS)};
+    *q =
+        (struct why_queue){shown, 0, settings,
+                           visibility_allows(g->visibility, ACL_GROUP, name, ACL_DESCRIBE_CONFIGS)};
     FOR_EACH (row, rows, count)
-        if (sight_allows(g->sight, ACL_TOPIC, row->topic, ACL_DESCRIBE))
-            shown[q->count++] = q->shows_settings ? *row : census_without_settings(*row);
+        if (visibility_allows(g->visibility, ACL_TOPIC, row->topic, ACL_DESCRIBE))
+            shown[q->count++] = q->shows_settings ? *row : queue_stats_without_settings(*row);
     return q;
 }
 
@@ -49,7 +50,7 @@ static enum error_code group_explain(struct gathering *g, struct why *w, struct 
     if (quorum_read_offsets(g->parts->quorum, name, w->arena, &offsets, &count) < 0)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     FOR_EACH (o, offsets, count)
-        if (sight_allows(g->sight, ACL_TOPIC, o->topic, ACL_DESCRIBE))
+        if (visibility_allows(g->visibility, ACL_TOPIC, o->topic, ACL_DESCRIBE))
             offsets[shown++] = *o;
     w->queue = queue_of(g, name);
     return why_group(w, name, offsets, shown);
@@ -77,14 +78,14 @@ static void fill(struct gathering *g)
     struct why w = {.arena = &req->arena,
                     .now_ms = clock_wall_ms(),
                     .img = req->image,
-                    .sight = g->sight,
+                    .visibility = g->visibility,
                     .controller = status.leader_id,
                     .votes = quorum_status_votes(&status, id_of(g->question.subject)),
                     .events = g->events,
                     .events_count = g->events_count};
-    if (sight_allows(g->sight, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
+    if (visibility_allows(g->visibility, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
         w.settings = &settings;
-    if (sight_allows(g->sight, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE))
+    if (visibility_allows(g->visibility, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE))
         w.causes = causes_read(req->image, req->node->self.troubles, &req->arena);
     FOR_EACH (s, g->merge.sources, g->merge.count)
         why_learn(&w, &s->facts);
@@ -133,9 +134,9 @@ static void begin(struct request *req)
 HANDLER(explain)
 {
     thread_assert(&NET);
-    struct census *census = census_new(&req->arena, req->image);
+    struct queue_stats *stats = queue_stats_new(&req->arena, req->image);
     if (slice_equals_text(in->resource, "group") &&
         access_shows(req, ACL_GROUP, in->subject, ACL_DESCRIBE))
-        census_want(census, in->subject);
-    census_gather(census, req, req->node->shares, req->node->facts->peers, begin);
+        queue_stats_want(stats, in->subject);
+    queue_stats_gather(stats, req, req->node->queues, req->node->facts->peers, begin);
 }

@@ -7,7 +7,7 @@ HANDLER(alter_mirror)
 {
     thread_assert(&NET);
     if (req->image != NULL) {
-        moving_alter(req->node->moving, req);
+        mirror_control_alter(req->node->mirror_control, req);
         return;
     }
     out->error_code = ERR_BROKER_NOT_AVAILABLE;
@@ -18,7 +18,7 @@ HANDLER(describe_mirrors)
 {
     thread_assert(&NET);
     if (req->image != NULL) {
-        moving_describe(req->node->moving, req);
+        mirror_control_describe(req->node->mirror_control, req);
         return;
     }
     out->error_code = ERR_BROKER_NOT_AVAILABLE;
@@ -28,6 +28,6 @@ HANDLER(describe_mirrors)
 HANDLER(mirror_progress)
 {
     thread_assert(&NET);
-    moving_progress(req->node->moving, in, &req->arena, out);
+    mirror_control_progress(req->node->mirror_control, in, &req->arena, out);
     request_reply(req);
 }

@@ -10,7 +10,7 @@
 
 struct listing {
     struct request *req;
-    const struct census *census;
+    const struct queue_stats *stats;
     const struct access_view *view;
     VEC(struct describe_queues_queue) queues;
 };
@@ -48,10 +48,10 @@ static void seen(void *arg, struct slice id, const struct group_share *g)
     if (!slice_is_null(in->group))
         members_fill(&req->arena, g, &q);
     int count;
-    const struct queue_row *rows = census_of(l->census, id, &count);
+    const struct queue_row *rows = queue_stats_of(l->stats, id, &count);
     FOR_EACH (row, rows, count)
         if (access_view_shows(l->view, ACL_TOPIC, row->topic, ACL_DESCRIBE))
-            out->rows[out->rows_count++] = open ? *row : census_without_settings(*row);
+            out->rows[out->rows_count++] = open ? *row : queue_stats_without_settings(*row);
     q.rows_count = out->rows_count - q.first_row;
     vec_push(&l->queues, q);
 }
@@ -63,7 +63,7 @@ static void fill(struct request *req)
     struct describe_queues_response *out = req->out;
     struct listing *l = req->state;
     int count;
-    (void)census_of(l->census, in->group, &count);
+    (void)queue_stats_of(l->stats, in->group, &count);
     out->rows = describe_queues_queue_row_array(&req->arena, count);
     out->error_code = (int16_t)groups_share_stored(req->node->groups, in->group, seen, l);
     out->queues = describe_queues_queue_array(&req->arena, (int32_t)l->queues.count);
@@ -80,7 +80,7 @@ static void counted(struct request *req)
 {
     thread_assert(&NET);
     struct listing *l = arena_need(&req->arena, sizeof(*l));
-    *l = (struct listing){.req = req, .census = req->state, .view = access_view(req)};
+    *l = (struct listing){.req = req, .stats = req->state, .view = access_view(req)};
     req->state = l;
     scans_reply(req->node->scans, req, fill);
 }
@@ -98,14 +98,14 @@ HANDLER(describe_queues)
         request_reply(req);
         return;
     }
-    struct census *census = census_new(&req->arena, req->image);
-    census_want(census, in->group);
-    census_gather(census, req, req->node->shares, req->node->facts->peers, counted);
+    struct queue_stats *stats = queue_stats_new(&req->arena, req->image);
+    queue_stats_want(stats, in->group);
+    queue_stats_gather(stats, req, req->node->queues, req->node->facts->peers, counted);
 }
 
 HANDLER(queue_figures)
 {
     thread_assert(&NET);
-    *out = census_own(req->node->shares, in, &req->arena);
+    *out = queue_stats_own(req->node->queues, in, &req->arena);
     request_reply(req);
 }

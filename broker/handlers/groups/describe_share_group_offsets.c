@@ -25,11 +25,11 @@ static void partition_fill(const struct queue_row *row,
 }
 
 /* Topics that the client may not describe are left out. */
-static void all_fill(struct request *req, const struct census *census,
+static void all_fill(struct request *req, const struct queue_stats *stats,
                      struct describe_share_group_offsets_group_result *out) ON(NET)
 {
     int count;
-    const struct queue_row *rows = census_of(census, out->group_id, &count);
+    const struct queue_row *rows = queue_stats_of(stats, out->group_id, &count);
     out->topics = describe_share_group_offsets_topic_result_array(&req->arena, count);
     struct describe_share_group_offsets_partition *all =
         describe_share_group_offsets_partition_array(&req->arena, count);
@@ -43,7 +43,7 @@ static void all_fill(struct request *req, const struct census *census,
     }
 }
 
-static void topic_fill(struct request *req, const struct census *census, struct slice group,
+static void topic_fill(struct request *req, const struct queue_stats *stats, struct slice group,
                        const struct describe_share_group_offsets_topic *t,
                        struct describe_share_group_offsets_topic_result *out) ON(NET)
 {
@@ -59,7 +59,7 @@ static void topic_fill(struct request *req, const struct census *census, struct 
             &out->partitions[out->partitions_count++];
         o->partition_index = *index;
         o->error_code = (int16_t)err;
-        partition_fill(census_find(census, group, out->topic_id, *index), o);
+        partition_fill(queue_stats_find(stats, group, out->topic_id, *index), o);
     }
 }
 
@@ -68,7 +68,7 @@ static void fill(struct request *req)
     thread_assert(&NET);
     const struct describe_share_group_offsets_request *in = req->in;
     struct describe_share_group_offsets_response *out = req->out;
-    const struct census *census = req->state;
+    const struct queue_stats *stats = req->state;
     for (int32_t i = 0; i < in->groups_count; i++) {
         const struct describe_share_group_offsets_group *g = &in->groups[i];
         struct describe_share_group_offsets_group_result *o = &out->groups[i];
@@ -77,12 +77,12 @@ static void fill(struct request *req)
         if (o->error_code != ERR_NONE)
             continue;
         if (g->topics_count < 0) {
-            all_fill(req, census, o);
+            all_fill(req, stats, o);
             continue;
         }
         o->topics = describe_share_group_offsets_topic_result_array(&req->arena, g->topics_count);
         FOR_EACH (t, g->topics, g->topics_count)
-            topic_fill(req, census, g->group_id, t, &o->topics[o->topics_count++]);
+            topic_fill(req, stats, g->group_id, t, &o->topics[o->topics_count++]);
     }
     request_reply(req);
 }
@@ -90,7 +90,7 @@ static void fill(struct request *req)
 HANDLER(describe_share_group_offsets)
 {
     thread_assert(&NET);
-    struct census *census = census_new(&req->arena, req->image);
+    struct queue_stats *stats = queue_stats_new(&req->arena, req->image);
     bool enabled = shares_enabled(req->image);
     out->groups = describe_share_group_offsets_group_result_array(&req->arena, in->groups_count);
     FOR_EACH (g, in->groups, in->groups_count) {
@@ -101,9 +101,9 @@ HANDLER(describe_share_group_offsets)
         if (err == ERR_NONE && g->topics_count < 0)
             err = groups_check_fetch(req->node->groups, g->group_id, SLICE_NULL, -1);
         if (err == ERR_NONE)
-            census_want(census, g->group_id);
+            queue_stats_want(stats, g->group_id);
         out->groups[out->groups_count].group_id = g->group_id;
         out->groups[out->groups_count++].error_code = (int16_t)err;
     }
-    census_gather(census, req, req->node->shares, req->node->facts->peers, fill);
+    queue_stats_gather(stats, req, req->node->queues, req->node->facts->peers, fill);
 }

@@ -39,7 +39,8 @@ HANDLER(join_group)
     enum error_code err = access_check(req, ACL_GROUP, in->group_id, ACL_READ);
     if (err == ERR_NONE && in->protocols_count > PROTOCOLS_MAX)
         err = ERR_INVALID_REQUEST;
-    if (err == ERR_NONE && moving_holds_group(req->node->moving, req->image, in->group_id))
+    if (err == ERR_NONE &&
+        mirror_control_holds_group(req->node->mirror_control, req->image, in->group_id))
         err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err != ERR_NONE) {
         joined(req,

@@ -234,9 +234,9 @@ static enum error_code fetch_queue(struct request *req, const struct offset_fetc
     return named_fill(req, in, &all, o);
 }
 
-/* `census` may be NULL. */
+/* `stats` may be NULL. */
 static void fetch_group(struct request *req, const struct offset_fetch_group *in, bool stable,
-                        const struct census *census, struct offset_fetch_group_result *o)
+                        const struct queue_stats *stats, struct offset_fetch_group_result *o)
 {
     thread_assert(&NET);
     o->group_id = in->group_id;
@@ -246,7 +246,7 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
         o->error_code = (int16_t)groups_check_fetch(req->node->groups, in->group_id, in->member_id,
                                                     in->member_epoch);
     int count = 0;
-    const struct queue_row *queue = census ? census_of(census, in->group_id, &count) : NULL;
+    const struct queue_row *queue = stats ? queue_stats_of(stats, in->group_id, &count) : NULL;
     if (count > 0 && shows_lag(req, in->group_id)) {
         if (o->error_code == ERR_NONE)
             o->error_code = (int16_t)fetch_queue(req, in, queue, count, o);
@@ -331,14 +331,14 @@ static bool may_speak_soon(const struct request *req, const struct offset_fetch_
     return !slice_is_null(group) && groups_may_speak_soon(req->node->groups, group);
 }
 
-static void group_fill(struct request *req, int32_t i, const struct census *census)
+static void group_fill(struct request *req, int32_t i, const struct queue_stats *stats)
 {
     const struct offset_fetch_request *in = req->in;
     struct offset_fetch_response *out = req->out;
     out->groups[i].group_id = in->groups[i].group_id;
     out->groups[i].error_code = (int16_t)room(req);
     if (out->groups[i].error_code == ERR_NONE)
-        fetch_group(req, &in->groups[i], in->require_stable, census, &out->groups[i]);
+        fetch_group(req, &in->groups[i], in->require_stable, stats, &out->groups[i]);
 }
 
 static void one_group(struct request *req, int32_t i)
@@ -348,7 +348,7 @@ static void one_group(struct request *req, int32_t i)
         group_fill(req, i, NULL);
 }
 
-/* req->state is the census, or NULL. */
+/* req->state is the statistics, or NULL. */
 static void fill(struct request *req)
 {
     thread_assert(&NET);
@@ -373,13 +373,13 @@ static void fill(struct request *req)
     request_reply_each(req, in->groups_count, one_group);
 }
 
-static void census_add(struct request *req, struct slice group) ON(NET)
+static void queue_stats_add(struct request *req, struct slice group) ON(NET)
 {
     if (!shows_lag(req, group) || !access_shows(req, ACL_GROUP, group, ACL_DESCRIBE))
         return;
     if (req->state == NULL)
-        req->state = census_new(&req->arena, req->image);
-    census_want(req->state, group);
+        req->state = queue_stats_new(&req->arena, req->image);
+    queue_stats_want(req->state, group);
 }
 
 /*
@@ -396,11 +396,11 @@ static void answer(struct request *req)
         return;
     }
     if (req->header.api_version < VERSION_GROUPS)
-        census_add(req, in->group_id);
+        queue_stats_add(req, in->group_id);
     FOR_EACH (group, in->groups, in->groups_count)
-        census_add(req, group->group_id);
+        queue_stats_add(req, group->group_id);
     if (req->state != NULL)
-        census_gather(req->state, req, req->node->shares, req->node->facts->peers, fill);
+        queue_stats_gather(req->state, req, req->node->queues, req->node->facts->peers, fill);
     else
         fill(req);
 }

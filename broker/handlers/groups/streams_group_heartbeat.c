@@ -103,8 +103,8 @@ static void create(struct request *req, struct submissions *all, int32_t i)
         c.configs[c.configs_count++] =
             (struct image_config){config->key, config_value_trim(config->value)};
     char reason[200] = "";
-    struct tiering_status store;
-    tiering_status(req->parts->tiering, &store);
+    struct tiers_status store;
+    tiers_status(req->parts->tiers, &store);
     s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] = (int16_t)topic_tier_check_create(req->parts->config, req->image, &c,
@@ -212,7 +212,7 @@ HANDLER(streams_group_heartbeat)
     if (err == ERR_NONE)
         err = streams_request_check(in, &req->arena, &message);
     if (err == ERR_NONE && in->member_epoch == 0 &&
-        moving_holds_group(req->node->moving, req->image, in->group_id))
+        mirror_control_holds_group(req->node->mirror_control, req->image, in->group_id))
         err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err != ERR_NONE) {
         refuse(req, err, message);

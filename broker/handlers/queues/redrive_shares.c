@@ -41,7 +41,7 @@ HANDLER(redrive_shares)
         return;
     }
     request_hold(req);
-    shares_redrive(req->node->shares, &(struct shares_redrive){.group = in->group_id,
+    queues_redrive(req->node->queues, &(struct queues_redrive){.group = in->group_id,
                                                                .topic_id = in->topic_id,
                                                                .partition = in->partition,
                                                                .offsets = in->offsets,

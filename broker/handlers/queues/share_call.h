@@ -32,7 +32,7 @@ struct share_call {
     bool has_acks;
     int32_t lock_ms; /* of a queue that the request has used; 0: there was none */
     void (*stored)(struct request *req);
-    _Atomic int open; /* waits for the homes */
+    _Atomic int open; /* waits for the state partitions */
     struct leader_hints hints;
 };
 

@@ -3,8 +3,8 @@
  *
  * When the acknowledgements are stored, the request goes through its session's partitions, round
  * after round, until it has records or its time is up. Each request begins at another partition.
- * Between rounds it has a seat in the line of each queue. Records are sent from the page cache, as
- * in Fetch, unless their batches are trimmed. A round does not wait for a disk.
+ * Between rounds it has a seat in the wait list of each queue. Records are sent from the page
+ * cache, as in Fetch, unless their batches are trimmed. A round does not wait for a disk.
  *
  * Some troubles usually pass within a moment: a queue that is not there yet, a lease that is being
  * renewed. They are reported only when the time is up. A client would ask again at once, or give up
@@ -122,7 +122,7 @@ static void results_fill(struct fetch_state *st)
 static void answer(struct request *req, struct fetch_state *st) ON(NET)
 {
     struct share_fetch_response *out = req->out;
-    sessions_leave(shares_sessions(req->node->shares), &st->call.session, st->call.view.turn);
+    sessions_leave(queues_sessions(req->node->queues), &st->call.session, st->call.view.turn);
     parts_leave(st);
     FOR_EACH (p, st->parts, st->parts_count)
         queue_unref(p->queue);
@@ -141,7 +141,7 @@ static void part_find(struct fetch_state *st, int32_t i, struct fetch_round *rou
     struct part *p = &st->parts[i];
     struct share_place place;
     enum error_code err = share_call_place(&st->call, st->call.view.partitions[i], &place);
-    struct queue *q = place.row != NULL ? shares_find(st->call.req->node->shares, place.row) : NULL;
+    struct queue *q = place.row != NULL ? queues_find(st->call.req->node->queues, place.row) : NULL;
     if (q != p->queue)
         part_leave(p);
     queue_unref(p->queue);

@@ -19,5 +19,6 @@ HANDLER(store_shares)
 {
     thread_assert(&NET);
     request_hold(req);
-    homes_serve(req->node->homes, &(struct home_call){in, out, &req->arena, served, req});
+    queue_states_serve(req->node->queue_states,
+                       &(struct state_call){in, out, &req->arena, served, req});
 }

@@ -47,8 +47,8 @@ static enum error_code delete_below(struct request *req, const struct image_topi
     if (err == ERR_NONE) {
         int64_t wanted = in->offset == -1 ? log_start : in->offset;
         o->low_watermark = log_start;
-        tiering_raise_start(req->node->quorum, r, wanted,
-                            config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS));
+        tiers_raise_start(req->node->quorum, r, wanted,
+                          config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS));
         request_await_low_watermark(req, r, wanted, &o->error_code);
     }
     replica_unref(r);

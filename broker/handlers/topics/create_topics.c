@@ -134,8 +134,8 @@ static bool settle_early(struct request *req, const struct map *named, const str
         return true;
     }
     char reason[200] = "";
-    struct tiering_status store;
-    tiering_status(req->parts->tiering, &store);
+    struct tiers_status store;
+    tiers_status(req->parts->tiers, &store);
     o->error_code = (int16_t)metadata_check_create_topic(req->image, c, reason);
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)topic_tier_check_create(req->parts->config, req->image, c,

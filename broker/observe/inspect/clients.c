@@ -6,7 +6,7 @@
 #include "broker/observe/inspect/figures.h"
 #include "proto/base/clock.h"
 
-struct census {
+struct queue_stats {
     struct arena *arena;
     struct net_thread *thread;
     struct map clients; /* all its texts -> struct inspect_broker_client */
@@ -27,7 +27,7 @@ static bool is_broker(const struct conn *c)
            strcasecmp(listener_name(c->listener), config->inter_broker_listener) == 0;
 }
 
-static void count_one(struct census *all, const struct conn *c, int64_t now_ms)
+static void count_one(struct queue_stats *all, const struct conn *c, int64_t now_ms)
 {
     struct inspect_broker_client seen = {.address = conn_address(c),
                                          .listener = slice_from_text(listener_name(c->listener)),
@@ -58,7 +58,7 @@ static void count_one(struct census *all, const struct conn *c, int64_t now_ms)
 /* Runs on the thread that owns the connections. */
 static void count_thread(void *arg)
 {
-    struct census *all = arg;
+    struct queue_stats *all = arg;
     int64_t now_ms = clock_monotonic_ms();
     LIST_FOR_EACH (c, &all->thread->conns, struct conn, link)
         if (c->proxy == NULL && !is_broker(c))
@@ -69,7 +69,7 @@ void figures_fill_clients(struct request *req)
 {
     struct inspect_broker_response *out = req->out;
     const struct net *net = req->parts->net;
-    struct census all = {.arena = &req->arena};
+    struct queue_stats all = {.arena = &req->arena};
     for (int i = 0; i < net->count; i++) {
         all.thread = &net->threads[i];
         if (all.thread != net_control_thread(net))

@@ -22,7 +22,7 @@ struct subject {
 struct history {
     struct quorum *quorum;
     struct replicas *replicas;
-    struct shares *shares;
+    struct queues *queues;
     int64_t began_ms;
     pthread_t thread;
     struct rest rest;
@@ -145,7 +145,7 @@ static void queue_measure(struct history *h, struct slice group)
     struct arena arena;
     int32_t count;
     arena_init(&arena, 0);
-    const struct queue_figures *figures = shares_figures(h->shares, group, &arena, &count);
+    const struct queue_figures *figures = queues_figures(h->queues, group, &arena, &count);
     FOR_EACH (f, figures, count) {
         if (!f->loaded)
             continue;
@@ -178,9 +178,9 @@ static void measure(struct history *h, const struct image *img)
             all.lag += group_measure(h, img, *group);
         forget(h, HISTORY_GROUP);
     }
-    const struct image_share *shares = image_shares(img, &count);
-    FOR_EACH (share, shares, count)
-        if (share == shares || !slice_equal(share[-1].group, share->group))
+    const struct image_share *queues = image_shares(img, &count);
+    FOR_EACH (share, queues, count)
+        if (share == queues || !slice_equal(share[-1].group, share->group))
             queue_measure(h, share->group);
     forget(h, HISTORY_QUEUE);
     note(h, HISTORY_BROKER, SLICE(""), &all);
@@ -208,12 +208,12 @@ static void history_loop(void *arg)
 }
 
 struct history *history_start(struct quorum *quorum, struct replicas *replicas,
-                              struct shares *shares)
+                              struct queues *queues)
 {
     struct history *h = mem_zalloc(sizeof(*h));
     *h = (struct history){.quorum = quorum,
                           .replicas = replicas,
-                          .shares = shares,
+                          .queues = queues,
                           .began_ms = clock_monotonic_ms(),
                           .rings_left = RINGS_MAX,
                           .broker_rings_left = MEASURES};

@@ -25,11 +25,11 @@ enum measure {
 enum queue_measure { QUEUE_AVAILABLE, QUEUE_HELD, QUEUE_DELAYED, QUEUE_ARCHIVING, QUEUE_MEASURES };
 
 struct history;
-struct shares;
+struct queues;
 
 /* Starts the thread that measures. The other functions may run on any thread. */
 struct history *history_start(struct quorum *quorum, struct replicas *replicas,
-                              struct shares *shares);
+                              struct queues *queues);
 void history_stop(struct history *h); /* frees it; NULL is allowed */
 
 /* The broker's name is empty. */

@@ -16,7 +16,7 @@ struct searcher {
 struct inspector {
     struct quorum *quorum;
     struct replicas *replicas;
-    struct shares *shares;
+    struct queues *queues;
     struct mutex lock;
     /* set once, under the lock */
     struct history *history;
@@ -31,12 +31,12 @@ struct round {
 };
 
 struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
-                                struct shares *shares)
+                                struct queues *queues)
 {
     struct inspector *in = mem_zalloc(sizeof(*in));
     in->quorum = quorum;
     in->replicas = replicas;
-    in->shares = shares;
+    in->queues = queues;
     mutex_init(&in->lock);
     return in;
 }
@@ -45,7 +45,7 @@ void inspector_start(struct inspector *in)
 {
     mutex_lock(&in->lock);
     if (in->history == NULL) {
-        in->history = history_start(in->quorum, in->replicas, in->shares);
+        in->history = history_start(in->quorum, in->replicas, in->queues);
         in->figures = scans_start();
         FOR_EACH (s, in->searchers, SEARCHERS)
             s->thread = scans_start();

@@ -3,11 +3,11 @@
 
 #include "broker/core/requests/request.h"
 
-struct shares;
+struct queues;
 struct inspector;
 
 struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
-                                struct shares *shares);
+                                struct queues *queues);
 /* Starts the threads, and with them the history, unless they run. Any thread. */
 void inspector_start(struct inspector *in);
 /* Call it after server_stop(), before the network threads stop. */

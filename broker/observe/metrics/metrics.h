@@ -14,7 +14,7 @@ struct config;
 struct budget;
 struct handler;
 struct metrics;
-struct moving;
+struct mirror_control;
 struct self;
 struct quorum;
 struct replicas;
@@ -23,7 +23,7 @@ struct groups;
 struct patrol;
 struct peers;
 struct telemetry;
-struct tiering;
+struct tiers;
 struct wiring;
 struct scans;
 struct net;
@@ -37,14 +37,14 @@ struct metrics_parts {
     struct quorum *quorum;
     struct replicas *replicas;
     struct groups *groups;
-    struct shares *shares;
+    struct queues *queues;
     struct telemetry *telemetry;
     struct budget *memory;
     struct peers *peers; /* connections to other brokers */
     struct wiring *wiring;
-    struct tiering *tiering; /* NULL: there is no store */
+    struct tiers *tiers; /* NULL: there is no store */
     const struct patrol *patrol;
-    struct moving *moving;
+    struct mirror_control *mirror_control;
     const struct net *net; /* the threads that serve clients */
     struct scans *scans;   /* reads the metadata's tables */
     bool partitions;       /* metrics.partitions: there are series for single partitions */

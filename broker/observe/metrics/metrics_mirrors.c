@@ -87,7 +87,7 @@ static void look(const struct metrics_parts *from, const struct image *img, stru
         if (!paused && (MIRROR_BIT(m->state) & MIRROR_COPYING) != 0)
             in.topics[in.topics_count++] = (*topic)->id;
     }
-    moving_progress(from->moving, &in, arena, &s->progress);
+    mirror_control_progress(from->mirror_control, &in, arena, &s->progress);
     if (paused || !mirror_copies(s->mirror, "groups"))
         s->progress.offsets_age_ms = -1;
 }

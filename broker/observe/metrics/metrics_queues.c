@@ -90,7 +90,7 @@ struct metric_table metrics_queues_table(const struct metrics_queues *q)
 void metrics_queues_print(const struct metrics_parts *from, struct exposition *e)
 {
     static const char RECORDS[] = "millrace_queue_records_total";
-    struct shares_totals totals = shares_totals(from->shares);
+    struct queues_totals totals = queues_totals(from->queues);
     const struct share_counts *c = &totals.records;
     const struct {
         const char *event;

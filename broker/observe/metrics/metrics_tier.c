@@ -43,9 +43,9 @@ static bool row_read(const struct metrics_parts *from, struct row *row)
     int64_t object_bytes = config_number(from->config, CONFIG_TIER_OBJECT_BYTES), *f = row->figures;
     bool any = false;
     for (int32_t i = 0; i < row->topic->partitions_count; i++) {
-        struct tiering_partition p;
+        struct tiers_partition p;
         const struct image_tier *head = row->topic->partitions[i].tier;
-        if (!tiering_partition(from->tiering, row->topic->id, i, &p))
+        if (!tiers_partition(from->tiers, row->topic->id, i, &p))
             continue;
         any = true;
         f[LAG_BYTES] += p.overdue ? p.lag_bytes : 0;
@@ -94,10 +94,10 @@ static void count(struct exposition *e, const char *name, const char *help, int6
 
 void metrics_tier_print(const struct metrics_parts *from, struct exposition *e)
 {
-    struct tiering_status s;
-    if (!tiering_status(from->tiering, &s))
+    struct tiers_status s;
+    if (!tiers_status(from->tiers, &s))
         return;
-    const struct tiering_calls *puts = &s.calls[STORE_PUT], *deletes = &s.calls[STORE_DELETE];
+    const struct tiers_calls *puts = &s.calls[STORE_PUT], *deletes = &s.calls[STORE_DELETE];
     int64_t failing_ms = MAX(s.failing_ms, s.reads_failing_ms);
     count(e, KAFKA "copybytes_total", "Bytes written to the store.", puts->bytes);
     count(e, KAFKA "copyrequests_total", "Writes to the store.", puts->requests);

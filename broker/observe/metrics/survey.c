@@ -47,7 +47,7 @@ struct survey {
     VEC(struct survey_partition *) partitions;
     VEC(struct leader *) leaders;
     VEC(struct question *) questions;
-    struct census *census;
+    struct queue_stats *stats;
     int open;                /* questions without an answer */
     void (*next)(void *arg); /* what follows the last answer */
     bool busy;               /* the scans thread has it, or `next` is about to run */
@@ -117,10 +117,10 @@ static void tables_read(void *arg)
         FOR_EACH (id, ids, count)
             group_read(s, *id);
     if (s->options.queues) {
-        census_want(s->census, SLICE_NULL);
+        queue_stats_want(s->stats, SLICE_NULL);
         struct queue_figures_response own =
-            census_own(s->from.shares, census_question(s->census), &s->arena);
-        census_take(s->census, &own);
+            queue_stats_own(s->from.queues, queue_stats_question(s->stats), &s->arena);
+        queue_stats_take(s->stats, &own);
     }
     net_call(s->thread, leaders_ask, s);
 }
@@ -258,7 +258,7 @@ static void queues_answered(void *arg, int err, const void *response)
 {
     struct survey *s = arg;
     if (err == 0)
-        census_take(s->census, response);
+        queue_stats_take(s->stats, response);
     answer_came(s);
 }
 
@@ -276,7 +276,7 @@ static void queues_ask(struct survey *s)
                                    "millrace-metrics", &l->as_node))
             continue;
         s->open++;
-        client_send(l->as_node, API_QUEUE_FIGURES, 0, census_question(s->census), ANSWER_MS_MAX,
+        client_send(l->as_node, API_QUEUE_FIGURES, 0, queue_stats_question(s->stats), ANSWER_MS_MAX,
                     queues_answered, s);
     }
 }
@@ -436,7 +436,7 @@ struct survey *survey_start(const struct metrics_parts *from, struct net_thread 
                          .busy = true};
     arena_init(&s->arena, 0);
     s->img = quorum_image(from->quorum);
-    s->census = census_new(&s->arena, s->img);
+    s->stats = queue_stats_new(&s->arena, s->img);
     if (s->img != NULL)
         scans_run(from->scans, tables_read, s);
     else
@@ -479,7 +479,7 @@ struct survey_partition *const *survey_partitions(const struct survey *s, size_t
 const struct queue_row *survey_queues(const struct survey *s, size_t *count)
 {
     int rows_count;
-    const struct queue_row *rows = census_of(s->census, SLICE_NULL, &rows_count);
+    const struct queue_row *rows = queue_stats_of(s->stats, SLICE_NULL, &rows_count);
     *count = (size_t)rows_count;
     return rows;
 }

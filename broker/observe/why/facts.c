@@ -28,12 +28,11 @@ static int64_t time_at(struct reading *reading, struct replica *r, int64_t offse
     return offset >= 0 && reading->times++ < TIMES_MAX ? replica_time_at(r, offset) : -1;
 }
 
-static void tier_note(struct tiering *tiering, struct node_facts_replica *out)
+static void tier_note(struct tiers *tiers, struct node_facts_replica *out)
 {
-    struct tiering_partition p;
-    struct tiering_status s;
-    if (!tiering_partition(tiering, out->topic_id, out->partition, &p) ||
-        !tiering_status(tiering, &s))
+    struct tiers_partition p;
+    struct tiers_status s;
+    if (!tiers_partition(tiers, out->topic_id, out->partition, &p) || !tiers_status(tiers, &s))
         return;
     out->unsent_bytes = p.lag_bytes;
     out->store_fails = p.failing || s.failing_ms >= 0 || s.reads_failing_ms >= 0;
@@ -62,7 +61,7 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
         if (with_age && out.start_offset < out.watermark)
             out.oldest_ms = time_at(reading, r, out.start_offset);
     }
-    tier_note(reading->parts->tiering, &out);
+    tier_note(reading->parts->tiers, &out);
     if (view.online)
         vec_push(&reading->replicas, out);
     replica_unref(r);

@@ -11,7 +11,7 @@ struct facts_parts {
     struct quorum *quorum;
     struct replicas *replicas;
     struct groups *groups;
-    struct tiering *tiering; /* NULL: this node has no store */
+    struct tiers *tiers; /* NULL: this node has no store */
 };
 
 #define FACTS_LIMIT_MAX 1000

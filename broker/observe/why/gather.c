@@ -58,7 +58,7 @@ static void finish(void *arg, struct events_table *table)
             g->unavailable[g->unavailable_count++] = s->node;
     int32_t count = merge_events(&g->merge, in.explains ? INT32_MAX : in.limit, arena, &g->events);
     FOR_EACH (row, g->events, count) {
-        if (!sight_reduce(g->sight, arena, row))
+        if (!visibility_reduce(g->visibility, arena, row))
             continue;
         row->text = events_row_sentence(arena, row);
         g->events[g->events_count++] = *row;
@@ -170,13 +170,13 @@ enum error_code gather_begin(const struct gathering *wanted, struct slice cursor
 {
     struct request *req = wanted->req;
     struct slice name = wanted->question.subject;
-    enum acl_resource resource = sight_resource(wanted->question.resource, &name);
+    enum acl_resource resource = visibility_resource(wanted->question.resource, &name);
     enum error_code err = access_check(req, resource, name, ACL_DESCRIBE);
     if (err != ERR_NONE || req->image == NULL)
         return err != ERR_NONE ? err : ERR_BROKER_NOT_AVAILABLE;
     struct gathering *g = arena_need(&req->arena, sizeof(*g));
     *g = *wanted;
-    g->sight = (struct sight){view_allows, access_view(req)};
+    g->visibility = (struct visibility){view_allows, access_view(req)};
     g->merge.began_ms = clock_wall_ms();
     sources_find(g);
     if (merge_cursor_read(&g->merge, cursor) < 0)

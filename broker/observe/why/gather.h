@@ -19,7 +19,7 @@ struct gathering {
 
     /* set for fill() */
     struct merge merge;
-    struct sight sight;
+    struct visibility visibility;
     struct events_row *events; /* as the client may see them, with their sentences */
     int32_t events_count;
     int32_t *unavailable;

@@ -2,7 +2,7 @@
  * other users, and of the topics of a group. The values of settings need DESCRIBE_CONFIGS. */
 #include "broker/observe/why/visibility.h"
 
-enum acl_resource sight_resource(struct slice resource, struct slice *name)
+enum acl_resource visibility_resource(struct slice resource, struct slice *name)
 {
     if (name->size > 0 && slice_equals_text(resource, "topic"))
         return ACL_TOPIC;
@@ -24,14 +24,14 @@ static struct slice topic_of(struct slice entry)
 }
 
 /* Keeps the entries of visible topics. An error in parentheses belongs to the entry before it. */
-static struct slice list_reduce(struct sight s, struct arena *arena, struct slice list)
+static struct slice list_reduce(struct visibility s, struct arena *arena, struct slice list)
 {
     struct buffer b = {0};
     bool shown = false;
     for (struct slice entry; slice_next(&list, ' ', &entry) && entry.size > 0;) {
         struct slice topic = topic_of(entry);
         if (entry.data[0] != '(')
-            shown = topic.size > 0 && sight_allows(s, ACL_TOPIC, topic, ACL_DESCRIBE);
+            shown = topic.size > 0 && visibility_allows(s, ACL_TOPIC, topic, ACL_DESCRIBE);
         if (shown)
             buffer_printf(&b, "%s" SLICE_FMT, b.size > 0 ? " " : "", SLICE_ARG(entry));
         else if (entry.data[entry.size - 1] == '.')
@@ -42,22 +42,22 @@ static struct slice list_reduce(struct sight s, struct arena *arena, struct slic
     return kept;
 }
 
-bool sight_reduce(struct sight s, struct arena *arena, struct events_row *row)
+bool visibility_reduce(struct visibility s, struct arena *arena, struct events_row *row)
 {
     struct slice name = row->subject;
-    enum acl_resource resource = sight_resource(row->resource, &name);
-    if (!sight_allows(s, resource, name, ACL_DESCRIBE) ||
+    enum acl_resource resource = visibility_resource(row->resource, &name);
+    if (!visibility_allows(s, resource, name, ACL_DESCRIBE) ||
         (slice_equals_text(row->resource, "transaction") &&
-         !sight_allows(s, ACL_TRANSACTIONAL_ID, row->subject, ACL_DESCRIBE)))
+         !visibility_allows(s, ACL_TRANSACTIONAL_ID, row->subject, ACL_DESCRIBE)))
         return false;
-    bool all = sight_allows(s, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE);
+    bool all = visibility_allows(s, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE);
     bool settings = slice_equals_text(row->kind, "config") ||
                     slice_equals_text(row->kind, "topic") || slice_equals_text(row->kind, "quota");
     bool producers = resource == ACL_TOPIC && slice_equals_text(row->kind, "transaction");
     if (!all)
         row->principal = row->address = SLICE("");
-    if ((settings && !sight_allows(s, resource, name, ACL_DESCRIBE_CONFIGS)) ||
-        (producers && !sight_allows(s, ACL_TOPIC, name, ACL_READ)))
+    if ((settings && !visibility_allows(s, resource, name, ACL_DESCRIBE_CONFIGS)) ||
+        (producers && !visibility_allows(s, ACL_TOPIC, name, ACL_READ)))
         row->old_value = row->new_value = SLICE("");
     if (slice_equals_text(row->kind, "offsets")) {
         row->old_value = all ? list_reduce(s, arena, row->old_value) : SLICE("");

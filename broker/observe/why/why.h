@@ -29,7 +29,7 @@ struct why {
     struct arena *arena;
     int64_t now_ms; /* wall clock */
     const struct image *img;
-    struct sight sight;
+    struct visibility visibility;
     const struct config_node *settings; /* NULL: the client may not see the topic's settings */
     int32_t controller;                 /* -1: none */
     bool votes;                         /* the broker that is explained is a voter */

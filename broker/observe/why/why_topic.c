@@ -82,7 +82,8 @@ void why_move(struct why *w, const struct image_topic *topic, int32_t index)
     }
     FOR_EACH (id, awaited, count)
         replica_tell(w, topic, index, *id);
-    if (is_throttled(topic) && sight_allows(w->sight, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
+    if (is_throttled(topic) &&
+        visibility_allows(w->visibility, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
         why_more(w, " The topic has a replication throttle.");
 }
 
@@ -95,7 +96,8 @@ bool why_transaction(struct why *w, const struct image_topic *topic, int32_t ind
     why_say(w, WHY_PROBLEM,
             "Consumers with read_committed cannot read " SLICE_FMT "-%d beyond offset %lld.",
             SLICE_ARG(topic->name), index, (long long)r->txn_offset);
-    if (sight_allows(w->sight, ACL_TOPIC, topic->name, ACL_READ)) /* as for DescribeProducers */
+    if (visibility_allows(w->visibility, ACL_TOPIC, topic->name,
+                          ACL_READ)) /* as for DescribeProducers */
         why_more(w, " Producer %lld has an open transaction there, whose first record is %s old.",
                  (long long)r->txn_producer, why_duration(w, w->now_ms - r->txn_ms));
     else

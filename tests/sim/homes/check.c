@@ -15,16 +15,16 @@ static bool pictures_equal(const struct picture *a, const struct picture *b)
     return memcmp(a, b, sizeof(*a)) == 0;
 }
 
-void check_loaded(struct world *w, struct leader *l, const struct home_value *snapshot,
+void check_loaded(struct world *w, struct leader *l, const struct state_value *snapshot,
                   const struct share_update *state)
 {
     struct picture p = {.start_offset = -1};
-    struct home_walk walk = {.rest = snapshot->updates};
+    struct state_walk walk = {.rest = snapshot->updates};
     struct share_range range;
     l->found = p;
-    if (home_walk_update(&walk))
+    if (state_walk_update(&walk))
         picture_apply(&l->found, &(struct share_update){.start_offset = walk.start_offset});
-    while (home_walk_range(&walk, &range))
+    while (state_walk_range(&walk, &range))
         picture_apply(&l->found, &(struct share_update){walk.start_offset, &range, 1});
     if (state != NULL)
         picture_apply(&p, state);
@@ -52,7 +52,7 @@ static bool has_left(const struct leader *l, int64_t from, const struct picture 
     return has;
 }
 
-/* In this simulation, tickets grow with the home's log. */
+/* In this simulation, tickets grow with the state partition's log. */
 static bool comes_before(const struct leader *a, const struct leader *b)
 {
     return a->queue == b->queue && a->claim.state_epoch == b->claim.state_epoch &&

@@ -49,20 +49,20 @@ void post(struct world *w, struct message *m)
 
 /* --- A partition's log --- */
 
-static struct home_epoch_end epoch_end(const struct queue *q, int32_t asked)
+static struct state_epoch_end epoch_end(const struct queue *q, int32_t asked)
 {
-    struct home_epoch_end end = {asked, 0};
+    struct state_epoch_end end = {asked, 0};
     for (int64_t o = 0; o < q->end_offset && q->epochs[o] <= asked; o++)
-        end = (struct home_epoch_end){q->epochs[o], o + 1};
+        end = (struct state_epoch_end){q->epochs[o], o + 1};
     return end;
 }
 
-static struct home_stamp stamp_of(const struct leader *l)
+static struct state_partition_stamp stamp_of(const struct leader *l)
 {
     if (l->ended || l->claim.end_offset == 0)
         return l->claim.stamp;
     int32_t epoch = l->queue->epochs[l->claim.end_offset - 1];
-    return (struct home_stamp){epoch, epoch_end(l->queue, epoch - 1).end_offset};
+    return (struct state_partition_stamp){epoch, epoch_end(l->queue, epoch - 1).end_offset};
 }
 
 /* --- Leaders --- */
@@ -72,7 +72,7 @@ static void leader_begin(struct world *w, struct queue *q)
     struct leader *l = mem_zalloc(sizeof(*l));
     l->id = (int)w->leaders.count;
     l->queue = q;
-    home_claim_init(&l->claim, q->state_epoch);
+    state_claim_init(&l->claim, q->state_epoch);
     vec_push(&w->leaders, l);
     if (q->leader != NULL && q->leader->claim.ticket < 0)
         q->leader->ended = true;
@@ -112,7 +112,7 @@ static void leader_update(struct world *w, struct leader *l)
     }
     memset(q->told, true, (size_t)from);
     picture_apply(&p, &u);
-    home_claim_update(&l->claim, (int64_t)l->pictures.count, &u);
+    state_claim_update(&l->claim, (int64_t)l->pictures.count, &u);
     vec_push(&l->pictures, p);
 }
 
@@ -121,15 +121,15 @@ static void leader_step(struct world *w, struct leader *l)
     if (l->claim.ticket >= 0 && w->now_ms < END_MS - 200 && draw(w, 8) == 0)
         leader_update(w, l);
     if (l->call != 0 && w->now_ms >= l->gives_up_ms) {
-        home_claim_failed(&l->claim);
+        state_claim_failed(&l->claim);
         l->call = 0;
         w->counters[REPEATS]++;
     }
-    if (l->call != 0 || !home_claim_waits(&l->claim))
+    if (l->call != 0 || !state_claim_waits(&l->claim))
         return;
     struct message m = {.leader = l, .call = l->call = ++w->calls};
     l->gives_up_ms = w->now_ms + ANSWER_MS;
-    home_claim_ask(&l->claim, stamp_of(l), &m.bytes);
+    state_claim_ask(&l->claim, stamp_of(l), &m.bytes);
     post(w, &m);
 }
 
@@ -143,17 +143,17 @@ static void leader_answered(struct world *w, struct leader *l, const struct mess
         if (l->queue->leader == l)
             leader_begin(w, l->queue);
     } else if (l->claim.ticket >= 0) {
-        home_claim_stored(&l->claim);
+        state_claim_stored(&l->claim);
         note(w, "leader %d has stored up to %ld", l->id, (long)l->claim.stored);
         w->counters[STORED]++;
     } else {
-        struct home_value v;
+        struct state_value v;
         struct arena arena;
         arena_init(&arena, 0);
-        CHECK(home_value_decode(buffer_slice(&m->bytes), &v) == 0);
-        struct home_epoch_end end = epoch_end(l->queue, v.stamp.leader_epoch);
+        CHECK(state_value_decode(buffer_slice(&m->bytes), &v) == 0);
+        struct state_epoch_end end = epoch_end(l->queue, v.stamp.leader_epoch);
         note(w, "leader %d is loaded", l->id);
-        check_loaded(w, l, &v, home_claim_loaded(&l->claim, &v, end, &arena));
+        check_loaded(w, l, &v, state_claim_loaded(&l->claim, &v, end, &arena));
         arena_deinit(&arena);
         w->counters[LOADS]++;
     }
@@ -172,7 +172,7 @@ static void fault(struct world *w)
     struct queue *q = &w->queues[draw(w, QUEUES)];
     int kind = draw(w, 10);
     if (kind < 4) {
-        home_fails_over(w, w->unclean_home && kind < 2);
+        state_fails_over(w, w->unclean_home && kind < 2);
         return;
     }
     if (kind == 4) {
@@ -180,7 +180,7 @@ static void fault(struct world *w)
         q->state_epoch++;
         w->counters[RESETS]++;
         if (draw(w, 2) == 0) /* else the claim is faster */
-            home_forgets(w);
+            state_forgets(w);
     } else if (kind < 7 && w->unclean_logs) {
         leaders_end(w, q);
         q->end_offset -= draw(w, MIN(q->end_offset, 12) + 1);
@@ -209,13 +209,13 @@ static void step(struct world *w)
             continue;
         vec_remove(&w->messages, i);
         if (!m.is_answer)
-            home_asked(w, &m);
+            state_asked(w, &m);
         else if (m.call == m.leader->call && !m.leader->ended)
             leader_answered(w, m.leader, &m);
         buffer_deinit(&m.bytes);
     }
     if (w->healing || draw(w, 3) == 0)
-        home_commits(w);
+        state_commits(w);
 }
 
 static void plan_draw(struct world *w, uint64_t seed)
@@ -238,7 +238,7 @@ static void print_plan(uint64_t seed)
 static void world_free(struct world *w)
 {
     FOR_EACH (l, w->leaders.items, w->leaders.count) {
-        home_claim_deinit(&(*l)->claim);
+        state_claim_deinit(&(*l)->claim);
         vec_deinit(&(*l)->pictures);
         free(*l);
     }
@@ -254,7 +254,7 @@ static void world_free(struct world *w)
     vec_deinit(&w->messages);
     vec_deinit(&w->parked);
     vec_deinit(&w->log);
-    home_deinit(&w->home);
+    state_partition_deinit(&w->state_partition);
 }
 
 static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAILURE_SIZE])
@@ -262,19 +262,19 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     struct world w = {.counters = counters, .failure = failure};
     failure[0] = '\0';
     plan_draw(&w, seed);
-    home_init(&w.home, TAIL_BYTES);
+    state_partition_init(&w.state_partition, TAIL_BYTES);
     for (int i = 0; i < QUEUES; i++) {
-        home_key_encode(&w.queues[i].key, &(struct home_key){{{1}}, i, SLICE("a:group")});
+        state_key_encode(&w.queues[i].key, &(struct state_key){{{1}}, i, SLICE("a:group")});
         leader_begin(&w, &w.queues[i]);
     }
     while (w.now_ms < END_MS && failure[0] == '\0')
         step(&w);
     check_history(&w);
     FOR_EACH (q, w.queues, QUEUES)
-        if (home_claim_waits(&q->leader->claim))
+        if (state_claim_waits(&q->leader->claim))
             fail(&w, "leader %d still waits", q->leader->id);
-    if (home_log_bytes(&w) > 2 * TAIL_BYTES + 4 * QUEUES * OFFSETS * 29)
-        fail(&w, "the home's log has grown to %ld bytes", (long)home_log_bytes(&w));
+    if (state_partition_log_bytes(&w) > 2 * TAIL_BYTES + 4 * QUEUES * OFFSETS * 29)
+        fail(&w, "the home's log has grown to %ld bytes", (long)state_partition_log_bytes(&w));
     counters[SIMULATED_MS] += w.now_ms;
     world_free(&w);
     return failure[0] == '\0';

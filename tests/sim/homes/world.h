@@ -1,5 +1,5 @@
-/* run.c has the leaders and the faults, state_partition.c the home and its log, check.c the
- * promises. */
+/* run.c has the leaders and the faults, state_partition.c the state partition and its log, check.c
+ * the promises. */
 #pragma once
 
 #include "proto/base/rng.h"
@@ -53,11 +53,11 @@ struct queue {
 struct leader {
     int id;
     struct queue *queue;
-    struct home_claim claim;
+    struct state_claim claim;
     bool ended;
     int call; /* the number of the question under way; 0: none */
     int64_t gives_up_ms;
-    struct picture found;         /* at the home */
+    struct picture found;         /* at the state partition */
     VEC(struct picture) pictures; /* after the load, and after each update */
 };
 
@@ -67,7 +67,8 @@ struct message {
     int call;
     bool is_answer;
     enum error_code err;
-    int64_t end_offset; /* an answer waits until the home's log is committed up to here */
+    int64_t
+        end_offset; /* an answer waits until the state partition's log is committed up to here */
     int64_t cut_offset;
     struct buffer bytes;
 };
@@ -85,8 +86,8 @@ struct world {
     VEC(struct message) messages;
     int calls;
 
-    struct home home;
-    int32_t home_epoch;
+    struct state_partition state_partition;
+    int32_t state_epoch;
     VEC(struct buffer) log; /* batches */
     int64_t end_offset, committed, cut_offset;
     int64_t cut_needs; /* the end of the log when that cut was decided */
@@ -98,13 +99,13 @@ void note(struct world *w, const char *fmt, ...) PRINTF(2, 3);
 void fail(struct world *w, const char *fmt, ...) PRINTF(2, 3);
 void post(struct world *w, struct message *m); /* takes its bytes */
 
-void home_asked(struct world *w, const struct message *question);
-void home_commits(struct world *w);
-void home_fails_over(struct world *w, bool unclean);
-void home_forgets(struct world *w);
-int64_t home_log_bytes(const struct world *w);
+void state_asked(struct world *w, const struct message *question);
+void state_commits(struct world *w);
+void state_fails_over(struct world *w, bool unclean);
+void state_forgets(struct world *w);
+int64_t state_partition_log_bytes(const struct world *w);
 
 void picture_apply(struct picture *p, const struct share_update *update);
-void check_loaded(struct world *w, struct leader *l, const struct home_value *snapshot,
+void check_loaded(struct world *w, struct leader *l, const struct state_value *snapshot,
                   const struct share_update *state);
 void check_history(struct world *w);

@@ -1,4 +1,4 @@
-/* The leader around the real state, and a home that stores its updates in order. */
+/* The leader around the real state, and a state partition that stores its updates in order. */
 #include "tests/sim/shares/world.h"
 
 struct span leader_span(const struct world *w, int64_t offset)
@@ -12,14 +12,14 @@ struct span leader_span(const struct world *w, int64_t offset)
 static void load(struct world *w)
 {
     VEC(struct share_range) ranges = {0};
-    RANGES_FOR_EACH (s, &w->home, SPAN_ANY, w->home_start) {
+    RANGES_FOR_EACH (s, &w->state_partition, SPAN_ANY, w->state_partition_start) {
         vec_push(&ranges, s.range);
         w->counters[COUNT_letter_resumed] += s.range.state == SHARE_ARCHIVING;
         FOR_EACH (b, w->batches.items, w->batches.count)
             w->counters[COUNT_loaded_in_batch] +=
                 b->first_offset < s.range.end_offset && s.range.end_offset < b->end_offset;
     }
-    struct share_update state = {w->home_start, ranges.items, (int32_t)ranges.count};
+    struct share_update state = {w->state_partition_start, ranges.items, (int32_t)ranges.count};
     share_init(&w->sp, &state, false, &w->rules, world_time(w));
     vec_deinit(&ranges);
 }
@@ -28,7 +28,7 @@ void leader_start(struct world *w)
 {
     if (w->started)
         return;
-    if (w->home_start >= 0)
+    if (w->state_partition_start >= 0)
         load(w);
     else /* `latest` */
         share_init(&w->sp, &(struct share_update){.start_offset = w->log_end}, true, &w->rules,
@@ -90,20 +90,20 @@ static void finished_check(struct world *w, int64_t first_offset, int64_t end_of
 static void update_store(struct world *w)
 {
     struct sent_update *u = &w->sent.items[0];
-    EXPECT(w, u->start_offset >= w->home_start || u->redrive, "the stored start falls");
-    finished_check(w, w->home_start, u->start_offset);
+    EXPECT(w, u->start_offset >= w->state_partition_start || u->redrive, "the stored start falls");
+    finished_check(w, w->state_partition_start, u->start_offset);
     FOR_EACH (r, u->ranges.items, u->ranges.count) {
         if (r->state == SHARE_FINISHED)
             finished_check(w, r->first_offset, r->end_offset);
-        ranges_put(&w->home, &(struct span){.range = *r});
+        ranges_put(&w->state_partition, &(struct span){.range = *r});
     }
-    w->home_start = u->start_offset;
-    ranges_erase(&w->home, 0, w->home_start);
+    w->state_partition_start = u->start_offset;
+    ranges_erase(&w->state_partition, 0, w->state_partition_start);
     vec_deinit(&u->ranges);
     vec_remove(&w->sent, 0);
 }
 
-void home_store(struct world *w)
+void state_store(struct world *w)
 {
     if (w->sent.count == 0)
         return;
@@ -122,7 +122,7 @@ void leader_crash(struct world *w)
         vec_deinit(&u->ranges);
     COUNT(w, crashes);
     line_end(w);
-    w->counters[COUNT_start_lost] += w->started && w->home_start < 0;
+    w->counters[COUNT_start_lost] += w->started && w->state_partition_start < 0;
     w->counters[COUNT_ack_unanswered] += w->answers.count > 0;
     vec_clear(&w->sent);
     vec_clear(&w->answers);
@@ -187,7 +187,7 @@ void leader_redrive(struct world *w)
 /* A letter is written only for a record that is stored as archiving. */
 void leader_write_letter(struct world *w)
 {
-    RANGES_FOR_EACH (s, &w->home, SPAN_ANY, w->home_start) {
+    RANGES_FOR_EACH (s, &w->state_partition, SPAN_ANY, w->state_partition_start) {
         if (s.range.state != SHARE_ARCHIVING || draw(w, 2) == 0)
             continue;
         for (int64_t offset = s.range.first_offset; offset < s.range.end_offset; offset++)

@@ -9,8 +9,8 @@
 /* Each is the mean number of steps between two such events. 0: it does not happen. */
 struct plan {
     int64_t crash, close, compact, deletion, redrive, configure, crowd;
-    int64_t home_slowness;
-    int64_t home_ms; /* the home stores nothing before this time */
+    int64_t state_slowness;
+    int64_t state_ms; /* the state partition stores nothing before this time */
     struct share_rules rules;
 };
 
@@ -53,8 +53,8 @@ static struct plan plan_draw(struct world *w, uint64_t seed)
     p.redrive = maybe(w, 50, 300);
     p.configure = maybe(w, 100, 500);
     p.crowd = maybe(w, 50, 300);
-    p.home_slowness = 1 + maybe(w, 1, 12);
-    p.home_ms = maybe(w, 1, 3000);
+    p.state_slowness = 1 + maybe(w, 1, 12);
+    p.state_ms = maybe(w, 1, 3000);
     p.rules.lock_ms = 100 + (int32_t)draw(w, 2000);
     p.rules.delivery_limit = 2 + (int32_t)draw(w, 6);
     p.rules.locks_max = 5 + (int32_t)draw(w, 80);
@@ -138,8 +138,8 @@ static void step(struct world *w, const struct plan *p, bool calm)
     if (happens(w, 10))
         leader_write_letter(w);
     for (int i = 0; i < 3; i++)
-        if (calm || (w->now_ms >= p->home_ms && happens(w, p->home_slowness)))
-            home_store(w);
+        if (calm || (w->now_ms >= p->state_ms && happens(w, p->state_slowness)))
+            state_store(w);
 }
 
 static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAILURE_SIZE])
@@ -150,15 +150,16 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     w->counters = counters;
     w->failure = failure;
     w->rules = p.rules;
-    share_line_init(&w->line);
-    w->home_start = w->first_start = -1;
+    wait_list_init(&w->line);
+    w->state_partition_start = w->first_start = -1;
     while (failure[0] == '\0' && w->now_ms < FAULTS_MS)
         step(w, &p, false);
     configure(w, false);
     while (failure[0] == '\0' && w->now_ms < END_MS &&
-           (w->home_start < w->log_end || w->sent.count))
+           (w->state_partition_start < w->log_end || w->sent.count))
         step(w, &p, true);
-    EXPECT(w, w->home_start == w->log_end, "%ld is never finished", (long)w->home_start);
+    EXPECT(w, w->state_partition_start == w->log_end, "%ld is never finished",
+           (long)w->state_partition_start);
     EXPECT(w, w->sp.ranges.count == 1 && w->sp.keys.count == 0, "memory stays in use");
     counters[COUNT_simulated_ms] += w->now_ms;
     leader_crash(w);
@@ -169,7 +170,7 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     vec_deinit(&w->answers);
     vec_deinit(&w->look.notes);
     share_take_deinit(&w->take);
-    ranges_deinit(&w->home);
+    ranges_deinit(&w->state_partition);
     free(w);
     return failure[0] == '\0';
 }

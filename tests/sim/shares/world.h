@@ -2,7 +2,7 @@
  * Everything of one seed.
  *   run.c      the plan, and what happens when
  *   log.c      the partition: batches, transactions, compaction
- *   leader.c   the real state, its home and its dead letters
+ *   leader.c   the real state, its state partition and its dead letters
  *   line.c     fetches that wait for records
  *   member.c   fetches and acknowledgements, and what they may get
  */
@@ -115,13 +115,13 @@ struct world {
     VEC(struct sent_update) sent;
     VEC(struct answer) answers;
     VEC(struct share_range) held[MEMBERS + 1]; /* as the members see it */
-    struct share_line line;
+    struct wait_list line;
     struct waiting waiting[MEMBERS + 1];
     int64_t arrivals;
 
-    struct ranges home;
-    int64_t home_start;  /* -1: nothing is stored */
-    int64_t first_start; /* of the first delivery; -1: there was none */
+    struct ranges state_partition;
+    int64_t state_partition_start; /* -1: nothing is stored */
+    int64_t first_start;           /* of the first delivery; -1: there was none */
 };
 
 #define COUNT(w, name)            ((w)->counters[COUNT_##name]++)
@@ -154,7 +154,7 @@ void leader_redrive(struct world *w);
 void leader_write_letter(struct world *w);
 struct span leader_span(const struct world *w, int64_t offset);
 /* Stores the oldest update. */
-void home_store(struct world *w);
+void state_store(struct world *w);
 
 /* The member fetches, unless its fetch waits and is not called. It waits if it gets nothing. */
 void line_fetch(struct world *w, int member);

@@ -11,170 +11,173 @@
 
 /* --- ACLs --- */
 
-static struct slice acl_key(struct errand *e, const struct acl *a)
+static struct slice acl_key(struct mirror_task *task, const struct acl *a)
 {
-    return arena_printf(&e->arena, "%d %d %d %d %zu %zu " SLICE_FMT SLICE_FMT SLICE_FMT,
+    return arena_printf(&task->arena, "%d %d %d %d %zu %zu " SLICE_FMT SLICE_FMT SLICE_FMT,
                         a->resource, a->pattern, a->operation, a->permission, a->name.size,
                         a->principal.size, SLICE_ARG(a->name), SLICE_ARG(a->principal),
                         SLICE_ARG(a->host));
 }
 
-static void acl_tell(struct errand *e, const struct acl *a, const char *state)
+static void acl_tell(struct mirror_task *task, const struct acl *a, const char *state)
 {
-    errand_problem(e, "The ACL that %s " SLICE_FMT " %s on %s " SLICE_FMT " %s.",
-                   a->permission == ACL_ALLOW ? "allows" : "denies", SLICE_ARG(a->principal),
-                   acl_operation_name(a->operation), acl_resource_name(a->resource),
-                   SLICE_ARG(a->name), state);
+    task_problem(task, "The ACL that %s " SLICE_FMT " %s on %s " SLICE_FMT " %s.",
+                 a->permission == ACL_ALLOW ? "allows" : "denies", SLICE_ARG(a->principal),
+                 acl_operation_name(a->operation), acl_resource_name(a->resource),
+                 SLICE_ARG(a->name), state);
 }
 
 struct acls {
     VEC(struct acl) list;
 };
 
-static void acls_note(struct errand *e, const struct acls *acls, struct slice value)
+static void acls_note(struct mirror_task *task, const struct acls *acls, struct slice value)
 {
     FOR_EACH (acl, acls->list.items, acls->list.count)
-        ledger_put(e, LEDGER_ACL, acl_key(e, acl), value);
+        ledger_put(task, LEDGER_ACL, acl_key(task, acl), value);
 }
 
-static bool acls_submit(struct errand *e, const struct acls *acls, bool create)
+static bool acls_submit(struct mirror_task *task, const struct acls *acls, bool create)
 {
     for (size_t from = 0; from < acls->list.count; from += ACLS_AT_ONCE) {
         struct change_acls c = {acls->list.items + from,
                                 (int32_t)MIN(acls->list.count - from, ACLS_AT_ONCE)};
         struct buffer command = {0};
         (create ? command_encode_create_acls : command_encode_delete_acls)(&command, &c);
-        errand_submit(e, &command, "change the ACLs of mirror", e->name);
+        task_submit(task, &command, "change the ACLs of mirror", task->name);
     }
-    return errand_wait(e);
+    return task_wait(task);
 }
 
 /* The ledger is written before and after, so that a controller that dies in between neither loses
  * an ACL nor forgets whose it is. Denials come first, so that nothing is open for a moment. */
-static bool acls_change(struct errand *e, const struct acls new[2], const struct acls *gone)
+static bool acls_change(struct mirror_task *task, const struct acls new[2], const struct acls *gone)
 {
     for (int i = 0; i < 2; i++) {
-        acls_note(e, &new[i], SLICE("begun"));
-        if (!errand_wait(e) || !acls_submit(e, &new[i], true))
+        acls_note(task, &new[i], SLICE("begun"));
+        if (!task_wait(task) || !acls_submit(task, &new[i], true))
             return false;
-        acls_note(e, &new[i], SLICE("made"));
+        acls_note(task, &new[i], SLICE("made"));
     }
-    acls_note(e, gone, SLICE("begun"));
-    if (!errand_wait(e) || !acls_submit(e, gone, false))
+    acls_note(task, gone, SLICE("begun"));
+    if (!task_wait(task) || !acls_submit(task, gone, false))
         return false;
-    acls_note(e, gone, SLICE_NULL);
-    return errand_wait(e);
+    acls_note(task, gone, SLICE_NULL);
+    return task_wait(task);
 }
 
 /* Returns false if the ACL cannot be copied. */
-static bool acl_see(struct errand *e, const struct acl *acl, struct map *there, struct acls new[2])
+static bool acl_see(struct mirror_task *task, const struct acl *acl, struct map *there,
+                    struct acls new[2])
 {
-    struct slice key = acl_key(e, acl), noted = ledger_get(e, LEDGER_ACL, key);
-    bool here = image_has_acl(e->img, acl);
+    struct slice key = acl_key(task, acl), noted = ledger_get(task, LEDGER_ACL, key);
+    bool here = image_has_acl(task->img, acl);
     map_put(there, key, there);
     if (acl_wrong(acl) != NULL)
-        return errand_problem(
-            e,
+        return task_problem(
+            task,
             "An ACL of " SLICE_FMT
             " is not valid here: %s. Remove it at the source, or add --without acls.",
             SLICE_ARG(acl->principal), acl_wrong(acl));
     if (slice_equals_text(noted, "begun") || (slice_is_null(noted) && !here))
         vec_push(&new[acl->permission == ACL_ALLOW].list, *acl);
     else if (!here)
-        errand_note(e,
-                    "An ACL of " SLICE_FMT " on " SLICE_FMT
-                    " was removed here, and is not copied again.",
-                    SLICE_ARG(acl->principal), SLICE_ARG(acl->name));
+        task_note(task,
+                  "An ACL of " SLICE_FMT " on " SLICE_FMT
+                  " was removed here, and is not copied again.",
+                  SLICE_ARG(acl->principal), SLICE_ARG(acl->name));
     return true;
 }
 
-static bool acls_follow(struct errand *e, const struct describe_acls_response *out)
+static bool acls_follow(struct mirror_task *task, const struct describe_acls_response *out)
 {
     struct acls new[2] = {0}, gone = {0};
     struct map there = {0};
     bool valid = true;
     int count;
-    const struct acl *here = image_acls(e->img, &count);
+    const struct acl *here = image_acls(task->img, &count);
     FOR_EACH (r, out->resources, out->resources_count)
         FOR_EACH (it, r->acls, r->acls_count)
-            valid &= acl_see(e,
+            valid &= acl_see(task,
                              &(struct acl){(uint8_t)r->resource_type, (uint8_t)r->pattern_type,
                                            (uint8_t)it->operation, (uint8_t)it->permission_type,
                                            r->resource_name, it->principal, it->host},
                              &there, new);
     FOR_EACH (acl, here, count) {
-        struct slice key = acl_key(e, acl);
-        if (map_find(&there, key) == NULL && !slice_is_null(ledger_get(e, LEDGER_ACL, key)))
+        struct slice key = acl_key(task, acl);
+        if (map_find(&there, key) == NULL && !slice_is_null(ledger_get(task, LEDGER_ACL, key)))
             vec_push(&gone.list, *acl);
     }
-    bool done = e->dry || acls_change(e, new, &gone);
+    bool done = task->dry || acls_change(task, new, &gone);
     for (int i = 0; i < 3; i++) {
         struct acls *acls = i < 2 ? &new[i] : &gone;
-        FOR_EACH (acl, acls->list.items, e->dry && e->exists ? acls->list.count : 0)
-            acl_tell(e, acl, i < 2 ? "is missing here" : "is gone at the source");
+        FOR_EACH (acl, acls->list.items, task->dry && task->exists ? acls->list.count : 0)
+            acl_tell(task, acl, i < 2 ? "is missing here" : "is gone at the source");
         vec_deinit(&acls->list);
     }
     map_deinit(&there);
     return done && valid;
 }
 
-static bool acls_ask_and_follow(struct errand *e, int32_t *count)
+static bool acls_ask_and_follow(struct mirror_task *task, int32_t *count)
 {
     struct describe_acls_request in = {.resource_type_filter = ACL_ANY_RESOURCE,
                                        .pattern_type_filter = ACL_ANY_PATTERN,
                                        .operation = ACL_ANY_OPERATION,
                                        .permission_type = ACL_ANY_PERMISSION};
     *count = 0;
-    if (!errand_copies(e, "acls"))
+    if (!task_copies(task, "acls"))
         return true;
-    const struct describe_acls_response *out = errand_ask(e, SOURCE_ANY, API_DESCRIBE_ACLS, &in);
+    const struct describe_acls_response *out = task_ask(task, SOURCE_ANY, API_DESCRIBE_ACLS, &in);
     if (out == NULL || out->error_code == ERR_SECURITY_DISABLED)
         return out != NULL;
     if (out->error_code != ERR_NONE)
-        return errand_denied(e, out->error_code, "its ACLs",
-                             "DESCRIBE on the cluster. Or add --without acls");
+        return task_denied(task, out->error_code, "its ACLs",
+                           "DESCRIBE on the cluster. Or add --without acls");
     FOR_EACH (r, out->resources, out->resources_count)
         *count += r->acls_count;
-    if (*count > 0 && config_text(e->parts->config, CONFIG_AUTHORIZER) == NULL)
-        return errand_problem(e, "The source has ACLs, and this cluster checks none, so everybody "
-                                 "could read the copy. Set authorizer.class.name, or add --without "
-                                 "acls.");
-    return acls_follow(e, out);
+    if (*count > 0 && config_text(task->parts->config, CONFIG_AUTHORIZER) == NULL)
+        return task_problem(task,
+                            "The source has ACLs, and this cluster checks none, so everybody "
+                            "could read the copy. Set authorizer.class.name, or add --without "
+                            "acls.");
+    return acls_follow(task, out);
 }
 
-bool acls_copy(struct errand *e, int32_t *count)
+bool acls_copy(struct mirror_task *task, int32_t *count)
 {
-    bool copied = acls_ask_and_follow(e, count);
-    if (!e->dry)
-        e->acls = copied ? ACLS_COPIED : ACLS_FAILED;
+    bool copied = acls_ask_and_follow(task, count);
+    if (!task->dry)
+        task->acls = copied ? ACLS_COPIED : ACLS_FAILED;
     return copied;
 }
 
 /* --- Quotas --- */
 
-static struct slice quota_key(struct errand *e, struct slice entity, struct slice name)
+static struct slice quota_key(struct mirror_task *task, struct slice entity, struct slice name)
 {
-    return arena_printf(&e->arena, SLICE_FMT " of " SLICE_FMT, SLICE_ARG(name), SLICE_ARG(entity));
+    return arena_printf(&task->arena, SLICE_FMT " of " SLICE_FMT, SLICE_ARG(name),
+                        SLICE_ARG(entity));
 }
 
 /* A null value removes the quota. */
-static void quota_change(struct errand *e, struct slice entity, struct slice name,
+static void quota_change(struct mirror_task *task, struct slice entity, struct slice name,
                          struct slice value)
 {
     struct command_config_op op = {name, slice_is_null(value) ? CONFIG_DELETE : CONFIG_SET, value};
-    struct slice key = quota_key(e, entity, name);
+    struct slice key = quota_key(task, entity, name);
     struct buffer command = {0};
-    if (e->dry && e->exists)
-        errand_problem(e, "The quota " SLICE_FMT " differs.", SLICE_ARG(key));
-    if (e->dry)
+    if (task->dry && task->exists)
+        task_problem(task, "The quota " SLICE_FMT " differs.", SLICE_ARG(key));
+    if (task->dry)
         return;
     command_encode_alter_resource(
         &command, &(struct alter_resource){RESOURCE_QUOTA, entity, .ops = &op, .ops_count = 1});
-    errand_submit(e, &command, "change the quota", key);
-    ledger_put(e, LEDGER_QUOTA, key, value);
+    task_submit(task, &command, "change the quota", key);
+    ledger_put(task, LEDGER_QUOTA, key, value);
 }
 
-static void entry_follow(struct errand *e, const struct describe_client_quotas_entry *entry,
+static void entry_follow(struct mirror_task *task, const struct describe_client_quotas_entry *entry,
                          struct map *there)
 {
     struct quota_entity entity = {0};
@@ -187,44 +190,45 @@ static void entry_follow(struct errand *e, const struct describe_client_quotas_e
         err = quota_entity_check(&entity, reason);
     FOR_EACH (it, entry->values, entry->values_count) {
         if (err != ERR_NONE || quota_value_check(&entity, it->key, it->value, reason) != ERR_NONE) {
-            errand_note(e, "A quota is not valid here: %s", reason);
+            task_note(task, "A quota is not valid here: %s", reason);
             continue;
         }
-        struct slice name = quota_entity_encode(&entity, &e->arena);
-        struct slice key = quota_key(e, name, it->key), noted = ledger_get(e, LEDGER_QUOTA, key);
-        struct slice here = image_resource_config(e->img, RESOURCE_QUOTA, name, it->key);
-        struct slice value = arena_printf(&e->arena, "%.17g", it->value);
+        struct slice name = quota_entity_encode(&entity, &task->arena);
+        struct slice key = quota_key(task, name, it->key),
+                     noted = ledger_get(task, LEDGER_QUOTA, key);
+        struct slice here = image_resource_config(task->img, RESOURCE_QUOTA, name, it->key);
+        struct slice value = arena_printf(&task->arena, "%.17g", it->value);
         map_put(there, key, there);
         if (!slice_equal(noted, value) && (slice_is_null(here) || !slice_is_null(noted)))
-            quota_change(e, name, it->key, value);
+            quota_change(task, name, it->key, value);
     }
 }
 
-bool quotas_copy(struct errand *e, int32_t *count)
+bool quotas_copy(struct mirror_task *task, int32_t *count)
 {
-    const struct image_resources *all = e->img->resources;
+    const struct image_resources *all = task->img->resources;
     struct map there = {0};
     *count = 0;
-    if (!errand_copies(e, "quotas"))
+    if (!task_copies(task, "quotas"))
         return true;
-    const struct describe_client_quotas_response *out = errand_ask(
-        e, SOURCE_ANY, API_DESCRIBE_CLIENT_QUOTAS, &(struct describe_client_quotas_request){0});
+    const struct describe_client_quotas_response *out = task_ask(
+        task, SOURCE_ANY, API_DESCRIBE_CLIENT_QUOTAS, &(struct describe_client_quotas_request){0});
     if (out == NULL)
         return false;
     if (out->error_code != ERR_NONE)
-        return errand_denied(e, out->error_code, "its quotas",
-                             "DESCRIBE_CONFIGS on the cluster. Or add --without quotas");
+        return task_denied(task, out->error_code, "its quotas",
+                           "DESCRIBE_CONFIGS on the cluster. Or add --without quotas");
     FOR_EACH (entry, out->entries, out->entries_count)
-        entry_follow(e, entry, &there);
+        entry_follow(task, entry, &there);
     FOR_EACH (r, all != NULL ? all->items : NULL, all != NULL ? all->count : 0) {
         FOR_EACH (it, r->configs, r->kind == RESOURCE_QUOTA ? r->configs_count : 0) {
-            struct slice key = quota_key(e, r->name, it->name);
+            struct slice key = quota_key(task, r->name, it->name);
             if (map_find(&there, key) == NULL &&
-                slice_equal(ledger_get(e, LEDGER_QUOTA, key), it->value))
-                quota_change(e, r->name, it->name, SLICE_NULL);
+                slice_equal(ledger_get(task, LEDGER_QUOTA, key), it->value))
+                quota_change(task, r->name, it->name, SLICE_NULL);
         }
     }
     *count = (int32_t)there.count;
     map_deinit(&there);
-    return errand_wait(e);
+    return task_wait(task);
 }

@@ -1,6 +1,6 @@
 /*
- * Copies what is not a record. Each function compares the source with the errand's image, and
- * submits the difference. In a dry errand it reports the difference instead. It returns false after
+ * Copies what is not a record. Each function compares the source with the task's image, and
+ * submits the difference. In a dry task it reports the difference instead. It returns false after
  * a problem.
  */
 #pragma once
@@ -11,34 +11,35 @@
 
 /* The source's brokers and these topics. With count -1 all topics, and with `rights` also what the
  * mirror's user may do with them. NULL after a problem. */
-const struct metadata_response *topics_ask(struct errand *e, const struct image_topic **topics,
-                                           int32_t count, bool rights);
+const struct metadata_response *topics_ask(struct mirror_task *task,
+                                           const struct image_topic **topics, int32_t count,
+                                           bool rights);
 /* Whether the mirror's filter chooses this topic. */
-bool topics_choose(const struct errand *e, struct slice name);
-int16_t topics_replicas(const struct errand *e, const struct metadata_topic_result *source);
+bool topics_choose(const struct mirror_task *task, struct slice name);
+int16_t topics_replicas(const struct mirror_task *task, const struct metadata_topic_result *source);
 /* Adds partitions. Creates the chosen topics that are missing, but only after the ACLs were
  * copied. */
-bool topics_copy(struct errand *e, const struct metadata_response *m);
+bool topics_copy(struct mirror_task *task, const struct metadata_response *m);
 
 /* --- settings.c --- */
 
 /* The source's settings of these topics, in their order. An item is NULL after a problem. */
-const struct describe_configs_result **settings_ask(struct errand *e, const struct slice *names,
-                                                    int32_t count);
+const struct describe_configs_result **settings_ask(struct mirror_task *task,
+                                                    const struct slice *names, int32_t count);
 /* The settings that `topic` needs to behave as at the source. NULL: it is not created yet. */
-struct image_config *settings_wanted(struct errand *e, const struct image_topic *topic,
+struct image_config *settings_wanted(struct mirror_task *task, const struct image_topic *topic,
                                      const struct describe_configs_result *source, int32_t *count);
-bool settings_copy(struct errand *e, const struct image_topic **topics, int32_t count);
+bool settings_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count);
 
 /* --- access.c. *count is the number of ACLs or quotas at the source. --- */
 
-bool acls_copy(struct errand *e, int32_t *count);
-bool quotas_copy(struct errand *e, int32_t *count);
+bool acls_copy(struct mirror_task *task, int32_t *count);
+bool quotas_copy(struct mirror_task *task, int32_t *count);
 
 /* --- users.c --- */
 
 /* Stores the keys of SCRAM users. Users that exist here are kept, unless `replace` is set. */
-bool users_import(struct errand *e, const struct alter_mirror_user *users, int32_t count,
+bool users_import(struct mirror_task *task, const struct alter_mirror_user *users, int32_t count,
                   bool replace);
 /* Names the source's SCRAM users that cannot log in here. Returns their number; -1: not known. */
-int users_missing(struct errand *e, bool is_problem);
+int users_missing(struct mirror_task *task, bool is_problem);

@@ -16,8 +16,9 @@ enum ledger_kind {
     LEDGER_BACK = 'b',     /* of a topic's name: `mirror back` writes to the source */
 };
 
-/* Reads the errand's image. Null: there is no entry. */
-struct slice ledger_get(struct errand *e, enum ledger_kind kind, struct slice thing);
+/* Reads the task's image. Null: there is no entry. */
+struct slice ledger_get(struct mirror_task *task, enum ledger_kind kind, struct slice thing);
 /* Submits the change. A null value removes the entry. */
-void ledger_put(struct errand *e, enum ledger_kind kind, struct slice thing, struct slice value);
-void ledger_clear(struct errand *e);
+void ledger_put(struct mirror_task *task, enum ledger_kind kind, struct slice thing,
+                struct slice value);
+void ledger_clear(struct mirror_task *task);

@@ -13,7 +13,7 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/progress.h"
 
-#define COPIED         (-2) /* as expire_time_ms; it expires like -1 */
+#define COPIED         (-2) /* this expire_time_ms marks an offset that a mirror has copied */
 #define GROUPS_AT_ONCE 500
 #define PATIENCE_MS    10000 /* for a topic that is not here, or an offset beyond the end */
 
@@ -35,22 +35,22 @@ struct found {
 };
 
 struct round {
-    struct errand *e;
+    struct mirror_task *task;
     bool everyone, whole, returned;
     VEC(struct found) groups;
     struct groups_seen seen;
 };
 
-bool offsets_have_returned(struct errand *e)
+bool offsets_have_returned(struct mirror_task *task)
 {
-    FOR_EACH (topic, e->img->topics, e->img->topics_count)
-        if (errand_owns(e, *topic) && topic_is_mirrored(*topic) &&
+    FOR_EACH (topic, task->img->topics, task->img->topics_count)
+        if (task_owns(task, *topic) && topic_is_mirrored(*topic) &&
             topic_mirror_partition(*topic, 0).cuts)
             return true;
     return false;
 }
 
-bool offsets_are_ours(const struct moving_parts *parts, struct slice group, bool returned)
+bool offsets_are_ours(const struct mirror_control_parts *parts, struct slice group, bool returned)
 {
     struct arena arena;
     struct slice state = SLICE_NULL;
@@ -67,16 +67,16 @@ bool offsets_are_ours(const struct moving_parts *parts, struct slice group, bool
 
 static bool is_chosen(const struct round *r, struct slice id)
 {
-    const struct errand *e = r->e;
-    return (r->everyone || e->img->slots[image_slot_of(id)].node_id == e->parts->self->id) &&
-           (e->groups == NULL || topic_regex_matches(e->groups, id));
+    const struct mirror_task *task = r->task;
+    return (r->everyone || task->img->slots[image_slot_of(id)].node_id == task->parts->self->id) &&
+           (task->groups == NULL || topic_regex_matches(task->groups, id));
 }
 
 static void listed_take(struct round *r, int32_t broker, const struct list_groups_response *out,
                         struct map *gate)
 {
     if (out->error_code != ERR_NONE)
-        r->whole = errand_denied(r->e, out->error_code, "its groups", "DESCRIBE on the cluster");
+        r->whole = task_denied(r->task, out->error_code, "its groups", "DESCRIBE on the cluster");
     FOR_EACH (it, out->groups, out->groups_count) {
         bool shares = slice_equals_text(it->protocol_type, "share");
         if (!is_chosen(r, it->group_id))
@@ -94,9 +94,9 @@ static void listed_take(struct round *r, int32_t broker, const struct list_group
 /* No broker lists a group while its coordinator changes. So the coordinator is asked, too. */
 static void unlisted_add(struct round *r, struct map *gate)
 {
-    struct errand *e = r->e;
+    struct mirror_task *task = r->task;
     struct find_coordinator_request in = {.coordinator_keys =
-                                              ERRAND_ARRAY(e, struct slice, gate->count)};
+                                              TASK_ARRAY(task, struct slice, gate->count)};
     FOR_EACH (group, r->groups.items, r->groups.count)
         map_remove(gate, group->id);
     MAP_FOR_EACH (entry, gate) {
@@ -105,7 +105,8 @@ static void unlisted_add(struct round *r, struct map *gate)
             in.coordinator_keys[in.coordinator_keys_count++] = waiting->id;
     }
     const struct find_coordinator_response *out =
-        in.coordinator_keys_count > 0 ? errand_ask(e, SOURCE_ANY, API_FIND_COORDINATOR, &in) : NULL;
+        in.coordinator_keys_count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in)
+                                      : NULL;
     FOR_EACH (it, out != NULL ? out->coordinators : NULL,
               out != NULL ? out->coordinators_count : 0) {
         struct gate_group *waiting = map_remove(gate, it->key);
@@ -117,8 +118,8 @@ static void unlisted_add(struct round *r, struct map *gate)
 
 static void some_fetch(struct round *r, struct found *groups, int32_t count)
 {
-    struct errand *e = r->e;
-    struct offset_fetch_request in = {.groups = offset_fetch_group_array(&e->arena, count),
+    struct mirror_task *task = r->task;
+    struct offset_fetch_request in = {.groups = offset_fetch_group_array(&task->arena, count),
                                       .groups_count = count,
                                       .require_stable = !r->everyone};
     struct map by_id = {0};
@@ -127,18 +128,18 @@ static void some_fetch(struct round *r, struct found *groups, int32_t count)
         in.groups[i].topics_count = -1;
         map_put(&by_id, groups[i].id, &groups[i]);
     }
-    const struct offset_fetch_response *out = errand_ask(e, groups->broker, API_OFFSET_FETCH, &in);
+    const struct offset_fetch_response *out = task_ask(task, groups->broker, API_OFFSET_FETCH, &in);
     FOR_EACH (it, out != NULL ? out->groups : NULL, out != NULL ? out->groups_count : 0) {
         struct found *group = map_find(&by_id, it->group_id);
         if (group != NULL &&
             (it->error_code == ERR_NONE || it->error_code == ERR_GROUP_ID_NOT_FOUND))
             group->offsets = it;
         else if (group != NULL && group->listed)
-            errand_denied(e, it->error_code,
-                          (const char *)arena_printf(&e->arena, "the offsets of group " SLICE_FMT,
-                                                     SLICE_ARG(it->group_id))
-                              .data,
-                          "DESCRIBE on it. Or leave it out with --groups");
+            task_denied(task, it->error_code,
+                        (const char *)arena_printf(&task->arena, "the offsets of group " SLICE_FMT,
+                                                   SLICE_ARG(it->group_id))
+                            .data,
+                        "DESCRIBE on it. Or leave it out with --groups");
     }
     FOR_EACH (group, groups, count)
         r->whole = r->whole && (group->offsets != NULL || !group->listed);
@@ -147,15 +148,15 @@ static void some_fetch(struct round *r, struct found *groups, int32_t count)
 
 static void source_read(struct round *r, struct gate_group *waiting, size_t count)
 {
-    struct errand *e = r->e;
+    struct mirror_task *task = r->task;
     struct map gate = {0};
-    const struct metadata_response *m = topics_ask(e, NULL, 0, false);
+    const struct metadata_response *m = topics_ask(task, NULL, 0, false);
     r->whole = m != NULL;
     if (m == NULL)
         return;
     FOR_EACH (it, waiting, count)
         map_put(&gate, it->id, it);
-    FOR_EACH (q, errand_ask_each(e, m, API_LIST_GROUPS, &(struct list_groups_request){0}),
+    FOR_EACH (q, task_ask_each(task, m, API_LIST_GROUPS, &(struct list_groups_request){0}),
               m->brokers_count) {
         r->whole = r->whole && q->out != NULL;
         if (q->out != NULL)
@@ -196,15 +197,15 @@ static bool differs(const struct row *row, const struct committed_offset *here)
     return there->committed_offset != here->offset || !slice_equal(there->metadata, here->metadata);
 }
 
-static void topic_compare(struct errand *e, struct found *g,
+static void topic_compare(struct mirror_task *task, struct found *g,
                           const struct offset_fetch_group_topic_result *t,
                           const struct committed_offset *rows, int count)
 {
-    const struct image_topic *topic = image_find_topic(e->img, t->name);
-    bool owned = errand_owns(e, topic);
+    const struct image_topic *topic = image_find_topic(task->img, t->name);
+    bool owned = task_owns(task, topic);
     g->reads_ours = g->reads_ours || owned;
     g->reads_others = g->reads_others || !owned;
-    g->doubtful = g->doubtful || (topic == NULL && topics_choose(e, t->name));
+    g->doubtful = g->doubtful || (topic == NULL && topics_choose(task, t->name));
     FOR_EACH (p, t->partitions, owned ? t->partitions_count : 0) {
         struct committed_offset key = {.topic = t->name, .partition = p->partition_index};
         const struct committed_offset *here =
@@ -221,13 +222,13 @@ static void topic_compare(struct errand *e, struct found *g,
 
 static void group_compare(struct round *r, struct found *g)
 {
-    struct errand *e = r->e;
+    struct mirror_task *task = r->task;
     struct committed_offset *rows;
     int count;
     int32_t size = 0;
     if (g->offsets == NULL)
         return;
-    if (quorum_read_offsets(e->parts->quorum, g->id, &e->arena, &rows, &count) < 0) {
+    if (quorum_read_offsets(task->parts->quorum, g->id, &task->arena, &rows, &count) < 0) {
         g->offsets = NULL;
         r->whole = false;
         return;
@@ -236,17 +237,17 @@ static void group_compare(struct round *r, struct found *g)
         qsort(rows, (size_t)count, sizeof(*rows), row_order);
     FOR_EACH (t, g->offsets->topics, g->offsets->topics_count)
         size += t->partitions_count;
-    g->changed = ERRAND_ARRAY(e, struct row, size);
+    g->changed = TASK_ARRAY(task, struct row, size);
     FOR_EACH (t, g->offsets->topics, g->offsets->topics_count)
-        topic_compare(e, g, t, rows, count);
+        topic_compare(task, g, t, rows, count);
     bool active = g->has_members && g->reads_ours;
-    if ((g->changed_count > 0 || active) && offsets_are_ours(e->parts, g->id, r->returned)) {
+    if ((g->changed_count > 0 || active) && offsets_are_ours(task->parts, g->id, r->returned)) {
         g->changed_count = 0;
         if (active)
-            errand_problem(e,
-                           "Group " SLICE_FMT " has members at the source, and has had members "
-                           "here. Its offsets are not copied, unless it is deleted here.",
-                           SLICE_ARG(g->id));
+            task_problem(task,
+                         "Group " SLICE_FMT " has members at the source, and has had members "
+                         "here. Its offsets are not copied, unless it is deleted here.",
+                         SLICE_ARG(g->id));
     }
 }
 
@@ -254,7 +255,7 @@ static void group_compare(struct round *r, struct found *g)
 static void watermarks_read(struct round *r, struct progress *progress)
 {
     const struct image_topic **topics =
-        ERRAND_ARRAY(r->e, const struct image_topic *, r->e->img->topics_count);
+        TASK_ARRAY(r->task, const struct image_topic *, r->task->img->topics_count);
     struct map seen = {0};
     int32_t count = 0;
     FOR_EACH (g, r->groups.items, r->groups.count)
@@ -266,7 +267,7 @@ static void watermarks_read(struct round *r, struct progress *progress)
     map_deinit(&seen);
     *progress = (struct progress){0};
     if (count > 0)
-        progress_gather(r->e, topics, count, false, progress);
+        progress_gather(r->task, topics, count, false, progress);
 }
 
 /* The offset that this cluster can take from the source; -1: not known. */
@@ -280,10 +281,10 @@ static int64_t offset_of(const struct row *row, const struct mirror_progress_par
 
 static void group_write(struct round *r, struct found *g, const struct progress *progress)
 {
-    struct errand *e = r->e;
+    struct mirror_task *task = r->task;
     int slot = image_slot_of(g->id);
-    struct commit_offsets c = {slot, e->img->slots[slot].epoch, g->id,
-                               ERRAND_ARRAY(e, struct command_offset, g->changed_count), 0};
+    struct commit_offsets c = {slot, task->img->slots[slot].epoch, g->id,
+                               TASK_ARRAY(task, struct command_offset, g->changed_count), 0};
     struct buffer command = {0};
     FOR_EACH (row, g->changed, g->changed_count) {
         const struct offset_fetch_group_partition *there = row->there;
@@ -306,24 +307,24 @@ static void group_write(struct round *r, struct found *g, const struct progress 
                                     offset,
                                     valid ? epoch : -1,
                                     slice_is_null(there->metadata) ? SLICE("") : there->metadata,
-                                    self_stamp_ms(e->parts->self),
+                                    self_stamp_ms(task->parts->self),
                                     COPIED};
     }
     if (c.offsets_count == 0)
         return;
     command_encode_commit_offsets(&command, &c);
-    errand_submit(e, &command, "copy the offsets of group", g->id);
+    task_submit(task, &command, "copy the offsets of group", g->id);
 }
 
-static bool has_following_offsets(struct errand *e, struct slice id)
+static bool has_following_offsets(struct mirror_task *task, struct slice id)
 {
     struct committed_offset *rows;
     int count;
-    if (quorum_read_offsets(e->parts->quorum, id, &e->arena, &rows, &count) < 0)
+    if (quorum_read_offsets(task->parts->quorum, id, &task->arena, &rows, &count) < 0)
         return true;
     FOR_EACH (row, rows, count) {
-        const struct image_topic *topic = image_find_topic(e->img, row->topic);
-        if (row->expire_time_ms == COPIED && errand_owns(e, topic) && topic_is_mirrored(topic))
+        const struct image_topic *topic = image_find_topic(task->img, row->topic);
+        if (row->expire_time_ms == COPIED && task_owns(task, topic) && topic_is_mirrored(topic))
             return true;
     }
     return false;
@@ -331,12 +332,12 @@ static bool has_following_offsets(struct errand *e, struct slice id)
 
 /* Returns why the group has to wait, or NULL. A source that does not answer holds up only the
  * groups that are known to come from there. `g` is NULL if the source has not spoken of it. */
-static const char *wait_reason(struct errand *e, const struct gate_group *waiting,
+static const char *wait_reason(struct mirror_task *task, const struct gate_group *waiting,
                                const struct found *g)
 {
     if (g == NULL || g->offsets == NULL)
-        return has_following_offsets(e, waiting->id) ? "the source does not give its offsets"
-                                                     : NULL;
+        return has_following_offsets(task, waiting->id) ? "the source does not give its offsets"
+                                                        : NULL;
     if (g->has_members && (g->reads_ours || !g->reads_others))
         return "it has members at the source";
     if (!g->listed && g->reads_ours && waiting->waited_ms < PATIENCE_MS)
@@ -348,28 +349,28 @@ static const char *wait_reason(struct errand *e, const struct gate_group *waitin
 
 static void gate_decide(struct round *r, struct gate_group *waiting, size_t count)
 {
-    const struct found **found = ERRAND_ARRAY(r->e, const struct found *, count);
+    const struct found **found = TASK_ARRAY(r->task, const struct found *, count);
     FOR_EACH (g, r->groups.items, r->groups.count)
         if (g->waiting != NULL && (found[g->waiting - waiting] == NULL || g->has_members))
             found[g->waiting - waiting] = g;
     for (size_t i = 0; i < count; i++) {
-        const char *reason = waiting[i].open ? NULL : wait_reason(r->e, &waiting[i], found[i]);
+        const char *reason = waiting[i].open ? NULL : wait_reason(r->task, &waiting[i], found[i]);
         waiting[i].open = reason == NULL;
         if (reason != NULL)
-            errand_note(r->e, "Group " SLICE_FMT " waits to join here, because %s.",
-                        SLICE_ARG(waiting[i].id), reason);
+            task_note(r->task, "Group " SLICE_FMT " waits to join here, because %s.",
+                      SLICE_ARG(waiting[i].id), reason);
     }
 }
 
-bool offsets_copy(struct errand *e, struct gate_group *waiting, size_t count)
+bool offsets_copy(struct mirror_task *task, struct gate_group *waiting, size_t count)
 {
-    struct round r = {.e = e, .returned = offsets_have_returned(e)};
+    struct round r = {.task = task, .returned = offsets_have_returned(task)};
     struct progress progress;
     source_read(&r, waiting, count);
     watermarks_read(&r, &progress);
     FOR_EACH (g, r.groups.items, r.groups.count)
         group_write(&r, g, &progress);
-    bool written = errand_wait(e);
+    bool written = task_wait(task);
     if (written)
         gate_decide(&r, waiting, count);
     progress_deinit(&progress);
@@ -377,14 +378,15 @@ bool offsets_copy(struct errand *e, struct gate_group *waiting, size_t count)
     return r.whole && written;
 }
 
-bool offsets_compare(struct errand *e, bool (*between)(struct errand *e), struct groups_seen *seen)
+bool offsets_compare(struct mirror_task *task, bool (*between)(struct mirror_task *task),
+                     struct groups_seen *seen)
 {
-    struct round r = {.e = e, .everyone = true, .returned = offsets_have_returned(e)};
+    struct round r = {.task = task, .everyone = true, .returned = offsets_have_returned(task)};
     struct progress progress = {0};
-    if (errand_copies(e, "groups"))
+    if (task_copies(task, "groups"))
         source_read(&r, NULL, 0);
     if (between != NULL && r.groups.count > 0) {
-        (void)between(e);
+        (void)between(task);
         watermarks_read(&r, &progress);
     }
     FOR_EACH (g, r.groups.items, r.groups.count) {
@@ -395,11 +397,11 @@ bool offsets_compare(struct errand *e, bool (*between)(struct errand *e), struct
             int64_t offset = offset_of(row, progress_find(&progress, row->topic->id, index));
             if (row->here >= offset || (g->has_members && row->here >= 0))
                 continue;
-            r.whole = errand_problem(e,
-                                     "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
-                                     ", partition %d, at the source, and %lld here.",
-                                     SLICE_ARG(g->id), (long long)row->there->committed_offset,
-                                     SLICE_ARG(row->topic->name), index, (long long)row->here);
+            r.whole = task_problem(task,
+                                   "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
+                                   ", partition %d, at the source, and %lld here.",
+                                   SLICE_ARG(g->id), (long long)row->there->committed_offset,
+                                   SLICE_ARG(row->topic->name), index, (long long)row->here);
         }
     }
     *seen = r.seen;

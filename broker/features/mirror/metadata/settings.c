@@ -26,31 +26,31 @@ static bool begins_with_any(struct slice name, const char *const *list, size_t c
     return false;
 }
 
-const struct describe_configs_result **settings_ask(struct errand *e, const struct slice *names,
-                                                    int32_t count)
+const struct describe_configs_result **settings_ask(struct mirror_task *task,
+                                                    const struct slice *names, int32_t count)
 {
     const struct describe_configs_result **all =
-        ERRAND_ARRAY(e, const struct describe_configs_result *, count);
+        TASK_ARRAY(task, const struct describe_configs_result *, count);
     for (int32_t from = 0; from < count; from += TOPICS_AT_ONCE) {
         struct describe_configs_request in = {.resources_count = MIN(count - from, TOPICS_AT_ONCE)};
-        in.resources = describe_configs_resource_array(&e->arena, in.resources_count);
+        in.resources = describe_configs_resource_array(&task->arena, in.resources_count);
         for (int32_t i = 0; i < in.resources_count; i++)
             in.resources[i] = (struct describe_configs_resource){RESOURCE_TOPIC, names[from + i],
                                                                  .configuration_keys_count = -1};
         const struct describe_configs_response *out =
-            errand_ask(e, SOURCE_ANY, API_DESCRIBE_CONFIGS, &in);
+            task_ask(task, SOURCE_ANY, API_DESCRIBE_CONFIGS, &in);
         if (out == NULL)
             break;
         FOR_EACH (r, out->results, out->results_count) {
             for (int32_t i = from; r->error_code == ERR_NONE && i < from + in.resources_count; i++)
                 all[i] = slice_equal(names[i], r->resource_name) ? r : all[i];
             if (r->error_code != ERR_NONE && r->error_code != ERR_UNKNOWN_TOPIC_OR_PARTITION)
-                errand_denied(e, r->error_code,
-                              (const char *)arena_printf(&e->arena,
-                                                         "the settings of topic " SLICE_FMT,
-                                                         SLICE_ARG(r->resource_name))
-                                  .data,
-                              "DESCRIBE_CONFIGS on it");
+                task_denied(task, r->error_code,
+                            (const char *)arena_printf(&task->arena,
+                                                       "the settings of topic " SLICE_FMT,
+                                                       SLICE_ARG(r->resource_name))
+                                .data,
+                            "DESCRIBE_CONFIGS on it");
         }
     }
     return all;
@@ -64,11 +64,11 @@ static bool has(const struct describe_configs_result *source, const char *name)
     return false;
 }
 
-static bool is_wanted(struct errand *e, const struct image_topic *topic, struct slice topic_name,
-                      const struct describe_configs_config *it)
+static bool is_wanted(struct mirror_task *task, const struct image_topic *topic,
+                      struct slice topic_name, const struct describe_configs_config *it)
 {
     const struct topic_config *config = topic_config_find(it->name);
-    struct config_node node = topic_config_node(e->parts->config);
+    struct config_node node = topic_config_node(task->parts->config);
     struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
     bool is_fence =
         slice_equals_text(it->name, "max.message.bytes") && slice_equals_text(it->value, "0");
@@ -76,33 +76,33 @@ static bool is_wanted(struct errand *e, const struct image_topic *topic, struct 
         return false;
     if (config == NULL || !topic_config_allows(config, it->value)) {
         if (config != NULL || it->config_source != CONFIG_SOURCE_DEFAULT)
-            errand_note(e,
-                        "Topic " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT
-                        ", which does not exist here.",
-                        SLICE_ARG(topic_name), SLICE_ARG(it->name), SLICE_ARG(it->value));
+            task_note(task,
+                      "Topic " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT
+                      ", which does not exist here.",
+                      SLICE_ARG(topic_name), SLICE_ARG(it->name), SLICE_ARG(it->value));
         return false;
     }
-    topic_config_layers(e->img, topic, config, &node, layers);
+    topic_config_layers(task->img, topic, config, &node, layers);
     bool pinned = it->config_source == CONFIG_SOURCE_TOPIC ||
                   begins_with_any(it->name, PINNED, ARRAY_COUNT(PINNED));
     return !slice_equal(layers[0].value, it->value) ||
            (pinned && layers[0].source != CONFIG_SOURCE_TOPIC);
 }
 
-struct image_config *settings_wanted(struct errand *e, const struct image_topic *topic,
+struct image_config *settings_wanted(struct mirror_task *task, const struct image_topic *topic,
                                      const struct describe_configs_result *source, int32_t *count)
 {
     /* Before Kafka 3.6, one setting was the limit in both directions. */
     static const char *const LIMITS[] = {"message.timestamp.before.max.ms",
                                          "message.timestamp.after.max.ms"};
-    struct image_config *wanted = ERRAND_ARRAY(e, struct image_config, source->configs_count * 2);
+    struct image_config *wanted = TASK_ARRAY(task, struct image_config, source->configs_count * 2);
     *count = 0;
     FOR_EACH (given, source->configs, source->configs_count) {
         bool former = slice_equals_text(given->name, "message.timestamp.difference.max.ms");
         for (size_t i = 0; i < (!former ? 1 : has(source, LIMITS[0]) ? 0 : 2); i++) {
             struct describe_configs_config it = *given;
             it.name = former ? slice_from_text(LIMITS[i]) : it.name;
-            if (is_wanted(e, topic, source->resource_name, &it))
+            if (is_wanted(task, topic, source->resource_name, &it))
                 wanted[(*count)++] = (struct image_config){it.name, it.value};
         }
     }
@@ -110,43 +110,44 @@ struct image_config *settings_wanted(struct errand *e, const struct image_topic 
 }
 
 /* With keep.longer, the retention is this cluster's own once the topic is created. */
-static void topic_follow(struct errand *e, const struct image_topic *topic,
+static void topic_follow(struct mirror_task *task, const struct image_topic *topic,
                          const struct describe_configs_result *source)
 {
-    bool keeps = slice_equals_text(mirror_setting(e->mirror, MIRROR_KEEP_LONGER), "true");
+    bool keeps = slice_equals_text(mirror_setting(task->mirror, MIRROR_KEEP_LONGER), "true");
     int32_t count;
-    struct image_config *wanted = settings_wanted(e, topic, source, &count);
-    struct alter_configs c = {topic->name, .ops = ERRAND_ARRAY(e, struct command_config_op, count)};
+    struct image_config *wanted = settings_wanted(task, topic, source, &count);
+    struct alter_configs c = {topic->name,
+                              .ops = TASK_ARRAY(task, struct command_config_op, count)};
     struct buffer command = {0};
     FOR_EACH (it, wanted, count) {
         if (keeps && begins_with_any(it->name, (const char *[]){"retention."}, 1))
             continue;
-        if (e->dry)
-            errand_problem(
-                e, "Topic " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT " only at the source.",
-                SLICE_ARG(topic->name), SLICE_ARG(it->name), SLICE_ARG(it->value));
+        if (task->dry)
+            task_problem(task,
+                         "Topic " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT " only at the source.",
+                         SLICE_ARG(topic->name), SLICE_ARG(it->name), SLICE_ARG(it->value));
         else
             c.ops[c.ops_count++] = (struct command_config_op){it->name, CONFIG_SET, it->value};
     }
     if (c.ops_count == 0)
         return;
     command_encode_alter_configs(&command, &c);
-    errand_submit(e, &command, "change the settings of topic", topic->name);
+    task_submit(task, &command, "change the settings of topic", topic->name);
 }
 
-bool settings_copy(struct errand *e, const struct image_topic **topics, int32_t count)
+bool settings_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count)
 {
-    struct slice *names = ERRAND_ARRAY(e, struct slice, count);
+    struct slice *names = TASK_ARRAY(task, struct slice, count);
     bool all = true;
-    if (!errand_copies(e, "settings"))
+    if (!task_copies(task, "settings"))
         return true;
     for (int32_t i = 0; i < count; i++)
         names[i] = topics[i]->name;
-    const struct describe_configs_result **sources = settings_ask(e, names, count);
+    const struct describe_configs_result **sources = settings_ask(task, names, count);
     for (int32_t i = 0; i < count; i++) {
         all = all && sources[i] != NULL;
         if (sources[i] != NULL)
-            topic_follow(e, topics[i], sources[i]);
+            topic_follow(task, topics[i], sources[i]);
     }
-    return errand_wait(e) && all;
+    return task_wait(task) && all;
 }

@@ -12,7 +12,7 @@
 #define ENDING_MS   3000
 #define POLL_US     10000
 #define FETCH_BYTES (8 << 20)
-#define SCANNED_MAX (256 << 20) /* bytes for one point; the errand keeps them */
+#define SCANNED_MAX (256 << 20) /* bytes for one point; the task keeps them */
 
 /* The batches of one partition between the two ends. */
 struct scan {
@@ -24,7 +24,7 @@ struct scan {
 };
 
 struct taking {
-    struct errand *e;
+    struct mirror_task *task;
     struct map txns;  /* at the moment, by producer id */
     struct map scans; /* by topic name: one for each partition */
     struct mirror_facts_response *point;
@@ -36,7 +36,7 @@ static bool ending_await(struct taking *t)
     for (int64_t end_ms = clock_monotonic_ms() + ENDING_MS; clock_monotonic_ms() < end_ms;
          usleep(POLL_US)) {
         const struct mirror_facts_response *now =
-            facts_ask(t->e, (struct mirror_facts_request){.wants_ending = true});
+            facts_ask(t->task, (struct mirror_facts_request){.wants_ending = true});
         bool waits = false;
         if (now == NULL)
             return false;
@@ -50,8 +50,9 @@ static bool ending_await(struct taking *t)
         if (!waits)
             return true;
     }
-    return errand_problem(
-        t->e, "A transaction of the source does not end, so there is no newer consistent point.");
+    return task_problem(
+        t->task,
+        "A transaction of the source does not end, so there is no newer consistent point.");
 }
 
 /* Transactions of version 2 have an epoch each. A marker of version 1 names the start of its
@@ -92,12 +93,12 @@ static bool batches_see(struct taking *t, struct scan *s, struct slice rest)
 /* NULL if nothing is left to read at this broker. */
 static const struct fetch_request *request_make(struct taking *t, int32_t broker)
 {
-    struct errand *e = t->e;
-    struct fetch_request *in = ERRAND_ARRAY(e, struct fetch_request, 1);
+    struct mirror_task *task = t->task;
+    struct fetch_request *in = TASK_ARRAY(task, struct fetch_request, 1);
     fetch_request_init(in);
     in->max_bytes = FETCH_BYTES;
     in->rack_id = SLICE("");
-    in->topics = fetch_topic_array(&e->arena, t->point->topics_count);
+    in->topics = fetch_topic_array(&task->arena, t->point->topics_count);
     FOR_EACH (topic, t->point->topics, t->point->topics_count) {
         struct fetch_topic *asked = &in->topics[in->topics_count];
         FOR_EACH (s, (struct scan *)map_find(&t->scans, topic->name), topic->partitions_count) {
@@ -106,7 +107,7 @@ static const struct fetch_request *request_make(struct taking *t, int32_t broker
             if (asked->partitions_count == 0)
                 *asked = (struct fetch_topic){
                     .topic = topic->name,
-                    .partitions = fetch_partition_array(&e->arena, topic->partitions_count)};
+                    .partitions = fetch_partition_array(&task->arena, topic->partitions_count)};
             struct fetch_partition *p = &asked->partitions[asked->partitions_count++];
             p->partition = s->source->partition_index;
             p->current_leader_epoch = s->source->leader_epoch;
@@ -121,22 +122,22 @@ static const struct fetch_request *request_make(struct taking *t, int32_t broker
 static bool broker_scan(struct taking *t, int32_t broker)
 {
     for (const struct fetch_request *in; (in = request_make(t, broker)) != NULL;) {
-        const struct fetch_response *out = errand_ask(t->e, broker, API_FETCH, in);
+        const struct fetch_response *out = task_ask(t->task, broker, API_FETCH, in);
         bool moved = false;
         if (out == NULL)
             return false;
         FOR_EACH (topic, out->responses, out->responses_count) {
             struct scan *scans = map_find(&t->scans, topic->topic);
             FOR_EACH (p, topic->partitions, scans != NULL ? topic->partitions_count : 0) {
-                if (image_find_partition(image_find_topic(t->e->img, topic->topic),
+                if (image_find_partition(image_find_topic(t->task->img, topic->topic),
                                          p->partition_index) != NULL)
                     moved = batches_see(t, &scans[p->partition_index], p->records.bytes) || moved;
                 t->scanned_bytes += p->records.bytes.size;
             }
         }
         if (!moved || t->scanned_bytes > SCANNED_MAX)
-            return errand_problem(
-                t->e, "The source's newest records could not be read for a consistent point.");
+            return task_problem(
+                t->task, "The source's newest records could not be read for a consistent point.");
     }
     return true;
 }
@@ -145,17 +146,17 @@ static bool scans_begin(struct taking *t, const struct image_topic *topic,
                         const struct source_ends *before, const struct source_ends *after)
 {
     int32_t count = topic->partitions_count;
-    struct scan *scans = ERRAND_ARRAY(t->e, struct scan, count);
+    struct scan *scans = TASK_ARRAY(t->task, struct scan, count);
     struct mirror_facts_topic *out = &t->point->topics[t->point->topics_count++];
     bool known = before->count == count && after->count == count;
-    *out =
-        (struct mirror_facts_topic){.name = topic->name,
-                                    .topic_id = topic->id,
-                                    .mirror = SLICE(""),
-                                    .cluster_id = SLICE(""),
-                                    .reason = SLICE(""),
-                                    .partitions = mirror_facts_partition_array(&t->e->arena, count),
-                                    .partitions_count = count};
+    *out = (struct mirror_facts_topic){.name = topic->name,
+                                       .topic_id = topic->id,
+                                       .mirror = SLICE(""),
+                                       .cluster_id = SLICE(""),
+                                       .reason = SLICE(""),
+                                       .partitions =
+                                           mirror_facts_partition_array(&t->task->arena, count),
+                                       .partitions_count = count};
     map_put(&t->scans, topic->name, scans);
     for (int32_t i = 0; known && i < count; i++) {
         const struct metadata_partition *source = &after->topic->partitions[i];
@@ -168,37 +169,37 @@ static bool scans_begin(struct taking *t, const struct image_topic *topic,
                                      .out = &out->partitions[index]};
         out->partitions[index].end_offset = after->offsets[index];
     }
-    return known || errand_problem(t->e,
-                                   "The source does not give the ends of topic " SLICE_FMT
-                                   ", so there is no newer consistent point.",
-                                   SLICE_ARG(topic->name));
+    return known || task_problem(t->task,
+                                 "The source does not give the ends of topic " SLICE_FMT
+                                 ", so there is no newer consistent point.",
+                                 SLICE_ARG(topic->name));
 }
 
 static void offsets_keep(struct taking *t, const struct mirror_facts_response *moment)
 {
     struct mirror_facts_response *point = t->point;
-    point->offsets = ERRAND_ARRAY(t->e, struct mirror_facts_offset, moment->offsets_count);
-    FOR_EACH (o, moment->offsets, errand_copies(t->e, "groups") ? moment->offsets_count : 0)
+    point->offsets = TASK_ARRAY(t->task, struct mirror_facts_offset, moment->offsets_count);
+    FOR_EACH (o, moment->offsets, task_copies(t->task, "groups") ? moment->offsets_count : 0)
         if (map_find(&t->scans, o->topic) != NULL &&
-            (t->e->groups == NULL || topic_regex_matches(t->e->groups, o->group)))
+            (t->task->groups == NULL || topic_regex_matches(t->task->groups, o->group)))
             point->offsets[point->offsets_count++] = *o;
 }
 
 static bool take(struct taking *t, const struct image_topic **topics, int32_t count)
 {
-    struct errand *e = t->e;
-    const struct metadata_response *m = topics_ask(e, topics, count, false);
+    struct mirror_task *task = t->task;
+    const struct metadata_response *m = topics_ask(task, topics, count, false);
     if (m == NULL)
         return false;
-    const struct source_ends *before = source_ends_read(e, m, topics, count, false);
+    const struct source_ends *before = source_ends_read(task, m, topics, count, false);
     const struct mirror_facts_response *moment =
-        facts_ask(e, (struct mirror_facts_request){.wants_transactions = true});
+        facts_ask(task, (struct mirror_facts_request){.wants_transactions = true});
     if (moment == NULL)
         return false;
     FOR_EACH (it, moment->transactions, moment->transactions_count)
         map_put(&t->txns, MAP_KEY(it->producer_id), it);
     bool good = ending_await(t);
-    const struct source_ends *after = source_ends_read(e, m, topics, count, false);
+    const struct source_ends *after = source_ends_read(task, m, topics, count, false);
     for (int32_t i = 0; good && i < count; i++)
         good = scans_begin(t, topics[i], &before[i], &after[i]);
     for (int32_t i = 0; good && i < m->brokers_count; i++)
@@ -207,17 +208,17 @@ static bool take(struct taking *t, const struct image_topic **topics, int32_t co
     return good;
 }
 
-struct mirror_facts_response *point_take(struct errand *e, const struct image_topic **topics,
-                                         int32_t count)
+struct mirror_facts_response *failover_point_take(struct mirror_task *task,
+                                                  const struct image_topic **topics, int32_t count)
 {
-    struct taking t = {e, .point = ERRAND_ARRAY(e, struct mirror_facts_response, 1)};
-    t.point->topics = ERRAND_ARRAY(e, struct mirror_facts_topic, count);
+    struct taking t = {task, .point = TASK_ARRAY(task, struct mirror_facts_response, 1)};
+    t.point->topics = TASK_ARRAY(task, struct mirror_facts_topic, count);
     bool good = take(&t, topics, count);
     FOR_EACH (topic, t.point->topics, t.point->topics_count) {
         FOR_EACH (s, (struct scan *)map_find(&t.scans, topic->name), topic->partitions_count) {
             good = good && s->next >= s->end;
             if (s->commits.size > 0)
-                s->out->commits = arena_copy(&e->arena, buffer_slice(&s->commits));
+                s->out->commits = arena_copy(&task->arena, buffer_slice(&s->commits));
             buffer_deinit(&s->commits);
         }
     }

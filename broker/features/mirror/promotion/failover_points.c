@@ -16,22 +16,23 @@
 #define POLL_US    50000
 #define SETTLE_MS  2000 /* a broker that has copied offsets this recently may be at it again */
 
-static const struct mirror_facts_response *point_decode(struct errand *e, struct slice bytes)
+static const struct mirror_facts_response *point_decode(struct mirror_task *task,
+                                                        struct slice bytes)
 {
-    struct mirror_facts_response *point = ERRAND_ARRAY(e, struct mirror_facts_response, 1);
+    struct mirror_facts_response *point = TASK_ARRAY(task, struct mirror_facts_response, 1);
     struct wire_reader r;
-    wire_reader_init(&r, arena_copy(&e->arena, bytes), &e->arena);
+    wire_reader_init(&r, arena_copy(&task->arena, bytes), &task->arena);
     return api_find(API_MIRROR_FACTS)->response.decode(&r, 0, point) == 0 ? point : NULL;
 }
 
-static bool has_arrived(struct errand *e, const struct mirror_facts_response *point,
+static bool has_arrived(struct mirror_task *task, const struct mirror_facts_response *point,
                         const struct image_topic **topics, int32_t count)
 {
     struct progress progress;
     bool all = true;
-    progress_gather(e, topics, count, false, &progress);
+    progress_gather(task, topics, count, false, &progress);
     FOR_EACH (t, point->topics, point->topics_count) {
-        bool follows = topic_is_mirrored(image_find_topic_by_id(e->img, t->topic_id));
+        bool follows = topic_is_mirrored(image_find_topic_by_id(task->img, t->topic_id));
         for (int32_t i = 0; all && follows && i < t->partitions_count; i++) {
             const struct mirror_progress_partition *p = progress_find(&progress, t->topic_id, i);
             all = p != NULL && p->high_watermark >= t->partitions[i].end_offset;
@@ -41,52 +42,54 @@ static bool has_arrived(struct errand *e, const struct mirror_facts_response *po
     return all;
 }
 
-static void holds_move(struct errand *e, const struct mirror_facts_response *point)
+static void holds_move(struct mirror_task *task, const struct mirror_facts_response *point)
 {
-    struct config_node node = topic_config_node(e->parts->config);
+    struct config_node node = topic_config_node(task->parts->config);
     FOR_EACH (t, point->topics, point->topics_count) {
-        const struct image_topic *topic = image_find_topic_by_id(e->img, t->topic_id);
-        int64_t *offsets = ERRAND_ARRAY(e, int64_t, t->partitions_count);
+        const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
+        int64_t *offsets = TASK_ARRAY(task, int64_t, t->partitions_count);
         if (!topic_is_mirrored(topic))
             continue;
         for (int32_t i = 0; i < t->partitions_count; i++)
             offsets[i] = t->partitions[i].end_offset;
-        bool compacts = topic_config_list_has(e->img, topic, "cleanup.policy", "compact", &node);
-        watch_hold(e, topic, compacts ? offsets : NULL, t->partitions_count);
+        bool compacts = topic_config_list_has(task->img, topic, "cleanup.policy", "compact", &node);
+        watch_hold(task, topic, compacts ? offsets : NULL, t->partitions_count);
     }
 }
 
-static void store(struct errand *e, struct slice value)
+static void store(struct mirror_task *task, struct slice value)
 {
     struct buffer command = {0};
     struct slice stored;
-    if (quorum_read_mirror_point(e->parts->quorum, e->name, &e->arena, &stored) == 0 &&
+    if (quorum_read_mirror_point(task->parts->quorum, task->name, &task->arena, &stored) == 0 &&
         stored.size == value.size && (value.size == 0 || slice_equal(stored, value)))
         return;
-    command_encode_put_mirror_point(&command, &(struct put_mirror_point){e->name, value});
-    errand_submit(e, &command, "store a consistent point of mirror", e->name);
+    command_encode_put_mirror_point(&command, &(struct put_mirror_point){task->name, value});
+    task_submit(task, &command, "store a consistent point of mirror", task->name);
 }
 
-void point_advance(struct errand *e, struct buffer *waiting)
+void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
 {
     int32_t count, copying;
-    const struct image_topic **topics = errand_topics(
-        e, MIRROR_COPYING | MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED), &count);
-    if (slice_is_null(mirror_setting(e->mirror, MIRROR_CONSISTENT)) || count == 0) {
+    const struct image_topic **topics = task_topics(
+        task, MIRROR_COPYING | MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED), &count);
+    if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) || count == 0) {
         FOR_EACH (topic, topics, count)
-            watch_hold(e, *topic, NULL, 0);
-        store(e, SLICE(""));
-        (void)errand_wait(e);
+            watch_hold(task, *topic, NULL, 0);
+        store(task, SLICE(""));
+        (void)task_wait(task);
         buffer_deinit(waiting);
         return;
     }
-    (void)errand_topics(e, MIRROR_COPYING, &copying);
+    (void)task_topics(task, MIRROR_COPYING, &copying);
     if (copying < count) {
-        errand_problem(e, "There is no newer consistent point while a topic is paused or stopped.");
+        task_problem(task,
+                     "There is no newer consistent point while a topic is paused or stopped.");
         return;
     }
-    const struct mirror_facts_response *point =
-        waiting->size > 0 ? point_decode(e, buffer_slice(waiting)) : point_take(e, topics, count);
+    const struct mirror_facts_response *point = waiting->size > 0
+                                                    ? point_decode(task, buffer_slice(waiting))
+                                                    : failover_point_take(task, topics, count);
     struct wire_writer w;
     if (point == NULL)
         return;
@@ -95,39 +98,40 @@ void point_advance(struct errand *e, struct buffer *waiting)
         api_find(API_MIRROR_FACTS)->response.encode(&w, 0, point);
         wire_writer_deinit(&w);
     }
-    for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS; !has_arrived(e, point, topics, count);
-         usleep(POLL_US))
+    for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS;
+         !has_arrived(task, point, topics, count); usleep(POLL_US))
         if (clock_monotonic_ms() > end_ms)
             return;
-    store(e, buffer_slice(waiting));
-    if (errand_wait(e))
-        holds_move(e, point);
-    (void)errand_wait(e);
+    store(task, buffer_slice(waiting));
+    if (task_wait(task))
+        holds_move(task, point);
+    (void)task_wait(task);
     buffer_deinit(waiting);
 }
 
 /* --- Going back to the point --- */
 
-const struct mirror_facts_response *point_read(struct errand *e)
+const struct mirror_facts_response *failover_point_read(struct mirror_task *task)
 {
     struct slice bytes;
-    int err = quorum_read_mirror_point(e->parts->quorum, e->name, &e->arena, &bytes);
+    int err = quorum_read_mirror_point(task->parts->quorum, task->name, &task->arena, &bytes);
     const struct mirror_facts_response *point =
-        err == 0 && bytes.size > 0 ? point_decode(e, bytes) : NULL;
+        err == 0 && bytes.size > 0 ? point_decode(task, bytes) : NULL;
     if (point == NULL)
-        errand_problem(e,
-                       "Mirror " SLICE_FMT
-                       " has no consistent point. It keeps one only with --consistent, "
-                       "while its source runs. Fail over without that option.",
-                       SLICE_ARG(e->name));
+        task_problem(task,
+                     "Mirror " SLICE_FMT
+                     " has no consistent point. It keeps one only with --consistent, "
+                     "while its source runs. Fail over without that option.",
+                     SLICE_ARG(task->name));
     return point;
 }
 
 /* A topic or a partition that is newer than the point was empty then. */
-struct command_mirrored *point_cuts(struct errand *e, const struct mirror_facts_response *point,
-                                    const struct image_topic **topics, int32_t count)
+struct command_mirrored *failover_point_cuts(struct mirror_task *task,
+                                             const struct mirror_facts_response *point,
+                                             const struct image_topic **topics, int32_t count)
 {
-    struct command_mirrored *all = ERRAND_ARRAY(e, struct command_mirrored, count);
+    struct command_mirrored *all = TASK_ARRAY(task, struct command_mirrored, count);
     struct map by_id = {0};
     FOR_EACH (t, point->topics, point->topics_count)
         map_put(&by_id, MAP_KEY(t->topic_id), t);
@@ -135,7 +139,7 @@ struct command_mirrored *point_cuts(struct errand *e, const struct mirror_facts_
         const struct mirror_facts_topic *t = map_find(&by_id, MAP_KEY(topics[at]->id));
         int32_t partitions = topics[at]->partitions_count;
         all[at] = (struct command_mirrored){
-            topics[at]->id, .ends = ERRAND_ARRAY(e, struct command_mirror_end, partitions),
+            topics[at]->id, .ends = TASK_ARRAY(task, struct command_mirror_end, partitions),
             .ends_count = partitions};
         for (int32_t i = 0; i < partitions; i++) {
             const struct mirror_facts_partition *p =
@@ -157,21 +161,22 @@ struct restored {
 };
 
 struct restoring {
-    struct errand *e;
+    struct mirror_task *task;
     struct map topics, groups;
     bool returned;
 };
 
 static struct restored *restored_get(struct restoring *r, struct slice id)
 {
-    struct errand *e = r->e;
+    struct mirror_task *task = r->task;
     struct restored *g = map_find(&r->groups, id);
     if (g != NULL)
         return g;
-    g = ERRAND_ARRAY(e, struct restored, 1);
-    *g = (struct restored){.id = arena_copy(&e->arena, id),
-                           .stays = (e->groups != NULL && !topic_regex_matches(e->groups, id)) ||
-                                    offsets_are_ours(e->parts, id, r->returned)};
+    g = TASK_ARRAY(task, struct restored, 1);
+    *g = (struct restored){.id = arena_copy(&task->arena, id),
+                           .stays =
+                               (task->groups != NULL && !topic_regex_matches(task->groups, id)) ||
+                               offsets_are_ours(task->parts, id, r->returned)};
     map_put(&r->groups, id, g);
     return g;
 }
@@ -186,52 +191,54 @@ static void offset_see(void *arg, struct slice group, const struct committed_off
 }
 
 /* The offsets are deleted first, so that none stays which is newer than the point. */
-static void group_restore(struct errand *e, const struct restored *g)
+static void group_restore(struct mirror_task *task, const struct restored *g)
 {
     int slot = image_slot_of(g->id);
-    int32_t epoch = e->img->slots[slot].epoch;
+    int32_t epoch = task->img->slots[slot].epoch;
     struct buffer command = {0};
     command_encode_delete_offsets(
         &command,
         &(struct delete_offsets){slot, epoch, g->id, g->removed.items, (int32_t)g->removed.count});
-    errand_submit(e, &command, "set back the offsets of group", g->id);
+    task_submit(task, &command, "set back the offsets of group", g->id);
     command_encode_commit_offsets(
         &command,
         &(struct commit_offsets){slot, epoch, g->id, g->offsets.items, (int32_t)g->offsets.count});
-    errand_submit(e, &command, "set back the offsets of group", g->id);
+    task_submit(task, &command, "set back the offsets of group", g->id);
 }
 
-bool point_restore_offsets(struct errand *e, const struct mirror_facts_response *point,
-                           const struct image_topic **topics, int32_t count)
+bool failover_point_restore_offsets(struct mirror_task *task,
+                                    const struct mirror_facts_response *point,
+                                    const struct image_topic **topics, int32_t count)
 {
-    struct restoring r = {e, .returned = offsets_have_returned(e)};
+    struct restoring r = {task, .returned = offsets_have_returned(task)};
     struct progress progress;
-    if (!errand_copies(e, "groups"))
+    if (!task_copies(task, "groups"))
         return true;
-    progress_gather(e, NULL, 0, false, &progress);
+    progress_gather(task, NULL, 0, false, &progress);
     progress_deinit(&progress);
     if (progress.offsets_age_ms >= 0 && progress.offsets_age_ms < SETTLE_MS)
-        (void)offsets_freshen(e);
+        (void)offsets_freshen(task);
     FOR_EACH (topic, topics, count)
         map_put(&r.topics, (*topic)->name, (void *)*topic);
-    bool read = quorum_each_offset(e->parts->quorum, offset_see, &r) == 0;
+    bool read = quorum_each_offset(task->parts->quorum, offset_see, &r) == 0;
     FOR_EACH (o, point->offsets, point->offsets_count) {
         struct restored *g =
             map_find(&r.topics, o->topic) != NULL ? restored_get(&r, o->group) : NULL;
-        struct command_offset row = {
-            o->topic, o->partition, o->offset, -1, o->metadata, self_stamp_ms(e->parts->self), -1};
+        struct command_offset row = {o->topic, o->partition, o->offset,
+                                     -1,       o->metadata,  self_stamp_ms(task->parts->self),
+                                     -1};
         if (g != NULL)
             vec_push(&g->offsets, row);
     }
     MAP_FOR_EACH (entry, &r.groups) {
         struct restored *g = entry->value;
         if (read && !g->stays)
-            group_restore(e, g);
+            group_restore(task, g);
         vec_deinit(&g->offsets);
         vec_deinit(&g->removed);
     }
     map_deinit(&r.topics);
     map_deinit(&r.groups);
-    return errand_wait(e) &&
-           (read || errand_problem(e, "The offsets of the groups cannot be read."));
+    return task_wait(task) &&
+           (read || task_problem(task, "The offsets of the groups cannot be read."));
 }

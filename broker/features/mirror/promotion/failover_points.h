@@ -19,17 +19,19 @@
 #define POINT_REASON SLICE("a failover to a consistent point")
 
 /* One round. `waiting` is a point whose records were not all here in the round before. */
-void point_advance(struct errand *e, struct buffer *waiting);
+void failover_point_advance(struct mirror_task *task, struct buffer *waiting);
 
 /* The stored point. NULL after a problem. */
-const struct mirror_facts_response *point_read(struct errand *e);
+const struct mirror_facts_response *failover_point_read(struct mirror_task *task);
 /* Where these topics end in it, in their order. */
-struct command_mirrored *point_cuts(struct errand *e, const struct mirror_facts_response *point,
-                                    const struct image_topic **topics, int32_t count);
+struct command_mirrored *failover_point_cuts(struct mirror_task *task,
+                                             const struct mirror_facts_response *point,
+                                             const struct image_topic **topics, int32_t count);
 /* Gives the copied groups the offsets that they had for these topics. */
-bool point_restore_offsets(struct errand *e, const struct mirror_facts_response *point,
-                           const struct image_topic **topics, int32_t count);
+bool failover_point_restore_offsets(struct mirror_task *task,
+                                    const struct mirror_facts_response *point,
+                                    const struct image_topic **topics, int32_t count);
 
 /* failover_point_take.c. Steps 1 to 3. NULL after a problem. */
-struct mirror_facts_response *point_take(struct errand *e, const struct image_topic **topics,
-                                         int32_t count);
+struct mirror_facts_response *failover_point_take(struct mirror_task *task,
+                                                  const struct image_topic **topics, int32_t count);

@@ -11,30 +11,30 @@
 #define SETTING        SLICE("max.message.bytes")
 #define RESOURCE_TOPIC 2
 
-static struct incremental_alter_configs_resource resource_of(struct errand *e, struct slice topic,
-                                                             struct slice value)
+static struct incremental_alter_configs_resource resource_of(struct mirror_task *task,
+                                                             struct slice topic, struct slice value)
 {
     struct incremental_alter_configs_config *config =
-        incremental_alter_configs_config_array(&e->arena, 1);
+        incremental_alter_configs_config_array(&task->arena, 1);
     *config = (struct incremental_alter_configs_config){
         SETTING, value.size > 0 ? CONFIG_SET : CONFIG_DELETE, value.size > 0 ? value : SLICE_NULL};
     return (struct incremental_alter_configs_resource){RESOURCE_TOPIC, topic, config, 1};
 }
 
-static bool alter(struct errand *e, const struct incremental_alter_configs_request *in)
+static bool alter(struct mirror_task *task, const struct incremental_alter_configs_request *in)
 {
     const struct incremental_alter_configs_response *out =
-        errand_ask(e, SOURCE_ANY, API_INCREMENTAL_ALTER_CONFIGS, in);
+        task_ask(task, SOURCE_ANY, API_INCREMENTAL_ALTER_CONFIGS, in);
     if (out == NULL || out->responses_count != in->resources_count)
         return false;
     FOR_EACH (r, out->responses, out->responses_count)
         if (r->error_code != ERR_NONE && r->error_code != ERR_UNKNOWN_TOPIC_OR_PARTITION)
-            return errand_denied(e, r->error_code,
-                                 (const char *)arena_printf(&e->arena,
-                                                            "a change of topic " SLICE_FMT,
-                                                            SLICE_ARG(r->resource_name))
-                                     .data,
-                                 "ALTER_CONFIGS on it, for --fence");
+            return task_denied(task, r->error_code,
+                               (const char *)arena_printf(&task->arena,
+                                                          "a change of topic " SLICE_FMT,
+                                                          SLICE_ARG(r->resource_name))
+                                   .data,
+                               "ALTER_CONFIGS on it, for --fence");
     return true;
 }
 
@@ -47,42 +47,43 @@ static struct slice own_value(const struct describe_configs_result *source)
     return SLICE("");
 }
 
-bool fence_set(struct errand *e, const struct image_topic **topics, int32_t count)
+bool fence_set(struct mirror_task *task, const struct image_topic **topics, int32_t count)
 {
-    struct slice *names = ERRAND_ARRAY(e, struct slice, count);
+    struct slice *names = TASK_ARRAY(task, struct slice, count);
     struct incremental_alter_configs_request in = {
-        incremental_alter_configs_resource_array(&e->arena, count), count, .validate_only = true};
+        incremental_alter_configs_resource_array(&task->arena, count), count,
+        .validate_only = true};
     for (int32_t i = 0; i < count; i++) {
         names[i] = topics[i]->name;
-        in.resources[i] = resource_of(e, names[i], SLICE("0"));
+        in.resources[i] = resource_of(task, names[i], SLICE("0"));
     }
-    if (!alter(e, &in))
+    if (!alter(task, &in))
         return false;
-    const struct describe_configs_result **sources = settings_ask(e, names, count);
+    const struct describe_configs_result **sources = settings_ask(task, names, count);
     for (int32_t i = 0; i < count; i++) {
         if (sources[i] == NULL)
             return false;
-        if (slice_is_null(ledger_get(e, LEDGER_FENCE, names[i])))
-            ledger_put(e, LEDGER_FENCE, names[i], own_value(sources[i]));
+        if (slice_is_null(ledger_get(task, LEDGER_FENCE, names[i])))
+            ledger_put(task, LEDGER_FENCE, names[i], own_value(sources[i]));
     }
     in.validate_only = false;
-    return errand_wait(e) && alter(e, &in);
+    return task_wait(task) && alter(task, &in);
 }
 
-bool fence_lift(struct errand *e, const struct image_topic **topics, int32_t count)
+bool fence_lift(struct mirror_task *task, const struct image_topic **topics, int32_t count)
 {
     struct incremental_alter_configs_request in = {
-        .resources = incremental_alter_configs_resource_array(&e->arena, count)};
+        .resources = incremental_alter_configs_resource_array(&task->arena, count)};
     FOR_EACH (topic, topics, count) {
-        struct slice old = ledger_get(e, LEDGER_FENCE, (*topic)->name);
+        struct slice old = ledger_get(task, LEDGER_FENCE, (*topic)->name);
         if (!slice_is_null(old))
-            in.resources[in.resources_count++] = resource_of(e, (*topic)->name, old);
+            in.resources[in.resources_count++] = resource_of(task, (*topic)->name, old);
     }
-    if (in.resources_count > 0 && !alter(e, &in))
-        return errand_problem(e,
-                              "The source still has max.message.bytes=0 for topic " SLICE_FMT ".",
-                              SLICE_ARG(in.resources->resource_name));
+    if (in.resources_count > 0 && !alter(task, &in))
+        return task_problem(task,
+                            "The source still has max.message.bytes=0 for topic " SLICE_FMT ".",
+                            SLICE_ARG(in.resources->resource_name));
     FOR_EACH (r, in.resources, in.resources_count)
-        ledger_put(e, LEDGER_FENCE, r->resource_name, SLICE_NULL);
-    return errand_wait(e);
+        ledger_put(task, LEDGER_FENCE, r->resource_name, SLICE_NULL);
+    return task_wait(task);
 }

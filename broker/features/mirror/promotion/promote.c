@@ -26,7 +26,7 @@
 #define COUNT_MASK  0xffffff
 
 struct promotion {
-    struct errand *e;
+    struct mirror_task *task;
     struct rest *rest;
     int64_t attempt;
     const struct image_topic **topics;
@@ -37,50 +37,50 @@ struct promotion {
     int32_t seen_count;
 };
 
-void states_change(struct errand *e, const struct image_topic **topics, int32_t count,
+void states_change(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                    struct change_mirrored c)
 {
     struct buffer command = {0};
-    c.mirror = e->name;
-    c.time_ms = self_wall_ms(e->parts->self);
+    c.mirror = task->name;
+    c.time_ms = self_wall_ms(task->parts->self);
     c.reason = slice_of(c.reason.size > 0 ? c.reason.data : (const uint8_t *)"",
                         MIN(c.reason.size, MIRROR_REASON_MAX));
     c.topics_count = count;
     if (c.topics == NULL) {
-        c.topics = ERRAND_ARRAY(e, struct command_mirrored, count);
+        c.topics = TASK_ARRAY(task, struct command_mirrored, count);
         for (int32_t i = 0; i < count; i++)
             c.topics[i].topic_id = topics[i]->id;
     }
     command_encode_change_mirrored(&command, &c);
-    errand_submit(e, &command, "change the topics of mirror", e->name);
+    task_submit(task, &command, "change the topics of mirror", task->name);
 }
 
-int64_t promote_begin(struct errand *e, const struct image_topic **topics, int32_t count, int flags,
-                      int64_t limit_ms)
+int64_t promote_begin(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                      int flags, int64_t limit_ms)
 {
     int64_t attempt;
     rng_system_bytes(&attempt, sizeof(attempt));
     attempt = (attempt & INT64_MAX & ~(int64_t)UINT32_MAX) | (int64_t)count << COUNT_SHIFT | flags;
-    states_change(e, topics, count,
+    states_change(task, topics, count,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_FOLLOWING),
                                            .state = MIRROR_CLOSING,
                                            .attempt = attempt,
                                            .limit_ms = limit_ms});
-    return errand_wait(e) ? attempt : 0;
+    return task_wait(task) ? attempt : 0;
 }
 
-bool offsets_freshen(struct errand *e)
+bool offsets_freshen(struct mirror_task *task)
 {
     int64_t began_ms = clock_monotonic_ms();
-    for (bool first = true; errand_copies(e, "groups"); first = false) {
+    for (bool first = true; task_copies(task, "groups"); first = false) {
         struct progress progress;
         int64_t waited_ms = clock_monotonic_ms() - began_ms;
-        (void)errand_refresh(e); /* a broker may have died */
-        progress_gather(e, NULL, 0, first, &progress);
+        (void)task_refresh(task); /* a broker may have died */
+        progress_gather(task, NULL, 0, first, &progress);
         progress_deinit(&progress);
         if (progress.offsets_age_ms >= 0 && progress.offsets_age_ms <= waited_ms && !first)
             break;
-        if (waited_ms > FRESHEN_MS || e->canceled)
+        if (waited_ms > FRESHEN_MS || task->canceled)
             return false;
         usleep(POLL_US);
     }
@@ -92,13 +92,13 @@ bool offsets_freshen(struct errand *e)
 #define PLACE_FMT       "topic " SLICE_FMT ", partition %d"
 #define PLACE(topic, i) SLICE_ARG((topic)->name), (i)
 
-static bool still_written(struct errand *e, const struct image_topic *topic)
+static bool still_written(struct mirror_task *task, const struct image_topic *topic)
 {
-    return errand_problem(e, "A producer still writes to topic " SLICE_FMT " at the source.",
-                          SLICE_ARG(topic->name));
+    return task_problem(task, "A producer still writes to topic " SLICE_FMT " at the source.",
+                        SLICE_ARG(topic->name));
 }
 
-static bool partition_is_ready(struct errand *e, const struct image_topic *topic, int32_t i,
+static bool partition_is_ready(struct mirror_task *task, const struct image_topic *topic, int32_t i,
                                int64_t stable, int64_t end,
                                const struct mirror_progress_partition *here)
 {
@@ -106,17 +106,17 @@ static bool partition_is_ready(struct errand *e, const struct image_topic *topic
                              here != NULL ? here->end : -1};
     enum promotion_wait wait = bounds_promotion_wait(both);
     if (wait == WAIT_SOURCE)
-        return errand_problem(e, "The source does not give the end of " PLACE_FMT ".",
-                              PLACE(topic, i));
+        return task_problem(task, "The source does not give the end of " PLACE_FMT ".",
+                            PLACE(topic, i));
     if (wait == WAIT_TRANSACTION)
-        return errand_problem(
-            e, "A transaction is open at the source: " PLACE_FMT ", from offset %lld.",
-            PLACE(topic, i), (long long)stable);
+        return task_problem(task,
+                            "A transaction is open at the source: " PLACE_FMT ", from offset %lld.",
+                            PLACE(topic, i), (long long)stable);
     if (wait == WAIT_LEADER || here == NULL)
-        return errand_problem(e, "No leader answers here for " PLACE_FMT ".", PLACE(topic, i));
+        return task_problem(task, "No leader answers here for " PLACE_FMT ".", PLACE(topic, i));
     if (wait == WAIT_COPY)
-        return errand_problem(
-            e, "The source's " PLACE_FMT ", ends at %lld, and the copy at %lld%s" SLICE_FMT ".",
+        return task_problem(
+            task, "The source's " PLACE_FMT ", ends at %lld, and the copy at %lld%s" SLICE_FMT ".",
             PLACE(topic, i), (long long)end, (long long)here->high_watermark,
             here->why.size > 0 ? ": " : "", SLICE_ARG(here->why));
     return true;
@@ -125,18 +125,18 @@ static bool partition_is_ready(struct errand *e, const struct image_topic *topic
 static bool topic_is_ready(struct promotion *p, int32_t at, const struct source_ends *stable,
                            const struct source_ends *ends, const struct progress *progress)
 {
-    struct errand *e = p->e;
+    struct mirror_task *task = p->task;
     const struct image_topic *topic = p->topics[at];
     struct command_mirrored *c = &p->ends[at];
     if (ends->topic == NULL || ends->count != topic->partitions_count)
-        return errand_problem(e, "The source lacks topic " SLICE_FMT ", or has other partitions.",
-                              SLICE_ARG(topic->name));
+        return task_problem(task, "The source lacks topic " SLICE_FMT ", or has other partitions.",
+                            SLICE_ARG(topic->name));
     *c = (struct command_mirrored){topic->id,
-                                   .ends = ERRAND_ARRAY(e, struct command_mirror_end, ends->count),
+                                   .ends = TASK_ARRAY(task, struct command_mirror_end, ends->count),
                                    .ends_count = ends->count};
     for (int32_t i = 0; i < ends->count; i++) {
         const struct mirror_progress_partition *here = progress_find(progress, topic->id, i);
-        if (!partition_is_ready(e, topic, i, stable->offsets[i], ends->offsets[i], here))
+        if (!partition_is_ready(task, topic, i, stable->offsets[i], ends->offsets[i], here))
             return false;
         c->ends[i] = (struct command_mirror_end){.offset = here->end, .epoch = here->last_epoch};
         p->coordinator_epoch = MAX(p->coordinator_epoch, here->coordinator_epoch);
@@ -153,7 +153,7 @@ static bool is_quiet(struct promotion *p, const struct source_ends *ends)
         FOR_EACH (offset, ends[at].offsets, ends[at].count)
             sum = sum < 0 || *offset < 0 ? -1 : sum + (*offset & INT32_MAX);
         if (sum >= 0 && p->seen[at] >= 0 && sum != p->seen[at])
-            quiet = still_written(p->e, p->topics[at]);
+            quiet = still_written(p->task, p->topics[at]);
         p->seen[at] = sum;
     }
     return quiet;
@@ -161,15 +161,15 @@ static bool is_quiet(struct promotion *p, const struct source_ends *ends)
 
 static bool all_are_ready(struct promotion *p, const struct metadata_response *m)
 {
-    struct errand *e = p->e;
+    struct mirror_task *task = p->task;
     struct progress progress;
-    const struct source_ends *ends = source_ends_read(e, m, p->topics, p->count, false);
+    const struct source_ends *ends = source_ends_read(task, m, p->topics, p->count, false);
     bool ready = is_quiet(p, ends);
     if (!ready)
         return false;
-    const struct source_ends *stable = source_ends_read(e, m, p->topics, p->count, true);
-    progress_gather(e, p->topics, p->count, false, &progress);
-    p->ends = ERRAND_ARRAY(e, struct command_mirrored, p->count);
+    const struct source_ends *stable = source_ends_read(task, m, p->topics, p->count, true);
+    progress_gather(task, p->topics, p->count, false, &progress);
+    p->ends = TASK_ARRAY(task, struct command_mirrored, p->count);
     for (int32_t at = 0; at < p->count && ready; at++)
         ready = topic_is_ready(p, at, &stable[at], &ends[at], &progress);
     progress_deinit(&progress);
@@ -178,19 +178,19 @@ static bool all_are_ready(struct promotion *p, const struct metadata_response *m
 
 static bool ends_have_stayed(struct promotion *p)
 {
-    const struct metadata_response *m = topics_ask(p->e, p->topics, p->count, false);
+    const struct metadata_response *m = topics_ask(p->task, p->topics, p->count, false);
     if (m == NULL)
         return false;
-    const struct source_ends *now = source_ends_read(p->e, m, p->topics, p->count, false);
+    const struct source_ends *now = source_ends_read(p->task, m, p->topics, p->count, false);
     for (int32_t at = 0; at < p->count; at++) {
         if (now[at].count != p->ends[at].ends_count)
-            return errand_problem(p->e, "Topic " SLICE_FMT " has changed at the source.",
-                                  SLICE_ARG(p->topics[at]->name));
+            return task_problem(p->task, "Topic " SLICE_FMT " has changed at the source.",
+                                SLICE_ARG(p->topics[at]->name));
         for (int32_t i = 0; i < now[at].count; i++) {
             if (now[at].offsets[i] < 0)
-                return partition_is_ready(p->e, p->topics[at], i, -1, -1, NULL);
+                return partition_is_ready(p->task, p->topics[at], i, -1, -1, NULL);
             if (now[at].offsets[i] != p->ends[at].ends[i].offset)
-                return still_written(p->e, p->topics[at]);
+                return still_written(p->task, p->topics[at]);
         }
     }
     return true;
@@ -199,10 +199,10 @@ static bool ends_have_stayed(struct promotion *p)
 static void holds_set(struct promotion *p)
 {
     for (int32_t at = 0; at < p->count; at++) {
-        int64_t *offsets = ERRAND_ARRAY(p->e, int64_t, p->ends[at].ends_count);
+        int64_t *offsets = TASK_ARRAY(p->task, int64_t, p->ends[at].ends_count);
         for (int32_t i = 0; i < p->ends[at].ends_count; i++)
             offsets[i] = p->ends[at].ends[i].offset;
-        watch_hold(p->e, p->topics[at], (p->attempt & PROMOTE_HOLDS) != 0 ? offsets : NULL,
+        watch_hold(p->task, p->topics[at], (p->attempt & PROMOTE_HOLDS) != 0 ? offsets : NULL,
                    p->ends[at].ends_count);
     }
 }
@@ -210,35 +210,35 @@ static void holds_set(struct promotion *p)
 /* A fence stops markers, too. So it is set only after the source was quiet. */
 static bool try_once(struct promotion *p)
 {
-    struct errand *e = p->e;
-    const struct metadata_response *m = topics_ask(e, p->topics, p->count, false);
-    if (m == NULL || !topics_copy(e, m) || !all_are_ready(p, m))
+    struct mirror_task *task = p->task;
+    const struct metadata_response *m = topics_ask(task, p->topics, p->count, false);
+    if (m == NULL || !topics_copy(task, m) || !all_are_ready(p, m))
         return false;
     int64_t quiet_ms = clock_monotonic_ms() + QUIET_MS;
-    if (!settings_copy(e, p->topics, p->count) ||
-        !transactions_copy(e, m, p->attempt, p->coordinator_epoch))
+    if (!settings_copy(task, p->topics, p->count) ||
+        !transactions_copy(task, m, p->attempt, p->coordinator_epoch))
         return false;
-    if (!offsets_freshen(e))
-        return errand_problem(
-            e, "The offsets of the groups could not be copied. See millrace why mirror.");
+    if (!offsets_freshen(task))
+        return task_problem(
+            task, "The offsets of the groups could not be copied. See millrace why mirror.");
     while (clock_monotonic_ms() < quiet_ms)
         if (rest_for(p->rest, quiet_ms - clock_monotonic_ms()))
             return false;
     if (!ends_have_stayed(p))
         return false;
     if ((p->attempt & PROMOTE_FENCES) != 0 &&
-        (!fence_set(e, p->topics, p->count) || !ends_have_stayed(p))) {
-        if (errand_refresh(e))
-            (void)fence_lift(e, p->topics, p->count);
+        (!fence_set(task, p->topics, p->count) || !ends_have_stayed(p))) {
+        if (task_refresh(task))
+            (void)fence_lift(task, p->topics, p->count);
         return false;
     }
     holds_set(p);
-    states_change(e, p->topics, p->count,
+    states_change(task, p->topics, p->count,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_CLOSING),
                                            .state = MIRROR_PROMOTED,
                                            .attempt = p->attempt,
                                            .topics = p->ends});
-    return errand_wait(e);
+    return task_wait(task);
 }
 
 /* --- The whole attempt --- */
@@ -247,7 +247,7 @@ static bool try_once(struct promotion *p)
 static bool topics_find(struct promotion *p)
 {
     int32_t closing;
-    p->topics = errand_topics(p->e, MIRROR_BIT(MIRROR_CLOSING), &closing);
+    p->topics = task_topics(p->task, MIRROR_BIT(MIRROR_CLOSING), &closing);
     p->count = 0;
     FOR_EACH (topic, p->topics, closing) {
         p->attempt = p->attempt != 0 ? p->attempt : (*topic)->mirror->attempt;
@@ -260,27 +260,27 @@ static bool topics_find(struct promotion *p)
 static void undo(struct promotion *p, struct slice reason)
 {
     LOG_WARN("undoing a promotion", "mirror=" SLICE_FMT " topics=%d reason=\"" SLICE_FMT "\"",
-             SLICE_ARG(p->e->name), p->count, SLICE_ARG(reason));
-    (void)fence_lift(p->e, p->topics, p->count);
+             SLICE_ARG(p->task->name), p->count, SLICE_ARG(reason));
+    (void)fence_lift(p->task, p->topics, p->count);
     FOR_EACH (topic, p->topics, p->count)
-        watch_hold(p->e, *topic, NULL, 0);
-    states_change(p->e, p->topics, p->count,
+        watch_hold(p->task, *topic, NULL, 0);
+    states_change(p->task, p->topics, p->count,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_CLOSING),
                                            .state = MIRROR_FOLLOWING,
                                            .reason = reason,
                                            .attempt = p->attempt});
-    (void)errand_wait(p->e);
+    (void)task_wait(p->task);
 }
 
-bool promote_drive(struct errand *e, struct rest *rest)
+bool promote_drive(struct mirror_task *task, struct rest *rest)
 {
-    struct promotion p = {.e = e, .rest = rest, .coordinator_epoch = -1};
+    struct promotion p = {.task = task, .rest = rest, .coordinator_epoch = -1};
     struct quorum_status status = {.leader = true};
     char name[MIRROR_NAME_MAX + 1], reason[MIRROR_REASON_MAX];
     if (!topics_find(&p))
         return false;
     int64_t end_ms = clock_monotonic_ms() + p.topics[0]->mirror->limit_ms;
-    snprintf(name, sizeof(name), SLICE_FMT, SLICE_ARG(e->name));
+    snprintf(name, sizeof(name), SLICE_FMT, SLICE_ARG(task->name));
     p.seen_count = p.count;
     p.seen = memset(mem_alloc(sizeof(*p.seen) * (size_t)p.count), 0xff,
                     sizeof(*p.seen) * (size_t)p.count);
@@ -288,18 +288,19 @@ bool promote_drive(struct errand *e, struct rest *rest)
         bool whole = p.count == (p.attempt >> COUNT_SHIFT & COUNT_MASK);
         if (whole && try_once(&p))
             break;
-        struct slice problem = errand_first_problem(e);
+        struct slice problem = task_first_problem(task);
         snprintf(reason, sizeof(reason), SLICE_FMT,
                  SLICE_ARG(!whole             ? SLICE("One of the topics was stopped or deleted.")
                            : problem.size > 0 ? problem
                                               : SLICE("The source gave no whole answer.")));
-        if (rest_for(rest, AGAIN_MS) || !errand_begin(e, slice_from_text(name)) || !topics_find(&p))
+        if (rest_for(rest, AGAIN_MS) || !task_begin(task, slice_from_text(name)) ||
+            !topics_find(&p))
             break;
         if (!whole || clock_monotonic_ms() >= end_ms) {
             undo(&p, slice_from_text(reason));
             break;
         }
-        quorum_status(e->parts->quorum, &status);
+        quorum_status(task->parts->quorum, &status);
     }
     free(p.seen);
     return true;

@@ -14,10 +14,11 @@
 #define MIRROR_CONSISTENT "consistent" /* "true": the mirror keeps a point (failover_points.h) */
 
 /* The source's answer to MirrorFacts. NULL after a problem. */
-const struct mirror_facts_response *facts_ask(struct errand *e, struct mirror_facts_request in);
+const struct mirror_facts_response *facts_ask(struct mirror_task *task,
+                                              struct mirror_facts_request in);
 
-/* `topics` follow the errand's mirror. */
-bool sites_failover(struct errand *e, const struct image_topic **topics, int32_t count,
+/* `topics` follow the task's mirror. */
+bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                     bool consistent);
 
 struct turn {
@@ -28,11 +29,12 @@ struct turn {
     int32_t count;
 };
 /* A failback, or a reversal. */
-bool sites_turn(struct errand *e, struct turn *t);
+bool sites_turn(struct mirror_task *task, struct turn *t);
 
 /* --- actions.c --- */
 
 /* Creates the mirror, for a source with this id. */
-bool mirror_create(struct errand *e, struct image_resource *mirror, struct slice cluster_id);
-/* Waits until the other brokers have the errand's image. */
-void brokers_await(struct errand *e);
+bool mirror_create(struct mirror_task *task, struct image_resource *mirror,
+                   struct slice cluster_id);
+/* Waits until the other brokers have the task's image. */
+void brokers_await(struct mirror_task *task);

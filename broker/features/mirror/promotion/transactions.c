@@ -10,39 +10,39 @@ static bool is_over(struct slice state)
            !(state.size > 7 && memcmp(state.data, "Prepare", 7) == 0);
 }
 
-static bool leaves_alone(struct errand *e, const struct describe_transactions_transaction_state *t,
-                         int64_t attempt)
+static bool leaves_alone(struct mirror_task *task,
+                         const struct describe_transactions_transaction_state *t, int64_t attempt)
 {
     FOR_EACH (it, t->topics, is_over(t->transaction_state) ? 0 : t->topics_count) {
-        const struct image_topic *topic = image_find_topic(e->img, it->topic);
+        const struct image_topic *topic = image_find_topic(task->img, it->topic);
         if (topic_mirror_state(topic) == MIRROR_CLOSING && topic->mirror->attempt == attempt)
-            return errand_problem(
-                e, "Transaction " SLICE_FMT " is open at the source, with topic " SLICE_FMT ".",
+            return task_problem(
+                task, "Transaction " SLICE_FMT " is open at the source, with topic " SLICE_FMT ".",
                 SLICE_ARG(t->transactional_id), SLICE_ARG(it->topic));
     }
     return true;
 }
 
-static bool some_copy(struct errand *e, int32_t broker,
+static bool some_copy(struct mirror_task *task, int32_t broker,
                       const struct describe_transactions_request *in, int64_t attempt,
                       int32_t coordinator_epoch)
 {
     const struct describe_transactions_response *out =
-        errand_ask(e, broker, API_DESCRIBE_TRANSACTIONS, in);
+        task_ask(task, broker, API_DESCRIBE_TRANSACTIONS, in);
     if (out == NULL)
         return false;
     struct import_txns c = {
-        .time_ms = self_stamp_ms(e->parts->self),
+        .time_ms = self_stamp_ms(task->parts->self),
         .coordinator_epoch = coordinator_epoch,
-        .replaces = offsets_have_returned(e),
-        .txns = ERRAND_ARRAY(e, struct command_imported_txn, out->transaction_states_count)};
+        .replaces = offsets_have_returned(task),
+        .txns = TASK_ARRAY(task, struct command_imported_txn, out->transaction_states_count)};
     struct buffer command = {0};
     FOR_EACH (t, out->transaction_states, out->transaction_states_count) {
         if (t->error_code == ERR_TRANSACTIONAL_ID_NOT_FOUND)
             continue;
         if (t->error_code != ERR_NONE)
-            return errand_denied(e, t->error_code, "its transactions", "DESCRIBE on their ids");
-        if (!leaves_alone(e, t, attempt))
+            return task_denied(task, t->error_code, "its transactions", "DESCRIBE on their ids");
+        if (!leaves_alone(task, t, attempt))
             return false;
         if (t->producer_id >= 0 && t->producer_epoch >= 0 && t->transactional_id.size > 0)
             c.txns[c.txns_count++] = (struct command_imported_txn){
@@ -50,35 +50,36 @@ static bool some_copy(struct errand *e, int32_t broker,
                 t->transaction_timeout_ms};
     }
     command_encode_import_txns(&command, &c);
-    errand_submit(e, &command, "take over the transactional ids of mirror", e->name);
+    task_submit(task, &command, "take over the transactional ids of mirror", task->name);
     return true;
 }
 
-bool transactions_copy(struct errand *e, const struct metadata_response *m, int64_t attempt,
+bool transactions_copy(struct mirror_task *task, const struct metadata_response *m, int64_t attempt,
                        int32_t coordinator_epoch)
 {
     struct list_transactions_request all = {.duration_filter = -1};
-    struct import_txns epoch_only = {self_stamp_ms(e->parts->self), coordinator_epoch,
+    struct import_txns epoch_only = {self_stamp_ms(task->parts->self), coordinator_epoch,
                                      .txns_count = 0};
     struct buffer command = {0};
-    FOR_EACH (q, errand_ask_each(e, m, API_LIST_TRANSACTIONS, &all), m->brokers_count) {
+    FOR_EACH (q, task_ask_each(task, m, API_LIST_TRANSACTIONS, &all), m->brokers_count) {
         const struct list_transactions_response *out = q->out;
         if (out == NULL)
             return false;
         if (out->error_code != ERR_NONE)
-            return errand_denied(e, out->error_code, "its transactions", "DESCRIBE on their ids");
+            return task_denied(task, out->error_code, "its transactions", "DESCRIBE on their ids");
         for (int32_t from = 0; from < out->transaction_states_count; from += IDS_AT_ONCE) {
             int32_t count = MIN(out->transaction_states_count - from, IDS_AT_ONCE);
-            struct describe_transactions_request in = {ERRAND_ARRAY(e, struct slice, count), count};
+            struct describe_transactions_request in = {TASK_ARRAY(task, struct slice, count),
+                                                       count};
             for (int32_t i = 0; i < count; i++)
                 in.transactional_ids[i] = out->transaction_states[from + i].transactional_id;
-            if (!some_copy(e, q->broker, &in, attempt, coordinator_epoch))
+            if (!some_copy(task, q->broker, &in, attempt, coordinator_epoch))
                 return false;
         }
     }
     if (coordinator_epoch >= 0) { /* also if the mirror's user may see no id */
         command_encode_import_txns(&command, &epoch_only);
-        errand_submit(e, &command, "take over the transactional ids of mirror", e->name);
+        task_submit(task, &command, "take over the transactional ids of mirror", task->name);
     }
-    return errand_wait(e);
+    return task_wait(task);
 }

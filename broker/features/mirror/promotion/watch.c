@@ -4,22 +4,22 @@
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 
-void watch_note_promoted(struct errand *e)
+void watch_note_promoted(struct mirror_task *task)
 {
     int32_t count;
-    const struct image_topic **topics = errand_topics(e, MIRROR_BIT(MIRROR_PROMOTED), &count);
+    const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_PROMOTED), &count);
     FOR_EACH (topic, topics, count) {
         struct slice id = MAP_KEY((*topic)->mirror->source_id);
-        if (slice_is_null(ledger_get(e, LEDGER_PROMOTED, id)))
-            ledger_put(e, LEDGER_PROMOTED, id, SLICE("true"));
+        if (slice_is_null(ledger_get(task, LEDGER_PROMOTED, id)))
+            ledger_put(task, LEDGER_PROMOTED, id, SLICE("true"));
     }
-    (void)errand_wait(e);
+    (void)task_wait(task);
 }
 
-void watch_hold(struct errand *e, const struct image_topic *topic, const int64_t *offsets,
+void watch_hold(struct mirror_task *task, const struct image_topic *topic, const int64_t *offsets,
                 int32_t count)
 {
-    struct note_mirrored c = {ERRAND_ARRAY(e, struct mirror_note, topic->partitions_count), 0};
+    struct note_mirrored c = {TASK_ARRAY(task, struct mirror_note, topic->partitions_count), 0};
     struct buffer command = {0};
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         int64_t held = topic_mirror_partition(topic, i).held_offset;
@@ -33,7 +33,7 @@ void watch_hold(struct errand *e, const struct image_topic *topic, const int64_t
     if (c.notes_count == 0)
         return;
     command_encode_note_mirrored(&command, &c);
-    errand_submit(e, &command, "keep the way back open for topic", topic->name);
+    task_submit(task, &command, "keep the way back open for topic", topic->name);
 }
 
 static int64_t beyond_ends(const struct image_topic *topic, const struct source_ends *ends)
@@ -48,24 +48,24 @@ static int64_t beyond_ends(const struct image_topic *topic, const struct source_
     return records;
 }
 
-struct mirror_progress_forgotten *watch_promoted(struct errand *e,
+struct mirror_progress_forgotten *watch_promoted(struct mirror_task *task,
                                                  const struct metadata_response *m, int32_t *count)
 {
     int32_t promoted;
-    const struct image_topic **topics = errand_topics(e, MIRROR_BIT(MIRROR_PROMOTED), &promoted);
+    const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_PROMOTED), &promoted);
     struct mirror_progress_forgotten *all =
-        ERRAND_ARRAY(e, struct mirror_progress_forgotten, promoted);
-    const struct source_ends *ends = source_ends_read(e, m, topics, promoted, false);
+        TASK_ARRAY(task, struct mirror_progress_forgotten, promoted);
+    const struct source_ends *ends = source_ends_read(task, m, topics, promoted, false);
     *count = 0;
     for (int32_t i = 0; i < promoted; i++) {
         int64_t records = beyond_ends(topics[i], &ends[i]);
-        if (!slice_is_null(ledger_get(e, LEDGER_BACK, topics[i]->name))) {
+        if (!slice_is_null(ledger_get(task, LEDGER_BACK, topics[i]->name))) {
             if (ends[i].topic != NULL)
-                watch_hold(e, topics[i], ends[i].offsets, ends[i].count);
+                watch_hold(task, topics[i], ends[i].offsets, ends[i].count);
         } else if (records > 0) {
             all[(*count)++] = (struct mirror_progress_forgotten){topics[i]->id, records};
         }
     }
-    (void)errand_wait(e);
+    (void)task_wait(task);
     return all;
 }

@@ -33,27 +33,27 @@ struct copy *copy_new(struct copied_topic *topic, int32_t index)
     return c;
 }
 
-static void lane_change(struct copy *c, struct lane *to) ON(NET)
+static void session_change(struct copy *c, struct source_session *to) ON(NET)
 {
-    struct lane *from = c->lane;
+    struct source_session *from = c->session;
     if (from != NULL && from != to)
         fetcher_leave(from->fetcher, &c->key);
     mutex_lock(&owner(c)->lock);
     if (from != NULL && c->heard_ms != NOT_HEARD)
         c->heard_ms = MAX(c->heard_ms, from->heard_ms);
-    c->lane = to;
+    c->session = to;
     mutex_unlock(&owner(c)->lock);
     if (to == NULL)
         return;
     fetcher_follow(to->fetcher, &c->key);
-    lane_wake(to);
+    session_wake(to);
 }
 
 void copy_free(struct copy *c)
 {
     if (c == NULL)
         return;
-    lane_change(c, NULL);
+    session_change(c, NULL);
     list_remove(&c->rest_link);
     list_remove(&c->watch_link);
     mutex_lock(&owner(c)->lock);
@@ -72,12 +72,12 @@ void copy_place(struct copy *c)
 {
     bool runs = c->topic->runs && c->leader >= 0;
     list_remove(&c->rest_link);
-    lane_change(c, runs ? lane_get(c->topic->mirror, c->leader, &c->key) : NULL);
+    session_change(c, runs ? session_get(c->topic->mirror, c->leader, &c->key) : NULL);
 }
 
 void copy_rest(struct copy *c, int64_t pause_ms)
 {
-    lane_change(c, NULL);
+    session_change(c, NULL);
     c->resume_ms = clock_monotonic_ms() + pause_ms;
     if (!list_is_linked(&c->rest_link))
         list_push_back(&owner(c)->resting, &c->rest_link);
@@ -309,14 +309,14 @@ void copy_started(struct copy *c, int64_t start_offset)
 
 /* --- The tick. It runs only while there is something to look at --- */
 
-struct sight {
+struct visibility {
     int64_t high_watermark;
     bool start_is_behind;
 };
 
 static enum error_code watch_step(void *arg, struct partition *p, struct partition_effects *fx)
 {
-    struct sight *s = arg;
+    struct visibility *s = arg;
     (void)fx;
     s->high_watermark = partition_high_watermark(p);
     return partition_mirror_take_start(p, &s->start_is_behind);
@@ -324,7 +324,7 @@ static enum error_code watch_step(void *arg, struct partition *p, struct partiti
 
 static void watch(struct copy *c, int64_t now_ms) ON(NET)
 {
-    struct sight s;
+    struct visibility s;
     if (copy_step(owner(c), &c->key, false, watch_step, &s) != ERR_NONE)
         return;
     bool keeps_up = s.high_watermark >= c->source_end_offset;

@@ -116,7 +116,7 @@ static void mirror_say(struct mirror *m, const char *why)
         LOG_INFO("a mirror reaches its source again", "mirror=%s", m->name);
     mutex_lock(&m->all->lock);
     snprintf(m->why, sizeof(m->why), "%s", why);
-    FOR_EACH (l, m->lanes.items, m->lanes.count)
+    FOR_EACH (l, m->sessions.items, m->sessions.count)
         if ((*l)->unsure && *why != '\0') /* the newer reason */
             snprintf((*l)->why, sizeof((*l)->why), "%s", why);
     mutex_unlock(&m->all->lock);
@@ -135,9 +135,9 @@ static void told(void *arg, const struct source_answer *a)
         if (t != NULL && t->runs)
             topic_told(t, &r->topics[i]);
     }
-    FOR_EACH (l, m->lanes.items, r != NULL ? m->lanes.count : 0) {
+    FOR_EACH (l, m->sessions.items, r != NULL ? m->sessions.count : 0) {
         (*l)->unsure = false;
-        lane_wake(*l);
+        session_wake(*l);
     }
     bool again = m->asks_again || r == NULL || lacks_leader(m);
     m->asking = m->asks_again = false;
@@ -205,7 +205,7 @@ static void starts_told(void *arg, const struct source_answer *a)
     struct map asked = {0};
     for (size_t i = 0; m->source != NULL && i < s->count; i++) {
         struct copy *c = copy_find(m->all, &s->keys[i]);
-        if (c == NULL || c->lane != NULL) /* it has been asked for again since */
+        if (c == NULL || c->session != NULL) /* it has been asked for again since */
             continue;
         copy_rest(c, RETRY_MS);
         map_put(&asked, MAP_KEY(c->key), c);
@@ -255,7 +255,7 @@ void starts_ask(struct mirror *m, int32_t broker, struct copy *const *copies, si
         all[i].timestamp = EARLIEST;
     }
     struct source_request request = {.broker = broker,
-                                     .lane = LANES, /* fetches wait in the others */
+                                     .connection_id = SESSIONS, /* fetches wait in the others */
                                      .api_key = API_LIST_OFFSETS,
                                      .version_min = 4,
                                      .version_max = 7,

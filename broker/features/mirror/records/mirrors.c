@@ -120,9 +120,9 @@ static void mirror_free(struct mirror *m) ON(NET)
     source_free(source);
     while ((first = map_next(&m->topics_by_name, NULL)) != NULL)
         topic_free(m->all, first->value);
-    FOR_EACH (l, m->lanes.items, m->lanes.count)
-        lane_free(*l);
-    vec_deinit(&m->lanes);
+    FOR_EACH (l, m->sessions.items, m->sessions.count)
+        session_free(*l);
+    vec_deinit(&m->sessions);
     map_deinit(&m->topics_by_name);
     map_deinit(&m->topics_by_source_id);
     event_free(m->ask_timer);
@@ -187,8 +187,8 @@ static bool mirrors_sort_out(struct mirrors *ms, const struct image *img) ON(NET
             continue;
         m->bytes_per_second = bytes_per_second;
         m->paid_us = 0;
-        FOR_EACH (l, m->lanes.items, m->lanes.count)
-            lane_wake(*l);
+        FOR_EACH (l, m->sessions.items, m->sessions.count)
+            session_wake(*l);
     }
     return changed;
 }
@@ -304,12 +304,12 @@ static enum error_code log_see(void *arg, struct partition *p, struct partition_
 
 static void copy_see(const struct copy *c, struct mirror_progress *out)
 {
-    const char *why = c->why != NULL    ? c->why
-                      : c->lane != NULL ? c->lane->why
-                                        : c->topic->mirror->why;
+    const char *why = c->why != NULL       ? c->why
+                      : c->session != NULL ? c->session->why
+                                           : c->topic->mirror->why;
     int64_t now_ms = clock_monotonic_ms();
-    int64_t heard_ms = c->lane != NULL && c->heard_ms != NOT_HEARD
-                           ? MAX(c->lane->heard_ms, c->heard_ms)
+    int64_t heard_ms = c->session != NULL && c->heard_ms != NOT_HEARD
+                           ? MAX(c->session->heard_ms, c->heard_ms)
                            : c->heard_ms;
     snprintf(out->why, sizeof(out->why), "%s", why);
     out->copied_bytes = c->copied_bytes;

@@ -13,7 +13,7 @@
 
 /* Kafka serves one request of a connection at a time. With two connections to each broker, it reads
  * for one while the other's records are written here. */
-#define LANES 2
+#define SESSIONS 2
 
 #define RETRY_MS   1000 /* after an error that will not pass at once */
 #define REQUEST_MS 30000
@@ -25,14 +25,14 @@ struct copy {
     struct copied_topic *topic;
     int32_t leader, source_epoch; /* at the source; leader -1: Metadata has to tell */
     struct mirror_position at;    /* last asked for */
-    struct list rest_link;        /* in mirrors.resting: it is out of its lane until resume_ms */
+    struct list rest_link;        /* in mirrors.resting: it is out of its session until resume_ms */
     int64_t resume_ms;
     struct list watch_link; /* in mirrors.watched: its watermark is behind the source's */
     int64_t sample_offset, sample_ms;
     /* under the lock */
-    struct lane *lane; /* NULL: it is not fetched now */
+    struct source_session *session; /* NULL: it is not fetched now */
     int64_t source_start_offset, source_stable_offset, source_end_offset;
-    int64_t heard_ms;  /* when it left its lane */
+    int64_t heard_ms;  /* when it left its session */
     int64_t behind_ms; /* all that the source had at this time is committed; 0: it keeps up */
     int64_t began_ms, copied_bytes;
     char *why; /* NULL: nothing is wrong */
@@ -48,7 +48,7 @@ struct copied_topic {
 };
 
 /* One connection to a broker of the source, with its fetch session. */
-struct lane {
+struct source_session {
     struct mirror *mirror;
     int32_t broker;
     int index;
@@ -72,7 +72,7 @@ struct mirror {
     bool paused;
     bool by_name; /* a topic has no id at the source */
     struct map topics_by_name, topics_by_source_id;
-    VEC(struct lane *) lanes;
+    VEC(struct source_session *) sessions;
     struct event *ask_timer; /* for the next Metadata request */
     struct arena ask_arena;
     bool asking, asks_again;
@@ -100,7 +100,7 @@ struct mirrors {
 struct copy *copy_new(struct copied_topic *topic, int32_t index) ON(NET);
 void copy_free(struct copy *c) ON(NET);
 struct copy *copy_find(const struct mirrors *ms, const struct fetcher_key *key) ON(NET);
-/* Puts it into the lane of its leader, or takes it out, as its state says. It ends a rest. */
+/* Puts it into the session of its leader, or takes it out, as its state says. It ends a rest. */
 void copy_place(struct copy *c) ON(NET);
 void copy_rest(struct copy *c, int64_t pause_ms) ON(NET);
 /* `fmt` may be NULL: nothing is wrong. */
@@ -120,9 +120,10 @@ void mirrors_tick_soon(struct mirrors *ms) ON(NET);
 void mirrors_tick(struct mirrors *ms) ON(NET);
 
 /* sessions.c */
-struct lane *lane_get(struct mirror *m, int32_t broker, const struct fetcher_key *key) ON(NET);
-void lane_wake(struct lane *l) ON(NET);
-void lane_free(struct lane *l) ON(NET);
+struct source_session *session_get(struct mirror *m, int32_t broker, const struct fetcher_key *key)
+    ON(NET);
+void session_wake(struct source_session *l) ON(NET);
+void session_free(struct source_session *l) ON(NET);
 
 /* leaders.c */
 void leaders_start(struct mirror *m) ON(NET);

@@ -28,7 +28,7 @@ struct out_of_range {
     VEC(struct copy *) copies;
 };
 
-static void lane_say(struct lane *l, const char *why)
+static void session_say(struct source_session *l, const char *why)
 {
     mutex_lock(&l->mirror->all->lock);
     snprintf(l->why, sizeof(l->why), "%s", why);
@@ -61,8 +61,9 @@ static void refused(struct copy *c, enum error_code err) ON(NET)
         leaders_doubt(c->topic->mirror);
 }
 
-static void partition_take(struct lane *l, struct copy *c, const struct fetch_partition_result *r,
-                           struct out_of_range *unknown) ON(NET)
+static void partition_take(struct source_session *l, struct copy *c,
+                           const struct fetch_partition_result *r, struct out_of_range *unknown)
+    ON(NET)
 {
     struct taking t = {.at = c->at,
                        .answer = {.error_code = (enum error_code)r->error_code,
@@ -99,7 +100,7 @@ static void partition_take(struct lane *l, struct copy *c, const struct fetch_pa
     }
 }
 
-static size_t topic_take(struct lane *l, int64_t number, int16_t version,
+static size_t topic_take(struct source_session *l, int64_t number, int16_t version,
                          const struct fetch_topic_result *r, struct out_of_range *unknown) ON(NET)
 {
     const struct mirror *m = l->mirror;
@@ -112,13 +113,13 @@ static size_t topic_take(struct lane *l, int64_t number, int16_t version,
         struct copy *c = known ? t->copies.items[p->partition_index] : NULL;
         int32_t epoch;
         bytes += p->records.bytes.size;
-        if (c != NULL && c->lane == l && fetcher_takes(l->fetcher, number, &c->key, &epoch))
+        if (c != NULL && c->session == l && fetcher_takes(l->fetcher, number, &c->key, &epoch))
             partition_take(l, c, p, unknown);
     }
     return bytes;
 }
 
-static void failed(struct lane *l, const struct source_answer *a) ON(NET)
+static void failed(struct source_session *l, const struct source_answer *a) ON(NET)
 {
     const struct fetch_response *r = a->response;
     char why[SOURCE_WHY_MAX];
@@ -128,7 +129,7 @@ static void failed(struct lane *l, const struct source_answer *a) ON(NET)
     if (r != NULL)
         snprintf(why, sizeof(why), "broker %d of the source answers %s", l->broker,
                  error_name((enum error_code)r->error_code));
-    lane_say(l, r != NULL ? why : a->why);
+    session_say(l, r != NULL ? why : a->why);
     l->unsure = true;
     leaders_doubt(l->mirror);
 }
@@ -136,7 +137,7 @@ static void failed(struct lane *l, const struct source_answer *a) ON(NET)
 static void answered(void *arg, const struct source_answer *a)
 {
     thread_assert(&NET);
-    struct lane *l = arg;
+    struct source_session *l = arg;
     struct mirror *m = l->mirror;
     const struct fetch_response *r = a->response;
     struct out_of_range unknown = {0};
@@ -151,7 +152,7 @@ static void answered(void *arg, const struct source_answer *a)
     if (err != ERR_NONE)
         failed(l, a);
     else
-        lane_say(l, "");
+        session_say(l, "");
     for (int32_t i = 0; takes && i < r->responses_count; i++)
         bytes += topic_take(l, number, a->version, &r->responses[i], &unknown);
     if (r != NULL && r->throttle_time_ms > 0)
@@ -162,7 +163,7 @@ static void answered(void *arg, const struct source_answer *a)
     if (unknown.copies.count > 0)
         starts_ask(m, l->broker, unknown.copies.items, unknown.copies.count);
     vec_deinit(&unknown.copies);
-    lane_wake(l);
+    session_wake(l);
 }
 
 /* --- The request --- */
@@ -189,7 +190,8 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
     return true;
 }
 
-static void asks_fill(struct lane *l, const struct fetcher_request *next, struct fetch_request *in)
+static void asks_fill(struct source_session *l, const struct fetcher_request *next,
+                      struct fetch_request *in)
 {
     const struct map *topics = &l->mirror->all->topics;
     struct fetch_partition *partitions = fetch_partition_array(&l->arena, next->asks_count);
@@ -213,7 +215,7 @@ static void asks_fill(struct lane *l, const struct fetcher_request *next, struct
 }
 
 /* Returns false if a topic is no longer known here, so that the source cannot be told its name. */
-static bool forgotten_fill(struct lane *l, const struct fetcher_request *next,
+static bool forgotten_fill(struct source_session *l, const struct fetcher_request *next,
                            struct fetch_request *in)
 {
     in->forgotten_topics_data = fetch_forgotten_topic_array(&l->arena, next->forgotten_count);
@@ -232,7 +234,8 @@ static bool forgotten_fill(struct lane *l, const struct fetcher_request *next,
     return true;
 }
 
-static bool request_send(struct lane *l, const struct fetcher_request *next, int64_t now_ms) ON(NET)
+static bool request_send(struct source_session *l, const struct fetcher_request *next,
+                         int64_t now_ms) ON(NET)
 {
     const struct mirror *m = l->mirror;
     struct fetch_request *in = arena_need(&l->arena, sizeof(*in));
@@ -254,7 +257,7 @@ static bool request_send(struct lane *l, const struct fetcher_request *next, int
     in->rack_id = SLICE("");
     l->number = next->number;
     struct source_request request = {.broker = l->broker,
-                                     .lane = l->index,
+                                     .connection_id = l->index,
                                      .api_key = API_FETCH,
                                      .version_min = FETCH_BY_NAME,
                                      .version_max = m->by_name ? FETCH_BY_NAME : FETCH_BY_ID,
@@ -268,7 +271,7 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     thread_assert(&NET);
-    struct lane *l = arg;
+    struct source_session *l = arg;
     struct fetcher_request next;
     int64_t now_ms = clock_monotonic_ms();
     int64_t pause_ms = MAX(l->resume_ms, l->mirror->paid_us / 1000) - now_ms;
@@ -287,30 +290,30 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
         event_add(l->timer, &after);
 }
 
-void lane_wake(struct lane *l)
+void session_wake(struct source_session *l)
 {
     if (l->number == 0)
         event_active(l->timer, EV_TIMEOUT, 0);
 }
 
-struct lane *lane_get(struct mirror *m, int32_t broker, const struct fetcher_key *key)
+struct source_session *session_get(struct mirror *m, int32_t broker, const struct fetcher_key *key)
 {
-    int index = (int)(hash_bytes(MAP_KEY(*key)) % LANES);
-    FOR_EACH (l, m->lanes.items, m->lanes.count)
+    int index = (int)(hash_bytes(MAP_KEY(*key)) % SESSIONS);
+    FOR_EACH (l, m->sessions.items, m->sessions.count)
         if ((*l)->broker == broker && (*l)->index == index)
             return *l;
-    struct lane *l = mem_zalloc(sizeof(*l));
+    struct source_session *l = mem_zalloc(sizeof(*l));
     l->mirror = m;
     l->broker = broker;
     l->index = index;
     l->fetcher = fetcher_new(BACKOFF_MS);
     l->timer = evtimer_new(m->all->thread->base, on_turn, l);
     CHECK(l->timer != NULL);
-    vec_push(&m->lanes, l);
+    vec_push(&m->sessions, l);
     return l;
 }
 
-void lane_free(struct lane *l)
+void session_free(struct source_session *l)
 {
     event_free(l->timer);
     fetcher_free(l->fetcher);

@@ -1,11 +1,11 @@
 /*
- * A line is one connection to a broker of the source.
+ * Each connection goes to a broker of the source.
  *
  *   down --> reading the file --> ApiVersions --> SASL --> Metadata --> up
  *
- * Requests wait in their line until it is up. After any failure it is down again, because a client
- * (net/client.h) would otherwise connect again without logging in. A broker may limit how long a
- * login is valid. After half of that time, the next request takes a new connection.
+ * Requests wait in their connection until it is up. After any failure it is down again, because a
+ * client (net/client.h) would otherwise connect again without logging in. A broker may limit how
+ * long a login is valid. After half of that time, the next request takes a new connection.
  */
 #include "broker/features/mirror/records/source.h"
 
@@ -22,7 +22,7 @@
 #include "proto/client/sasl_client.h"
 #include "proto/client/versions.h"
 
-#define GREETING_MS      5000 /* for each request before a line is up */
+#define GREETING_MS      5000 /* for each request before a connection is up */
 #define METADATA_VERSION 12
 #define BROKERS_MAX      10000
 
@@ -32,10 +32,10 @@ struct place {
     int32_t port;
 };
 
-struct line {
+struct connection {
     struct source *source;
     int32_t broker;
-    int lane;
+    int connection_id;
     struct place at;
     size_t turn, tries;         /* for SOURCE_ANY: the next place, and how many have failed */
     struct client *client;      /* NULL: it is down */
@@ -51,7 +51,7 @@ struct line {
 
 struct call {
     struct list link;
-    struct line *line;
+    struct connection *connection;
     struct source_request request;
     int16_t version;
     source_answered *answered;
@@ -65,7 +65,7 @@ struct source {
     char *name, *addresses, *cluster_id;
     VEC(struct place) places; /* the given addresses come first */
     bool addresses_good;
-    VEC(struct line *) lines;
+    VEC(struct connection *) connections;
     struct source_login *login; /* NULL: it has to be read */
     struct event *turn;
     bool reading, freed;
@@ -78,15 +78,15 @@ struct reading {
     struct buffer why;
 };
 
-static void line_start(struct line *l) ON(NET);
+static void connection_start(struct connection *l) ON(NET);
 
 static void release(struct source *s)
 {
     if (--s->holds > 0)
         return;
-    FOR_EACH (l, s->lines.items, s->lines.count)
+    FOR_EACH (l, s->connections.items, s->connections.count)
         free(*l);
-    vec_deinit(&s->lines);
+    vec_deinit(&s->connections);
     vec_deinit(&s->places);
     source_login_unref(s->login);
     free(s->name);
@@ -168,15 +168,15 @@ static bool addresses_read(struct source *s)
 
 static void call_end(struct call *c, int err, const char *why, const void *response)
 {
-    struct source *s = c->line->source;
-    struct source_answer answer = {err, why, c->version, versions_level(&c->line->versions),
+    struct source *s = c->connection->source;
+    struct source_answer answer = {err, why, c->version, versions_level(&c->connection->versions),
                                    response};
     c->answered(c->arg, &answer);
     free(c);
     release(s);
 }
 
-static void line_close(struct line *l) ON(NET)
+static void connection_close(struct connection *l) ON(NET)
 {
     struct client *client = l->client;
     struct source_login *login = l->login;
@@ -192,7 +192,7 @@ static void line_close(struct line *l) ON(NET)
     source_login_unref(login);
 }
 
-static void waiting_fail(struct line *l, int err, const char *why)
+static void waiting_fail(struct connection *l, int err, const char *why)
 {
     struct list failed, *link;
     list_init(&failed);
@@ -202,9 +202,10 @@ static void waiting_fail(struct line *l, int err, const char *why)
         call_end(CONTAINER_OF(link, struct call, link), err, why, NULL);
 }
 
-/* Ends a line that is not up yet. */
-static void line_fail(struct line *l, int err, const char *fmt, ...) ON(NET) PRINTF(3, 4);
-static void line_fail(struct line *l, int err, const char *fmt, ...)
+/* Ends a connection that is not up yet. */
+static void connection_fail(struct connection *l, int err, const char *fmt, ...) ON(NET)
+    PRINTF(3, 4);
+static void connection_fail(struct connection *l, int err, const char *fmt, ...)
 {
     struct source *s = l->source;
     char why[SOURCE_WHY_MAX];
@@ -213,11 +214,11 @@ static void line_fail(struct line *l, int err, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(why + size, sizeof(why) - (size_t)size, fmt, args);
     va_end(args);
-    line_close(l);
+    connection_close(l);
     l->turn++;
     if (l->broker == SOURCE_ANY && err != -EACCES && err != -EXDEV &&
         ++l->tries < s->places.count && s->login != NULL) {
-        line_start(l);
+        connection_start(l);
         return;
     }
     source_login_unref(s->login);
@@ -225,27 +226,27 @@ static void line_fail(struct line *l, int err, const char *fmt, ...)
     waiting_fail(l, err, why);
 }
 
-static void line_broke(struct line *l, int err) ON(NET)
+static void connection_broke(struct connection *l, int err) ON(NET)
 {
     bool connected = err == -ECONNRESET || err == -EBADMSG || err == -EPIPE;
     if (err == -EPROTO)
-        line_fail(l, err, "failed in TLS: %s", client_reason(l->client));
+        connection_fail(l, err, "failed in TLS: %s", client_reason(l->client));
     else if (connected && l->versions.api_keys == NULL)
-        line_fail(l, err, "does not answer as Kafka 3.0 or later. %s %s",
-                  l->login->tls != NULL ? "Check security.protocol and the certificates in"
-                                        : "If it needs TLS, set security.protocol in",
-                  l->login->path);
+        connection_fail(l, err, "does not answer as Kafka 3.0 or later. %s %s",
+                        l->login->tls != NULL ? "Check security.protocol and the certificates in"
+                                              : "If it needs TLS, set security.protocol in",
+                        l->login->path);
     else if (connected && l->login->mechanism == NULL)
-        line_fail(l, -EACCES, "closed the connection. If it needs a login, set one in %s",
-                  l->login->path);
+        connection_fail(l, -EACCES, "closed the connection. If it needs a login, set one in %s",
+                        l->login->path);
     else
-        line_fail(l, err, "cannot be reached: %s", strerror(-err));
+        connection_fail(l, err, "cannot be reached: %s", strerror(-err));
 }
 
-static void line_lost(void *arg)
+static void connection_lost(void *arg)
 {
     thread_assert(&NET);
-    line_close(arg);
+    connection_close(arg);
 }
 
 /* --- Requests --- */
@@ -254,24 +255,25 @@ static void call_answered(void *arg, int err, const void *response)
 {
     thread_assert(&NET);
     struct call *c = arg;
-    struct line *l = c->line;
+    struct connection *l = c->connection;
     char why[SOURCE_WHY_MAX] = "";
     l->sent--;
-    if (err == -ECANCELED && !l->source->freed) /* another request's failure closed the line */
+    if (err == -ECANCELED &&
+        !l->source->freed) /* another request's failure closed the connection */
         err = -ECONNRESET;
     if (err != 0)
         snprintf(why, sizeof(why), "%.100s:%d did not answer: %s", l->at.host, l->at.port,
                  strerror(-err));
     if (err != 0 && l->up) {
         l->turn++;
-        line_close(l);
+        connection_close(l);
     } else if (err == 0) {
         places_learn(l->source, c->request.api_key, response);
     }
     call_end(c, err, why, response);
 }
 
-static void waiting_send(struct line *l) ON(NET)
+static void waiting_send(struct connection *l) ON(NET)
 {
     struct list *link;
     while (l->up && (link = list_pop_front(&l->waiting)) != NULL) {
@@ -293,10 +295,10 @@ static void waiting_send(struct line *l) ON(NET)
 
 /* --- A new connection --- */
 
-typedef void greeting_step(struct line *l, const void *response);
+typedef void greeting_step(struct connection *l, const void *response);
 
 struct greeting {
-    struct line *line;
+    struct connection *connection;
     greeting_step *step;
 };
 
@@ -304,20 +306,20 @@ static void greeting_answered(void *arg, int err, const void *response)
 {
     thread_assert(&NET);
     struct greeting g = *(struct greeting *)arg;
-    struct source *s = g.line->source;
+    struct source *s = g.connection->source;
     free(arg);
     if (err == 0)
-        g.step(g.line, response);
+        g.step(g.connection, response);
     else if (err != -ECANCELED)
-        line_broke(g.line, err);
+        connection_broke(g.connection, err);
     release(s);
 }
 
-static void greet(struct line *l, int16_t api_key, int16_t version, const void *message,
+static void greet(struct connection *l, int16_t api_key, int16_t version, const void *message,
                   greeting_step *step) ON(NET)
 {
     if (version < 0) {
-        line_fail(l, -ENOTSUP, "does not serve %s", api_find(api_key)->name);
+        connection_fail(l, -ENOTSUP, "does not serve %s", api_find(api_key)->name);
         return;
     }
     struct greeting *g = mem_alloc(sizeof(*g));
@@ -326,31 +328,31 @@ static void greet(struct line *l, int16_t api_key, int16_t version, const void *
     client_send(l->client, api_key, version, message, GREETING_MS, greeting_answered, g);
 }
 
-static void cluster_told(struct line *l, const void *response)
+static void cluster_told(struct connection *l, const void *response)
 {
     thread_assert(&NET);
     const struct metadata_response *r = response;
     struct source *s = l->source;
     struct slice id = slice_of(r->cluster_id.data, MIN(r->cluster_id.size, (size_t)64));
     if (id.size == 0) {
-        line_fail(l, -EAGAIN, "has no cluster id yet");
+        connection_fail(l, -EAGAIN, "has no cluster id yet");
         return;
     }
     if (s->cluster_id == NULL)
         s->cluster_id = slice_to_text(id);
     if (!slice_equals_text(id, s->cluster_id)) {
-        line_fail(l, -EXDEV, "belongs to cluster " SLICE_FMT ", not to %.64s", SLICE_ARG(id),
-                  s->cluster_id);
+        connection_fail(l, -EXDEV, "belongs to cluster " SLICE_FMT ", not to %.64s", SLICE_ARG(id),
+                        s->cluster_id);
         return;
     }
     places_learn(s, API_METADATA, r);
     l->up = true;
     l->tries = 0;
-    client_on_lost(l->client, line_lost, l);
+    client_on_lost(l->client, connection_lost, l);
     waiting_send(l);
 }
 
-static void cluster_ask(struct line *l) ON(NET)
+static void cluster_ask(struct connection *l) ON(NET)
 {
     struct metadata_request in;
     metadata_request_init(&in);
@@ -360,9 +362,9 @@ static void cluster_ask(struct line *l) ON(NET)
           cluster_told);
 }
 
-static void login_ask(struct line *l) ON(NET);
+static void login_ask(struct connection *l) ON(NET);
 
-static void login_told(struct line *l, const void *response)
+static void login_told(struct connection *l, const void *response)
 {
     thread_assert(&NET);
     union sasl_answer answer;
@@ -376,18 +378,18 @@ static void login_told(struct line *l, const void *response)
     else if (rc == 0)
         cluster_ask(l);
     else
-        line_fail(l, -EACCES, "refused the login of %.64s: " SLICE_FMT, l->login->user,
-                  SLICE_ARG(buffer_slice(&why)));
+        connection_fail(l, -EACCES, "refused the login of %.64s: " SLICE_FMT, l->login->user,
+                        SLICE_ARG(buffer_slice(&why)));
     buffer_deinit(&why);
 }
 
-static void login_ask(struct line *l)
+static void login_ask(struct connection *l)
 {
     greet(l, l->sasl.api_key, versions_choose(&l->versions, l->sasl.api_key, INT16_MAX),
           &l->sasl.request, login_told);
 }
 
-static void versions_told(struct line *l, const void *response)
+static void versions_told(struct connection *l, const void *response)
 {
     thread_assert(&NET);
     const struct api_versions_response *r = response;
@@ -402,7 +404,7 @@ static void versions_told(struct line *l, const void *response)
     if (size > 0)
         memcpy(l->versions.api_keys, r->api_keys, size);
     if (r->error_code != ERR_NONE || versions_choose(r, API_FETCH, INT16_MAX) < 12) {
-        line_fail(l, -ENOTSUP, "is no broker of Kafka 3.0 or later");
+        connection_fail(l, -ENOTSUP, "is no broker of Kafka 3.0 or later");
         return;
     }
     if (l->login->mechanism == NULL) {
@@ -415,7 +417,7 @@ static void versions_told(struct line *l, const void *response)
     login_ask(l);
 }
 
-static void line_start(struct line *l)
+static void connection_start(struct connection *l)
 {
     struct source *s = l->source;
     const struct place *at = l->broker == SOURCE_ANY ? &s->places.items[l->turn % s->places.count]
@@ -443,9 +445,9 @@ static void line_start(struct line *l)
 
 static void fail_down_lines(struct source *s, const char *why)
 {
-    for (size_t i = 0; i < s->lines.count; i++)
-        if (s->lines.items[i]->client == NULL)
-            waiting_fail(s->lines.items[i], -EINVAL, why);
+    for (size_t i = 0; i < s->connections.count; i++)
+        if (s->connections.items[i]->client == NULL)
+            waiting_fail(s->connections.items[i], -EINVAL, why);
 }
 
 static void reading_ended(void *arg)
@@ -495,16 +497,16 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     s->holds++;
     if (!s->addresses_good)
         fail_down_lines(s, "the source's address must be host:port, or several with commas");
-    for (size_t i = 0; i < s->lines.count && s->addresses_good && !s->freed; i++) {
-        struct line *l = s->lines.items[i];
+    for (size_t i = 0; i < s->connections.count && s->addresses_good && !s->freed; i++) {
+        struct connection *l = s->connections.items[i];
         if (l->up && l->sent == 0 && l->renew_ms != 0 && l->renew_ms <= clock_monotonic_ms())
-            line_close(l);
+            connection_close(l);
         if (l->up)
             waiting_send(l);
         else if (l->client != NULL || list_is_empty(&l->waiting))
             continue;
         else if (s->login != NULL)
-            line_start(l);
+            connection_start(l);
         else
             reading_start(s);
     }
@@ -532,23 +534,23 @@ void source_free(struct source *s)
     if (s == NULL)
         return;
     s->freed = true;
-    for (size_t i = 0; i < s->lines.count; i++) {
-        line_close(s->lines.items[i]);
-        waiting_fail(s->lines.items[i], -ECANCELED, "the request was canceled");
+    for (size_t i = 0; i < s->connections.count; i++) {
+        connection_close(s->connections.items[i]);
+        waiting_fail(s->connections.items[i], -ECANCELED, "the request was canceled");
     }
     event_free(s->turn);
     release(s);
 }
 
-static struct line *line_get(struct source *s, int32_t broker, int lane)
+static struct connection *connection_get(struct source *s, int32_t broker, int connection_id)
 {
-    FOR_EACH (l, s->lines.items, s->lines.count)
-        if ((*l)->broker == broker && (*l)->lane == lane)
+    FOR_EACH (l, s->connections.items, s->connections.count)
+        if ((*l)->broker == broker && (*l)->connection_id == connection_id)
             return *l;
-    struct line *l = mem_zalloc(sizeof(*l));
-    *l = (struct line){.source = s, .broker = broker, .lane = lane};
+    struct connection *l = mem_zalloc(sizeof(*l));
+    *l = (struct connection){.source = s, .broker = broker, .connection_id = connection_id};
     list_init(&l->waiting);
-    vec_push(&s->lines, l);
+    vec_push(&s->connections, l);
     return l;
 }
 
@@ -557,12 +559,12 @@ void source_send(struct source *s, const struct source_request *request, source_
 {
     CHECK(!s->freed);
     struct call *c = mem_zalloc(sizeof(*c));
-    *c = (struct call){.line = line_get(s, request->broker, request->lane),
+    *c = (struct call){.connection = connection_get(s, request->broker, request->connection_id),
                        .request = *request,
                        .answered = answered,
                        .arg = arg};
     s->holds++;
-    list_push_back(&c->line->waiting, &c->link);
+    list_push_back(&c->connection->waiting, &c->link);
     event_active(s->turn, EV_TIMEOUT, 0);
 }
 

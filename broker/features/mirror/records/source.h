@@ -26,8 +26,8 @@ struct source_options {
 };
 
 struct source_request {
-    int32_t broker; /* SOURCE_ANY, or an id from Metadata, FindCoordinator or DescribeCluster */
-    int lane;       /* each lane has its own connection to a broker; for requests that wait */
+    int32_t broker;    /* SOURCE_ANY, or an id from Metadata, FindCoordinator or DescribeCluster */
+    int connection_id; /* each id has its own connection to a broker; for requests that wait */
     int16_t api_key;
     int16_t version_min, version_max; /* the newest that the broker knows is used */
     const void *message;              /* must stay as it is until the answer */

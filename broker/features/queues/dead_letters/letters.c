@@ -20,7 +20,7 @@
 #define SEQUENCE_MAX (1 << 30) /* then the next producer id is taken */
 
 struct letters_office {
-    struct home_routes routes;
+    struct state_routes routes;
     struct event *timer;
     struct list waiting; /* letters that have records and are not busy */
     int builds, batches;
@@ -35,7 +35,7 @@ struct letters_office {
 struct letters {
     struct letters_office *office;
     struct buffer group, topic;
-    struct home_key source;
+    struct state_key source;
     void (*archived)(void *arg, int64_t first, int64_t end);
     void *arg;
 
@@ -235,7 +235,7 @@ static void answered(void *arg, const struct store_shares_response *out)
     } else if (wanted) {
         struct slice cause = out->error_message;
         if (cause.size == 0)
-            cause = slice_from_text(home_error_text(err));
+            cause = slice_from_text(state_error_text(err));
         snprintf(reason, sizeof(reason),
                  "Partition %d of the topic for dead letters has not stored them: " SLICE_FMT ".",
                  l->in.partition, SLICE_ARG(cause));
@@ -253,7 +253,7 @@ static void built(void *arg)
     l->office->builds--;
     if (l->build_err != ERR_NONE) {
         snprintf(reason, sizeof(reason), "A record cannot be read for its copy: %s.",
-                 home_error_text(l->build_err));
+                 state_error_text(l->build_err));
         reason_set(l, reason, true);
         batch_drop(l);
     } else if (l->batch.too_large) {
@@ -272,7 +272,7 @@ static void built(void *arg)
 static void build(void *arg)
 {
     struct letters *l = arg;
-    const struct home_routes *routes = &l->office->routes;
+    const struct state_routes *routes = &l->office->routes;
     struct replica *r =
         replicas_find(routes->parts->replicas, l->source.topic_id, l->source.partition);
     l->build_err = r != NULL ? letters_batch_build(&l->batch, r) : ERR_NOT_LEADER_OR_FOLLOWER;
@@ -282,7 +282,7 @@ static void build(void *arg)
 
 static void batch_begin(struct letters *l, const struct letters_target *t)
 {
-    const struct homes_parts *parts = l->office->routes.parts;
+    const struct queue_states_parts *parts = l->office->routes.parts;
     l->batch = (struct letters_batch){.terms = {.group = l->source.group,
                                                 .topic = buffer_slice(&l->topic),
                                                 .topic_id = l->source.topic_id,
@@ -320,7 +320,7 @@ static void letters_send(struct letters *l, const struct letters_target *t) ON(N
     }
     if (l->batch.bytes.size > 0) {
         letters_work(l);
-        home_routes_send(&o->routes, t->leader, &l->in, answered, l);
+        state_routes_send(&o->routes, t->leader, &l->in, answered, l);
     } else if (l->todo.count == 0) {
         large_tell(l, t);
     } else if (o->builds < BUILDS && has_producer_id(l)) {
@@ -343,7 +343,7 @@ static void letters_skip(struct letters *l)
 /* A former leader leaves the letters to its successor. */
 static void letters_run(struct letters *l, const struct image *img) ON(NET)
 {
-    const struct homes_parts *parts = l->office->routes.parts;
+    const struct queue_states_parts *parts = l->office->routes.parts;
     const struct image_topic *source = image_find_topic_by_id(img, l->source.topic_id);
     struct letters_target t;
     struct buffer command = {0};
@@ -364,7 +364,7 @@ static void letters_run(struct letters *l, const struct image *img) ON(NET)
         reason_set(l, t.reason, t.way == LETTERS_WAIT);
 }
 
-struct letters *letters_new(struct letters_office *o, const struct home_key *key,
+struct letters *letters_new(struct letters_office *o, const struct state_key *key,
                             void (*archived)(void *arg, int64_t first, int64_t end), void *arg)
 {
     struct letters *l = mem_alloc(sizeof(*l));
@@ -447,17 +447,17 @@ static void office_post(struct letters_office *o)
 
 void letters_office_applied(struct letters_office *o, const struct image *img)
 {
-    home_routes_prune(&o->routes, img);
+    state_routes_prune(&o->routes, img);
     LIST_FOR_EACH (l, &o->waiting, struct letters, link)
         l->retry_ms = l->pause_ms = 0;
     office_post(o);
 }
 
-struct letters_office *letters_office_new(const struct home_routes *like)
+struct letters_office *letters_office_new(const struct state_routes *like)
 {
     struct letters_office *o = mem_alloc(sizeof(*o));
     *o = (struct letters_office){.block = -1};
-    home_routes_init(&o->routes, like->parts, like->thread, like->host);
+    state_routes_init(&o->routes, like->parts, like->thread, like->host);
     list_init(&o->waiting);
     mutex_init(&o->lock);
     return o;
@@ -468,12 +468,12 @@ void letters_office_stop(struct letters_office *o)
     o->stopped = true;
     if (o->timer != NULL)
         event_free(o->timer);
-    home_routes_prune(&o->routes, NULL);
+    state_routes_prune(&o->routes, NULL);
 }
 
 void letters_office_free(struct letters_office *o)
 {
-    home_routes_deinit(&o->routes);
+    state_routes_deinit(&o->routes);
     mutex_deinit(&o->lock);
     free(o);
 }

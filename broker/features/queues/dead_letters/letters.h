@@ -15,7 +15,7 @@ struct letters_office;
 struct letters;
 
 /* The office has connections of its own, so that a slow topic delays no state. */
-struct letters_office *letters_office_new(const struct home_routes *like);
+struct letters_office *letters_office_new(const struct state_routes *like);
 void letters_office_stop(struct letters_office *o) ON(NET);
 void letters_office_free(struct letters_office *o);
 /* Waiting letters are tried again. */
@@ -23,7 +23,7 @@ void letters_office_applied(struct letters_office *o, const struct image *img) O
 
 /* archived() tells of records whose letters are committed, or whose group wants none any more. Any
  * thread. */
-struct letters *letters_new(struct letters_office *o, const struct home_key *key,
+struct letters *letters_new(struct letters_office *o, const struct state_key *key,
                             void (*archived)(void *arg, int64_t first, int64_t end), void *arg);
 /* After both, archived() is not called any more. */
 void letters_halt(struct letters *l) ON(NET);

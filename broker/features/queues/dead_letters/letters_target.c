@@ -74,7 +74,7 @@ static void existing(const struct config *c, const struct image *img, const stru
 }
 
 void letters_target_find(const struct config *c, const struct image *img,
-                         const struct home_key *source, struct letters_target *out)
+                         const struct state_key *source, struct letters_target *out)
 {
     struct share_settings s = share_settings_of(c, img, source->group);
     struct slice prefix = s.letters_prefix;

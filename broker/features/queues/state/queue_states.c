@@ -1,7 +1,7 @@
 /*
- * See queue_states.h. The claims of one home form a line. A line has one call under way at a time,
- * which carries the news of all its claims. So the busier the queues are, the more updates share a
- * sync.
+ * See queue_states.h. The claims of one state partition have one sender. A sender has one call
+ * under way at a time, which carries the news of all its claims. So the busier the queues are, the
+ * more updates share a sync.
  */
 #include "broker/features/queues/state/queue_states.h"
 
@@ -22,13 +22,13 @@
 #define CALL_BYTES   (1 << 20) /* a call takes no further claim after this size */
 #define RETRY_MS     10        /* it doubles with each failure */
 #define RETRY_MS_MAX 250
-#define PATIENCE_MS  3000 /* a line that fails for longer is logged */
+#define PATIENCE_MS  3000 /* a sender that fails for longer is logged */
 #define COMMAND_MS   5000
 #define TEND_MS      500 /* at least, between two commands that do not change the image */
 
-struct line {
-    struct homes *homes;
-    int32_t home;
+struct sender {
+    struct queue_states *states;
+    int32_t state_partition;
     struct list ready;             /* guarded by the lock; claims that have something to ask */
     char waits[CLAIM_REASON_SIZE]; /* guarded by the lock, like the next one */
     bool busy;
@@ -43,48 +43,48 @@ struct line {
 };
 
 struct claim {
-    struct homes *homes;
-    struct line *line;
+    struct queue_states *states;
+    struct sender *sender;
     struct buffer key;
-    struct home_key named; /* points into `key` */
+    struct state_key named; /* points into `key` */
     const struct claim_callbacks *callbacks;
     void *arg;
     struct inbox_message closing;
 
     /* guarded by the lock */
-    struct list link;       /* in homes->claims */
-    struct list ready_link; /* in line->ready */
-    struct home_claim state;
+    struct list link;       /* in states->claims */
+    struct list ready_link; /* in sender->ready */
+    struct state_claim state;
     bool ended;  /* fenced or closed */
-    bool asking; /* in the line's call */
+    bool asking; /* in the sender's call */
 
     struct letters *letters;
-    bool closed; /* it is freed when the line's call has ended */
+    bool closed; /* it is freed when the sender's call has ended */
 };
 
-struct homes {
-    struct homes_parts parts;
+struct queue_states {
+    struct queue_states_parts parts;
     struct net_thread *thread;
     struct inbox_message kick;
 
     struct mutex lock;
     bool kicked, applied; /* guarded by lock, like the next two */
     struct list claims;
-    VEC(struct line *) lines; /* by home; NULL: it had no claim yet */
+    VEC(struct sender *) senders; /* by state partition; NULL: it had no claim yet */
 
-    struct home_host *host;
-    struct home_routes routes;
+    struct state_host *host;
+    struct state_routes routes;
     struct letters_office *office;
     struct event *timer;
     bool stopped;
-    bool untended;       /* the topic lacks a home or replicas */
+    bool untended;       /* the topic lacks a state partition or replicas */
     atomic_int commands; /* under way */
     int64_t tended_ms, tended_index;
 };
 
-static void round_run(struct homes *h) ON(NET);
+static void round_run(struct queue_states *h) ON(NET);
 
-static void kick(struct homes *h) HOLDS(h->lock)
+static void kick(struct queue_states *h) HOLDS(h->lock)
 {
     if (!h->kicked)
         net_post(h->thread, &h->kick);
@@ -98,7 +98,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     round_run(arg);
 }
 
-static void again_at(struct homes *h, int64_t at_ms)
+static void again_at(struct queue_states *h, int64_t at_ms)
 {
     int64_t left_ms = at_ms - clock_monotonic_ms(), ms = MAX(left_ms, (int64_t)1);
     if (h->timer == NULL)
@@ -111,30 +111,31 @@ static void again_at(struct homes *h, int64_t at_ms)
 
 static void commanded(void *arg, enum error_code err, struct slice value)
 {
-    struct homes *h = arg;
+    struct queue_states *h = arg;
     if (err != ERR_NONE) /* several nodes may have the same idea */
         LOG_DEBUG("the topic for the state of share groups was not changed",
                   "error=%s reason=\"" SLICE_FMT "\"", error_name(err), SLICE_ARG(value));
     atomic_fetch_sub(&h->commands, 1);
 }
 
-static void submit(struct homes *h, struct buffer *command)
+static void submit(struct queue_states *h, struct buffer *command)
 {
     atomic_fetch_add(&h->commands, 1);
     quorum_submit(h->parts.quorum, buffer_slice(command), COMMAND_MS, commanded, h);
     buffer_deinit(command);
 }
 
-/* Creates the home `wanted` unless that is -1, and adds replicas to the homes that this node leads.
- * Returns true if something is left to do. */
-static bool topic_tend(struct homes *h, const struct image *img, int32_t wanted, int64_t now_ms)
+/* Creates the state partition `wanted` unless that is -1, and adds replicas to the state partitions
+ * that this node leads. Returns true if something is left to do. */
+static bool topic_tend(struct queue_states *h, const struct image *img, int32_t wanted,
+                       int64_t now_ms)
 {
-    const struct image_topic *t = home_topic_find(img);
+    const struct image_topic *t = state_topic_find(img);
     bool may = atomic_load(&h->commands) == 0 &&
                (img->index != h->tended_index || now_ms - h->tended_ms >= TEND_MS);
     bool left = wanted >= 0;
     struct buffer command = {0};
-    if (may && left && home_topic_extend(img, wanted, rng_system_uuid(), &command))
+    if (may && left && state_topic_extend(img, wanted, rng_system_uuid(), &command))
         submit(h, &command);
     for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
         if (t->partitions[i].leader != h->parts.self->id ||
@@ -154,24 +155,24 @@ static bool topic_tend(struct homes *h, const struct image *img, int32_t wanted,
 
 /* --- One claim --- */
 
-/* A line with a call under way goes on when that is answered. */
-static void claim_ready(struct homes *h, struct claim *c) HOLDS(h->lock)
+/* A sender with a call under way goes on when that is answered. */
+static void claim_ready(struct queue_states *h, struct claim *c) HOLDS(h->lock)
 {
-    if (c->ended || c->asking || list_is_linked(&c->ready_link) || !home_claim_waits(&c->state))
+    if (c->ended || c->asking || list_is_linked(&c->ready_link) || !state_claim_waits(&c->state))
         return;
-    list_push_back(&c->line->ready, &c->ready_link);
-    if (!c->line->busy)
+    list_push_back(&c->sender->ready, &c->ready_link);
+    if (!c->sender->busy)
         kick(h);
 }
 
 /* Returns false if it had ended before. */
 static bool claim_end(struct claim *c)
 {
-    mutex_lock(&c->homes->lock);
+    mutex_lock(&c->states->lock);
     bool first = !c->ended;
     c->ended = true;
     list_remove(&c->ready_link);
-    mutex_unlock(&c->homes->lock);
+    mutex_unlock(&c->states->lock);
     return first;
 }
 
@@ -184,15 +185,15 @@ static void claim_fence(struct claim *c) ON(NET)
 
 static void claim_free(struct claim *c)
 {
-    home_claim_deinit(&c->state);
+    state_claim_deinit(&c->state);
     buffer_deinit(&c->key);
     free(c);
 }
 
 struct epoch_question {
     int64_t offset;
-    struct home_stamp stamp;
-    struct home_epoch_end end;
+    struct state_partition_stamp stamp;
+    struct state_epoch_end end;
 };
 
 /* A follower's log may have other records of its new leader at that offset. */
@@ -204,7 +205,7 @@ static enum error_code stamp_find(void *arg, struct partition *p)
     if (epoch == q->stamp.leader_epoch ||
         (partition_role(p) != PARTITION_LEADER && epoch >= partition_leader_epoch(p)))
         return ERR_NONE;
-    q->stamp = (struct home_stamp){epoch, -1};
+    q->stamp = (struct state_partition_stamp){epoch, -1};
     if (epoch > 0)
         log_epoch_end(log, epoch - 1, &before, &q->stamp.start_offset);
     if (q->stamp.start_offset < 0)
@@ -218,14 +219,14 @@ static enum error_code end_find(void *arg, struct partition *p)
     const struct log *log = partition_log(p);
     log_epoch_end(log, q->stamp.leader_epoch, &q->end.leader_epoch, &q->end.end_offset);
     if (q->end.leader_epoch < 0) /* all records of that time are gone */
-        q->end = (struct home_epoch_end){q->stamp.leader_epoch, log_first_epoch_start(log)};
+        q->end = (struct state_epoch_end){q->stamp.leader_epoch, log_first_epoch_start(log)};
     return partition_check_leader(p, -1);
 }
 
 static enum error_code log_ask(const struct claim *c, replica_check *ask, struct epoch_question *q)
 {
     struct replica *r =
-        replicas_find(c->homes->parts.replicas, c->named.topic_id, c->named.partition);
+        replicas_find(c->states->parts.replicas, c->named.topic_id, c->named.partition);
     enum error_code err = r != NULL ? replica_ask(r, ask, q) : ERR_NOT_LEADER_OR_FOLLOWER;
     replica_unref(r);
     return err;
@@ -235,7 +236,7 @@ static enum error_code log_ask(const struct claim *c, replica_check *ask, struct
  * there is none if the log cannot be asked, and it is looked up again if updates came meanwhile. */
 static struct slice claim_ask(struct claim *c, struct arena *arena, struct buffer *scratch)
 {
-    struct homes *h = c->homes;
+    struct queue_states *h = c->states;
     struct epoch_question q = {.offset = -1, .stamp = c->state.stamp};
     buffer_clear(scratch);
     mutex_lock(&h->lock);
@@ -246,7 +247,7 @@ static struct slice claim_ask(struct claim *c, struct arena *arena, struct buffe
             q.stamp.leader_epoch = -1;
         mutex_lock(&h->lock);
     }
-    home_claim_ask(&c->state, q.stamp, scratch);
+    state_claim_ask(&c->state, q.stamp, scratch);
     mutex_unlock(&h->lock);
     return arena_copy(arena, buffer_slice(scratch));
 }
@@ -254,8 +255,8 @@ static struct slice claim_ask(struct claim *c, struct arena *arena, struct buffe
 /* Nothing updates a claim before it is loaded, so its state needs no lock here. */
 static enum error_code claim_load(struct claim *c, struct slice snapshot)
 {
-    struct home_value value;
-    if (home_value_decode(snapshot, &value) != 0 || value.ticket < 0)
+    struct state_value value;
+    if (state_value_decode(snapshot, &value) != 0 || value.ticket < 0)
         return ERR_CORRUPT_MESSAGE;
     struct epoch_question q = {.stamp = value.stamp};
     enum error_code err = log_ask(c, end_find, &q);
@@ -263,7 +264,7 @@ static enum error_code claim_load(struct claim *c, struct slice snapshot)
         return err;
     struct arena arena;
     arena_init(&arena, 0);
-    c->callbacks->loaded(c->arg, home_claim_loaded(&c->state, &value, q.end, &arena));
+    c->callbacks->loaded(c->arg, state_claim_loaded(&c->state, &value, q.end, &arena));
     arena_deinit(&arena);
     return ERR_NONE;
 }
@@ -272,14 +273,14 @@ static enum error_code claim_load(struct claim *c, struct slice snapshot)
 static enum error_code claim_answered(struct claim *c, enum error_code err, struct slice state)
     ON(NET)
 {
-    struct homes *h = c->homes;
+    struct queue_states *h = c->states;
     bool loads = c->state.ticket < 0;
     mutex_lock(&h->lock);
     bool ended = c->ended || h->stopped;
     if (err != ERR_NONE)
-        home_claim_failed(&c->state);
+        state_claim_failed(&c->state);
     else if (!loads)
-        home_claim_stored(&c->state);
+        state_claim_stored(&c->state);
     mutex_unlock(&h->lock);
     if (ended)
         return ERR_NONE;
@@ -299,21 +300,21 @@ static enum error_code claim_answered(struct claim *c, enum error_code err, stru
 /* The image of a round may be older than the claim, so this takes the newest. */
 static bool claim_is_outdated(const struct claim *c)
 {
-    struct image *img = quorum_image(c->homes->parts.quorum);
-    const struct home_key *k = &c->named;
+    struct image *img = quorum_image(c->states->parts.quorum);
+    const struct state_key *k = &c->named;
     const struct image_share *row = image_find_share(img, k->group, k->topic_id, k->partition);
     const struct image_topic *t = image_find_topic_by_id(img, k->topic_id);
     const struct image_partition *p = t != NULL ? image_find_partition(t, k->partition) : NULL;
     bool outdated = row == NULL || row->epoch != c->state.state_epoch || p == NULL ||
-                    (c->state.ticket < 0 && p->leader != c->homes->parts.self->id);
+                    (c->state.ticket < 0 && p->leader != c->states->parts.self->id);
     image_unref(img);
     return outdated;
 }
 
-/* --- One line --- */
+/* --- One sender --- */
 
 /* `cause` is NULL after a success. */
-static void line_note(struct line *l, const char *cause)
+static void sender_note(struct sender *l, const char *cause)
 {
     int64_t now_ms = clock_monotonic_ms();
     if (cause == NULL && l->failed_ms == 0)
@@ -321,26 +322,26 @@ static void line_note(struct line *l, const char *cause)
     l->failed_ms = cause == NULL ? 0 : l->failed_ms != 0 ? l->failed_ms : now_ms;
     l->pause_ms = cause == NULL ? 0 : MIN(MAX(2 * l->pause_ms, RETRY_MS), RETRY_MS_MAX);
     l->retry_ms = now_ms + l->pause_ms;
-    mutex_lock(&l->homes->lock);
+    mutex_lock(&l->states->lock);
     l->waits[0] = '\0';
     if (cause != NULL)
         snprintf(l->waits, sizeof(l->waits),
-                 "Its state cannot be stored in partition %d of " SLICE_FMT ": %s.", l->home,
-                 SLICE_ARG(QUEUES_TOPIC), cause);
-    mutex_unlock(&l->homes->lock);
+                 "Its state cannot be stored in partition %d of " SLICE_FMT ": %s.",
+                 l->state_partition, SLICE_ARG(QUEUES_TOPIC), cause);
+    mutex_unlock(&l->states->lock);
     bool lasts = cause != NULL && now_ms - l->failed_ms >= PATIENCE_MS;
     if (lasts && !l->logged)
         LOG_WARN("could not store the state of share groups, trying again",
-                 "topic=" SLICE_FMT " partition=%d reason=\"%s\"", SLICE_ARG(QUEUES_TOPIC), l->home,
-                 cause);
+                 "topic=" SLICE_FMT " partition=%d reason=\"%s\"", SLICE_ARG(QUEUES_TOPIC),
+                 l->state_partition, cause);
     l->logged = lasts;
 }
 
-static void line_answered(void *arg, const struct store_shares_response *out)
+static void sender_answered(void *arg, const struct store_shares_response *out)
 {
     thread_assert(&NET);
-    struct line *l = arg;
-    struct homes *h = l->homes;
+    struct sender *l = arg;
+    struct queue_states *h = l->states;
     enum error_code whole = (enum error_code)out->error_code, failure = ERR_NONE;
     bool progress = false;
     if (whole == ERR_NONE && out->results_count != l->in.changes_count)
@@ -354,7 +355,7 @@ static void line_answered(void *arg, const struct store_shares_response *out)
         failure = err != ERR_NONE ? err : failure;
         progress = progress || err == ERR_NONE;
     }
-    line_note(l, progress ? NULL : home_error_text(failure));
+    sender_note(l, progress ? NULL : state_error_text(failure));
     mutex_lock(&h->lock);
     FOR_EACH (c, l->asked.items, l->asked.count) {
         (*c)->asking = false;
@@ -369,28 +370,28 @@ static void line_answered(void *arg, const struct store_shares_response *out)
     arena_deinit(&l->arena);
 }
 
-static struct claim *line_next(struct line *l)
+static struct claim *sender_next(struct sender *l)
 {
-    mutex_lock(&l->homes->lock);
+    mutex_lock(&l->states->lock);
     struct list *link = list_pop_front(&l->ready);
     struct claim *c = link != NULL ? CONTAINER_OF(link, struct claim, ready_link) : NULL;
     if (c != NULL)
         c->asking = true;
-    mutex_unlock(&l->homes->lock);
+    mutex_unlock(&l->states->lock);
     return c;
 }
 
-static void line_send(struct line *l, struct uuid topic_id, const struct image_broker *leader)
+static void sender_send(struct sender *l, struct uuid topic_id, const struct image_broker *leader)
     ON(NET)
 {
-    struct homes *h = l->homes;
+    struct queue_states *h = l->states;
     struct buffer scratch = {0};
     struct claim *c;
     size_t bytes = 0;
     arena_init(&l->arena, 0);
     vec_clear(&l->asked);
     vec_clear(&l->changes);
-    while (bytes < CALL_BYTES && (c = line_next(l)) != NULL) {
+    while (bytes < CALL_BYTES && (c = sender_next(l)) != NULL) {
         if (c->state.ticket < 0 && claim_is_outdated(c)) {
             claim_fence(c);
             c->asking = false; /* other threads look no further than `ended` */
@@ -404,47 +405,48 @@ static void line_send(struct line *l, struct uuid topic_id, const struct image_b
     buffer_deinit(&scratch);
     l->in = (struct store_shares_request){.node_id = h->parts.self->id,
                                           .topic_id = topic_id,
-                                          .partition = l->home,
+                                          .partition = l->state_partition,
                                           .changes = l->changes.items,
                                           .changes_count = (int32_t)l->changes.count};
     mutex_lock(&h->lock);
     l->busy = l->asked.count > 0;
     mutex_unlock(&h->lock);
     if (l->busy)
-        home_routes_send(&h->routes, leader, &l->in, line_answered, l);
+        state_routes_send(&h->routes, leader, &l->in, sender_answered, l);
 }
 
-/* Returns false if the home does not exist. */
-static bool line_run(struct line *l, const struct image *img, int64_t now_ms) ON(NET)
+/* Returns false if the state partition does not exist. */
+static bool sender_run(struct sender *l, const struct image *img, int64_t now_ms) ON(NET)
 {
-    const struct image_topic *t = home_topic_find(img);
-    const struct image_partition *p = t != NULL ? image_find_partition(t, l->home) : NULL;
+    const struct image_topic *t = state_topic_find(img);
+    const struct image_partition *p =
+        t != NULL ? image_find_partition(t, l->state_partition) : NULL;
     const struct image_broker *leader = p != NULL ? image_find_broker(img, p->leader) : NULL;
     if (now_ms < l->retry_ms)
         return p != NULL;
     if (leader != NULL)
-        line_send(l, t->id, leader);
+        sender_send(l, t->id, leader);
     else if (p != NULL)
-        line_note(l, home_error_text(ERR_LEADER_NOT_AVAILABLE));
+        sender_note(l, state_error_text(ERR_LEADER_NOT_AVAILABLE));
     else if (t == NULL && image_find_topic(img, QUEUES_TOPIC) != NULL)
-        line_note(l, "a client has created a topic of that name, which has to be deleted");
+        sender_note(l, "a client has created a topic of that name, which has to be deleted");
     else
-        line_note(l, "it is being created");
+        sender_note(l, "it is being created");
     return p != NULL;
 }
 
 /* --- A round --- */
 
-static void image_take(struct homes *h, struct image *img) ON(NET)
+static void image_take(struct queue_states *h, struct image *img) ON(NET)
 {
     VEC(struct claim *) outdated = {0};
-    home_host_applied(h->host, img);
-    home_routes_prune(&h->routes, img);
+    state_host_applied(h->host, img);
+    state_routes_prune(&h->routes, img);
     mutex_lock(&h->lock);
     LIST_FOR_EACH (c, &h->claims, struct claim, link)
         if (!c->ended && claim_is_outdated(c))
             vec_push(&outdated, c);
-    FOR_EACH (l, h->lines.items, h->lines.count)
+    FOR_EACH (l, h->senders.items, h->senders.count)
         if (*l != NULL)
             (*l)->retry_ms = (*l)->pause_ms = 0;
     mutex_unlock(&h->lock);
@@ -454,20 +456,20 @@ static void image_take(struct homes *h, struct image *img) ON(NET)
     letters_office_applied(h->office, img);
 }
 
-/* Returns the first line from *home on that has something to send, or NULL. */
-static struct line *line_find(struct homes *h, int32_t *home)
+/* Returns the first sender from *state partition on that has something to send, or NULL. */
+static struct sender *sender_find(struct queue_states *h, int32_t *state_partition)
 {
-    struct line *found = NULL;
+    struct sender *found = NULL;
     mutex_lock(&h->lock);
-    while (found == NULL && (size_t)*home < h->lines.count) {
-        struct line *l = h->lines.items[(*home)++];
+    while (found == NULL && (size_t)*state_partition < h->senders.count) {
+        struct sender *l = h->senders.items[(*state_partition)++];
         found = l != NULL && !l->busy && !list_is_empty(&l->ready) ? l : NULL;
     }
     mutex_unlock(&h->lock);
     return found;
 }
 
-static void round_run(struct homes *h)
+static void round_run(struct queue_states *h)
 {
     mutex_lock(&h->lock);
     bool applied = h->applied;
@@ -478,12 +480,12 @@ static void round_run(struct homes *h)
     struct image *img = quorum_image(h->parts.quorum);
     int64_t now_ms = clock_monotonic_ms(), next_ms = INT64_MAX;
     int32_t wanted = -1;
-    struct line *l;
+    struct sender *l;
     if (applied)
         image_take(h, img);
-    for (int32_t home = 0; (l = line_find(h, &home)) != NULL;) {
-        if (!line_run(l, img, now_ms))
-            wanted = l->home;
+    for (int32_t state_partition = 0; (l = sender_find(h, &state_partition)) != NULL;) {
+        if (!sender_run(l, img, now_ms))
+            wanted = l->state_partition;
         if (!l->busy)
             next_ms = MIN(next_ms, l->retry_ms);
     }
@@ -499,7 +501,7 @@ static void round_run(struct homes *h)
 static void on_kick(struct inbox_message *message)
 {
     thread_assert(&NET);
-    struct homes *h = CONTAINER_OF(message, struct homes, kick);
+    struct queue_states *h = CONTAINER_OF(message, struct queue_states, kick);
     mutex_lock(&h->lock);
     h->kicked = false;
     mutex_unlock(&h->lock);
@@ -508,44 +510,44 @@ static void on_kick(struct inbox_message *message)
 
 /* --- Any thread --- */
 
-void homes_applied(struct homes *h, const struct image *img)
+void queue_states_applied(struct queue_states *h, const struct image *img)
 {
     mutex_lock(&h->lock);
-    if (h->lines.count > 0 || home_topic_find(img) != NULL) {
+    if (h->senders.count > 0 || state_topic_find(img) != NULL) {
         h->applied = true;
         kick(h);
     }
     mutex_unlock(&h->lock);
 }
 
-void homes_serve(struct homes *h, const struct home_call *call)
+void queue_states_serve(struct queue_states *h, const struct state_call *call)
 {
-    home_host_serve(h->host, call);
+    state_host_serve(h->host, call);
 }
 
-static struct line *line_get(struct homes *h, int32_t home) HOLDS(h->lock)
+static struct sender *sender_get(struct queue_states *h, int32_t state_partition) HOLDS(h->lock)
 {
-    while (h->lines.count <= (size_t)home)
-        vec_push(&h->lines, NULL);
-    if (h->lines.items[home] == NULL) {
-        struct line *l = h->lines.items[home] = mem_alloc(sizeof(*l));
-        *l = (struct line){.homes = h, .home = home};
+    while (h->senders.count <= (size_t)state_partition)
+        vec_push(&h->senders, NULL);
+    if (h->senders.items[state_partition] == NULL) {
+        struct sender *l = h->senders.items[state_partition] = mem_alloc(sizeof(*l));
+        *l = (struct sender){.states = h, .state_partition = state_partition};
         list_init(&l->ready);
     }
-    return h->lines.items[home];
+    return h->senders.items[state_partition];
 }
 
-struct claim *homes_claim(struct homes *h, const struct claim_terms *terms,
-                          const struct claim_callbacks *callbacks, void *arg)
+struct claim *queue_states_claim(struct queue_states *h, const struct claim_terms *terms,
+                                 const struct claim_callbacks *callbacks, void *arg)
 {
     struct claim *c = mem_alloc(sizeof(*c));
-    *c = (struct claim){.homes = h, .callbacks = callbacks, .arg = arg};
-    home_key_encode(&c->key, &(struct home_key){terms->topic_id, terms->partition, terms->group});
-    CHECK(home_key_decode(buffer_slice(&c->key), &c->named) == 0 && terms->home >= 0);
-    home_claim_init(&c->state, terms->state_epoch);
+    *c = (struct claim){.states = h, .callbacks = callbacks, .arg = arg};
+    state_key_encode(&c->key, &(struct state_key){terms->topic_id, terms->partition, terms->group});
+    CHECK(state_key_decode(buffer_slice(&c->key), &c->named) == 0 && terms->state_partition >= 0);
+    state_claim_init(&c->state, terms->state_epoch);
     c->letters = letters_new(h->office, &c->named, callbacks->archived, arg);
     mutex_lock(&h->lock);
-    c->line = line_get(h, terms->home);
+    c->sender = sender_get(h, terms->state_partition);
     list_push_back(&h->claims, &c->link);
     claim_ready(h, c);
     mutex_unlock(&h->lock);
@@ -554,12 +556,12 @@ struct claim *homes_claim(struct homes *h, const struct claim_terms *terms,
 
 void claim_update(struct claim *c, int64_t number, const struct share_update *update)
 {
-    mutex_lock(&c->homes->lock);
+    mutex_lock(&c->states->lock);
     if (!c->ended) {
-        home_claim_update(&c->state, number, update);
-        claim_ready(c->homes, c);
+        state_claim_update(&c->state, number, update);
+        claim_ready(c->states, c);
     }
-    mutex_unlock(&c->homes->lock);
+    mutex_unlock(&c->states->lock);
 }
 
 static void on_close(struct inbox_message *message)
@@ -568,9 +570,9 @@ static void on_close(struct inbox_message *message)
     struct claim *c = CONTAINER_OF(message, struct claim, closing);
     letters_free(c->letters);
     c->callbacks->closed(c->arg);
-    mutex_lock(&c->homes->lock);
+    mutex_lock(&c->states->lock);
     list_remove(&c->link);
-    mutex_unlock(&c->homes->lock);
+    mutex_unlock(&c->states->lock);
     c->closed = true;
     if (!c->asking)
         claim_free(c);
@@ -580,28 +582,28 @@ void claim_close(struct claim *c)
 {
     claim_end(c);
     c->closing.run = on_close;
-    net_post(c->homes->thread, &c->closing);
+    net_post(c->states->thread, &c->closing);
 }
 
 void claim_figures(struct claim *c, struct claim_figures *out)
 {
-    mutex_lock(&c->homes->lock);
-    memcpy(out->state_waits, c->line->waits, sizeof(out->state_waits));
-    mutex_unlock(&c->homes->lock);
+    mutex_lock(&c->states->lock);
+    memcpy(out->state_waits, c->sender->waits, sizeof(out->state_waits));
+    mutex_unlock(&c->states->lock);
     letters_figures(c->letters, out);
 }
 
 /* --- Start and stop --- */
 
-struct homes *homes_start(const struct homes_parts *parts)
+struct queue_states *queue_states_start(const struct queue_states_parts *parts)
 {
-    struct homes *h = mem_alloc(sizeof(*h));
-    *h = (struct homes){
+    struct queue_states *h = mem_alloc(sizeof(*h));
+    *h = (struct queue_states){
         .parts = *parts, .thread = net_data_thread(parts->net, 0), .kick.run = on_kick};
     mutex_init(&h->lock);
     list_init(&h->claims);
-    h->host = home_host_new(&h->parts, h->thread);
-    home_routes_init(&h->routes, &h->parts, h->thread, h->host);
+    h->host = state_host_new(&h->parts, h->thread);
+    state_routes_init(&h->routes, &h->parts, h->thread, h->host);
     h->office = letters_office_new(&h->routes);
     return h;
 }
@@ -609,33 +611,33 @@ struct homes *homes_start(const struct homes_parts *parts)
 static void on_stop(void *arg)
 {
     thread_assert(&NET);
-    struct homes *h = arg;
+    struct queue_states *h = arg;
     h->stopped = true;
     if (h->timer != NULL)
         event_free(h->timer);
     letters_office_stop(h->office);
-    home_routes_prune(&h->routes, NULL);
-    home_host_stop(h->host);
+    state_routes_prune(&h->routes, NULL);
+    state_host_stop(h->host);
 }
 
-void homes_stop(struct homes *h)
+void queue_states_stop(struct queue_states *h)
 {
     net_call_wait(h->thread, on_stop, h);
 }
 
-void homes_free(struct homes *h)
+void queue_states_free(struct queue_states *h)
 {
-    FOR_EACH (l, h->lines.items, h->lines.count) {
+    FOR_EACH (l, h->senders.items, h->senders.count) {
         if (*l == NULL)
             continue;
         vec_deinit(&(*l)->asked);
         vec_deinit(&(*l)->changes);
         free(*l);
     }
-    vec_deinit(&h->lines);
+    vec_deinit(&h->senders);
     letters_office_free(h->office);
-    home_routes_deinit(&h->routes);
-    home_host_free(h->host);
+    state_routes_deinit(&h->routes);
+    state_host_free(h->host);
     mutex_deinit(&h->lock);
     free(h);
 }

@@ -1,10 +1,11 @@
 /*
  * Stores the state of the share-partitions that this node leads, and writes their dead letters.
  *
- * Each share-partition has a home: a partition of the internal topic (state_topic.h). Its leader
- * claims the state there, and then sends what changes. The home may be led by any node.
+ * Each share-partition has a state partition: a partition of the internal topic (state_topic.h).
+ * Its leader claims the state there, and then sends what changes. The state partition may be led by
+ * any node.
  *
- *   homes_claim() -> loaded() -> claim_update() -> stored() ... -> claim_close() -> closed()
+ *   queue_states_claim() -> loaded() -> claim_update() -> stored() ... -> claim_close() -> closed()
  *
  * An update never fails. It is sent again until it is stored, or until the claim is fenced.
  *
@@ -19,12 +20,12 @@
 #include "broker/self.h"
 #include "coord/quorum/quorum.h"
 
-struct homes;
-struct home_call;
+struct queue_states;
+struct state_call;
 struct claim;
 struct share_update;
 
-struct homes_parts {
+struct queue_states_parts {
     const struct config *config;
     struct self *self;
     struct quorum *quorum;
@@ -33,23 +34,23 @@ struct homes_parts {
     struct net *net;
 };
 
-/* Call these three on the main thread. After homes_stop() only closed() is called back, at the
- * latest when the network threads are freed. homes_free() comes after that. */
-struct homes *homes_start(const struct homes_parts *parts);
-void homes_stop(struct homes *h);
-void homes_free(struct homes *h);
+/* Call these three on the main thread. After queue_states_stop() only closed() is called back, at
+ * the latest when the network threads are freed. queue_states_free() comes after that. */
+struct queue_states *queue_states_start(const struct queue_states_parts *parts);
+void queue_states_stop(struct queue_states *h);
+void queue_states_free(struct queue_states *h);
 
 /* The replicas have the roles of a new image. */
-void homes_applied(struct homes *h, const struct image *img);
+void queue_states_applied(struct queue_states *h, const struct image *img);
 /* Serves another node's StoreShares (state_host.h). */
-void homes_serve(struct homes *h, const struct home_call *call);
+void queue_states_serve(struct queue_states *h, const struct state_call *call);
 
 struct claim_terms {
     struct slice group; /* it is copied */
     struct uuid topic_id;
     int32_t partition;
     int64_t state_epoch; /* this and the next: from the share-partition's row in the image */
-    int32_t home;
+    int32_t state_partition;
 };
 
 struct claim_callbacks {
@@ -57,7 +58,7 @@ struct claim_callbacks {
      * `state` is valid during the call, and NULL if nothing is stored. It has nothing about offsets
      * at which this log has other records than the log of the state's writer. */
     void (*loaded)(void *arg, const struct share_update *state);
-    /* All updates up to this number are on the disks of the home's in-sync replicas. */
+    /* All updates up to this number are on the disks of the state partition's in-sync replicas. */
     void (*stored)(void *arg, int64_t number);
     /* These records, which were stored as archiving, have their dead letters now. */
     void (*archived)(void *arg, int64_t first, int64_t end);
@@ -69,8 +70,8 @@ struct claim_callbacks {
 };
 
 /* `callbacks` must outlive the claim. */
-struct claim *homes_claim(struct homes *h, const struct claim_terms *terms,
-                          const struct claim_callbacks *callbacks, void *arg);
+struct claim *queue_states_claim(struct queue_states *h, const struct claim_terms *terms,
+                                 const struct claim_callbacks *callbacks, void *arg);
 /* Call it only after loaded(). The update is copied. Numbers grow, and are above 0. A record should
  * be archiving in one update only, because each gets its own letter. */
 void claim_update(struct claim *c, int64_t number, const struct share_update *update);

@@ -15,9 +15,9 @@
 #define STATES_BYTES  (8 << 20) /* in one answer; further claims have to come again */
 #define LOAD_AGAIN_MS 1000
 
-/* A home that this node leads, in one leader epoch. */
+/* A state partition that this node leads, in one leader epoch. */
 struct hosted {
-    struct home_host *host;
+    struct state_host *host;
     struct uuid topic_id;
     int32_t index, leader_epoch;
     bool loading;
@@ -26,44 +26,44 @@ struct hosted {
     int64_t began_ms;
 
     /* a BACKGROUND thread's while it is loading */
-    struct home home;
+    struct state_partition state_partition;
     enum error_code load_err;
 };
 
-struct home_host {
-    const struct homes_parts *parts;
+struct state_host {
+    const struct queue_states_parts *parts;
     struct net_thread *thread;
-    VEC(struct hosted *) homes; /* by index; NULL: not led here */
-    struct image *swept;        /* the homes have only states with a row in it */
-    struct list parked;         /* struct served */
+    VEC(struct hosted *) states; /* by index; NULL: not led here */
+    struct image *swept;         /* the state partitions have only states with a row in it */
+    struct list parked;          /* struct served */
     bool stopped;
 };
 
 struct served {
-    struct home_host *host;
-    struct home_call call;
+    struct state_host *host;
+    struct state_call call;
     struct inbox_message message;
     struct list link; /* in `parked` */
     struct waiter waiter;
     bool woken;           /* guarded by the replica's lock */
     enum error_code err;  /* likewise */
-    int32_t leader_epoch; /* of the home; -1 for letters */
+    int32_t leader_epoch; /* of the state partition; -1 for letters */
     int64_t cut_offset;   /* once the batch is committed; -1: none */
 };
 
-/* --- Homes --- */
+/* --- State partitions --- */
 
 static void hosted_free(struct hosted *h)
 {
     if (h != NULL && h->loading) {
         h->dropped = true;
     } else if (h != NULL) {
-        home_deinit(&h->home);
+        state_partition_deinit(&h->state_partition);
         free(h);
     }
 }
 
-static bool has_row(void *arg, const struct home_key *key, int64_t epoch)
+static bool has_row(void *arg, const struct state_key *key, int64_t epoch)
 {
     const struct image_share *row =
         image_find_share(arg, key->group, key->topic_id, key->partition);
@@ -80,13 +80,13 @@ static void loaded(void *arg)
     } else if (h->err != ERR_NONE) {
         LOG_WARN("could not read the state of share groups, trying again",
                  "topic=" SLICE_FMT " partition=%d offset=%ld error=%s", SLICE_ARG(QUEUES_TOPIC),
-                 h->index, (long)h->home.end_offset, error_name(h->err));
+                 h->index, (long)h->state_partition.end_offset, error_name(h->err));
     } else {
         struct image *img = quorum_image(h->host->parts->quorum);
-        home_sweep(&h->home, has_row, img);
+        state_partition_sweep(&h->state_partition, has_row, img);
         image_unref(img);
         LOG_INFO("read the state of share groups", "partition=%d states=%zu bytes=%ld took_ms=%ld",
-                 h->index, h->home.states.count, (long)h->home.seen_bytes,
+                 h->index, h->state_partition.states.count, (long)h->state_partition.seen_bytes,
                  (long)(clock_monotonic_ms() - h->began_ms));
     }
 }
@@ -102,7 +102,7 @@ static enum error_code replay(struct hosted *h, struct replica *r)
                                 .bytes_max = PIECE_BYTES,
                                 .at_least_one = true};
     struct buffer piece = {0};
-    h->home.end_offset = view.log_start_offset;
+    h->state_partition.end_offset = view.log_start_offset;
     enum error_code err = view.online ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     while (err == ERR_NONE && want.offset < view.log_end_offset) {
         struct slice batch;
@@ -110,10 +110,12 @@ static enum error_code replay(struct hosted *h, struct replica *r)
         err = replica_read_whole(r, &want, &piece);
         for (struct slice rest = buffer_slice(&piece);
              err == ERR_NONE && batch_next(&rest, &batch, &header) == 1;)
-            err = home_see(&h->home, batch, &header, false) == 0 ? ERR_NONE : ERR_INVALID_RECORD;
-        if (err == ERR_NONE && h->home.end_offset <= want.offset)
+            err = state_partition_see(&h->state_partition, batch, &header, false) == 0
+                      ? ERR_NONE
+                      : ERR_INVALID_RECORD;
+        if (err == ERR_NONE && h->state_partition.end_offset <= want.offset)
             err = ERR_CORRUPT_MESSAGE;
-        want.offset = h->home.end_offset;
+        want.offset = h->state_partition.end_offset;
     }
     buffer_deinit(&piece);
     return err;
@@ -128,7 +130,7 @@ static void load(void *arg)
     net_call(h->host->thread, loaded, h);
 }
 
-static bool has_role(struct home_host *host, struct uuid topic_id, int32_t index, int32_t epoch)
+static bool has_role(struct state_host *host, struct uuid topic_id, int32_t index, int32_t epoch)
 {
     struct replica *r = replicas_find(host->parts->replicas, topic_id, index);
     struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
@@ -136,44 +138,44 @@ static bool has_role(struct home_host *host, struct uuid topic_id, int32_t index
     return view.online && view.role == PARTITION_LEADER && view.leader_epoch == epoch;
 }
 
-/* Returns NULL unless this node leads the home, by the image and by its replica. So the image is
- * newer than every image by which an earlier leader took a claim. */
-static struct hosted *hosted_find(struct home_host *host, const struct image_topic *t,
+/* Returns NULL unless this node leads the state partition, by the image and by its replica. So the
+ * image is newer than every image by which an earlier leader took a claim. */
+static struct hosted *hosted_find(struct state_host *host, const struct image_topic *t,
                                   int32_t index)
 {
     const struct image_partition *p = &t->partitions[index];
-    while (host->homes.count <= (size_t)index)
-        vec_push(&host->homes, NULL);
-    struct hosted *h = host->homes.items[index];
+    while (host->states.count <= (size_t)index)
+        vec_push(&host->states, NULL);
+    struct hosted *h = host->states.items[index];
     bool leads = p->leader == host->parts->self->id;
     bool outdated = h != NULL && !h->loading && h->err != ERR_NONE &&
                     clock_monotonic_ms() - h->began_ms >= LOAD_AGAIN_MS;
     if (h != NULL && leads && h->leader_epoch == p->leader_epoch && !outdated)
         return h;
     hosted_free(h);
-    host->homes.items[index] = NULL;
+    host->states.items[index] = NULL;
     if (!leads || !has_role(host, t->id, index, p->leader_epoch))
         return NULL;
-    host->homes.items[index] = h = mem_alloc(sizeof(*h));
+    host->states.items[index] = h = mem_alloc(sizeof(*h));
     *h = (struct hosted){.host = host,
                          .topic_id = t->id,
                          .index = index,
                          .leader_epoch = p->leader_epoch,
                          .loading = true,
                          .began_ms = clock_monotonic_ms()};
-    home_init(&h->home, TAIL_BYTES);
+    state_partition_init(&h->state_partition, TAIL_BYTES);
     offload_run(host->parts->net->offload, load, h);
     return h;
 }
 
-void home_host_applied(struct home_host *host, struct image *img)
+void state_host_applied(struct state_host *host, struct image *img)
 {
-    const struct image_topic *t = home_topic_find(img);
+    const struct image_topic *t = state_topic_find(img);
     bool same_rows = host->swept != NULL && host->swept->shares == img->shares;
     for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
         struct hosted *h = hosted_find(host, t, i);
         if (h != NULL && !h->loading && !same_rows)
-            home_sweep(&h->home, has_row, img);
+            state_partition_sweep(&h->state_partition, has_row, img);
     }
     image_unref(host->swept);
     host->swept = image_ref(img);
@@ -233,26 +235,26 @@ static enum error_code letters_append(struct served *s, struct replica *r)
  * update needs only its ticket: a former leader still stores what its members acknowledge. */
 static enum error_code change_check(const struct image *img, const struct store_shares_request *in,
                                     const struct store_shares_change *change,
-                                    struct home_value *value)
+                                    struct state_value *value)
 {
-    struct home_key key;
-    if (home_key_decode(change->key, &key) != 0 || home_value_decode(change->value, value) != 0 ||
-        value->kind == HOME_SNAPSHOT)
+    struct state_key key;
+    if (state_key_decode(change->key, &key) != 0 || state_value_decode(change->value, value) != 0 ||
+        value->kind == STATE_SNAPSHOT)
         return ERR_INVALID_REQUEST;
-    if (value->kind == HOME_UPDATE)
+    if (value->kind == STATE_UPDATE)
         return ERR_NONE;
     const struct image_share *row = image_find_share(img, key.group, key.topic_id, key.partition);
     const struct image_topic *t = image_find_topic_by_id(img, key.topic_id);
     const struct image_partition *p = t != NULL ? image_find_partition(t, key.partition) : NULL;
-    return row != NULL && row->epoch == value->state_epoch && row->home == in->partition &&
-                   p != NULL && p->leader == in->node_id
+    return row != NULL && row->epoch == value->state_epoch &&
+                   row->state_partition == in->partition && p != NULL && p->leader == in->node_id
                ? ERR_NONE
                : ERR_UNKNOWN_LEADER_EPOCH;
 }
 
 /* `offset` is that of the first change that was appended. */
-static void changes_answer(struct served *s, const struct home *home,
-                           const struct home_value *values, int64_t offset)
+static void changes_answer(struct served *s, const struct state_partition *state_partition,
+                           const struct state_value *values, int64_t offset)
 {
     struct buffer state = {0};
     size_t bytes = 0;
@@ -262,8 +264,9 @@ static void changes_answer(struct served *s, const struct home *home,
             continue;
         buffer_clear(&state);
         enum error_code err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
-        if (values[i].kind == HOME_UPDATE || bytes < STATES_BYTES)
-            err = home_answer(home, s->call.in->changes[i].key, &values[i], offset, &state);
+        if (values[i].kind == STATE_UPDATE || bytes < STATES_BYTES)
+            err = state_answer(state_partition, s->call.in->changes[i].key, &values[i], offset,
+                               &state);
         offset++;
         bytes += state.size;
         result->error_code = (int16_t)err;
@@ -283,11 +286,11 @@ static size_t changes_bytes(const struct store_shares_request *in)
 static enum error_code changes_append(struct served *s, const struct image *img, struct replica *r,
                                       struct hosted *h)
 {
-    struct home *home = &h->home;
+    struct state_partition *state_partition = &h->state_partition;
     const struct store_shares_request *in = s->call.in;
     struct store_shares_response *out = s->call.out;
     size_t count = (size_t)MAX(in->changes_count, 0);
-    struct home_value *values = arena_need(s->call.arena, sizeof(*values) * count);
+    struct state_value *values = arena_need(s->call.arena, sizeof(*values) * count);
     int64_t now_ms = clock_wall_ms();
     struct batch_builder builder;
     struct buffer batch = {0};
@@ -295,7 +298,7 @@ static enum error_code changes_append(struct served *s, const struct image *img,
     enum error_code err = ERR_NONE;
     batch_builder_init(&builder);
     if (changes_bytes(in) < STATES_BYTES) /* both together have to fit into a segment */
-        home_snapshots(home, now_ms, &builder);
+        state_partition_snapshots(state_partition, now_ms, &builder);
     int32_t snapshots = builder.header.records_count;
     out->results = arena_need(s->call.arena, sizeof(*out->results) * count);
     out->results_count = (int32_t)count;
@@ -311,12 +314,12 @@ static enum error_code changes_append(struct served *s, const struct image *img,
         err = append(s, r, buffer_slice(&batch), &header);
     }
     /* The log was opened again after a failure, and has other batches now. */
-    if (err == ERR_NONE && batch.size > 0 && header.base_offset != home->end_offset)
+    if (err == ERR_NONE && batch.size > 0 && header.base_offset != state_partition->end_offset)
         err = h->err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err == ERR_NONE && batch.size > 0) {
-        CHECK(home_see(home, buffer_slice(&batch), &header, true) == 0);
-        changes_answer(s, home, values, header.base_offset + snapshots);
-        s->cut_offset = home_cut(home);
+        CHECK(state_partition_see(state_partition, buffer_slice(&batch), &header, true) == 0);
+        changes_answer(s, state_partition, values, header.base_offset + snapshots);
+        s->cut_offset = state_partition_cut(state_partition);
     }
     batch_builder_deinit(&builder);
     buffer_deinit(&batch);
@@ -380,7 +383,7 @@ static void wake(struct waiter *w, enum error_code err)
 static void begin(struct inbox_message *message)
 {
     struct served *s = CONTAINER_OF(message, struct served, message);
-    const struct homes_parts *parts = s->host->parts;
+    const struct queue_states_parts *parts = s->host->parts;
     const struct store_shares_request *in = s->call.in;
     struct image *img = s->host->stopped ? NULL : quorum_image(parts->quorum);
     struct replica *r =
@@ -395,7 +398,7 @@ static void begin(struct inbox_message *message)
     image_unref(img);
 }
 
-void home_host_serve(struct home_host *host, const struct home_call *call)
+void state_host_serve(struct state_host *host, const struct state_call *call)
 {
     struct served *s = mem_alloc(sizeof(*s));
     *s = (struct served){.host = host,
@@ -410,15 +413,15 @@ void home_host_serve(struct home_host *host, const struct home_call *call)
         net_post(host->thread, &s->message);
 }
 
-struct home_host *home_host_new(const struct homes_parts *parts, struct net_thread *thread)
+struct state_host *state_host_new(const struct queue_states_parts *parts, struct net_thread *thread)
 {
-    struct home_host *host = mem_alloc(sizeof(*host));
-    *host = (struct home_host){.parts = parts, .thread = thread};
+    struct state_host *host = mem_alloc(sizeof(*host));
+    *host = (struct state_host){.parts = parts, .thread = thread};
     list_init(&host->parked);
     return host;
 }
 
-void home_host_stop(struct home_host *host)
+void state_host_stop(struct state_host *host)
 {
     host->stopped = true;
     LIST_FOR_EACH (s, &host->parked, struct served, link) {
@@ -426,12 +429,12 @@ void home_host_stop(struct home_host *host)
         if (!s->woken)
             wake(&s->waiter, ERR_NOT_LEADER_OR_FOLLOWER);
     }
-    FOR_EACH (h, host->homes.items, host->homes.count)
+    FOR_EACH (h, host->states.items, host->states.count)
         hosted_free(*h);
-    vec_deinit(&host->homes);
+    vec_deinit(&host->states);
 }
 
-void home_host_free(struct home_host *host)
+void state_host_free(struct state_host *host)
 {
     image_unref(host->swept);
     free(host);

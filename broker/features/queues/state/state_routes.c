@@ -6,7 +6,7 @@
 #define ANSWER_MS 15000
 
 struct sent {
-    home_answered *answered;
+    state_answered *answered;
     void *arg;
     struct arena arena;
     struct store_shares_response out;
@@ -28,14 +28,14 @@ static void remote_answered(void *arg, int err, const void *response)
     sent_done(s);
 }
 
-void home_routes_send(struct home_routes *rs, const struct image_broker *leader,
-                      const struct store_shares_request *in, home_answered *answered, void *arg)
+void state_routes_send(struct state_routes *rs, const struct image_broker *leader,
+                       const struct store_shares_request *in, state_answered *answered, void *arg)
 {
     struct sent *s = mem_alloc(sizeof(*s));
     *s = (struct sent){.answered = answered, .arg = arg, .out.error_code = ERR_NETWORK_EXCEPTION};
     arena_init(&s->arena, 0);
     if (leader->node_id == rs->parts->self->id) {
-        home_host_serve(rs->host, &(struct home_call){in, &s->out, &s->arena, sent_done, s});
+        state_host_serve(rs->host, &(struct state_call){in, &s->out, &s->arena, sent_done, s});
         return;
     }
     struct client *client = peers_client(rs->peers, rs->thread, leader);
@@ -45,23 +45,23 @@ void home_routes_send(struct home_routes *rs, const struct image_broker *leader,
         net_call(rs->thread, sent_done, s);
 }
 
-void home_routes_prune(struct home_routes *rs, const struct image *img)
+void state_routes_prune(struct state_routes *rs, const struct image *img)
 {
     peers_prune(rs->peers, rs->thread, img);
 }
 
-void home_routes_init(struct home_routes *rs, const struct homes_parts *parts,
-                      struct net_thread *thread, struct home_host *host)
+void state_routes_init(struct state_routes *rs, const struct queue_states_parts *parts,
+                       struct net_thread *thread, struct state_host *host)
 {
-    *rs = (struct home_routes){parts, thread, host, peers_start_like(parts->peers)};
+    *rs = (struct state_routes){parts, thread, host, peers_start_like(parts->peers)};
 }
 
-void home_routes_deinit(struct home_routes *rs)
+void state_routes_deinit(struct state_routes *rs)
 {
     peers_free(rs->peers);
 }
 
-const char *home_error_text(enum error_code err)
+const char *state_error_text(enum error_code err)
 {
     switch (err) {
     case ERR_NETWORK_EXCEPTION:

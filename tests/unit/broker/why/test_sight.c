@@ -18,7 +18,8 @@ static void assert_reduced(const char *partitions, const char *wanted)
     struct events_row row = {.resource = SLICE("topic"), .partitions = slice_from_text(partitions)};
     struct arena arena;
     arena_init(&arena, 0);
-    assert_int_equal(sight_reduce((struct sight){allows, &more}, &arena, &row), wanted != NULL);
+    assert_int_equal(visibility_reduce((struct visibility){allows, &more}, &arena, &row),
+                     wanted != NULL);
     assert_true(wanted == NULL || slice_equals_text(row.partitions, wanted));
     arena_deinit(&arena);
 }
@@ -38,7 +39,7 @@ static bool throttle_is_told(enum acl_operation more)
     struct image_topic topic = {
         .name = SLICE("t"), .partitions = &partition, .configs = &config, .configs_count = 1};
     struct arena arena;
-    struct why w = {.arena = &arena, .sight = {allows, &more}};
+    struct why w = {.arena = &arena, .visibility = {allows, &more}};
     arena_init(&arena, 0);
     why_move(&w, &topic, 0);
     struct slice said = w.reasons.items[0].sentence;
@@ -59,14 +60,14 @@ static void transactional_ids_and_producer_ids_need_their_own_rights(void **stat
 {
     (void)state;
     enum acl_operation more = ACL_DESCRIBE;
-    struct sight sight = {allows, &more};
+    struct visibility visibility = {allows, &more};
     struct events_row timeout = {.resource = SLICE("transaction"), .subject = SLICE("top-secret")};
     struct events_row marker = {.kind = SLICE("transaction"),
                                 .resource = SLICE("topic"),
                                 .subject = SLICE("t"),
                                 .new_value = SLICE("producer=5")};
-    assert_false(sight_reduce(sight, NULL, &timeout));
-    assert_true(sight_reduce(sight, NULL, &marker));
+    assert_false(visibility_reduce(visibility, NULL, &timeout));
+    assert_true(visibility_reduce(visibility, NULL, &marker));
     assert_int_equal(marker.new_value.size, 0);
 }
 
