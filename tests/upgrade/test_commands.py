@@ -12,10 +12,8 @@ from cluster_fixtures import clusters
 from commands import BINARY
 from millrace_cluster import ROOT, SLOWER
 from raw import api, records
-from releases import RELEASES, SECOND, output, server, short, since
+from releases import RELEASES, SECOND, UPGRADING, output, server, short, since
 
-UPGRADING = " ".join((ROOT / "docs/operations.md").read_text()
-                     .split("\n## Upgrading")[1].split("\n## ")[0].split())
 TOOLS = ["topics", "configs", "consumer-groups", "console-consumer", "console-producer"]
 # Each line has a topic $T of its own, with the records a, b and c. $FILE is the node's file.
 PRELUDE = """m() { millrace "$@" -b $B; }
