@@ -1,7 +1,6 @@
 /* Reads options as getopt does: -c5, -c 5, -eq, --count 5, --count=5, and -- before the rest. */
 #include "cli/args.h"
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -181,23 +180,16 @@ const char *arg_next(const struct args *a, const char *name, size_t *at)
 int arg_number(const struct args *a, const char *name, int64_t min, int64_t max, int64_t *out)
 {
     const char *text = arg(a, name);
-    char *end;
-    if (text == NULL)
-        return STATUS_DONE;
-    errno = 0;
-    long long value = strtoll(text, &end, 10);
-    if (end == text || *end != '\0' || errno != 0 || value < min || value > max)
+    if (text != NULL && !slice_to_number(slice_from_text(text), min, max, out))
         return say(STATUS_USAGE, "--%s needs a number from %lld to %lld, not \"%s\"", name,
                    (long long)min, (long long)max, text);
-    *out = value;
     return STATUS_DONE;
 }
 
 int word_number(const char *word, int32_t max, const char *what, int32_t *out)
 {
-    char *end;
-    long number = strtol(word, &end, 10);
-    if (end == word || *end != '\0' || number < 0 || number > max)
+    int64_t number;
+    if (!slice_to_number(slice_from_text(word), 0, max, &number))
         return say(STATUS_USAGE, "\"%s\" is not a valid %s", word, what);
     *out = (int32_t)number;
     return STATUS_DONE;

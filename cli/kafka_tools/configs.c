@@ -96,7 +96,7 @@ static const char *entities_read(const struct call *t, struct entities *e, bool 
         if (!slice_is_null(it->name) && it->name.size == 0)
             return "a name is empty. --entity-default names the default";
         if (is_of_a_broker(it->type->resource) && !slice_is_null(it->name) &&
-            !number_read(it->name, 0, INT32_MAX, &id))
+            !slice_to_number(it->name, 0, INT32_MAX, &id))
             return "the name of a broker is its id";
     }
     return NULL;
@@ -109,7 +109,7 @@ static int ask_about(struct call *t, enum resource resource, struct slice name, 
     struct channel *channel = NULL;
     struct metadata_response m;
     int64_t id;
-    if (is_of_a_broker(resource) && number_read(name, 0, INT32_MAX, &id) &&
+    if (is_of_a_broker(resource) && slice_to_number(name, 0, INT32_MAX, &id) &&
         (cluster_metadata(&t->cluster, NULL, 0, &m) ||
          cluster_connect(&t->cluster, (int32_t)id, &channel)))
         return STATUS_UNREACHED;

@@ -151,7 +151,7 @@ static int password_salt(struct call *t, const struct pair *given,
     uint8_t *salted = arena_need(&t->arena, SCRAM_HASH_MAX);
     if (strncmp(text, "iterations=", 11) == 0) {
         struct slice digits = slice_of(text + 11, strcspn(text + 11, ","));
-        if (!number_read(digits, SCRAM_ITERATIONS, SCRAM_ITERATIONS_MAX, &iterations))
+        if (!slice_to_number(digits, SCRAM_ITERATIONS, SCRAM_ITERATIONS_MAX, &iterations))
             return say(STATUS_USAGE, "a password has %d to %d iterations", SCRAM_ITERATIONS,
                        SCRAM_ITERATIONS_MAX);
         text += 11 + digits.size;

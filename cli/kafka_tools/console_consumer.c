@@ -72,7 +72,7 @@ static int partitions_read(struct call *t, struct consumer *c)
     struct slice rest = slice_from_text(call_value(t, "partition")), entry;
     int64_t partition;
     while (slice_next(&rest, ',', &entry)) {
-        if (!number_read(entry, 0, INT32_MAX, &partition))
+        if (!slice_to_number(entry, 0, INT32_MAX, &partition))
             return say(STATUS_USAGE, "there is no partition \"" SLICE_FMT "\"", SLICE_ARG(entry));
         vec_push(&c->partitions, (int32_t)partition);
         c->highest = MAX(c->highest, partition);

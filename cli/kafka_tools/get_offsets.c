@@ -37,8 +37,8 @@ static int rule_add(struct rules *r, struct slice topics, struct slice partition
     struct rule rule = {.end = INT64_MAX};
     struct slice rest = partitions, first = SLICE("");
     slice_next(&rest, '-', &first);
-    if ((first.size > 0 && !number_read(first, 0, INT32_MAX, &rule.first)) ||
-        (rest.size > 0 && !number_read(rest, 0, INT32_MAX, &rule.end)) ||
+    if ((first.size > 0 && !slice_to_number(first, 0, INT32_MAX, &rule.first)) ||
+        (rest.size > 0 && !slice_to_number(rest, 0, INT32_MAX, &rule.end)) ||
         (!ranges && !slice_is_null(rest)))
         return say(STATUS_USAGE, "\"" SLICE_FMT "\" does not name partitions",
                    SLICE_ARG(partitions));

@@ -58,7 +58,7 @@ int groups_partitions(struct call *t, struct group *out)
         for (int32_t i = 0; slice_is_null(rest) && i < count; i++)
             group_part(out, topic, i);
         while (slice_next(&rest, ',', &entry)) {
-            if (!number_read(entry, 0, count - 1, &partition))
+            if (!slice_to_number(entry, 0, count - 1, &partition))
                 return say(STATUS_USAGE, "topic " SLICE_FMT " has no partition \"" SLICE_FMT "\"",
                            SLICE_ARG(topic), SLICE_ARG(entry));
             group_part(out, topic, (int32_t)partition);

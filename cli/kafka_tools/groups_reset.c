@@ -78,7 +78,7 @@ static int way_read(struct reset *r)
                        : call_has(t, "to-offset") ? POSITION_OFFSET
                                                   : POSITION_NONE;
     if (offset != NULL &&
-        !number_read(slice_from_text(offset), INT64_MIN, INT64_MAX, &r->position.value)) {
+        !slice_to_number(slice_from_text(offset), INT64_MIN, INT64_MAX, &r->position.value)) {
         if (range_read(offset, clock_wall_ms(), &range) < 0 || range.to.kind != POSITION_NONE ||
             range.from.kind == POSITION_STORED)
             return say(STATUS_USAGE, "--to-offset takes an offset, not \"%s\"", offset);
@@ -124,8 +124,8 @@ static int lines_take(const struct reset *r, struct group *plan)
         const struct slice *cell = cells + (count == 4);
         columns = columns == 0 ? count : columns;
         if (count != columns || (count != 4 && (count != 3 || r->several)) ||
-            !number_read(unquoted(cell[1]), 0, INT32_MAX, &partition) ||
-            !number_read(unquoted(cell[2]), INT64_MIN, INT64_MAX, &offset))
+            !slice_to_number(unquoted(cell[1]), 0, INT32_MAX, &partition) ||
+            !slice_to_number(unquoted(cell[2]), INT64_MIN, INT64_MAX, &offset))
             return say(STATUS_USAGE, "line %d of %s is not %sTOPIC,PARTITION,OFFSET", number,
                        call_value(r->call, "from-file"), r->several ? "GROUP," : "");
         if (count == 3 || slice_equal(unquoted(cells[0]), plan->id))

@@ -1,6 +1,5 @@
 /* Reads a command line as Kafka's tools do: --name value, --name=value or -name value. */
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "broker/core/config/properties.h"
@@ -200,28 +199,10 @@ int call_one_of(const struct call *t, const char *names, int least)
     return say(STATUS_USAGE, "give %s of these options: %s", count > 1 ? "only one" : "one", names);
 }
 
-struct slice slice_trim(struct slice text)
-{
-    while (text.size > 0 && isspace(text.data[0]))
-        text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && isspace(text.data[text.size - 1]))
-        text.size--;
-    return text;
-}
-
-bool number_read(struct slice text, int64_t min, int64_t max, int64_t *out)
-{
-    char digits[24], *end;
-    snprintf(digits, sizeof(digits), SLICE_FMT, SLICE_ARG(text));
-    errno = 0;
-    *out = strtoll(digits, &end, 10);
-    return text.size > 0 && end == digits + text.size && errno == 0 && *out >= min && *out <= max;
-}
-
 int call_number(const struct call *t, const char *name, int64_t min, int64_t max, int64_t *out)
 {
     const char *text = call_value(t, name);
-    if (text == NULL || number_read(slice_from_text(text), min, max, out))
+    if (text == NULL || slice_to_number(slice_from_text(text), min, max, out))
         return STATUS_DONE;
     return say(STATUS_USAGE, "--%s takes a whole number from %lld to %lld, not \"%s\"", name,
                (long long)min, (long long)max, text);
@@ -255,8 +236,7 @@ struct slice pairs_get(const struct pairs *p, const char *key, const char *absen
 
 static bool is_word(struct slice text, const char *word)
 {
-    text = slice_trim(text);
-    return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
+    return slice_equal_any_case(slice_trim(text), slice_from_text(word));
 }
 
 bool pairs_is_true(const struct pairs *p, const char *key, bool absent)

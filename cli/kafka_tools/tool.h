@@ -70,9 +70,6 @@ int call_one_of(const struct call *t, const char *names, int least) MUST_CHECK;
 /* If the option was not given, *out stays. */
 int call_number(const struct call *t, const char *name, int64_t min, int64_t max,
                 int64_t *out) MUST_CHECK;
-/* Reads a whole number from min to max. */
-bool number_read(struct slice text, int64_t min, int64_t max, int64_t *out) MUST_CHECK;
-struct slice slice_trim(struct slice text);
 
 /* Properties of a reader or a formatter, or settings. Their values are kept as they are. */
 struct pairs {

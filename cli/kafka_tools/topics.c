@@ -69,7 +69,7 @@ static int assignments_read(struct call *t, struct create_topics_topic *topic)
         one->broker_ids = arena_need(&t->arena, sizeof(int32_t) * (brokers.size + 1));
         while (slice_next(&brokers, ':', &broker)) {
             int64_t id;
-            if (!number_read(broker, 0, INT32_MAX, &id))
+            if (!slice_to_number(broker, 0, INT32_MAX, &id))
                 return say(STATUS_USAGE, "write --replica-assignment as 1:2,2:3, not \"%s\"", text);
             one->broker_ids[one->broker_ids_count++] = (int32_t)id;
         }

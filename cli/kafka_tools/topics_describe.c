@@ -44,7 +44,7 @@ static bool is_reported(const struct description *d,
         led = led || broker->broker_id == p->leader_id;
     FOR_EACH (config, d->configs.configs, d->configs.configs_count)
         if (slice_equals_text(config->name, "min.insync.replicas") &&
-            !number_read(config->value, 1, INT32_MAX, &min_isr))
+            !slice_to_number(config->value, 1, INT32_MAX, &min_isr))
             min_isr = 1;
     return call_count(t, REPORTS) == 0 ||
            (call_has(t, "under-replicated-partitions") &&

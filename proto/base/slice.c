@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "proto/base/check.h"
 
@@ -10,10 +12,32 @@ static const char BASE64_URL[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrst
 
 bool slice_is_blank(struct slice s)
 {
-    for (size_t i = 0; i < s.size; i++)
-        if (!isspace(s.data[i]))
-            return false;
-    return !slice_is_null(s);
+    return !slice_is_null(s) && slice_trim(s).size == 0;
+}
+
+struct slice slice_trim(struct slice text)
+{
+    while (text.size > 0 && isspace(text.data[0]))
+        text = slice_of(text.data + 1, text.size - 1);
+    while (text.size > 0 && isspace(text.data[text.size - 1]))
+        text.size--;
+    return text;
+}
+
+bool slice_equal_any_case(struct slice a, struct slice b)
+{
+    return a.size == b.size &&
+           (a.size == 0 || strncasecmp((const char *)a.data, (const char *)b.data, a.size) == 0);
+}
+
+bool slice_to_number(struct slice text, int64_t min, int64_t max, int64_t *out)
+{
+    char digits[24], *end;
+    snprintf(digits, sizeof(digits), SLICE_FMT, SLICE_ARG(text));
+    errno = 0;
+    *out = strtoll(digits, &end, 10);
+    return text.size > 0 && (size_t)(end - digits) == text.size && errno == 0 && *out >= min &&
+           *out <= max;
 }
 
 int slice_compare(struct slice a, struct slice b)

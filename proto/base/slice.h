@@ -56,12 +56,18 @@ int slice_compare(struct slice a, struct slice b);
 
 /* True for a text that is empty or has only white space. Null is not blank. */
 bool slice_is_blank(struct slice s);
+/* Without the white space at both ends. */
+struct slice slice_trim(struct slice text);
+bool slice_equal_any_case(struct slice a, struct slice b);
+/* Reads a whole number from min to max. */
+bool slice_to_number(struct slice text, int64_t min, int64_t max, int64_t *out);
 
 /* Returns a copy with a final NUL, which the caller frees; NULL for a null slice. */
 char *slice_to_text(struct slice s);
 
 /* Reads the next entry of a list such as "a, b", without the spaces around it, and takes it off
- * `rest`. Returns false at the end, when `rest` is null. An empty list has one empty entry. */
+ * `rest`. Returns false at the end, when `rest` is null. An empty list has one empty entry.
+ * Lists that people write are read with proto/text/names.h. */
 bool slice_next(struct slice *rest, char separator, struct slice *entry);
 
 static inline bool uuid_equal(struct uuid a, struct uuid b)

@@ -7,15 +7,6 @@
 #include "coord/groups/topic_regex.h"
 #include "proto/base/vec.h"
 
-static struct slice trimmed(struct slice s)
-{
-    while (s.size > 0 && s.data[0] <= ' ')
-        s = slice_of(s.data + 1, s.size - 1);
-    while (s.size > 0 && s.data[s.size - 1] <= ' ')
-        s.size--;
-    return s;
-}
-
 bool client_match_next(struct slice *rest, struct client_match *out)
 {
     struct slice pair;
@@ -24,8 +15,8 @@ bool client_match_next(struct slice *rest, struct client_match *out)
     const uint8_t *equals = pair.size > 0 ? memchr(pair.data, '=', pair.size) : NULL;
     size_t size = equals != NULL ? (size_t)(equals - pair.data) : pair.size;
     size_t used = MIN(size + 1, pair.size);
-    out->property = trimmed(slice_of(pair.data, size));
-    out->pattern = trimmed(slice_of(pair.data + used, pair.size - used));
+    out->property = slice_trim(slice_of(pair.data, size));
+    out->pattern = slice_trim(slice_of(pair.data + used, pair.size - used));
     return true;
 }
 

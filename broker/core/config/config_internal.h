@@ -56,8 +56,6 @@ bool config_address_parse(struct slice text, struct listener_address *out) MUST_
 /* Checks host:port, or id@host:port. */
 bool config_server_parse(struct slice text, bool with_id) MUST_CHECK;
 
-/* Returns a copy without blanks at its ends, which the caller frees. */
-char *config_trimmed(struct slice text);
 /* Replaces ${env:HOST} and the like in all settings. Returns 0, or -EINVAL after logging why a
  * value is missing. */
 int config_fill_in(struct config *c) MUST_CHECK;

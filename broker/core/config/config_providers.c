@@ -231,7 +231,7 @@ static int fill_in(const struct config *c, struct config_given *g)
                   SLICE_ARG(variable), error, g->where);
     } else if (g->is_filled) {
         free(g->value);
-        g->value = config_trimmed(buffer_slice(&out));
+        g->value = slice_to_text(slice_trim(buffer_slice(&out)));
     }
     buffer_deinit(&out);
     return error != NULL ? -EINVAL : 0;

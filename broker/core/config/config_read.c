@@ -30,7 +30,7 @@ static char *clean(const char *value, bool secret)
     CHECK(problem == NULL); /* it has no NUL */
     if (!secret)
         breaks_allow(&text);
-    char *out = config_trimmed(buffer_slice(&text));
+    char *out = slice_to_text(slice_trim(buffer_slice(&text)));
     buffer_deinit(&text);
     return out;
 }

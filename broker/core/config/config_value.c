@@ -1,9 +1,7 @@
 /* Checks one value by its line of config.def, and puts it into its usual form. */
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "broker/core/config/config_internal.h"
 #include "proto/base/buffer.h"
@@ -13,24 +11,9 @@ static struct slice word_of(const char *words, struct slice value)
 {
     struct slice rest = slice_from_text(words), word;
     while (slice_next(&rest, ' ', &word))
-        if (word.size == value.size &&
-            strncasecmp((const char *)word.data, (const char *)value.data, value.size) == 0)
+        if (slice_equal_any_case(word, value))
             return word;
     return value;
-}
-
-static struct slice trimmed(struct slice s)
-{
-    while (s.size > 0 && isspace(s.data[0]))
-        s = slice_of(s.data + 1, s.size - 1);
-    while (s.size > 0 && isspace(s.data[s.size - 1]))
-        s.size--;
-    return s;
-}
-
-char *config_trimmed(struct slice text)
-{
-    return slice_to_text(trimmed(text));
 }
 
 /* Leaves out empty entries, as Kafka does: "a, b," becomes "a,b". */
@@ -39,7 +22,7 @@ static char *list_usual(const char *words, const char *value)
     struct slice rest = slice_from_text(value), entry;
     struct buffer out = {0};
     while (slice_next(&rest, ',', &entry)) {
-        entry = word_of(words, trimmed(entry));
+        entry = word_of(words, slice_trim(entry));
         if (entry.size > 0)
             buffer_printf(&out, "%s" SLICE_FMT, out.size > 0 ? "," : "", SLICE_ARG(entry));
     }

@@ -20,14 +20,6 @@ static struct slice skip_blanks(struct slice s)
     return s;
 }
 
-static struct slice trim(struct slice s)
-{
-    s = skip_blanks(s);
-    while (s.size > 0 && strchr(" \t\r\n", s.data[s.size - 1]) != NULL)
-        s.size--;
-    return s;
-}
-
 static struct slice behind(struct slice s, size_t count)
 {
     return slice_of(s.data + count, s.size - count);
@@ -169,9 +161,9 @@ static size_t brackets_end(struct slice text)
     for (size_t i = 1; i < text.size; i++) {
         if (text.data[i] != ']')
             continue;
-        struct slice rest = trim(behind(text, i + 1));
+        struct slice rest = slice_trim(behind(text, i + 1));
         if (rest.size == 0 ||
-            (rest.data[0] == ',' && begins(trim(behind(rest, 1)), SLICE("SCRAM-SHA-"))))
+            (rest.data[0] == ',' && begins(slice_trim(behind(rest, 1)), SLICE("SCRAM-SHA-"))))
             return i;
     }
     return 0;
@@ -182,7 +174,7 @@ const char *first_users_read(struct slice text, struct arena *arena, struct imag
 {
     VEC(struct image_user) list = {0};
     const char *wrong = NULL;
-    for (text = trim(text); wrong == NULL && text.size > 0;) {
+    for (text = slice_trim(text); wrong == NULL && text.size > 0;) {
         int mechanism = begins(text, SLICE("SCRAM-SHA-256=["))   ? SCRAM_SHA_256
                         : begins(text, SLICE("SCRAM-SHA-512=[")) ? SCRAM_SHA_512
                                                                  : 0;
@@ -195,8 +187,8 @@ const char *first_users_read(struct slice text, struct arena *arena, struct imag
         }
         wrong = user_read(slice_of(brackets.data + 1, end - 1), mechanism, arena, &user);
         vec_push(&list, user);
-        text = trim(behind(brackets, end + 1));
-        text = text.size > 0 ? trim(behind(text, 1)) : text; /* the comma */
+        text = slice_trim(behind(brackets, end + 1));
+        text = text.size > 0 ? slice_trim(behind(text, 1)) : text; /* the comma */
     }
     *count = (int32_t)list.count;
     *users = arena_need(arena, (list.count + 1) * sizeof(**users));
