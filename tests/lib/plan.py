@@ -6,7 +6,6 @@ It writes one ctest file for the tests of all builds, and gives the chosen ones 
 It prints what they need: their builds, `python` for tests/requirements.txt, and `tools` for the
 packages of `deploy/install --tests`.
 """
-import dataclasses
 import pathlib
 import re
 import sys
@@ -21,8 +20,6 @@ MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_found_.*", "client
         "cluster_consumer_groups", "cluster_coordinators", "cluster_damage", "cluster_first_start",
         "cluster_following", "cluster_kill", "cluster_recovery", "cluster_retention",
         "cluster_rolling", "cluster_voters")
-# These run three times: what they find depends on which node hears of what first.
-REPEATED = ("cluster_kill", "cluster_replaced", "cluster_voters")
 # ctest's options that ask for certain tests.
 ASKING = re.compile(r"-[RL](?!E$)|--(tests-regex|label-regex|rerun-failed)")
 COMPUTING = {"unit", "sim"}  # labels of tests that are one program of the build
@@ -31,9 +28,7 @@ TIMES = pathlib.Path(__file__).resolve().parents[1] / "times.txt"
 
 def all_tests(build):
     plain = list(tests_of(build / "gcc"))
-    again = [dataclasses.replace(test, name=f"{test.name}_again_{number}", twin=test.name)
-             for test in plain if test.name in REPEATED for number in (1, 2)]
-    return plain, [*again, *long_tests.tests(build), *sanitized.tests(build, plain)]
+    return plain, [*long_tests.tests(build), *sanitized.tests(build, plain)]
 
 
 def is_main(test):

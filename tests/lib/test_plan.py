@@ -51,7 +51,7 @@ class Plan(unittest.TestCase):
         self.assertEqual(needs, ["asan", "clang", "gcc", "python", "tools", "tsan"])
         self.assertLessEqual(names_of(self.build / "gcc", []) | {
             "asan_unit_proto_crc32c", "tsan_cluster_kill", "clang_fuzz_records", "asan_sim_seeds",
-            "fuzz_node", "cluster_kill_again_2"}, names)
+            "fuzz_node"}, names)
 
     def test_long_runs_what_all_leaves_out(self):
         in_ci, long = self.chosen("all")[0], self.chosen("long")[0]

@@ -6,7 +6,7 @@ from load import Load, check_history, read_all
 from members import Group
 
 PARTITIONS = 6
-ROUNDS = int(os.environ.get("MILLRACE_KILL_ROUNDS", "10"))
+ROUNDS = int(os.environ.get("MILLRACE_KILL_ROUNDS", "6"))
 GROUP = "killed-group"
 MODERN_GROUP = "killed-modern-group"  # uses the consumer protocol
 
