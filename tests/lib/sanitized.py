@@ -4,6 +4,7 @@ They are the unit tests, the simulation, the fuzz targets, and the tests with no
 other tests with nodes are long tests there.
 """
 import pathlib
+import re
 
 from ctests import Test, tests_of
 
@@ -16,6 +17,12 @@ ENVIRONMENT = {
     "tsan": f"TSAN_OPTIONS=halt_on_error=1:history_size=7:suppressions={HERE}/tsan.suppressions",
 }
 WANTED = {"asan": ["unit", "sim_seeds"], "tsan": ["unit"], "clang": ["fuzz"]}
+# Slow unit tests in which ThreadSanitizer has nothing to find. They have one thread, or repeat with
+# many faults what unit_coord_quorum, unit_coord_quorum_log and unit_replication_replicas do.
+LEFT_OUT = re.compile(
+    "tsan_unit_(.*_one_failure.*|proto_messages|broker_authorizer|"
+    "replication_(every_bit|opening|comparison|tier_index|compact|share_partition|ranges)|"
+    "coord_(balance|database|database_faults|metadata_random|group_.*|streams_.*))")
 # A node that finds itself in the wrong cluster exits at once, without joining its threads.
 NODES = {**ENVIRONMENT, "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
 FOLDERS = ("cluster", "txn", "power")
@@ -36,6 +43,8 @@ def without_nodes(build, name, plain):
     """The tests are known before their build exists, so that only needed builds are made."""
     built = {test.name: test.command for test in tests_of(build / name)}
     for test in plain:
+        if LEFT_OUT.fullmatch(f"{name}_{test.name}"):
+            continue
         if {test.name, *test.labels} & set(WANTED[name]):
             command = built.get(test.name) or [build / name / "not-built"]
             yield Test(f"{name}_{test.name}", command, [name],
