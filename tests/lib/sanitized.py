@@ -29,11 +29,11 @@ FOLDERS = ("cluster", "txn", "power")
 # Log and replication tests have priority. Each takes half of the machine, or all of it.
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention",
-                  "cluster/replaced", "cluster/scrub", "cluster/tiers", "power/power"),
-         "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/recovery",
-                  "cluster/following", "cluster/log_dirs", "cluster/retention", "cluster/chain",
-                  "cluster/succession", "cluster/tiers", "cluster/holding", "power/full",
-                  "power/power")}
+                  "cluster/replaced", "cluster/scrub", "cluster/tiers", "cluster/chain",
+                  "cluster/succession", "cluster/letters", "power/power"),
+         "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/log_dirs",
+                  "cluster/retention", "cluster/chain", "cluster/succession", "cluster/tiers",
+                  "cluster/holding", "power/power")}
 # Of ctest's four places on two cores. Three nodes under ThreadSanitizer and their load need all.
 PLACES = {"asan": 2, "tsan": 4}
 CTEST_NAMES = {"cluster": "cluster", "txn": "transactions", "power": "disk"}
