@@ -2,7 +2,7 @@
 #
 #   docker build -f deploy/Dockerfile -t millrace .
 #
-# BASE can name another image of Debian or Ubuntu.
+# BASE can name another image of Debian or Ubuntu, and BUILD_TYPE another build type of CMake.
 ARG BASE=debian:trixie-slim
 
 FROM ${BASE} AS build
@@ -14,7 +14,8 @@ RUN deploy/install
 RUN mkdir /licenses \
     && find /usr -path '*/share/doc/libraft-dev/copyright' -exec cp {} /licenses/libraft-dev \;
 COPY . .
-RUN cmake -S . -B /build -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DTESTS=OFF \
+ARG BUILD_TYPE=RelWithDebInfo
+RUN cmake -S . -B /build -G Ninja -DCMAKE_BUILD_TYPE=${BUILD_TYPE} -DTESTS=OFF \
     && ninja -C /build millrace \
     && strip --strip-debug -o /millrace /build/millrace
 # The packages that its libraries come from, so that nothing here depends on a Debian release.
