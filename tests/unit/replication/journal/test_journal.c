@@ -614,9 +614,16 @@ static int64_t a_life(struct replicas *rs, bool crash)
     return end;
 }
 
+/* ThreadSanitizer is slow, and the threads are the same with each error. */
+#ifdef __SANITIZE_THREAD__
+#define ERRORS_TRIED 1
+#else
+#define ERRORS_TRIED ((int)ARRAY_COUNT(FAIL_ERRORS))
+#endif
+
 static void no_single_failure_loses_what_was_acknowledged(void **state)
 {
-    for (int kind = 0; kind < 2 * (int)ARRAY_COUNT(FAIL_ERRORS); kind++)
+    for (int kind = 0; kind < 2 * ERRORS_TRIED; kind++)
         for (int step = 0, failed = true; failed; step++) {
             struct replicas *rs = start();
             leader(rs, 0);
