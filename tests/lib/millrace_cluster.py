@@ -6,6 +6,7 @@ import re
 import select
 import signal
 import subprocess
+import sys
 import time
 
 from ports import port_block
@@ -58,8 +59,9 @@ class Cluster:
     def run(self, *words, timeout_s=120, env=None):
         """Runs the script and returns its output. `env` adds variables for nodes it starts."""
         sets = [w for k, v in self.settings.items() for w in ("--set", f"{k}={v}")]
-        done = subprocess.run(
-            [SCRIPT, "--dir", str(self.dir), "--port", str(self.port), *sets, *map(str, words)],
+        done = subprocess.run(  # the python3 of PATH may be a wrapper that is slow to start
+            [sys.executable, "-S", SCRIPT, "--dir", str(self.dir), "--port", str(self.port), *sets,
+             *map(str, words)],
             capture_output=True, text=True, timeout=timeout_s * SLOWER, check=False,
             env={**os.environ, **(env or {})})
         if done.returncode:
