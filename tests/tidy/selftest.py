@@ -106,6 +106,8 @@ CASES = [ # check, findings, files
     ("file_sizes", 0, {"proto/a.c": "\n" * 1000}),
     ("file_sizes", 1, {"proto/a.c": "\n" * 1001}),
     ("file_sizes", 1, {"proto/README.md": "\n" * 101}),
+    ("file_sizes", 0, {"docs/figures.md": "a word\n" * 600}),
+    ("file_sizes", 1, {"docs/figures.md": "a word\n" * 600 + "more\n"}),
     ("function_sizes", 0, {"proto/a.c": body(68)}),
     ("function_sizes", 1, {"proto/a.c": body(69)}),
     ("function_sizes", 1, {"tests/lib/tool.py": "def f():\n" + "    f()\n" * 70}),

@@ -22,6 +22,7 @@ FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
 README_LINES_MAX = 100
+WORDS_MAX = {"docs/figures.md": 1200}
 
 # The folders that each folder may include. LIBRARY_HOME has the one folder for each library.
 MAY_INCLUDE = {
@@ -281,7 +282,7 @@ def header_guards(tree):
 
 @check
 def file_sizes(tree):
-    """No source file over 1000 lines, no folder's README over 100."""
+    """No source file over 1000 lines, no folder's README over 100, no page over its WORDS_MAX."""
     for path in tree.text_files():
         count = len(tree.text(path).splitlines())
         if path.endswith("README.md"):
@@ -289,6 +290,8 @@ def file_sizes(tree):
                 yield path, count, f"{count} lines, a README has at most {README_LINES_MAX}"
         elif count > FILE_LINES_MAX and not path.endswith((".tsv", ".json", ".txt", ".md")):
             yield path, count, f"{count} lines, at most {FILE_LINES_MAX}"
+        if path in WORDS_MAX and (words := len(tree.text(path).split())) > WORDS_MAX[path]:
+            yield path, count, f"{words} words, at most {WORDS_MAX[path]}"
 
 
 def c_functions(tree, path):
