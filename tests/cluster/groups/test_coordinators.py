@@ -219,7 +219,7 @@ def test_members_hear_once_that_their_coordinator_moved_and_go_on(shared):
             while stopping.is_alive() or node == old:
                 error = groups.heartbeat(conn, group, me.generation, me.member)
                 if error:
-                    heard.append(error)
+                    heard.append((node, error))
                     break
                 time.sleep(0.01)
         node = until(lambda: other(shared, group, old), what="the next coordinator")
@@ -227,7 +227,7 @@ def test_members_hear_once_that_their_coordinator_moved_and_go_on(shared):
     with shared.connect(node) as conn:
         assert groups.heartbeat(conn, group, me.generation, me.member) == 0
         assert groups.sync_group(conn, group, me.generation, me.member).assignment == b"mine"
-    assert heard == [NOT_COORDINATOR]
+    assert heard == [(old, NOT_COORDINATOR)]
     shared.start(old)
 
 
@@ -264,8 +264,12 @@ def test_c51_static_member_is_known_to_the_next_coordinator(shared):
 
 
 def other(cluster, group, than):
+    """The broker that names the next coordinator may have heard of the change before that one."""
     found = cluster.coordinator(group)
-    return found if found != than else None
+    if found == than:
+        return None
+    with cluster.connect(found) as conn:
+        return found if groups.find_coordinator(conn, group).node == found else None
 
 
 def test_group_that_is_larger_than_what_a_client_may_send_is_written(make_cluster):
