@@ -169,7 +169,7 @@ def test_a_deleted_topic_leaves_nothing_also_where_bulk_deletes_are_refused(tier
         list(pool.map(lambda i: tier.store.ask("PUT", f"{folder}{i}"), range(1010 * bulk)))
 
     def watch(request):
-        singles.extend([request] * (request.method == "DELETE"))
+        singles.extend([request] * (request.method == "DELETE" and folder in request.path))
         return refusal(501, "NotImplemented") if request.method == "POST" and not bulk else None
 
     with proxy.faulty(watch):

@@ -286,7 +286,9 @@ def test_a_topic_that_is_deleted_or_made_anew_at_the_source_stops_and_stays(here
     for topic in ("gone", "gone-again"):
         source.admin.delete_topics([topic])[topic].result(30)
     until(lambda: "exists" not in source.run("topic", "create", "gone-again", status=None))
-    write(source, "gone-again", "new")
+    # Kafka's controller answers before its broker has removed the old log.
+    until(lambda: source.run("consume", "gone-again", "-e", status=None) == "")
+    assert write(source, "gone-again", "new") == 0
     write(source, "gone-again", "newer")
     until(lambda: set(here.states("gone").values()) == {"stopped"})
     here.await_sentence("gone", "no longer has this topic")
