@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/clock.h"
-#include "proto/base/thread.h"
+#include "proto/base/work_queue.h"
 
 struct visit *visits_add(struct visits *v, int32_t broker, struct slice host, int32_t port)
 {
@@ -61,20 +61,16 @@ static void visit_run(void *arg)
 
 void visits_run(struct visits *v, const struct login_rules *rules, int64_t timeout_ms)
 {
+    struct work_queue *queue = work_queue_new("visit", (int)v->all.count);
     FOR_EACH (it, v->all.items, v->all.count) {
         struct visit *one = *it;
         one->rules = *rules;
         one->rules.connect_ms = timeout_ms;
-        one->has_thread =
-            !one->done && thread_start(&one->thread, &BACKGROUND, "visit", visit_run, one) == 0;
+        if (!one->done)
+            work_queue_run(queue, visit_run, one);
+        one->done = true;
     }
-    FOR_EACH (it, v->all.items, v->all.count) {
-        if ((*it)->has_thread)
-            pthread_join((*it)->thread, NULL);
-        else if (!(*it)->done)
-            visit_run(*it);
-        (*it)->done = true;
-    }
+    work_queue_free(queue);
 }
 
 void visits_deinit(struct visits *v)

@@ -2,8 +2,6 @@
  * timeout together. */
 #pragma once
 
-#include <pthread.h>
-
 #include "cli/client/cluster.h"
 
 struct visit {
@@ -20,8 +18,6 @@ struct visit {
     /* private */
     struct arena arena;
     struct login_rules rules;
-    pthread_t thread;
-    bool has_thread;
 };
 
 struct visits {

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "broker/core/net/offload.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
@@ -125,8 +124,8 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
     buffer_append_slice(&t->records, kept);
     t->answer.records = buffer_slice(&t->records);
     replica_mark_truncating(replica, true);
-    offload_run(offload_for(p->fetchers->parts.net->offload, replica_dir(replica)), truncation_run,
-                t);
+    work_queue_run(work_queue_for(p->fetchers->parts.net->offload, replica_dir(replica)),
+                   truncation_run, t);
     return FETCHED_FLUSHING;
 }
 

@@ -9,10 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "broker/core/net/offload.h"
 #include "coord/quorum/hosts.h"
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
+
+#define OFFLOAD_THREADS 8 /* for each log folder */
 
 #define DRAIN_ROUNDS_MAX  1000
 #define EVENTS_UNTIL_LOOK 8 /* events that run before the loop checks the sockets again */
@@ -136,7 +137,7 @@ int net_start(struct net *net, int count)
     atomic_store(&net->data_threads, count - 1);
     net->sides = MIN(count - 1, NET_SIDES_MAX);
     net->threads = mem_zalloc(NET_THREADS_MAX * sizeof(*net->threads));
-    net->offload = offload_new();
+    net->offload = work_queue_new("offload", OFFLOAD_THREADS);
     net->hosts = hosts_new();
     int rc = 0;
     while (rc == 0 && net->count < count + net->sides)
@@ -190,7 +191,7 @@ static void drain_all(struct net *net)
 
 void net_stop(struct net *net)
 {
-    offload_stop(net->offload);
+    work_queue_stop(net->offload);
     for (int i = 0; i < net->count; i++) {
         struct net_thread *t = &net->threads[i];
         if (!t->started)
@@ -213,7 +214,7 @@ void net_free(struct net *net)
             thread_close(t);
     }
     free(net->threads);
-    offload_free(net->offload);
+    work_queue_free(net->offload);
     *net = (struct net){0};
 }
 

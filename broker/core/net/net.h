@@ -9,6 +9,7 @@
 #include <event2/event.h>
 
 #include "proto/base/thread.h"
+#include "proto/base/work_queue.h"
 
 struct net_thread {
     struct event_base *base;
@@ -26,14 +27,12 @@ struct net_thread {
 /* The control thread, the side threads, and the most that num.network.threads allows. */
 #define NET_THREADS_MAX (1 + NET_SIDES_MAX + 256)
 
-struct offload;
-
 struct net {
     struct net_thread *threads; /* room for NET_THREADS_MAX: they must not move in memory */
     _Atomic int count;          /* running threads; it never shrinks */
     _Atomic int data_threads;   /* the threads that connections are spread over */
     int sides;                  /* constant; the number of side threads */
-    struct offload *offload;    /* constant; waits for disks in place of these threads */
+    struct work_queue *offload; /* constant; waits for disks in place of these threads */
     struct hosts *hosts;        /* constant; the addresses of host names */
 };
 

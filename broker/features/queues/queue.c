@@ -1,5 +1,4 @@
 /* The life of a queue: its claim, its updates, its timer, and those who wait for it. */
-#include "broker/core/net/offload.h"
 #include "broker/features/queues/queue_internal.h"
 #include "broker/features/queues/state/queue_states.h"
 #include "proto/base/clock.h"
@@ -311,7 +310,7 @@ static void serve(struct queue *q) ON(NET)
     }
     mutex_unlock(&q->lock);
     if (work)
-        offload_run(q->queues->parts.net->offload, queue_work, queue_ref(q));
+        work_queue_run(q->queues->parts.net->offload, queue_work, queue_ref(q));
 }
 
 static void on_message(struct inbox_message *message)

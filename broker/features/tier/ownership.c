@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/core/net/offload.h"
 #include "broker/features/tier/tiers_internal.h"
 #include "coord/image/image_diff.h"
 #include "coord/image/image_resources.h"
@@ -230,5 +229,5 @@ void ownership_tend(struct tiers *t, const struct image *before, const struct im
                         .img = image_ref((struct image *)img),
                         .options = tiers_options(t, img),
                         .verifies = verifies};
-    offload_run(t->workers, chore_run, c);
+    work_queue_run(t->workers, chore_run, c);
 }

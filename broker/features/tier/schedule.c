@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/core/net/offload.h"
 #include "broker/features/tier/tiers_internal.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
@@ -175,7 +174,7 @@ static void begin(const struct run *run)
         return;
     struct run *copy = mem_alloc(sizeof(*copy));
     *copy = *run;
-    offload_run(t->workers, run_job, copy);
+    work_queue_run(t->workers, run_job, copy);
 }
 
 static void slot_free(struct tiers *t, struct slot *slot)

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "broker/core/config/node_settings.h"
-#include "broker/core/net/offload.h"
 #include "broker/features/tier/restore_points.h"
 #include "broker/features/tier/tiers_internal.h"
 #include "coord/image/image_resources.h"
@@ -20,6 +19,7 @@
 #define CACHE_FOLDER "tier-cache"
 #define COMMIT_MS    5000
 #define TEND_MS      2000
+#define WORKERS      8
 #define RETRY_MS     250
 #define RETRY_MS_MAX 10000
 #define TELL_MS      60000 /* between two log lines about a store that stays down */
@@ -322,7 +322,7 @@ int tiers_start(const struct tiers_parts *parts, struct tiers **out)
     t->parts = *parts;
     t->host = host;
     t->hands = (struct tier_hands){t, hands_call, hands_commit, first_read_check, hands_now_ms};
-    t->workers = offload_new();
+    t->workers = work_queue_new("tier-jobs", WORKERS);
     t->bytes_per_second = INT64_MAX;
     uuid_to_text(rng_system_uuid(), t->own_id);
     mutex_init(&t->lock);
@@ -343,7 +343,7 @@ void tiers_stop(struct tiers *t)
     pthread_join(t->thread, NULL);
     restore_points_stop(t->points);
     t->points = NULL;
-    offload_stop(t->workers);
+    work_queue_stop(t->workers);
 }
 
 void tiers_free(struct tiers *t)
@@ -355,7 +355,7 @@ void tiers_free(struct tiers *t)
     tier_cache_free(t->reader.cache);
     schedule_deinit(t);
     vec_deinit(&t->lost);
-    offload_free(t->workers);
+    work_queue_free(t->workers);
     rest_deinit(&t->rest);
     mutex_deinit(&t->lock);
     free(t);

@@ -4,6 +4,7 @@
 #include "broker/features/tier/store/store_open.h"
 #include "broker/features/tier/tiers.h"
 #include "proto/base/map.h"
+#include "proto/base/work_queue.h"
 #include "replication/tier/reader.h"
 
 struct lost_topic {
@@ -17,7 +18,7 @@ struct tiers {
     struct store_host host;
     struct tier_reader reader; /* its prefix is set once, before a replica has a role */
     struct tier_hands hands;
-    struct offload *workers;
+    struct work_queue *workers;
     struct restore_points *points; /* NULL: none are written */
     pthread_t thread;
     struct rest rest;

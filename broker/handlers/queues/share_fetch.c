@@ -10,7 +10,6 @@
  * renewed. They are reported only when the time is up. A client would ask again at once, or give up
  * the acknowledgements that it has not sent yet.
  */
-#include "broker/core/net/offload.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/request_quota.h"
@@ -292,15 +291,15 @@ static bool load_start(struct request *req, struct fetch_state *st, const struct
 {
     if (st->cold == NULL)
         return false;
-    struct offload *offload = offload_for(req->parts->net->offload, cold_reads_dir(st->cold));
+    struct work_queue *offload = work_queue_for(req->parts->net->offload, cold_reads_dir(st->cold));
     if (round->records > 0) {
-        offload_run(offload, load, st->cold);
+        work_queue_run(offload, load, st->cold);
         return false;
     }
     parts_leave(st);
     st->loads++;
     request_hold(req);
-    offload_run(offload, load_for_request, st);
+    work_queue_run(offload, load_for_request, st);
     return true;
 }
 

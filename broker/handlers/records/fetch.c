@@ -21,7 +21,6 @@
 
 #include "broker/core/cluster/replica_throttle.h"
 #include "broker/core/config/node_settings.h"
-#include "broker/core/net/offload.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/request.h"
@@ -626,9 +625,10 @@ static bool load_start(struct request *req, struct fetch_state *st, const struct
     thread_assert(&NET);
     if (round->cold == NULL)
         return false;
-    struct offload *offload = offload_for(req->parts->net->offload, cold_reads_dir(round->cold));
+    struct work_queue *offload =
+        work_queue_for(req->parts->net->offload, cold_reads_dir(round->cold));
     if (st->replica_id >= 0 || (st->loads >= LOADS_USUAL && round->bytes > 0)) {
-        offload_run(offload, load, round->cold);
+        work_queue_run(offload, load, round->cold);
         return false;
     }
     sources_release(st, false);
@@ -636,7 +636,7 @@ static bool load_start(struct request *req, struct fetch_state *st, const struct
     st->loads++;
     st->cold = round->cold;
     request_hold(req);
-    offload_run(offload, load_for_request, req);
+    work_queue_run(offload, load_for_request, req);
     return true;
 }
 

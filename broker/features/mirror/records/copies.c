@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/core/net/offload.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/reads.h"
@@ -246,7 +245,7 @@ static void begin(struct copy *c, int64_t offset) ON(NET)
     *b = (struct beginning){.ms = ms, .key = c->key, .replica = r, .offset = offset};
     copy_rest(c, REQUEST_MS);
     replica_mark_truncating(r, true);
-    offload_run(offload_for(ms->parts.net->offload, replica_dir(r)), begin_run, b);
+    work_queue_run(work_queue_for(ms->parts.net->offload, replica_dir(r)), begin_run, b);
 }
 
 /* --- Needs --- */

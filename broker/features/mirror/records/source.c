@@ -15,7 +15,6 @@
 #include <stdlib.h>
 
 #include "broker/core/net/client.h"
-#include "broker/core/net/offload.h"
 #include "broker/features/mirror/records/source_login.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
@@ -484,7 +483,7 @@ static void reading_start(struct source *s)
     r->source = s;
     s->reading = true;
     s->holds++;
-    offload_run(s->net->offload, reading_run, r);
+    work_queue_run(s->net->offload, reading_run, r);
 }
 
 /* --- Calls from outside --- */

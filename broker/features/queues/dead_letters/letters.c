@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "broker/core/net/offload.h"
 #include "broker/features/queues/dead_letters/letters_batch.h"
 #include "broker/features/queues/dead_letters/letters_target.h"
 #include "proto/base/clock.h"
@@ -300,7 +299,7 @@ static void batch_begin(struct letters *l, const struct letters_target *t)
     }
     letters_work(l);
     l->office->builds++;
-    offload_run(parts->net->offload, build, l);
+    work_queue_run(parts->net->offload, build, l);
 }
 
 static void letters_send(struct letters *l, const struct letters_target *t) ON(NET)

@@ -1,7 +1,6 @@
 /* See state_host.h. */
 #include "broker/features/queues/state/state_host.h"
 
-#include "broker/core/net/offload.h"
 #include "broker/features/queues/state/state_topic.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_name.h"
@@ -164,7 +163,7 @@ static struct hosted *hosted_find(struct state_host *host, const struct image_to
                          .loading = true,
                          .began_ms = clock_monotonic_ms()};
     state_partition_init(&h->state_partition, TAIL_BYTES);
-    offload_run(host->parts->net->offload, load, h);
+    work_queue_run(host->parts->net->offload, load, h);
     return h;
 }
 

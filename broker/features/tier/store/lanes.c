@@ -4,8 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/core/net/offload.h"
-
 struct task {
     struct lanes *lanes;
     struct store_call *call;
@@ -28,7 +26,7 @@ static void begin(struct task task, enum lane lane)
 {
     struct task *copy = mem_alloc(sizeof(*copy));
     *copy = task;
-    offload_run(task.lanes->threads[lane], task_run, copy);
+    work_queue_run(task.lanes->threads[lane], task_run, copy);
 }
 
 static void begin_put(void *arg, struct store_call *call)
@@ -60,9 +58,9 @@ static void lanes_free(void *arg)
 {
     struct lanes *lanes = arg;
     FOR_EACH (lane, lanes->threads, LANES)
-        offload_stop(*lane);
+        work_queue_stop(*lane);
     FOR_EACH (lane, lanes->threads, LANES)
-        offload_free(*lane);
+        work_queue_free(*lane);
     lanes->free(lanes);
 }
 
@@ -74,7 +72,8 @@ static int64_t lanes_ahead_ms(void *arg)
 void lanes_start(struct lanes *lanes, struct store_host *out)
 {
     for (int lane = 0; lane < LANES; lane++)
-        lanes->threads[lane] = offload_new_with(lane == LANE_AHEAD ? LANE_AHEAD_CALLS : LANE_CALLS);
+        lanes->threads[lane] =
+            work_queue_new("store", lane == LANE_AHEAD ? LANE_AHEAD_CALLS : LANE_CALLS);
     *out = (struct store_host){{lanes, begin_put, begin_get, begin_list, begin_delete},
                                lanes_stop,
                                lanes_free,

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "broker/features/tier/store/store_open.h"
+#include "proto/base/work_queue.h"
 
 #define LANE_CALLS       8 /* at a time */
 #define LANE_AHEAD_CALLS 24
@@ -21,7 +22,7 @@ struct lanes {
     void (*free)(struct lanes *lanes); /* after the last call */
     atomic_bool stopped;
     _Atomic int64_t ahead_ms; /* of the store's clock, once it has refused ours */
-    struct offload *threads[LANES];
+    struct work_queue *threads[LANES];
 };
 
 void lanes_start(struct lanes *lanes, struct store_host *out);
