@@ -19,7 +19,6 @@
 #include "broker/core/net/relay.h"
 #include "broker/core/net/tls.h"
 #include "broker/core/quotas/quotas.h"
-#include "broker/core/requests/scans.h"
 #include "broker/core/requests/server.h"
 #include "broker/features/mirror/control.h"
 #include "broker/features/mirror/records/mirrors.h"
@@ -44,6 +43,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/base/work_queue.h"
 
 #define FETCH_SESSION_EVICTION_MS 120000
 #define FETCH_SESSION_BYTES       250000000 /* a million partitions that are named by id */
@@ -420,7 +420,7 @@ static void server_open(struct node *n)
 
 static void coordinators_start(struct node *n)
 {
-    n->scans = scans_start();
+    n->scans = work_queue_new("scans", 1);
     struct coordinator_parts parts = {.config = &n->config,
                                       .events = n->events,
                                       .self = &n->self,
@@ -563,7 +563,7 @@ static void parts_free(struct node *n)
     quorum_free(n->quorum);
     publisher_free(n->publisher);
     mirrors_free(n->mirrors);
-    scans_free(n->scans);
+    work_queue_free(n->scans);
     mirror_control_free(n->mirror_control);
     groups_free(n->groups);
     txns_free(n->txns);
@@ -612,7 +612,7 @@ void node_stop(struct node *n)
     txns_stop(n->txns);
     queues_stop(n->queues);
     queue_states_stop(n->queue_states);
-    scans_stop(n->scans); /* groups and transactions use it */
+    work_queue_stop(n->scans); /* groups and transactions use it */
     peers_stop(n->peers);
     controller_host_stop(n->controller);
     link_stop(n->link);

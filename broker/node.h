@@ -21,7 +21,7 @@ struct tls;
 struct link;
 struct fetchers;
 struct wiring;
-struct scans;
+struct work_queue;
 struct groups;
 struct txns;
 struct txn_batches;
@@ -65,7 +65,7 @@ struct node {
     struct link *link;                        /* the connection to the active controller */
     struct fetchers *fetchers;                /* one client for each leader */
     struct wiring *wiring;           /* applies images to replicas, submits ISR proposals */
-    struct scans *scans;             /* reads of whole tables */
+    struct work_queue *scans;        /* reads of whole tables */
     struct groups *groups;           /* the group coordinator */
     struct txns *txns;               /* the transaction coordinator */
     struct txn_batches *txn_batches; /* batches that wait for their transaction */

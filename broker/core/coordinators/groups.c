@@ -12,11 +12,11 @@
 
 #include "broker/core/coordinators/group_kind.h"
 #include "broker/core/coordinators/takeover.h"
-#include "broker/core/requests/scans.h"
 #include "broker/observe/events/from_groups.h"
 #include "coord/groups/group_bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/work_queue.h"
 
 #define IDLE_MS        60000 /* then a group without members leaves the memory */
 #define PAUSE_MS       1000  /* a timer that is later than this means that the process was paused */
@@ -540,7 +540,7 @@ static void follow(void *arg)
         return;
     }
     LOG_INFO("coordinating more groups", "slots=%d", count);
-    scans_run(gs->parts.scans, load_slots, load);
+    work_queue_run_urgent(gs->parts.scans, load_slots, load);
 }
 
 void groups_published(struct groups *gs)

@@ -10,8 +10,8 @@
 
 #include <stdlib.h>
 
-#include "broker/core/requests/scans.h"
 #include "proto/base/logging.h"
+#include "proto/base/work_queue.h"
 
 #define DELETE_MS       10000
 #define EXPIRY_AT_ONCE  20 /* groups in one step */
@@ -323,7 +323,7 @@ int64_t groups_expire(struct groups *gs, int64_t now_ms)
         gs->expiry->now_ms = age.ms;
         gs->expiry->quorum = gs->parts.quorum;
         arena_init(&gs->expiry->arena, 0);
-        scans_run(gs->parts.scans, list_ids, gs->expiry);
+        work_queue_run_urgent(gs->parts.scans, list_ids, gs->expiry);
     }
     struct expiry *e = gs->expiry;
     if (!atomic_load(&e->listed))

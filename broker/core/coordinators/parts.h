@@ -10,7 +10,7 @@
 
 struct budget;
 struct peers;
-struct scans;
+struct work_queue;
 
 struct coordinator_parts {
     const struct config *config;
@@ -18,7 +18,7 @@ struct coordinator_parts {
     struct quorum *quorum;
     struct events *events;
     struct peers *peers;       /* connections to other brokers */
-    struct scans *scans;       /* reads of whole tables */
+    struct work_queue *scans;  /* reads of whole tables */
     struct budget *memory;     /* client.memory.max.bytes */
     struct net_thread *thread; /* runs the timers, and receives the results of commands */
 };

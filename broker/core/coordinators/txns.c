@@ -4,13 +4,13 @@
 #include <stdlib.h>
 
 #include "broker/core/coordinators/txn_markers.h"
-#include "broker/core/requests/scans.h"
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/txn.h"
 #include "coord/metadata/txn_ages.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/work_queue.h"
 
 #define TICK_BUSY_MS       20
 #define LEASE_RETRY_MS     200
@@ -364,7 +364,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         }
     }
     if (self_has_lease(ts->parts.self) && ts->forget_ms <= now_ms) {
-        scans_run(ts->parts.scans, forget_idle, ts);
+        work_queue_run_urgent(ts->parts.scans, forget_idle, ts);
         ts->forget_ms = now_ms + FORGET_SCAN_MS;
     }
     tick_soon(ts, txn_markers_tick(ts->markers, now_ms) ? TICK_BUSY_MS : next_ms);

@@ -34,7 +34,7 @@ struct quorum;
 struct quota_client;
 struct quotas;
 struct replicas;
-struct scans;
+struct work_queue;
 struct request;
 struct self;
 struct wiring;
@@ -76,7 +76,7 @@ struct server_parts {
 struct conns {
     struct server_parts parts;             /* constant */
     struct address_limits *address_limits; /* constant */
-    struct scans *logins;                  /* constant; checks passwords; NULL: no SASL here */
+    struct work_queue *logins;             /* constant; checks passwords */
     struct login_failures *login_failures; /* constant */
     _Atomic size_t request_bytes;          /* of frames in flight; queued.max.request.bytes */
     _Atomic int64_t memory_looked_ms;      /* last search for idle requests that hold memory */

@@ -9,7 +9,6 @@
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/dispatch.h"
 #include "broker/core/requests/login_failures.h"
-#include "broker/core/requests/scans.h"
 #include "broker/core/requests/server.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/self.h"
@@ -17,6 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
+#include "proto/base/work_queue.h"
 
 struct login {
     struct sasl *sasl;
@@ -361,7 +361,7 @@ static void work_begin(struct request *req)
 {
     thread_assert(&NET);
     request_hold(req);
-    scans_run(req->conn->all->logins, work, req);
+    work_queue_run(req->conn->all->logins, work, req);
 }
 
 static void take(struct request *req, struct slice token)

@@ -1,25 +1,16 @@
 /*
- * One thread for reads that go through a whole table of the metadata or through all topics.
- * Examples are lists of groups and transactions, and the groups of a slot that moved to this node.
- * On a network thread such a read would delay all connections of that thread.
+ * Answers a request from a work queue, because filling the answer would delay all connections of a
+ * network thread. The node's queue `scans` reads whole tables of the metadata, or all topics. The
+ * node's own jobs in it are urgent, such as loading the groups of a slot.
  *
- * One scan runs at a time. The node's own scans run before those of clients. A connection is not
- * read from while one of its scans is under way, so that no client can fill the queue.
+ * A connection is not read from during its scan, so that no client can fill a queue.
  */
 #pragma once
 
 #include "broker/core/requests/request.h"
+#include "proto/base/work_queue.h"
 
-struct scans;
-
-struct scans *scans_start(void);
-/* Stops the thread. It first runs the node's own waiting scans. It drops the clients' scans, whose
- * connections are closed already. Call it before the network threads stop. */
-void scans_stop(struct scans *s);
-void scans_free(struct scans *s);
-/* Runs fn(arg) on the scans thread. May be called on any thread. After scans_stop() it runs at once
- * on the caller's thread. */
-void scans_run(struct scans *s, void (*fn)(void *arg), void *arg);
-/* Runs fill(req) on the scans thread and then sends the answer. `fill` may write the answer and use
- * the request's arena. */
-void scans_reply(struct scans *s, struct request *req, void (*fill)(struct request *req)) ON(NET);
+/* Runs fill(req) in the queue and then sends the answer. `fill` may write the answer and use the
+ * request's arena. Stop the queue before the network threads: its waiting scans are dropped. */
+void scans_reply(struct work_queue *queue, struct request *req, void (*fill)(struct request *req))
+    ON(NET);

@@ -15,13 +15,13 @@
 #include "broker/core/requests/address_limits.h"
 #include "broker/core/requests/descriptors.h"
 #include "broker/core/requests/login_failures.h"
-#include "broker/core/requests/scans.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/self.h"
 #include "coord/quorum/addresses.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/work_queue.h"
 
 #define ACCEPTS_PER_TURN  64
 #define ACCEPT_PAUSE_MS   100 /* without descriptors; existing clients continue, new ones wait */
@@ -503,9 +503,7 @@ int server_bind(const struct config *config, struct server **out)
 void server_begin(struct server *s, const struct server_parts *parts)
 {
     s->conns.parts = *parts;
-    for (int i = 0; i < s->count; i++)
-        if (s->listeners[i].sasl != NULL && s->conns.logins == NULL)
-            s->conns.logins = scans_start();
+    s->conns.logins = work_queue_new("logins", 1);
     s->wanted = atomic_load(&parts->net->data_threads);
     atomic_store(&s->begun, true);
 }
@@ -525,13 +523,13 @@ void server_stop(struct server *s)
     s->stopped = true;
     for (int i = 0; i < s->conns.parts.net->count; i++)
         on_thread(s, i, part_stop);
-    scans_stop(s->conns.logins);
+    work_queue_stop(s->conns.logins);
     mutex_unlock(&s->lock);
 }
 
 void server_free(struct server *s)
 {
-    scans_free(s->conns.logins);
+    work_queue_free(s->conns.logins);
     for (int i = 0; i <= s->count; i++) {
         tls_context_free(s->listeners[i].tls);
         tls_context_free(s->listeners[i].nodes);

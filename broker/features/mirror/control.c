@@ -7,7 +7,7 @@
 
 /* A thread for requests, with the task in which they run. */
 struct task_queue {
-    struct scans *thread; /* NULL: no request has come yet */
+    struct work_queue *thread;
     struct mirror_task task;
 };
 
@@ -26,6 +26,8 @@ struct mirror_control *mirror_control_new(const struct mirror_control_parts *par
     m->parts = *parts;
     m->parts.control = m;
     mutex_init(&m->lock);
+    m->changes.thread = work_queue_new("mirror-changes", 1);
+    m->looks.thread = work_queue_new("mirror-status", 1);
     task_init(&m->changes.task, &m->parts);
     task_init(&m->looks.task, &m->parts);
     return m;
@@ -43,7 +45,7 @@ void mirror_control_stop(struct mirror_control *m)
     struct task_queue *desks[] = {&m->changes, &m->looks};
     FOR_EACH (queue, desks, 2) {
         task_cancel(&(*queue)->task);
-        scans_stop((*queue)->thread);
+        work_queue_stop((*queue)->thread);
         task_deinit(&(*queue)->task);
     }
     FOR_EACH (c, all_workers.items, all_workers.count)
@@ -53,8 +55,8 @@ void mirror_control_stop(struct mirror_control *m)
 
 void mirror_control_free(struct mirror_control *m)
 {
-    scans_free(m->changes.thread);
-    scans_free(m->looks.thread);
+    work_queue_free(m->changes.thread);
+    work_queue_free(m->looks.thread);
     mutex_deinit(&m->lock);
     free(m);
 }
@@ -128,25 +130,21 @@ static void describe_run(struct request *req)
     task_end(task);
 }
 
-static void task_queue_take(struct mirror_control *m, struct task_queue *queue, struct request *req,
+static void task_queue_take(struct task_queue *queue, struct request *req,
                             void (*run)(struct request *req)) ON(NET)
 {
-    mutex_lock(&m->lock);
-    if (queue->thread == NULL)
-        queue->thread = scans_start();
-    mutex_unlock(&m->lock);
     req->state = &queue->task;
     scans_reply(queue->thread, req, run);
 }
 
 void mirror_control_alter(struct mirror_control *m, struct request *req)
 {
-    task_queue_take(m, &m->changes, req, alter_run);
+    task_queue_take(&m->changes, req, alter_run);
 }
 
 void mirror_control_describe(struct mirror_control *m, struct request *req)
 {
-    task_queue_take(m, &m->looks, req, describe_run);
+    task_queue_take(&m->looks, req, describe_run);
 }
 
 static void topic_progress(struct mirror_control *m, const struct image_topic *topic,

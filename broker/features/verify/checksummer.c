@@ -6,35 +6,32 @@
 
 struct pool {
     int64_t bytes_per_second;
-    /* set once, under the lock */
-    struct scans *thread;
+    struct work_queue *queue;
     struct checksums *checksums;
 };
 
 struct checksummer {
-    struct replicas *replicas;
-    struct mutex lock;
     struct pool pools[2]; /* by checksum_replica_request.background */
 };
 
 struct checksummer *checksummer_new(const struct config *config, struct replicas *replicas)
 {
     struct checksummer *c = mem_zalloc(sizeof(*c));
-    c->replicas = replicas;
     c->pools[false].bytes_per_second = config_number(config, CONFIG_VERIFY_RATE);
     c->pools[true].bytes_per_second = config_number(config, CONFIG_SCRUB_RATE);
-    mutex_init(&c->lock);
+    FOR_EACH (pool, c->pools, 2) {
+        pool->checksums = checksums_new(replicas, pool->bytes_per_second, CHECKSUMS_JOB_BYTES);
+        pool->queue = work_queue_new("checksums", 1);
+    }
     return c;
 }
 
 void checksummer_free(struct checksummer *c)
 {
     FOR_EACH (pool, c->pools, 2) {
-        scans_stop(pool->thread);
-        scans_free(pool->thread);
+        work_queue_free(pool->queue);
         checksums_free(pool->checksums);
     }
-    mutex_deinit(&c->lock);
     free(c);
 }
 
@@ -53,12 +50,6 @@ void checksummer_reply(struct checksummer *c, struct request *req)
         request_reply(req);
         return;
     }
-    mutex_lock(&c->lock);
-    if (pool->thread == NULL) {
-        pool->checksums = checksums_new(c->replicas, pool->bytes_per_second, CHECKSUMS_JOB_BYTES);
-        pool->thread = scans_start();
-    }
-    mutex_unlock(&c->lock);
     req->state = pool->checksums;
-    scans_reply(pool->thread, req, fill);
+    scans_reply(pool->queue, req, fill);
 }

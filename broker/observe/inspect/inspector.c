@@ -8,26 +8,13 @@
 
 #define SEARCHERS 2
 
-struct searcher {
-    struct scans *thread;
-    _Atomic int rounds; /* rounds that are running or waiting */
-};
-
 struct inspector {
     struct quorum *quorum;
     struct replicas *replicas;
     struct queues *queues;
+    struct work_queue *figures, *queries, *searches;
     struct mutex lock;
-    /* set once, under the lock */
-    struct history *history;
-    struct scans *figures;
-    struct scans *queries;
-    struct searcher searchers[SEARCHERS];
-};
-
-struct round {
-    struct searcher *searcher;
-    struct quota_limit quota;
+    struct history *history; /* set once, under the lock */
 };
 
 struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
@@ -37,6 +24,9 @@ struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas
     in->quorum = quorum;
     in->replicas = replicas;
     in->queues = queues;
+    in->figures = work_queue_new("figures", 1);
+    in->queries = work_queue_new("queries", 1);
+    in->searches = work_queue_new("search", SEARCHERS);
     mutex_init(&in->lock);
     return in;
 }
@@ -44,25 +34,16 @@ struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas
 void inspector_start(struct inspector *in)
 {
     mutex_lock(&in->lock);
-    if (in->history == NULL) {
+    if (in->history == NULL)
         in->history = history_start(in->quorum, in->replicas, in->queues);
-        in->figures = scans_start();
-        FOR_EACH (s, in->searchers, SEARCHERS)
-            s->thread = scans_start();
-    }
     mutex_unlock(&in->lock);
 }
 
 void inspector_free(struct inspector *in)
 {
-    scans_stop(in->figures);
-    scans_free(in->figures);
-    scans_stop(in->queries);
-    scans_free(in->queries);
-    FOR_EACH (s, in->searchers, SEARCHERS) {
-        scans_stop(s->thread);
-        scans_free(s->thread);
-    }
+    work_queue_free(in->figures);
+    work_queue_free(in->queries);
+    work_queue_free(in->searches);
     history_stop(in->history);
     mutex_deinit(&in->lock);
     free(in);
@@ -82,34 +63,25 @@ void inspector_figures(struct inspector *in, struct request *req)
 
 void inspector_query(struct inspector *in, struct request *req, void (*fill)(struct request *req))
 {
-    mutex_lock(&in->lock);
-    if (in->queries == NULL)
-        in->queries = scans_start();
-    mutex_unlock(&in->lock);
     scans_reply(in->queries, req, fill);
 }
 
 /* The hits count for the user's quota like the records of a Fetch. */
 static void round_run(struct request *req)
 {
-    const struct round *round = req->state;
+    const struct quota_limit *quota = req->state;
     struct search_records_response *out = req->out;
     double bytes = 0;
-    search_run(req->parts->replicas, req->in, quota_limit_most(&round->quota), &req->arena, out);
+    search_run(req->parts->replicas, req->in, quota_limit_most(quota), &req->arena, out);
     FOR_EACH (hit, out->hits, out->hits_count)
         bytes += (double)(hit->key.size + hit->value.size + hit->headers.size);
-    req->throttle_ms = quotas_record(req->parts->quotas, &round->quota, bytes);
-    round->searcher->rounds--;
+    req->throttle_ms = quotas_record(req->parts->quotas, quota, bytes);
 }
 
 void inspector_search(struct inspector *in, struct request *req)
 {
-    struct round *round = req->state = arena_need(&req->arena, sizeof(*round));
+    struct quota_limit *quota = req->state = arena_need(&req->arena, sizeof(*quota));
     inspector_start(in);
-    round->quota = request_quota(req, QUOTA_FETCH);
-    FOR_EACH (s, in->searchers, SEARCHERS)
-        if (round->searcher == NULL || s->rounds < round->searcher->rounds)
-            round->searcher = s;
-    round->searcher->rounds++;
-    scans_reply(round->searcher->thread, req, round_run);
+    *quota = request_quota(req, QUOTA_FETCH);
+    scans_reply(in->searches, req, round_run);
 }

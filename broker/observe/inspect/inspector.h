@@ -8,7 +8,7 @@ struct inspector;
 
 struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
                                 struct queues *queues);
-/* Starts the threads, and with them the history, unless they run. Any thread. */
+/* Starts the history, unless it runs. Any thread. */
 void inspector_start(struct inspector *in);
 /* Call it after server_stop(), before the network threads stop. */
 void inspector_free(struct inspector *in);

@@ -25,7 +25,7 @@ struct peers;
 struct telemetry;
 struct tiers;
 struct wiring;
-struct scans;
+struct work_queue;
 struct net;
 
 /* What the metrics are read from. */
@@ -45,9 +45,9 @@ struct metrics_parts {
     struct tiers *tiers; /* NULL: there is no store */
     const struct patrol *patrol;
     struct mirror_control *mirror_control;
-    const struct net *net; /* the threads that serve clients */
-    struct scans *scans;   /* reads the metadata's tables */
-    bool partitions;       /* metrics.partitions: there are series for single partitions */
+    const struct net *net;    /* the threads that serve clients */
+    struct work_queue *scans; /* reads the metadata's tables */
+    bool partitions;          /* metrics.partitions: there are series for single partitions */
 };
 
 struct metrics *metrics_new(void);

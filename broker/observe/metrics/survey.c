@@ -5,9 +5,9 @@
 
 #include "broker/core/cluster/peers.h"
 #include "broker/core/coordinators/groups.h"
-#include "broker/core/requests/scans.h"
 #include "broker/features/queues/queue_stats.h"
 #include "broker/self.h"
+#include "proto/base/work_queue.h"
 #include "proto/messages.h"
 #include "replication/reads.h"
 
@@ -340,7 +340,7 @@ static void own_times_begin(void *arg)
     if (!step_begin(s))
         return;
     s->busy = true;
-    scans_run(s->from.scans, own_times_read, s);
+    work_queue_run_urgent(s->from.scans, own_times_read, s);
 }
 
 static void times_answered(void *arg, int err, const void *response)
@@ -438,7 +438,7 @@ struct survey *survey_start(const struct metrics_parts *from, struct net_thread 
     s->img = quorum_image(from->quorum);
     s->stats = queue_stats_new(&s->arena, s->img);
     if (s->img != NULL)
-        scans_run(from->scans, tables_read, s);
+        work_queue_run_urgent(from->scans, tables_read, s);
     else
         net_call(thread, end, s);
     return s;
