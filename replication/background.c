@@ -134,7 +134,7 @@ void background_run(void *arg)
         }
         if (now_ms - strays_ms >= STRAYS_MS) {
             strays_ms = now_ms;
-            worker_add(&rs->measurer, measure, rs);
+            work_queue_add(rs->measurer, measure, rs);
         }
     }
 }

@@ -65,16 +65,13 @@ static void steps_run(void *arg)
 
 static void step_all(struct closing *c, bool (*step)(struct closing *, struct replica_entry *))
 {
-    pthread_t threads[THREADS_MAX];
-    size_t count = 0, wanted = MIN(c->replicas.count / REPLICAS_A_THREAD, ARRAY_COUNT(threads));
+    struct work_queue *queue = work_queue_new("closing", THREADS_MAX);
     c->step = step;
     atomic_store(&c->next, 0);
-    while (count < wanted &&
-           thread_start(&threads[count], &BACKGROUND, "closing", steps_run, c) == 0)
-        count++;
+    for (size_t i = 0; i < c->replicas.count / REPLICAS_A_THREAD; i++)
+        work_queue_run(queue, steps_run, c);
     steps_run(c);
-    FOR_EACH (thread, threads, count)
-        pthread_join(*thread, NULL);
+    work_queue_free(queue);
 }
 
 static void take(void *arg, struct replica *r)

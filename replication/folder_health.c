@@ -42,7 +42,7 @@ void replicas_folder_probe(struct replicas *rs, int index)
 {
     struct log_dir *dir = &rs->dirs[index];
     if (!dir->failed && !atomic_exchange(&dir->probing, true))
-        worker_add(&dir->prober, probe_run, dir);
+        work_queue_add(dir->prober, probe_run, dir);
 }
 
 void replicas_folder_avoid(struct replicas *rs, int index, bool avoided)

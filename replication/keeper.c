@@ -82,5 +82,5 @@ static void keeper_run(void *arg)
 void keeper_ask(struct log_dir *dir, unsigned chores)
 {
     if (chores != 0 && atomic_fetch_or(&dir->chores, chores) == 0)
-        worker_add(&dir->keeper, keeper_run, dir);
+        work_queue_add(dir->keeper, keeper_run, dir);
 }

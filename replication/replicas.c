@@ -125,12 +125,12 @@ static bool is_known(const struct replica *r, const struct batch_header *header)
 static void replicas_free(struct replicas *rs)
 {
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
-        worker_deinit(&dir->prober);
-        worker_deinit(&dir->keeper);
-        worker_deinit(&dir->roles);
-        worker_deinit(&dir->cleaner);
+        work_queue_free(dir->prober);
+        work_queue_free(dir->keeper);
+        work_queue_free(dir->roles);
+        work_queue_free(dir->cleaner);
     }
-    worker_deinit(&rs->measurer);
+    work_queue_free(rs->measurer);
     loading_free(rs->loading);
     MAP_FOR_EACH (entry, &rs->table)
         replica_unref(&((struct replica_entry *)entry->value)->base);
@@ -138,7 +138,7 @@ static void replicas_free(struct replicas *rs)
     map_deinit(&rs->wanted_dirs);
     for (int i = 0; i < rs->dirs_count; i++) {
         writer_free(rs->dirs[i].writer);
-        worker_deinit(&rs->dirs[i].remover);
+        work_queue_free(rs->dirs[i].remover);
         mutex_deinit(&rs->dirs[i].meta_lock);
         free(rs->dirs[i].path);
         FOR_EACH (path, rs->dirs[i].undeleted.items, rs->dirs[i].undeleted.count)
@@ -148,7 +148,7 @@ static void replicas_free(struct replicas *rs)
         dirs_deinit(&rs->dirs[i]);
     }
     FOR_EACH (dir, rs->dirs, rs->dirs_count) /* each of them may close files of the others */
-        worker_stop(&dir->disk.closer);
+        work_queue_stop(dir->disk.closer);
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         disk_deinit(&dir->disk);
     free(rs->dirs);
@@ -182,7 +182,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     rs->dirs = mem_zalloc((size_t)rs->dirs_count * sizeof(*rs->dirs));
     mutex_init_brief(&rs->lock);
     mutex_init(&rs->busy_lock);
-    worker_init(&rs->measurer, "strays");
+    rs->measurer = work_queue_new("strays", 1);
     rs->ticking = true;
     traffics_init(&rs->traffics);
     for (int i = 0; i < rs->dirs_count; i++) {
@@ -197,11 +197,11 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
         disk_init(&dir->disk, rs->fs);
         dir->fs = &dir->disk.fs;
-        worker_init(&dir->prober, "probe");
-        worker_init(&dir->keeper, "keeper");
-        worker_init(&dir->roles, "roles");
-        worker_init(&dir->remover, "remover");
-        worker_init(&dir->cleaner, "compactor");
+        dir->prober = work_queue_new("probe", 1);
+        dir->keeper = work_queue_new("keeper", 1);
+        dir->roles = work_queue_new("roles", 1);
+        dir->remover = work_queue_new("remover", 1);
+        dir->cleaner = work_queue_new("compactor", 1);
         mutex_init(&dir->meta_lock);
         mutex_init(&dir->outage.lock);
         list_init(&dir->outage.left_behind);
@@ -620,13 +620,13 @@ static void close_loaded(struct replicas *rs)
     cleaner_stop(rs->cleaner);
     scrubber_stop(rs->scrubber);
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
-        worker_stop(&dir->keeper);
-        worker_stop(&dir->roles);
+        work_queue_stop(dir->keeper);
+        work_queue_stop(dir->roles);
     }
     flush_stop(rs);
     remover_stop(rs);
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
-        worker_stop(&dir->remover);
+        work_queue_stop(dir->remover);
     rest_deinit(&rs->rest);
     bool clean = closing_run(rs);
     checkpoints_write(rs);

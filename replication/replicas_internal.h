@@ -9,8 +9,8 @@
 #include "proto/base/map.h"
 #include "proto/base/prefetch.h"
 #include "proto/base/vec.h"
+#include "proto/base/work_queue.h"
 #include "replication/disk/disk.h"
-#include "replication/disk/worker.h"
 #include "replication/loan.h"
 #include "replication/log/files/file_cache.h"
 #include "replication/replicas.h"
@@ -134,7 +134,7 @@ struct log_dir {
     const struct fs *fs; /* constant: that of `disk` */
     struct disk disk;
     struct flushers flushers;
-    struct worker prober, keeper, roles, remover, cleaner;
+    struct work_queue *prober, *keeper, *roles, *remover, *cleaner;
     atomic_uint chores;      /* enum chore: what the keeper was asked for */
     atomic_bool changed;     /* a replica was busy since the checkpoints were written */
     atomic_bool has_deleted; /* a log has deleted segments, whose files are still there */
@@ -208,7 +208,7 @@ struct replicas {
     struct rest rest;                 /* pauses of the background thread */
     struct mover *mover;              /* NULL: there is only one log folder */
     _Atomic int64_t removes_until_ms; /* remover.c; 0: no limit */
-    struct worker measurer;           /* runs strays_measure() */
+    struct work_queue *measurer;      /* runs strays_measure() */
     /* Guarded by lock. Log folders for replicas that do not exist yet: struct replica_key -> index
      * + 1. */
     struct map wanted_dirs;

@@ -65,7 +65,7 @@ static void role_start(struct replica_entry *e, const struct partition_state *st
     role->state.mirror.commits = buffer_slice(&role->commits);
     atomic_fetch_add(&e->refs, 1);
     loan_reserve(e, LOAN_ALONE);
-    worker_add(&replica_log_dir(e)->roles, role_run, role);
+    work_queue_add(replica_log_dir(e)->roles, role_run, role);
 }
 
 static bool may_wait(const struct replica_entry *e, const struct partition_state *state)

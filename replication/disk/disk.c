@@ -75,7 +75,7 @@ static void last_close_run(void *arg)
 static void disk_later(void *arg, void (*run)(void *job), void *job)
 {
     struct disk *d = arg;
-    worker_add(&d->closer, run, job);
+    work_queue_add(d->closer, run, job);
 }
 
 /* A flush thread counts as well, because commits wait for it. */
@@ -245,12 +245,12 @@ void disk_init(struct disk *d, const struct fs *below)
                         .written_ms = disk_written_ms,
                         .later = disk_later};
     d->below = below;
-    worker_init(&d->closer, "closer");
+    d->closer = work_queue_new("closer", 1);
     meter_init(&d->meter, clock_monotonic_us());
 }
 
 void disk_deinit(struct disk *d)
 {
-    worker_deinit(&d->closer);
+    work_queue_free(d->closer);
     meter_deinit(&d->meter);
 }

@@ -8,15 +8,16 @@
  */
 #pragma once
 
+#include "proto/base/thread.h"
+#include "proto/base/work_queue.h"
 #include "replication/disk/meter.h"
-#include "replication/disk/worker.h"
 #include "replication/log/files/fs.h"
 
 struct disk {
     struct fs fs;           /* constant */
     const struct fs *below; /* constant */
     struct meter meter;
-    struct worker closer;
+    struct work_queue *closer;
     atomic_int denials; /* how many calls have failed with fs_is_denied() */
     atomic_bool broken; /* a sync has failed, or the device has: the page cache may be wrong */
 };

@@ -183,7 +183,7 @@ static int job_await(struct cleaner *cleaner, struct replica *r, int64_t now_ms)
     struct job *job = mem_alloc(sizeof(*job));
     *job = (struct job){cleaner, dir, r, now_ms};
     dir->compacts = true;
-    worker_add(&dir->cleaner, job_run, job);
+    work_queue_add(dir->cleaner, job_run, job);
     while (dir->compacts && meter_read(&dir->disk.meter, clock_monotonic_us()).stalled_ms < HUNG_MS)
         (void)rest_for(&cleaner->working, LOOK_MS);
     return dir->compacts ? 0 : cleaner->result;
@@ -249,7 +249,7 @@ void cleaner_stop(struct cleaner *cleaner)
     rest_end(&cleaner->rest);
     pthread_join(cleaner->thread, NULL);
     FOR_EACH (dir, cleaner->replicas->dirs, cleaner->replicas->dirs_count)
-        worker_stop(&dir->cleaner);
+        work_queue_stop(dir->cleaner);
     rest_deinit(&cleaner->working);
     rest_deinit(&cleaner->rest);
     free(cleaner);

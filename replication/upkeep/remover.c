@@ -39,7 +39,7 @@ void remover_add(struct replicas *rs, char *folder)
         if (strcmp(dir->path, parent) == 0)
             r->dir = dir;
     if (atomic_load(&rs->loaded))
-        worker_add(&r->dir->remover, removal_run, r);
+        work_queue_add(r->dir->remover, removal_run, r);
     else
         removal_run(r);
 }
