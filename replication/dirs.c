@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -71,7 +72,7 @@ static void take_offline(void *dir, struct replica *r)
 
 static void pause_begin(struct outage *o)
 {
-    o->pause_ms = MIN(MAX(2 * o->pause_ms, (int64_t)PAUSE_MIN_MS), (int64_t)PAUSE_MAX_MS);
+    o->pause_ms = backoff_next_ms(PAUSE_MIN_MS, PAUSE_MAX_MS, o->pause_ms);
     o->retry_ms = clock_monotonic_ms() + o->pause_ms;
 }
 

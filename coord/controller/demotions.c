@@ -6,6 +6,7 @@
 #include "coord/controller/controller.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
+#include "proto/base/backoff.h"
 #include "proto/base/logging.h"
 
 #define SLOW_LASTS_MS 3000
@@ -142,8 +143,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 
 static int64_t wait_ms(int32_t count)
 {
-    return MIN((int64_t)DEMOTION_WAIT_MS << MIN(MAX(count - 1, 0), 10),
-               (int64_t)DEMOTION_WAIT_MS_MAX);
+    return backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1));
 }
 
 /* Whether the replicas that are demoted now can stay so, because no other one is meant. */

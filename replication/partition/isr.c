@@ -10,6 +10,7 @@
  * answers the last copy that was sent, because a later copy may be accepted. The controller decides
  * copies in the order in which they were sent.
  */
+#include "proto/base/backoff.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "replication/partition/partition_internal.h"
@@ -336,12 +337,6 @@ void isr_retry(struct partition *p, int64_t now_ms, struct partition_effects *fx
         proposal_send(p, now_ms, fx);
 }
 
-static int64_t refused_pause_ms(int refusals)
-{
-    int64_t pause_ms = (int64_t)ISR_PROPOSAL_RETRY_MS << MIN(refusals - 1, 10);
-    return MIN(pause_ms, ISR_PROPOSAL_RETRY_MAX_MS);
-}
-
 void partition_proposal_failed(struct partition *p, const struct isr_proposal *proposal,
                                enum error_code err, int64_t now_ms)
 {
@@ -351,7 +346,8 @@ void partition_proposal_failed(struct partition *p, const struct isr_proposal *p
     LOG_INFO("isr proposal refused", "topic=%s partition=%d error=%s", p->topic, p->index,
              error_name(err));
     p->refusals += err != ERR_REQUEST_TIMED_OUT;
-    p->proposal_retry_ms = now_ms + refused_pause_ms(MAX(p->refusals, 1));
+    p->proposal_retry_ms =
+        now_ms + backoff_ms(ISR_PROPOSAL_RETRY_MS, ISR_PROPOSAL_RETRY_MAX_MS, MAX(p->refusals, 1));
     if (err != ERR_INELIGIBLE_REPLICA)
         return; /* maybe it was accepted, so it stays in the maximal ISR until that is known */
 
@@ -362,6 +358,7 @@ void partition_proposal_failed(struct partition *p, const struct isr_proposal *p
             continue;
         /* It is fenced, so the high watermark does not wait for it. */
         f->caught_up_ms = FOLLOWER_NEVER;
-        f->refused_until_ms = now_ms + refused_pause_ms(++f->refusals);
+        f->refused_until_ms =
+            now_ms + backoff_ms(ISR_PROPOSAL_RETRY_MS, ISR_PROPOSAL_RETRY_MAX_MS, ++f->refusals);
     }
 }

@@ -1,6 +1,7 @@
 /* The state of a share-partition: its spans, its start, its times, and what is to be stored. */
 #include "replication/queues/share_partition.h"
 
+#include "proto/base/backoff.h"
 #include "proto/base/mutant.h"
 #include "replication/queues/share_internal.h"
 
@@ -108,11 +109,10 @@ int64_t share_horizon(const struct share_partition *sp)
 /* --- The end of a delivery --- */
 
 /* The wait before the next delivery doubles with each one. `jitter` adds up to a fifth. */
-static int64_t backoff_ms(const struct share_rules *rules, int deliveries, uint64_t jitter)
+static int64_t delay_ms(const struct share_rules *rules, int deliveries, uint64_t jitter)
 {
-    int64_t most = MAX(rules->backoff_ms, rules->backoff_ms_max), ms = rules->backoff_ms;
-    for (int i = 1; i < deliveries && ms < most; i++)
-        ms *= 2;
+    int64_t most = MAX(rules->backoff_ms, rules->backoff_ms_max);
+    int64_t ms = backoff_ms(rules->backoff_ms, most, MAX(deliveries, 1));
     return MIN(most, ms + (int64_t)(jitter % (uint64_t)(ms / 5 + 1)));
 }
 
@@ -159,7 +159,7 @@ static void give_back(struct share_partition *sp, struct span held, struct backo
     now.lock_end_ms = 0;
     if (backoff.wall_ms != 0)
         now.range.due_ms =
-            backoff.wall_ms + backoff_ms(&sp->rules, held.range.deliveries, backoff.jitter);
+            backoff.wall_ms + delay_ms(&sp->rules, held.range.deliveries, backoff.jitter);
     share_change(sp, &held, now);
     if (!MUTANT(MUTANT_SHARE_COUNT_UNSTORED))
         note_changed(sp, &held.range);
@@ -377,7 +377,7 @@ static void reread_all(struct share_partition *sp)
 /* A backoff that began under other settings, or under a wrong clock, ends as the settings say. */
 static void backoffs_limit(struct share_partition *sp, struct share_time time)
 {
-    int64_t latest_ms = time.wall_ms + backoff_ms(&sp->rules, INT16_MAX, 0);
+    int64_t latest_ms = time.wall_ms + delay_ms(&sp->rules, INT16_MAX, 0);
     RANGES_FOR_EACH (s, &sp->ranges, SPAN_OPEN, sp->start_offset) {
         struct span now = s;
         now.range.due_ms = latest_ms;

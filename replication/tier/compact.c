@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "replication/partition/partition_tier.h"
@@ -11,7 +12,7 @@
 #define MAP_LOAD     0.9
 #define MAP_FULL     1
 #define FAILURES_MAX 5 /* of steps in a row; then another partition gets the memory */
-#define RETRY_MS     250
+#define RETRY_MS     500
 #define GIVEN_UP_MS  60000
 #define DAMAGED_MS   3600000 /* each try downloads the dirty range */
 
@@ -292,7 +293,7 @@ int compact_run(struct job *job)
         round_end(job, now_ms);
     bool failed = err != 0 && (err != -ESTALE || work->round != NULL);
     work->compact_failures = failed ? work->compact_failures + 1 : 0;
-    int64_t pause_ms = failed ? RETRY_MS << MIN(work->compact_failures, FAILURES_MAX) : 0;
+    int64_t pause_ms = backoff_ms(RETRY_MS, INT64_MAX, work->compact_failures);
     if (work->compact_failures >= FAILURES_MAX) {
         compact_drop(work);
         bool lasts = err == -ENOENT || err == -ERANGE || err == -EBADMSG || err == -ENOBUFS;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/base/backoff.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
@@ -355,7 +356,7 @@ struct tier_outcome tier_run(enum tier_task task, struct tier_work *work, struct
     work->has_swept = task == TIER_SWEEP || (task == TIER_PAGE && work->has_swept);
     work->failures = outcome.err == 0 ? 0 : work->failures + (outcome.err != -ESTALE);
     if (outcome.err != 0)
-        work->retry_ms = now_ms + MIN(RETRY_MS << MIN(work->failures, 10), RETRY_MS_MAX);
+        work->retry_ms = now_ms + backoff_ms(RETRY_MS, RETRY_MS_MAX, work->failures + 1);
     if (outcome.err != 0 && task != TIER_SWEEP) /* it may have left garbage */
         work->search_ms =
             MIN(work->search_ms, work->retry_ms + options->delete_delay_ms + RETRY_MS);

@@ -6,6 +6,7 @@
 #include "coord/image/offline.h"
 #include "coord/metadata/command.h"
 #include "coord/quorum/quorum.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
@@ -121,14 +122,6 @@ static struct replica_reports *reports_get(struct failures *f, struct key key)
     return reports;
 }
 
-static int64_t pause_ms(int count)
-{
-    int doubled = count - REPORTS_FREE;
-    if (doubled < 0)
-        return 0;
-    return doubled < 6 ? (int64_t)PAUSE_MIN_MS << doubled : PAUSE_MAX_MS;
-}
-
 void failures_look(struct failures *f, const struct image *img, const struct image_topic *topic,
                    int32_t index)
 {
@@ -145,7 +138,8 @@ void failures_look(struct failures *f, const struct image *img, const struct ima
     if (now_ms - reports->next_ms > 2 * PAUSE_MAX_MS)
         reports->count = 0;
     reports->count++;
-    reports->next_ms = now_ms + pause_ms(reports->count);
+    reports->next_ms =
+        now_ms + backoff_ms(PAUSE_MIN_MS, PAUSE_MAX_MS, reports->count - REPORTS_FREE + 1);
     reports->under_way = true;
     report_send(f, img,
                 (struct replica_failed){.topic_id = topic->id,

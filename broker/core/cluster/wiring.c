@@ -18,6 +18,7 @@
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
@@ -181,7 +182,7 @@ static void refused_turn(struct wiring *w)
     struct refused now = *refused;
     refused->topics.items = NULL; /* the items belong to `now` */
     refused->topics.count = refused->topics.capacity = 0;
-    refused->pause_ms = MIN(2 * now.pause_ms, REFUSED_PAUSE_MAX_MS);
+    refused->pause_ms = backoff_next_ms(REFUSED_PAUSE_MIN_MS, REFUSED_PAUSE_MAX_MS, now.pause_ms);
     FOR_EACH (id, now.topics.items, (ptrdiff_t)now.topics.count) {
         const struct image_topic *topic = image_find_topic_by_id(w->applied, *id);
         if (topic != NULL)

@@ -9,6 +9,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -180,7 +181,7 @@ bool tiers_note(struct tiers *t, const struct tier_outcome *outcome)
         return outcome->err != 0;
     if (t->failures++ == 0)
         t->failing_since_ms = now_ms;
-    t->retry_ms = now_ms + MIN(RETRY_MS << MIN(t->failures - 1, 10), RETRY_MS_MAX);
+    t->retry_ms = now_ms + backoff_ms(RETRY_MS, RETRY_MS_MAX, t->failures);
     memcpy(t->reason, outcome->reason, sizeof(t->reason));
     if (t->failures == 1 || now_ms - t->told_ms >= TELL_MS) {
         t->told_ms = now_ms;

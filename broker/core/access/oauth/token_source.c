@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "broker/core/config/config_internal.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 #include "proto/base/logging.h"
@@ -97,10 +98,9 @@ static bool fetch(struct token_source *s)
 static void fetch_loop(void *arg)
 {
     struct token_source *s = arg;
-    for (int64_t retry_ms = RETRY_MS_MIN, wait_ms = 0; !rest_for(&s->rest, wait_ms);) {
-        bool good = fetch(s);
-        wait_ms = good ? s->refresh_ms : retry_ms;
-        retry_ms = good ? RETRY_MS_MIN : MIN(2 * retry_ms, (int64_t)RETRY_MS_MAX);
+    for (int64_t failures = 0, wait_ms = 0; !rest_for(&s->rest, wait_ms);) {
+        failures = fetch(s) ? 0 : failures + 1;
+        wait_ms = failures == 0 ? s->refresh_ms : backoff_ms(RETRY_MS_MIN, RETRY_MS_MAX, failures);
     }
 }
 

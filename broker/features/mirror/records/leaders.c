@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
@@ -142,7 +143,7 @@ static void told(void *arg, const struct source_answer *a)
     bool again = m->asks_again || r == NULL || lacks_leader(m);
     m->asking = m->asks_again = false;
     ask_in(m, again ? m->ask_pause_ms : ASK_EVERY_MS);
-    m->ask_pause_ms = MIN(2 * m->ask_pause_ms, ASK_PAUSE_MAX_MS);
+    m->ask_pause_ms = backoff_next_ms(ASK_PAUSE_MIN_MS, ASK_PAUSE_MAX_MS, m->ask_pause_ms);
 }
 
 static void on_ask(evutil_socket_t fd, short what, void *arg)

@@ -5,6 +5,7 @@
 
 #include "broker/features/queues/dead_letters/letters_batch.h"
 #include "broker/features/queues/dead_letters/letters_target.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -71,7 +72,7 @@ static void reason_set(struct letters *l, const char *reason, bool failed)
     l->failed += failed;
     mutex_unlock(&l->office->lock);
     l->failed_ms = *reason == '\0' ? 0 : l->failed_ms != 0 ? l->failed_ms : now_ms;
-    l->pause_ms = *reason == '\0' ? 0 : MIN(MAX(2 * l->pause_ms, TICK_MS / 2), RETRY_MS_MAX);
+    l->pause_ms = *reason == '\0' ? 0 : backoff_next_ms(TICK_MS / 2, RETRY_MS_MAX, l->pause_ms);
     l->retry_ms = now_ms + l->pause_ms;
     bool lasts = *reason != '\0' && now_ms - l->failed_ms >= PATIENCE_MS;
     if (lasts && !l->logged)

@@ -13,6 +13,7 @@
 #include "coord/controller/own_topics.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_name.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -320,7 +321,7 @@ static void sender_note(struct sender *l, const char *cause)
     if (cause == NULL && l->failed_ms == 0)
         return;
     l->failed_ms = cause == NULL ? 0 : l->failed_ms != 0 ? l->failed_ms : now_ms;
-    l->pause_ms = cause == NULL ? 0 : MIN(MAX(2 * l->pause_ms, RETRY_MS), RETRY_MS_MAX);
+    l->pause_ms = cause == NULL ? 0 : backoff_next_ms(RETRY_MS, RETRY_MS_MAX, l->pause_ms);
     l->retry_ms = now_ms + l->pause_ms;
     mutex_lock(&l->states->lock);
     l->waits[0] = '\0';

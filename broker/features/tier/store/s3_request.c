@@ -7,6 +7,7 @@
 
 #include "broker/features/tier/store/s3_internal.h"
 #include "broker/features/tier/store/xml.h"
+#include "proto/base/backoff.h"
 #include "proto/base/base64.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -241,7 +242,7 @@ static void pause_before(const struct s3 *s, int attempts)
 {
     uint16_t chance;
     rng_system_bytes(&chance, sizeof(chance));
-    int most_ms = PAUSE_MS << (attempts - 1);
+    int most_ms = (int)backoff_ms(PAUSE_MS, INT32_MAX, attempts);
     int left_ms = most_ms / 2 + chance % (most_ms / 2);
     for (; left_ms > 0 && !atomic_load(&s->lanes.stopped); left_ms -= PAUSE_MS)
         usleep((useconds_t)MIN(left_ms, PAUSE_MS) * 1000);
