@@ -8,8 +8,7 @@
 #include "coord/controller/own_topics.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/reads.h"
-#include "replication/upkeep/first_read.h"
+#include "replication/whole_reads.h"
 
 #define CHANGED_BYTES_MAX (4 << 20) /* of noted ids; beyond it all groups are compared */
 #define ENTRY_BYTES       64        /* what a map needs beside a key */
@@ -94,21 +93,10 @@ static bool part_load(struct part *part, const struct replica_view *view)
     struct buffer piece = {0};
     bool good = true;
     while (good && want.offset < view->log_end_offset) {
-        struct partition_read got = {0};
-        const struct file_range *file = &got.log.range;
-        int32_t better;
-        good = replica_read(part->replica, &want, &got, &better) == ERR_NONE;
-        if (!good || file->size == 0) /* a compaction has left nothing up to the end */
+        good = replica_read_whole(part->replica, &want, &piece) == ERR_NONE;
+        if (!good || piece.size == 0) /* a compaction has left nothing up to the end */
             break;
-        good = !got.log.unread ||
-               (first_read_check(part->replica, &got.log) == ERR_NONE && file->size > 0);
-        if (!good)
-            break;
-        uint8_t *bytes = buffer_reserve(&piece, (size_t)file->size);
-        int64_t size = fs_real.read(fs_real.arg, (struct fs_file){.fd = file->fd}, bytes,
-                                    (size_t)file->size, file->position);
-        file->release(file->owner);
-        good = piece_see(part, slice_of(bytes, (size_t)MAX(size, 0)), &want.offset) &&
+        good = piece_see(part, buffer_slice(&piece), &want.offset) &&
                !rest_for(&part->publisher->pause, 0);
     }
     buffer_deinit(&piece);

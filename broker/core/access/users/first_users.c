@@ -114,13 +114,6 @@ static struct slice random_salt(struct arena *arena)
     return slice_of(salt, scram_salt_make(bytes, salt));
 }
 
-struct image_user user_with_password(struct arena *arena, struct slice name, int mechanism,
-                                     struct slice password, int32_t iterations)
-{
-    struct fields f = {.name = name, .password = password};
-    return from_password(arena, &f, mechanism, random_salt(arena), iterations);
-}
-
 static const char *user_read(struct slice text, int mechanism, struct arena *arena,
                              struct image_user *out)
 {

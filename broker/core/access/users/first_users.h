@@ -16,6 +16,3 @@
  * what is wrong, without any part of the text. */
 const char *first_users_read(struct slice text, struct arena *arena, struct image_user **users,
                              int32_t *count) MUST_CHECK;
-/* Makes a credential from a password. */
-struct image_user user_with_password(struct arena *arena, struct slice name, int mechanism,
-                                     struct slice password, int32_t iterations);

@@ -566,8 +566,3 @@ void source_send(struct source *s, const struct source_request *request, source_
     list_push_back(&c->connection->waiting, &c->link);
     event_active(s->turn, EV_TIMEOUT, 0);
 }
-
-const char *source_cluster_id(const struct source *s)
-{
-    return s->cluster_id != NULL ? s->cluster_id : "";
-}

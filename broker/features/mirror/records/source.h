@@ -54,5 +54,3 @@ void source_free(struct source *s) ON(NET);
 /* `answered` is called once, on this thread, and never before this function returns. */
 void source_send(struct source *s, const struct source_request *request, source_answered *answered,
                  void *arg) ON(NET);
-/* "" until a broker has answered. */
-const char *source_cluster_id(const struct source *s) ON(NET);
