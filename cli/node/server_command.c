@@ -179,7 +179,7 @@ static void libcurl_check(const struct config *c)
     struct https *https = needed ? https_new(&(struct https_settings){0}, error) : NULL;
     if (needed && https == NULL)
         LOG_WARN("a listener with OAUTHBEARER cannot start on this machine",
-                 "reason=\"%s\" right=\"%s\"", error, HTTPS_INSTALL);
+                 "reason=\"%s\" right=\"%s\"", error, WEB_INSTALL);
     https_free(https);
 }
 

@@ -1,12 +1,11 @@
-/* Asks a web server for one small document, through libcurl. */
+/* Asks the identity provider for a small document, with a truststore in one of Kafka's formats. */
 #pragma once
 
-#include "proto/base/buffer.h"
+#include "broker/core/net/web.h"
 
 #define HTTPS_BYTES_MAX (1 << 20)
 #define HTTPS_TIMEOUT_S 5
 #define HTTPS_ERROR_MAX 320
-#define HTTPS_INSTALL   "install libcurl: apt install libcurl4, or dnf install libcurl"
 
 struct https;
 

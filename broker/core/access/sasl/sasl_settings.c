@@ -113,7 +113,7 @@ static int https_start(struct reading *r, const struct jaas *j)
                   config_text(r->config, CONFIG_OIDC_CLIENT) != NULL;
     if (!needed || r->sasl->https != NULL || (r->sasl->https = https_new(&settings, error)) != NULL)
         return 0;
-    return refuse(r, CONFIG_TOKEN_KEYS, error, HTTPS_INSTALL "; or keep the keys in a file");
+    return refuse(r, CONFIG_TOKEN_KEYS, error, WEB_INSTALL "; or keep the keys in a file");
 }
 
 /* --- sasl.jaas.config --- */

@@ -72,7 +72,7 @@ static bool ask(struct credentials *k, struct web_request request, struct buffer
     struct web_answer a = web_ask(k->web, &request);
     xml_text(buffer_slice(&a.body), "Code", code, sizeof(code));
     if (a.status == 0)
-        memcpy(k->failure, a.failure, sizeof(k->failure));
+        snprintf(k->failure, sizeof(k->failure), "%.159s", a.failure);
     else if (a.status != 200)
         snprintf(k->failure, sizeof(k->failure), "the service answered %d %s", a.status, code);
     buffer_deinit(body);
@@ -101,12 +101,7 @@ static bool from_web_identity(struct credentials *k, struct aws_keys *out)
     sigv4_encode(&form, slice_from_text(session != NULL ? session : "millrace"));
     buffer_printf(&form, "&WebIdentityToken=");
     sigv4_encode(&form, buffer_slice(&token));
-    struct store_part part = {.bytes = form.data, .size = (int64_t)form.size};
-    struct web_request request = {.method = "POST",
-                                  .url = k->url,
-                                  .headers = {"content-type: application/x-www-form-urlencoded"},
-                                  .parts = &part,
-                                  .parts_count = 1};
+    struct web_request request = {.method = "POST", .url = k->url, .form = buffer_slice(&form)};
     good = good && ask(k, request, &body);
     struct slice found = xml_find(buffer_slice(&body), "Credentials");
     xml_text(found, "AccessKeyId", out->id, sizeof(out->id));

@@ -6,8 +6,9 @@
 #pragma once
 
 #include "broker/core/config/config.h"
+#include "broker/core/net/web.h"
 #include "broker/features/tier/store/sigv4.h"
-#include "broker/features/tier/store/web.h"
+#include "replication/tier/store.h"
 
 struct credentials;
 

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/core/net/https.h"
 #include "broker/features/tier/store/profile.h"
 #include "broker/features/tier/store/s3_internal.h"
 #include "broker/features/tier/store/xml.h"
@@ -321,8 +320,12 @@ static int read_settings(struct s3 *s, const struct config *c)
                              "https://HOST or http://HOST:PORT, without a path");
     if (trusted != NULL && access(trusted, R_OK) != 0)
         return config_refuse(c, CONFIG_STORE_TRUSTED, "a PEM file that can be read");
-    if ((s->web = web_new(trusted, &s->lanes.stopped, &why)) == NULL) {
-        snprintf(reason, sizeof(reason), "%.150s; " HTTPS_INSTALL, why);
+    struct web_settings settings = {.trusted = trusted,
+                                    .trust_advice = "see remote.storage.ca.location",
+                                    .stopped = &s->lanes.stopped,
+                                    .keeps_connections = true};
+    if ((s->web = web_new(&settings, &why)) == NULL) {
+        snprintf(reason, sizeof(reason), "%.150s; " WEB_INSTALL, why);
         return refuse(reason);
     }
     s->credentials = credentials_new(c, s->region, s->web, reason);

@@ -12,6 +12,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "replication/log/files/fs.h"
 
 #define ATTEMPTS_MAX     5
 #define PAUSE_MS         100 /* at most, after the first attempt; then twice as long */
@@ -23,6 +24,7 @@ struct sending {
     struct s3 *s;
     struct s3_request *r;
     char md5[64]; /* the header; "": there is no body */
+    int64_t body_bytes;
     struct aws_keys keys;
     int64_t ahead_ms; /* with which it was signed */
     char code[64];    /* of the error in the answer */
@@ -30,6 +32,26 @@ struct sending {
 };
 
 /* --- Sending once --- */
+
+static int64_t body_read(const void *request, int64_t position, void *to, size_t size)
+{
+    const struct s3_request *r = request;
+    FOR_EACH (part, r->parts, r->parts_count) {
+        if (position >= part->size) {
+            position -= part->size;
+            continue;
+        }
+        size = MIN(size, (size_t)(part->size - position));
+        if (part->bytes != NULL) {
+            memcpy(to, part->bytes + position, size);
+            return (int64_t)size;
+        }
+        struct fs_file file = {.fd = part->fd};
+        int64_t got = fs_real.read(NULL, file, to, size, part->position + position);
+        return got == 0 ? -ENODATA : got;
+    }
+    return 0;
+}
 
 static int digest_body(struct sending *x)
 {
@@ -39,8 +61,8 @@ static int digest_body(struct sending *x)
     struct buffer text = {0};
     EVP_MD_CTX *md = EVP_MD_CTX_new();
     int64_t n = EVP_DigestInit_ex(md, EVP_md5(), NULL) == 1 ? 1 : -ENOTSUP;
-    for (int64_t at = 0; n > 0; at += n)
-        if ((n = web_parts_read(r->parts, r->parts_count, at, piece, PIECE_BYTES)) > 0)
+    for (; n > 0; x->body_bytes += n)
+        if ((n = body_read(r, x->body_bytes, piece, PIECE_BYTES)) > 0)
             CHECK(EVP_DigestUpdate(md, piece, (size_t)n) == 1);
     if (n == 0)
         CHECK(EVP_DigestFinal_ex(md, digest, &size) == 1);
@@ -91,13 +113,13 @@ static struct web_answer exchange(struct sending *x, bool fresh)
                         ? text_of(arena_printf(&a, "x-amz-security-token:%s", x->keys.token))
                         : NULL,
                     r->range},
-        .parts = r->parts,
-        .parts_count = r->parts_count,
+        .give = body_read,
+        .body = r,
+        .body_bytes = x->body_bytes,
         .take = r->take,
         .arg = r->arg,
         .silence_ms = s->timeout_ms / 2,
-        .timeout_ms = s->timeout_ms +
-                      (r->bytes + web_parts_size(r->parts, r->parts_count)) / BYTES_PER_MS_MIN,
+        .timeout_ms = s->timeout_ms + (r->bytes + x->body_bytes) / BYTES_PER_MS_MIN,
         .fresh = fresh};
     sigv4_sign(
         &(struct sigv4_request){r->method, path, query, web.headers, 5, payload, time, s->region},
@@ -233,7 +255,7 @@ static int attempt(struct sending *x, bool fresh)
     else
         err = r->judge != NULL ? r->judge(r->arg, &a) : 0;
     if (err != 0)
-        snprintf(x->reason, STORE_REASON_SIZE, "s3://%.63s: %s", x->s->bucket.name, a.failure);
+        snprintf(x->reason, STORE_REASON_SIZE, "s3://%.63s: %.159s", x->s->bucket.name, a.failure);
     buffer_deinit(&a.body);
     return err == -EPROTO ? -EAGAIN : err;
 }

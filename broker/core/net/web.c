@@ -1,23 +1,41 @@
-/* Calls libcurl for the store and for its credentials. */
-#include "broker/features/tier/store/web.h"
+/* See web.h. No other file calls libcurl. */
+#include "broker/core/net/web.h"
 
+#include <curl/curl.h>
 #include <errno.h>
 #include <stdio.h>
 #include <strings.h>
 
-#include "broker/core/net/curl_library.h"
+#include "broker/core/net/library.h"
 #include "proto/base/clock.h"
 #include "proto/base/thread.h"
-#include "replication/log/files/fs.h"
+#include "proto/base/vec.h"
 
 #define PIECE_BYTES (128L << 10)
 
 #define SET(option, value) (w->library.curl_easy_setopt(curl, option, value) == CURLE_OK)
 
+/* clang-format off */
+#define CURL_FUNCTIONS(F)                                                                          \
+    F(curl_easy_cleanup) F(curl_easy_init) F(curl_easy_perform) F(curl_easy_reset)                 \
+    F(curl_easy_setopt) F(curl_easy_strerror) F(curl_global_init) F(curl_slist_append)             \
+    F(curl_slist_free_all)
+/* clang-format on */
+
+/* libcurl's header has a macro of this name. */
+#undef curl_easy_setopt
+
+/* Their successors, CURLOPT_PROTOCOLS_STR and so on, are missing in libcurl before 7.85. */
+#define OPTION_PROTOCOLS          ((CURLoption)181)
+#define OPTION_REDIRECT_PROTOCOLS ((CURLoption)182)
+
+struct curl {
+    CURL_FUNCTIONS(LIBRARY_FIELD)
+};
+
 struct web {
     struct curl library;
-    char *trusted;
-    const atomic_bool *stopped;
+    struct web_settings settings; /* it owns `proxy` and `trusted` */
     struct mutex lock;
     VEC(CURL *) idle; /* guarded by lock; each has its connections */
 };
@@ -30,15 +48,25 @@ struct exchange {
     int64_t moved, moved_ms; /* bytes in both directions, and when they last grew */
 };
 
-struct web *web_new(const char *trusted, const atomic_bool *stopped, const char **why)
+static const char *curl_load(struct curl *library)
+{
+    const struct library_function functions[] = {CURL_FUNCTIONS(LIBRARY_ROW)};
+    const char *why = library_load("libcurl.so.4", functions, ARRAY_COUNT(functions));
+    if (why == NULL && library->curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+        why = "it failed";
+    return why;
+}
+
+struct web *web_new(const struct web_settings *settings, const char **why)
 {
     struct web *w = mem_zalloc(sizeof(*w));
-    if ((*why = curl_library_load(&w->library)) != NULL) {
+    if ((*why = curl_load(&w->library)) != NULL) {
         free(w);
         return NULL;
     }
-    w->trusted = trusted != NULL ? mem_strdup(trusted) : NULL;
-    w->stopped = stopped;
+    w->settings = *settings;
+    w->settings.proxy = mem_strdup(settings->proxy != NULL ? settings->proxy : "");
+    w->settings.trusted = settings->trusted != NULL ? mem_strdup(settings->trusted) : NULL;
     mutex_init(&w->lock);
     return w;
 }
@@ -51,36 +79,9 @@ void web_free(struct web *w)
         w->library.curl_easy_cleanup(*curl);
     vec_deinit(&w->idle);
     mutex_deinit(&w->lock);
-    free(w->trusted);
+    free((char *)w->settings.proxy);
+    free((char *)w->settings.trusted);
     free(w);
-}
-
-int64_t web_parts_size(const struct store_part *parts, int count)
-{
-    int64_t size = 0;
-    FOR_EACH (part, parts, count)
-        size += part->size;
-    return size;
-}
-
-int64_t web_parts_read(const struct store_part *parts, int count, int64_t position, void *to,
-                       size_t size)
-{
-    FOR_EACH (part, parts, count) {
-        if (position >= part->size) {
-            position -= part->size;
-            continue;
-        }
-        size = MIN(size, (size_t)(part->size - position));
-        if (part->bytes != NULL) {
-            memcpy(to, part->bytes + position, size);
-            return (int64_t)size;
-        }
-        struct fs_file file = {.fd = part->fd};
-        int64_t got = fs_real.read(NULL, file, to, size, part->position + position);
-        return got == 0 ? -ENODATA : got;
-    }
-    return 0;
 }
 
 /* --- What libcurl calls --- */
@@ -88,8 +89,8 @@ int64_t web_parts_read(const struct store_part *parts, int count, int64_t positi
 static size_t body_give(char *to, size_t one, size_t count, void *arg)
 {
     struct exchange *x = arg;
-    int64_t n =
-        web_parts_read(x->request->parts, x->request->parts_count, x->sent, to, one * count);
+    const struct web_request *r = x->request;
+    int64_t n = r->give != NULL ? r->give(r->body, x->sent, to, one * count) : 0;
     if (n < 0) {
         x->answer.local_err = (int)n;
         return CURL_READFUNC_ABORT;
@@ -112,7 +113,9 @@ static size_t body_take(char *data, size_t one, size_t count, void *arg)
     struct slice piece = slice_of(data, one * count);
     if (x->request->take != NULL && a->status / 100 == 2)
         return x->request->take(x->request->arg, a, piece) ? piece.size : 0;
-    if (a->body.size + piece.size > WEB_ANSWER_BYTES_MAX) {
+    size_t most = x->request->answer_bytes_max;
+    a->too_large = a->body.size + piece.size > (most > 0 ? most : WEB_ANSWER_BYTES_MAX);
+    if (a->too_large) {
         snprintf(a->failure, sizeof(a->failure), "the answer is too large");
         return 0;
     }
@@ -150,9 +153,9 @@ static int watch(void *arg, curl_off_t down_all, curl_off_t down, curl_off_t up_
     if (down + up != x->moved)
         x->moved_ms = now_ms;
     x->moved = down + up;
-    if (atomic_load(x->web->stopped))
+    if (x->web->settings.stopped != NULL && atomic_load(x->web->settings.stopped))
         x->answer.local_err = -ECANCELED;
-    else if (now_ms - x->moved_ms > x->request->silence_ms)
+    else if (x->request->silence_ms > 0 && now_ms - x->moved_ms > x->request->silence_ms)
         snprintf(x->answer.failure, sizeof(x->answer.failure), "no answer for %lld ms",
                  (long long)x->request->silence_ms);
     else
@@ -162,19 +165,49 @@ static int watch(void *arg, curl_off_t down_all, curl_off_t down, curl_off_t up_
 
 /* --- An exchange --- */
 
+static bool trust_set(const struct web *w, CURL *curl, const char *path)
+{
+    const char *file = getenv("SSL_CERT_FILE"), *folder = getenv("SSL_CERT_DIR");
+    if (path != NULL)
+        return SET(CURLOPT_CAINFO, path) && SET(CURLOPT_CAPATH, (char *)NULL);
+    return (file == NULL || SET(CURLOPT_CAINFO, file)) &&
+           (folder == NULL || SET(CURLOPT_CAPATH, folder));
+}
+
+static bool connection_set(const struct web *w, CURL *curl, const struct web_request *r)
+{
+    long both = CURLPROTO_HTTP | CURLPROTO_HTTPS;
+    long later = strncmp(r->url, "http://", 7) == 0 ? both : (long)CURLPROTO_HTTPS;
+    return SET(CURLOPT_URL, r->url) && SET(OPTION_PROTOCOLS, both) &&
+           SET(OPTION_REDIRECT_PROTOCOLS, later) &&
+           SET(CURLOPT_FOLLOWLOCATION, (long)(r->redirects_max > 0)) &&
+           SET(CURLOPT_MAXREDIRS, (long)r->redirects_max) &&
+           SET(CURLOPT_PROXY, w->settings.proxy) && SET(CURLOPT_NOPROXY, "") &&
+           SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) && SET(CURLOPT_NOSIGNAL, 1L) &&
+           trust_set(w, curl, r->trusted != NULL ? r->trusted : w->settings.trusted) &&
+           SET(CURLOPT_FRESH_CONNECT, (long)r->fresh) && SET(CURLOPT_MAXCONNECTS, 1L) &&
+           SET(CURLOPT_TIMEOUT_MS, (long)r->timeout_ms) && SET(CURLOPT_BUFFERSIZE, PIECE_BYTES) &&
+           (!w->settings.keeps_connections ||
+            SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1));
+}
+
+static bool body_set(const struct web *w, CURL *curl, const struct web_request *r)
+{
+    bool sends = strcmp(r->method, "PUT") == 0 || strcmp(r->method, "POST") == 0;
+    if (r->form.size > 0)
+        return SET(CURLOPT_POSTFIELDSIZE, (long)r->form.size) &&
+               SET(CURLOPT_POSTFIELDS, r->form.data);
+    return SET(CURLOPT_UPLOAD, (long)sends) &&
+           SET(CURLOPT_INFILESIZE_LARGE, (curl_off_t)r->body_bytes);
+}
+
 static bool options_set(const struct web *w, CURL *curl, struct exchange *x)
 {
     const struct web_request *r = x->request;
-    bool sends = strcmp(r->method, "PUT") == 0 || strcmp(r->method, "POST") == 0;
-    return SET(CURLOPT_URL, r->url) && SET(CURLOPT_CUSTOMREQUEST, r->method) &&
-           SET(OPTION_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS)) &&
-           SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(CURLOPT_NOSIGNAL, 1L) &&
-           SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) && SET(CURLOPT_PROXY, "") &&
-           curl_library_trust(&w->library, curl, w->trusted) &&
-           SET(CURLOPT_USERAGENT, "millrace") && SET(CURLOPT_FRESH_CONNECT, (long)r->fresh) &&
-           SET(CURLOPT_MAXCONNECTS, 1L) && SET(CURLOPT_TIMEOUT_MS, (long)r->timeout_ms) &&
-           SET(CURLOPT_BUFFERSIZE, PIECE_BYTES) && SET(CURLOPT_UPLOAD, (long)sends) &&
-           SET(CURLOPT_INFILESIZE_LARGE, (curl_off_t)web_parts_size(r->parts, r->parts_count)) &&
+    return connection_set(w, curl, r) && body_set(w, curl, r) &&
+           SET(CURLOPT_CUSTOMREQUEST, r->method) && SET(CURLOPT_USERAGENT, "millrace") &&
+           SET(CURLOPT_USERNAME, r->user) &&
+           (r->user == NULL || SET(CURLOPT_PASSWORD, r->password)) &&
            SET(CURLOPT_READFUNCTION, body_give) && SET(CURLOPT_READDATA, x) &&
            SET(CURLOPT_SEEKFUNCTION, body_rewind) && SET(CURLOPT_SEEKDATA, x) &&
            SET(CURLOPT_WRITEFUNCTION, body_take) && SET(CURLOPT_WRITEDATA, x) &&
@@ -186,14 +219,18 @@ static bool options_set(const struct web *w, CURL *curl, struct exchange *x)
 static void note_failure(const struct web *w, CURLcode code, const char *detail,
                          struct web_answer *a)
 {
+    const struct web_settings *s = &w->settings;
+    /* The detail about a proxy's address would show its password. */
+    if (detail[0] == '\0' || (s->proxy[0] != '\0' && strstr(detail, s->proxy) != NULL))
+        detail = w->library.curl_easy_strerror(code);
     a->status = 0;
     a->lasting = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
     if (a->local_err != 0)
         snprintf(a->failure, sizeof(a->failure), "a local file: %s", strerror(-a->local_err));
+    else if (a->lasting && s->trust_advice != NULL)
+        snprintf(a->failure, sizeof(a->failure), "%.120s; %s", detail, s->trust_advice);
     else if (a->failure[0] == '\0')
-        snprintf(a->failure, sizeof(a->failure), "%.110s%s",
-                 detail[0] != '\0' ? detail : w->library.curl_easy_strerror(code),
-                 a->lasting ? "; see remote.storage.ca.location" : "");
+        snprintf(a->failure, sizeof(a->failure), "%s", detail);
 }
 
 struct web_answer web_ask(struct web *w, const struct web_request *request)
@@ -215,6 +252,10 @@ struct web_answer web_ask(struct web *w, const struct web_request *request)
         note_failure(w, code, detail, &x.answer);
     w->library.curl_easy_reset(curl);
     w->library.curl_slist_free_all(headers);
+    if (!w->settings.keeps_connections) {
+        w->library.curl_easy_cleanup(curl);
+        return x.answer;
+    }
     mutex_lock(&w->lock);
     vec_push(&w->idle, curl);
     mutex_unlock(&w->lock);
