@@ -7,6 +7,7 @@
 #include "coord/image/acl.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
+#include "proto/base/order.h"
 
 #define WAIT_MS        20000
 #define OF_TRANSACTION 1
@@ -14,11 +15,7 @@
 
 /* --- asking --- */
 
-static int listed_order(const void *one, const void *other)
-{
-    const struct listed_transaction *a = one, *b = other;
-    return slice_compare(a->state->transactional_id, b->state->transactional_id);
-}
+ORDER_BY(listed_order, struct listed_transaction, state->transactional_id)
 
 static int broker_list(struct cluster *c, int32_t id, const struct list_transactions_request *in,
                        struct transactions *out)

@@ -2,15 +2,11 @@
 #include "cli/client/offsets.h"
 
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 
 #define SETTLE_MS 10000 /* how long a partition may be without a leader */
 
-static int by_partition(const void *a, const void *b)
-{
-    const struct metadata_partition *one = a, *other = b;
-    return (one->partition_index > other->partition_index) -
-           (one->partition_index < other->partition_index);
-}
+ORDER_BY(by_partition, struct metadata_partition, partition_index)
 
 size_t places_of(struct cluster *c, const struct metadata_response *m, struct place **out)
 {

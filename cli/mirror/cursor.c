@@ -2,6 +2,7 @@
 #include "cli/mirror/cursor.h"
 
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 
 #define FETCH_BYTES   (1 << 20)
 #define FETCH_VERSION 12 /* the last one with names */
@@ -17,11 +18,7 @@ void cursor_deinit(struct cursor *k)
     k->has = false;
 }
 
-static int by_first_offset(const void *a, const void *b)
-{
-    const struct fetch_aborted_transaction *x = a, *y = b;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
+ORDER_BY(by_first_offset, struct fetch_aborted_transaction, first_offset)
 
 /* An answer without a batch counts as a passing error: a new leader's watermark may be low. */
 static int16_t fetch_once(struct cursor *k)

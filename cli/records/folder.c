@@ -12,16 +12,13 @@
 #include <unistd.h>
 
 #include "cli/output/say.h"
+#include "proto/base/order.h"
 
 #define NAME_DIGITS 20
 #define READ_BYTES  (1 << 20)
 #define BLOCK_BYTES 4096
 
-static int compare_offsets(const void *a, const void *b)
-{
-    const int64_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
+ORDER_BY_VALUE(compare_offsets, int64_t)
 
 static int64_t start_read(const char *dir)
 {

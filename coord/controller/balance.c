@@ -8,6 +8,7 @@
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
+#include "proto/base/order.h"
 
 /* Most preferred leaderships that change in one round. They copy nothing. */
 #define LEADS_MAX 50
@@ -41,11 +42,7 @@ static int32_t preferred_of(const struct image_partition *p)
     return -1;
 }
 
-static int by_topic(const void *a, const void *b)
-{
-    const struct balance_size *x = a, *y = b;
-    return memcmp(x->topic_id.bytes, y->topic_id.bytes, sizeof(x->topic_id.bytes));
-}
+ORDER_BY(by_topic, struct balance_size, topic_id)
 
 void balance_sizes_sort(struct balance_sizes *sizes)
 {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "coord/image/image_internal.h"
+#include "proto/base/order.h"
 
 void laggards_deinit(struct laggards *l)
 {
@@ -11,12 +12,7 @@ void laggards_deinit(struct laggards *l)
     partition_set_deinit(&l->stuck);
 }
 
-static int by_partition(const void *a, const void *b)
-{
-    const struct laggard *x = a, *y = b;
-    int order = memcmp(x->topic_id.bytes, y->topic_id.bytes, sizeof(x->topic_id.bytes));
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ORDER_BY_TWO(by_partition, struct laggard, topic_id, partition)
 
 /* Adds up how much the replicas that are not in sync have. Each broker reports the size of its own
  * replica. */

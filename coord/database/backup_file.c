@@ -8,6 +8,7 @@
 
 #include "coord/database/database_internal.h"
 #include "coord/image/image_mirrors.h"
+#include "proto/base/order.h"
 
 #define FORMAT 1
 #define ENDS                                                                                       \
@@ -271,12 +272,7 @@ int backup_file_lacking(const char *path, const char *other, struct backup_file 
     return wrong == NULL ? 0 : -EBADMSG;
 }
 
-static int compare_logs(const void *a, const void *b)
-{
-    const struct backup_log *x = a, *y = b;
-    int order = strcmp(x->topic, y->topic);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ORDER_BY_TWO(compare_logs, struct backup_log, topic, partition)
 
 const struct backup_log *backup_file_find(const struct backup_file *file, const char *topic,
                                           int32_t partition)

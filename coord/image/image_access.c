@@ -2,24 +2,16 @@
 #include "coord/image/image_access.h"
 
 #include "coord/image/image_list.h"
+#include "proto/base/order.h"
 
 static int compare_acls(const void *a, const void *b)
 {
     return acl_compare(a, b);
 }
 
-static int compare_users(const void *a, const void *b)
-{
-    const struct image_user *x = a, *y = b;
-    int by_name = slice_compare(x->name, y->name);
-    return by_name != 0 ? by_name : x->mechanism - y->mechanism;
-}
+ORDER_BY_TWO(compare_users, struct image_user, name, mechanism)
 
-static int compare_tokens(const void *a, const void *b)
-{
-    const struct image_token *x = a, *y = b;
-    return slice_compare(x->id, y->id);
-}
+ORDER_BY(compare_tokens, struct image_token, id)
 
 static const struct row_kind ACLS = {sizeof(struct acl), offsetof(struct acl, name), 3,
                                      compare_acls};

@@ -19,6 +19,7 @@
 
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/logging.h"
+#include "proto/base/order.h"
 
 #define CHECKSUMS   8
 #define COUNT       8
@@ -97,17 +98,9 @@ out:
     return out;
 }
 
-static int by_first(const void *a, const void *b)
-{
-    const struct closed_file *one = a, *other = b;
-    return one->first < other->first ? -1 : one->first > other->first;
-}
+ORDER_BY(by_first, struct closed_file, first)
 
-static int by_number(const void *a, const void *b)
-{
-    const uint64_t *one = a, *other = b;
-    return *one < *other ? -1 : *one > *other;
-}
+ORDER_BY_VALUE(by_number, uint64_t)
 
 static void files_deinit(struct files *f)
 {

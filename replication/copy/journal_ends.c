@@ -9,6 +9,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/map.h"
+#include "proto/base/order.h"
 #include "proto/base/vec.h"
 #include "replication/journal/replay.h"
 #include "replication/log/log_journal.h"
@@ -54,11 +55,7 @@ static int add(void *arg, const struct journal_entry *entry)
     return 0;
 }
 
-static int by_position(const void *a, const void *b)
-{
-    const struct piece *x = a, *y = b;
-    return (x->position > y->position) - (x->position < y->position);
-}
+ORDER_BY(by_position, struct piece, position)
 
 int journal_ends_read(const struct fs *fs, const char *dir, struct journal_ends **out)
 {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/order.h"
 #include "proto/wire.h"
 
 #define VERSION         3
@@ -111,11 +112,7 @@ struct slice journal_block_entries(struct slice block)
     return slice_of(block.data + JOURNAL_BLOCK_HEAD_SIZE, block.size - JOURNAL_BLOCK_HEAD_SIZE);
 }
 
-static int number_compare(const void *a, const void *b)
-{
-    const struct journal_numbers *x = a, *y = b;
-    return (x->own > y->own) - (x->own < y->own);
-}
+ORDER_BY(number_compare, struct journal_numbers, own)
 
 bool journal_is_whole(int64_t first_number, struct journal_numbers *found, size_t count)
 {

@@ -3,6 +3,7 @@
 
 #include "proto/base/backoff.h"
 #include "proto/base/mutant.h"
+#include "proto/base/order.h"
 #include "replication/queues/share_internal.h"
 
 #define DUE_AT_ONCE_MAX 4096 /* spans a tick, so that no tick takes long */
@@ -505,11 +506,7 @@ bool share_is_stored(const struct share_partition *sp, int64_t number)
     return number <= sp->stored || MUTANT(MUTANT_SHARE_ANSWERED_EARLY);
 }
 
-static int by_first_offset(const void *a, const void *b)
-{
-    const struct share_interval *x = a, *y = b;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
+ORDER_BY(by_first_offset, struct share_interval, first_offset)
 
 /* A delivery counts only once it has ended. A schedule is read from the log again. */
 static struct share_range stored_form(struct share_range r)

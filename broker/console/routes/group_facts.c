@@ -3,6 +3,7 @@
 
 #include "broker/core/coordinators/groups_streams.h"
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 #include "proto/client/streams_view.h"
 
 struct group_facts facts_of(const struct call *c, struct slice name)
@@ -175,12 +176,7 @@ void facts_members(struct call *c, struct group_facts *groups, size_t count)
 
 /* --- Offsets --- */
 
-static int by_partition(const void *a, const void *b)
-{
-    const struct offset_facts *x = a, *y = b;
-    int order = slice_compare(x->topic->name, y->topic->name);
-    return order != 0 ? order : x->index - y->index;
-}
+ORDER_BY_TWO(by_partition, struct offset_facts, topic->name, index)
 
 /* A partition may be there twice: with its member, and with its offset. */
 static void offsets_merge(struct group_facts *g)

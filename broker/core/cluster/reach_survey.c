@@ -7,6 +7,7 @@
 
 #include "coord/controller/report.h"
 #include "proto/base/ids.h"
+#include "proto/base/order.h"
 #include "proto/messages.h"
 
 #define TRY_MS 1500
@@ -37,11 +38,7 @@ static struct reach_survey *survey_new(const struct reach_question *q)
     return s;
 }
 
-static int by_node(const void *a, const void *b)
-{
-    const struct reach_node *x = a, *y = b;
-    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
-}
+ORDER_BY(by_node, struct reach_node, node_id)
 
 static int by_link(const void *a, const void *b)
 {

@@ -11,6 +11,7 @@
 #include "coord/database/point_file.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/crc32c.h"
+#include "proto/base/order.h"
 #include "proto/base/time_text.h"
 #include "proto/text/progress.h"
 #include "replication/tier/footer.h"
@@ -24,11 +25,7 @@ struct walk {
     int64_t partitions, objects, bytes, unnamed, faults;
 };
 
-static int by_end(const void *a, const void *b)
-{
-    const struct tier_entry *x = a, *y = b;
-    return (x->end_offset > y->end_offset) - (x->end_offset < y->end_offset);
-}
+ORDER_BY(by_end, struct tier_entry, end_offset)
 
 static bool is_listed(const struct walk *w, const struct tier_entry *e)
 {

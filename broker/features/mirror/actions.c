@@ -10,6 +10,7 @@
 #include "broker/features/mirror/promotion/sites.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
+#include "proto/base/order.h"
 
 #define VALUE_MAX    4000
 #define LIMIT_MS_MAX 3600000
@@ -66,11 +67,7 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
     return "left out: it is unknown";
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return slice_compare(((const struct image_config *)a)->name,
-                         ((const struct image_config *)b)->name);
-}
+ORDER_BY(by_name, struct image_config, name)
 
 /* The resource must have room for one more. A null value removes the setting. */
 static void setting_put(struct image_resource *r, struct slice name, struct slice value)

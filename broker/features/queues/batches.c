@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/order.h"
 #include "replication/queues/share_trim.h"
 
 #define SMALL_BATCH_BYTES 2048
@@ -26,11 +27,7 @@ void batches_deinit(struct batches *b)
     vec_deinit(&b->aborting);
 }
 
-static int by_first_offset(const void *a, const void *b)
-{
-    const struct aborted_txn *x = a, *y = b;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
+ORDER_BY(by_first_offset, struct aborted_txn, first_offset)
 
 void batches_begin(struct batches *b, const struct partition_read *read)
 {

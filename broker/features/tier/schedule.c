@@ -8,6 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
+#include "proto/base/order.h"
 #include "replication/tier/garbage.h"
 
 #define STORE_JOBS_MAX 4 /* half of the workers; retention must not wait behind them */
@@ -143,11 +144,7 @@ static void ask(struct run run, struct slot_key key, bool store_works, struct ru
         vec_push(&runs->list, run);
 }
 
-static int by_turn(const void *a, const void *b)
-{
-    const struct run *x = a, *y = b;
-    return (x->ran_ms > y->ran_ms) - (x->ran_ms < y->ran_ms);
-}
+ORDER_BY(by_turn, struct run, ran_ms)
 
 static bool may_begin(const struct tiers *t, enum tier_task task) HOLDS(t->lock)
 {

@@ -8,6 +8,7 @@
 #include "broker/features/tier/tiers.h"
 #include "broker/node.h"
 #include "coord/image/image_tier.h"
+#include "proto/base/order.h"
 #include "replication/reads.h"
 #include "replication/strays.h"
 
@@ -61,13 +62,7 @@ static void look_at(void *arg, struct replica *r)
     vec_push(&s->list, f);
 }
 
-static int compare_found(const void *a, const void *b)
-{
-    const struct found *x = a;
-    const struct found *y = b;
-    int order = slice_compare(x->topic, y->topic);
-    return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
-}
+ORDER_BY_TWO(compare_found, struct found, topic, index)
 
 static void topics_fill(const struct search *s, int dir, struct describe_log_dirs_result *o)
 {

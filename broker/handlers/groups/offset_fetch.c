@@ -16,6 +16,7 @@
 #include "broker/observe/why/facts.h"
 #include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 
 #define HOLD_MS_MAX         3000 /* a broker that hangs is fenced before this time is over */
 #define HOLD_LOOK_MS        20
@@ -50,12 +51,7 @@ struct rows {
     int count;
 };
 
-static int by_partition(const void *a, const void *b)
-{
-    const struct committed_offset *x = a, *y = b;
-    int order = (x->partition > y->partition) - (x->partition < y->partition);
-    return order != 0 ? order : slice_compare(x->topic, y->topic);
-}
+ORDER_BY_TWO(by_partition, struct committed_offset, partition, topic)
 
 static void rows_sort(const struct rows *rows)
 {

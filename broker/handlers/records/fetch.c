@@ -31,6 +31,7 @@
 #include "broker/node.h"
 #include "coord/image/image_access.h"
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 #include "replication/cold_reads.h"
 #include "replication/tier_reads.h"
 #include "replication/upkeep/first_read.h"
@@ -115,11 +116,7 @@ static void aborted_add(void *arg, int64_t producer_id, int64_t first_offset)
     vec_push(&list->items, one);
 }
 
-static int by_first_offset(const void *a, const void *b)
-{
-    const struct fetch_aborted_transaction *x = a, *y = b;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
+ORDER_BY(by_first_offset, struct fetch_aborted_transaction, first_offset)
 
 /* Takes over the list. It must be sorted by first offset, because clients read it along with the
  * records. */

@@ -7,6 +7,7 @@
 #include "proto/base/buffer.h"
 #include "proto/base/list.h"
 #include "proto/base/map.h"
+#include "proto/base/order.h"
 #include "proto/base/rng.h"
 
 #define EPOCH_NONE     -1
@@ -229,11 +230,7 @@ static void plan_add(struct fetch_plan *plan, struct arena *arena, const struct 
     want->topic = same ? want[-1].topic : arena_copy(arena, want->topic);
 }
 
-static int by_turn(const void *a, const void *b)
-{
-    const struct fetch_want *x = a, *y = b;
-    return (x->turn > y->turn) - (x->turn < y->turn);
-}
+ORDER_BY(by_turn, struct fetch_want, turn)
 
 static void plan_from_session(struct fetch_session *s, struct arena *arena, struct fetch_plan *plan)
 {

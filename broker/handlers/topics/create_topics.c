@@ -16,6 +16,7 @@
 #include "coord/image/topic_name.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
+#include "proto/base/order.h"
 #include "proto/base/rng.h"
 
 #define STRICT_VERSION 6 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
@@ -45,11 +46,7 @@ static void configs_fill(struct request *req, const struct image *img, const str
     }
 }
 
-static int compare_configs(const void *a, const void *b)
-{
-    return slice_compare(((const struct image_config *)a)->name,
-                         ((const struct image_config *)b)->name);
-}
+ORDER_BY(compare_configs, struct image_config, name)
 
 /* The same with validate_only, when the topic does not exist. */
 static void configs_fill_tried(struct request *req, const struct create_topic *c,

@@ -7,6 +7,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
 #include "coord/image/topic_name.h"
+#include "proto/base/order.h"
 
 struct walk {
     struct request *req;
@@ -70,10 +71,7 @@ static void topic_fill(struct walk *w, const struct image_topic *t, int32_t firs
         stop_at(w, t->name, first + count);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
+ORDER_BY_VALUE(compare_names, struct slice)
 
 /* Returns the requested names, or all names, sorted and without duplicates. */
 static struct slice *names_of(struct request *req, int32_t *count)

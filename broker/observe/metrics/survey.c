@@ -7,6 +7,7 @@
 #include "broker/core/coordinators/groups.h"
 #include "broker/features/queues/queue_stats.h"
 #include "broker/self.h"
+#include "proto/base/order.h"
 #include "proto/base/work_queue.h"
 #include "proto/messages.h"
 #include "replication/reads.h"
@@ -74,12 +75,7 @@ static struct survey_partition *partition_add(struct survey *s, const struct ima
     return p;
 }
 
-static int by_topic(const void *a, const void *b)
-{
-    const struct committed_offset *x = a, *y = b;
-    int order = slice_compare(x->topic, y->topic);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ORDER_BY_TWO(by_topic, struct committed_offset, topic, partition)
 
 static void group_read(struct survey *s, struct slice group)
 {

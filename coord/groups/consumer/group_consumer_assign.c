@@ -6,6 +6,7 @@
 
 #include "coord/groups/consumer/assignor.h"
 #include "coord/groups/consumer/group_consumer_internal.h"
+#include "proto/base/order.h"
 
 bool consumer_member_wants(const struct group_consumer *g, const struct consumer_member *m,
                            struct slice topic)
@@ -174,11 +175,7 @@ void consumer_epoch_follow(struct group_consumer *g, bool bump, const struct con
 
 /* --- The assignment --- */
 
-static int compare_numbers(const void *a, const void *b)
-{
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return x < y ? -1 : x > y;
-}
+ORDER_BY_VALUE(compare_numbers, int32_t)
 
 static void numbers_add(struct wanted *w, const struct consumer_names *names,
                         struct assignor_member *out)

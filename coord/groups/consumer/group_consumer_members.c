@@ -2,13 +2,11 @@
 #include <stdlib.h>
 
 #include "coord/groups/consumer/group_consumer_internal.h"
+#include "proto/base/order.h"
 
 /* --- Names --- */
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
+ORDER_BY_VALUE(compare_names, struct slice)
 
 void consumer_names_free(struct consumer_names *names)
 {

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "coord/groups/streams/streams_internal.h"
+#include "proto/base/order.h"
 
 const char *streams_group_state_name(const struct streams_group *g)
 {
@@ -18,10 +19,7 @@ const char *streams_group_state_name(const struct streams_group *g)
 }
 
 /* Also for structs that begin with their name. */
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
+ORDER_BY_VALUE(compare_names, struct slice)
 
 static struct slice *names_copy(struct arena *arena, const struct slice *names, int32_t count)
 {

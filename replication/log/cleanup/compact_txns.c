@@ -3,16 +3,14 @@
 
 #include <stdlib.h>
 
+#include "proto/base/order.h"
+
 struct compact_aborted {
     struct aborted_txn txn;
     bool met; /* this pass has found a batch of it */
 };
 
-static int by_first_offset(const void *a, const void *b)
-{
-    const struct aborted_txn *x = a, *y = b;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
+ORDER_BY(by_first_offset, struct aborted_txn, first_offset)
 
 void compact_txns_init(struct compact_txns *t, const struct aborted_txn *aborted, size_t count,
                        int64_t from)

@@ -12,6 +12,7 @@
 #include "broker/features/mirror/bounds.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/progress.h"
+#include "proto/base/order.h"
 
 #define COPIED         (-2) /* this expire_time_ms marks an offset that a mirror has copied */
 #define GROUPS_AT_ONCE 500
@@ -175,12 +176,7 @@ static void source_read(struct round *r, struct gate_group *waiting, size_t coun
 
 /* --- Comparing --- */
 
-static int row_order(const void *a, const void *b)
-{
-    const struct committed_offset *x = a, *y = b;
-    int order = slice_compare(x->topic, y->topic);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ORDER_BY_TWO(row_order, struct committed_offset, topic, partition)
 
 /* An offset that a client has committed here stays. Only if the topic has returned to follow, the
  * source's later one replaces it. */

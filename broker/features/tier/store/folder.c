@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "broker/features/tier/store/lanes.h"
+#include "proto/base/order.h"
 #include "proto/base/rng.h"
 #include "proto/base/thread.h"
 #include "replication/log/files/fs.h"
@@ -177,10 +178,7 @@ static int get(struct folder *f, struct store_call *call)
 
 /* --- List --- */
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(((const struct store_key *)a)->text, ((const struct store_key *)b)->text);
-}
+ORDER_BY(by_text, struct store_key, text)
 
 /* Keeps one key more than a list has, which shows that there are more. */
 static void keep_first(struct store_call *call)
