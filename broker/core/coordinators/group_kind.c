@@ -67,9 +67,7 @@ void group_kind_free(struct hosted_group *g)
 /* Takes the outcome. Begins a write if one is needed and none is under way, and sends the replies
  * that wait for no write. */
 static void settle(struct groups *gs, struct group_slot *slot, struct slice id,
-                   struct hosted_group *g, struct group_outcome *o) HOLDS(slot->lock);
-static void settle(struct groups *gs, struct group_slot *slot, struct slice id,
-                   struct hosted_group *g, struct group_outcome *o)
+                   struct hosted_group *g, struct group_outcome *o) HOLDS(slot->lock)
 {
     g->unwritten = g->unwritten || o->fx.changed;
     struct group_held held = {o, g->classic.writes + g->unwritten};
@@ -147,9 +145,7 @@ static enum error_code check_turn(struct groups *gs, const struct kind_request *
 }
 
 static void run(struct groups *gs, struct group_slot *slot, struct hosted_group *g,
-                const struct kind_request *r, struct group_wait *wait) HOLDS(slot->lock);
-static void run(struct groups *gs, struct group_slot *slot, struct hosted_group *g,
-                const struct kind_request *r, struct group_wait *wait)
+                const struct kind_request *r, struct group_wait *wait) HOLDS(slot->lock)
 {
     bool is_new = g->kind == NULL;
     if (is_new) {

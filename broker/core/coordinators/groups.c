@@ -52,8 +52,7 @@ struct group_slot *groups_slot(struct groups *gs, struct slice id)
 }
 
 /* Removes all groups from memory and answers their waiting requests. */
-static void slot_clear(struct groups *gs, struct group_slot *slot) HOLDS(slot->lock);
-static void slot_clear(struct groups *gs, struct group_slot *slot)
+static void slot_clear(struct groups *gs, struct group_slot *slot) HOLDS(slot->lock)
 {
     MAP_FOR_EACH (entry, &slot->groups) {
         struct hosted_group *g = entry->value;
@@ -69,8 +68,7 @@ static void slot_clear(struct groups *gs, struct group_slot *slot)
 }
 
 static void slot_follow(struct groups *gs, struct group_slot *slot, const struct image *img)
-    HOLDS(slot->lock);
-static void slot_follow(struct groups *gs, struct group_slot *slot, const struct image *img)
+    HOLDS(slot->lock)
 {
     const struct image_slot *now = &img->slots[slot->number];
     if (now->epoch <= slot->epoch)
@@ -247,9 +245,7 @@ static enum error_code write_error(enum error_code err)
  * requests get an error, and the clients repeat them. */
 static void consumer_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
                                struct hosted_group *g, const struct group_write *w)
-    HOLDS(slot->lock);
-static void consumer_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
-                               struct hosted_group *g, const struct group_write *w)
+    HOLDS(slot->lock)
 {
     struct group_outcome *o = group_outcome_new();
     if (w->err != ERR_NONE)
@@ -266,10 +262,7 @@ static void consumer_persisted(struct groups *gs, struct group_slot *slot, struc
 }
 
 static void classic_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
-                              struct hosted_group *g, const struct group_write *w)
-    HOLDS(slot->lock);
-static void classic_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
-                              struct hosted_group *g, const struct group_write *w)
+                              struct hosted_group *g, const struct group_write *w) HOLDS(slot->lock)
 {
     struct group_outcome *o = group_outcome_new();
     group_classic_persisted(&g->classic, w->number, write_error(w->err), clock_monotonic_ms(),
@@ -303,9 +296,7 @@ static void write_arrived(struct inbox_message *message)
 }
 
 static void submit_group(struct groups *gs, struct group_slot *slot, struct slice id,
-                         struct hosted_group *g, uint64_t number) HOLDS(slot->lock);
-static void submit_group(struct groups *gs, struct group_slot *slot, struct slice id,
-                         struct hosted_group *g, uint64_t number)
+                         struct hosted_group *g, uint64_t number) HOLDS(slot->lock)
 {
     struct group_write *w = mem_zalloc(sizeof(*w));
     *w = (struct group_write){.message.run = write_arrived,
@@ -376,8 +367,7 @@ static void arm(struct groups *gs, int64_t due_ms)
     }
 }
 
-static void slot_revive(struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock);
-static void slot_revive(struct group_slot *slot, int64_t now_ms)
+static void slot_revive(struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock)
 {
     MAP_FOR_EACH (entry, &slot->groups) {
         struct hosted_group *g = entry->value;
@@ -388,9 +378,7 @@ static void slot_revive(struct group_slot *slot, int64_t now_ms)
 }
 
 static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
-                 struct hosted_group *g, int64_t now_ms) HOLDS(slot->lock);
-static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
-                 struct hosted_group *g, int64_t now_ms)
+                 struct hosted_group *g, int64_t now_ms) HOLDS(slot->lock)
 {
     struct group_outcome *o = group_outcome_new();
     if (g->kind != NULL)
@@ -402,8 +390,7 @@ static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
     measure(g);
 }
 
-static void slot_tick(struct groups *gs, struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock);
-static void slot_tick(struct groups *gs, struct group_slot *slot, int64_t now_ms)
+static void slot_tick(struct groups *gs, struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock)
 {
     VEC(struct slice) idle = {0};
     slot->due_ms = GROUP_NEVER;

@@ -9,9 +9,7 @@
 /* Finds the group for a heartbeat. With `make` it creates a new group, or returns a classic one,
  * which the caller can turn into one of the consumer protocol. */
 static enum error_code enter(struct groups *gs, struct group_slot *slot, struct slice id, bool make,
-                             struct hosted_group **g) HOLDS(slot->lock);
-static enum error_code enter(struct groups *gs, struct group_slot *slot, struct slice id, bool make,
-                             struct hosted_group **g)
+                             struct hosted_group **g) HOLDS(slot->lock)
 {
     *g = NULL;
     enum error_code err = group_slot_check(gs, slot);
@@ -67,9 +65,7 @@ static enum error_code heartbeat(struct groups *gs, struct slice id, struct host
 
 static enum error_code heartbeat_apply(struct groups *gs, struct group_slot *slot, struct slice id,
                                        struct hosted_group *g, struct consumer_heartbeat *in)
-    HOLDS(slot->lock);
-static enum error_code heartbeat_apply(struct groups *gs, struct group_slot *slot, struct slice id,
-                                       struct hosted_group *g, struct consumer_heartbeat *in)
+    HOLDS(slot->lock)
 {
     struct group_outcome *o = group_outcome_new();
     enum error_code err = heartbeat(gs, id, g, in, &o->fx);

@@ -30,8 +30,7 @@ struct expiry {
 /* --- Commands --- */
 
 static void encode_put_nothing(const struct group_slot *slot, struct slice id, struct buffer *out)
-    HOLDS(slot->lock);
-static void encode_put_nothing(const struct group_slot *slot, struct slice id, struct buffer *out)
+    HOLDS(slot->lock)
 {
     struct put_group c = {
         .slot = slot->number, .slot_epoch = slot->epoch, .group = id, .value = SLICE_NULL};
@@ -73,9 +72,7 @@ static void deleted(struct request *req, void *arg, enum error_code err, struct 
 }
 
 static enum error_code check_delete(struct groups *gs, struct group_slot *slot, struct slice id,
-                                    struct hosted_group **g) HOLDS(slot->lock);
-static enum error_code check_delete(struct groups *gs, struct group_slot *slot, struct slice id,
-                                    struct hosted_group **g)
+                                    struct hosted_group **g) HOLDS(slot->lock)
 {
     bool offsets = false;
     *g = NULL;
@@ -92,9 +89,7 @@ static enum error_code check_delete(struct groups *gs, struct group_slot *slot, 
 }
 
 static void delete_submit(struct request *req, struct group_slot *slot, struct slice id,
-                          struct deletion *d) HOLDS(slot->lock);
-static void delete_submit(struct request *req, struct group_slot *slot, struct slice id,
-                          struct deletion *d)
+                          struct deletion *d) HOLDS(slot->lock)
 {
     thread_assert(&NET);
     struct buffer group = {0}, offsets = {0};
@@ -111,9 +106,7 @@ static void delete_submit(struct request *req, struct group_slot *slot, struct s
 
 /* Hides the group until the deletion has ended, because the database still has it. */
 static void group_forget(struct groups *gs, struct group_slot *slot, struct slice id,
-                         struct hosted_group *g) HOLDS(slot->lock);
-static void group_forget(struct groups *gs, struct group_slot *slot, struct slice id,
-                         struct hosted_group *g)
+                         struct hosted_group *g) HOLDS(slot->lock)
 {
     /* Members may be waiting for the answer to their leaving. They repeat the request and find no
      * group. */
@@ -148,9 +141,7 @@ void groups_delete(struct groups *gs, struct request *req, struct slice id, requ
 
 static enum error_code check_delete_offsets(struct groups *gs, struct group_slot *slot,
                                             struct slice id, struct hosted_group **g)
-    HOLDS(slot->lock);
-static enum error_code check_delete_offsets(struct groups *gs, struct group_slot *slot,
-                                            struct slice id, struct hosted_group **g)
+    HOLDS(slot->lock)
 {
     enum error_code err = check_delete(gs, slot, id, g);
     if (*g != NULL && !group_commits_offsets(*g))
@@ -204,9 +195,7 @@ static void expired(void *arg, enum error_code err, struct slice value)
 }
 
 static void expire_submit(struct groups *gs, struct group_slot *slot, struct delete_offsets *c,
-                          bool all) HOLDS(slot->lock);
-static void expire_submit(struct groups *gs, struct group_slot *slot, struct delete_offsets *c,
-                          bool all)
+                          bool all) HOLDS(slot->lock)
 {
     struct buffer command = {0};
     c->slot = slot->number;
@@ -251,9 +240,7 @@ static bool has_pending(const struct committed_offset *row, const struct committ
 }
 
 static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice id,
-                        const struct hosted_group *g) HOLDS(slot->lock);
-static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice id,
-                        const struct hosted_group *g)
+                        const struct hosted_group *g) HOLDS(slot->lock)
 {
     struct arena arena;
     struct committed_offset *rows, *pending;

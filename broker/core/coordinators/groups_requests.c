@@ -30,9 +30,7 @@ void group_wait_park(struct group_wait *wait)
 
 /* Finds the group for an event. On an error the caller only has to report it. */
 static enum error_code enter(struct groups *gs, struct group_slot *slot, struct slice id, bool make,
-                             struct hosted_group **g) HOLDS(slot->lock);
-static enum error_code enter(struct groups *gs, struct group_slot *slot, struct slice id, bool make,
-                             struct hosted_group **g)
+                             struct hosted_group **g) HOLDS(slot->lock)
 {
     *g = NULL;
     if (id.size == 0)
@@ -48,9 +46,7 @@ static enum error_code enter(struct groups *gs, struct group_slot *slot, struct 
 /* The same for a JoinGroup. A consumer group or a streams group without members
  * becomes a classic one. */
 static enum error_code enter_join(struct groups *gs, struct group_slot *slot, struct slice id,
-                                  bool make, struct hosted_group **g) HOLDS(slot->lock);
-static enum error_code enter_join(struct groups *gs, struct group_slot *slot, struct slice id,
-                                  bool make, struct hosted_group **g)
+                                  bool make, struct hosted_group **g) HOLDS(slot->lock)
 {
     enum error_code err = enter(gs, slot, id, make, g);
     if (err != ERR_NONE)
@@ -260,10 +256,7 @@ static enum error_code check_kind_commit(const struct groups *gs, const struct h
 
 static enum error_code check_commit(struct groups *gs, struct group_slot *slot,
                                     const struct commit_offsets *c,
-                                    const struct group_committer *who) HOLDS(slot->lock);
-static enum error_code check_commit(struct groups *gs, struct group_slot *slot,
-                                    const struct commit_offsets *c,
-                                    const struct group_committer *who)
+                                    const struct group_committer *who) HOLDS(slot->lock)
 {
     struct slice id = c->group;
     struct hosted_group *g;
@@ -295,8 +288,7 @@ struct commit_wait {
 };
 
 static void committing_add(struct group_slot *slot, struct slice id, intptr_t more)
-    HOLDS(slot->lock);
-static void committing_add(struct group_slot *slot, struct slice id, intptr_t more)
+    HOLDS(slot->lock)
 {
     intptr_t count = (intptr_t)map_find(&slot->committing, id) + more;
     if (count > 0)
@@ -317,9 +309,7 @@ static void commit_done(struct request *req, void *arg, enum error_code err, str
 /* Counts a commit that is under way. commit_done() counts it off and then calls `done`. */
 static struct commit_wait *commit_wait_new(struct request *req, struct group_slot *slot,
                                            struct slice id, request_submitted *done)
-    HOLDS(slot->lock);
-static struct commit_wait *commit_wait_new(struct request *req, struct group_slot *slot,
-                                           struct slice id, request_submitted *done)
+    HOLDS(slot->lock)
 {
     struct commit_wait *wait = arena_need(&req->arena, sizeof(*wait));
     *wait = (struct commit_wait){slot, id, done};
@@ -360,10 +350,7 @@ void groups_commit(struct groups *gs, struct request *req, const struct group_co
  * rebalance. */
 static enum error_code check_txn_commit(struct groups *gs, struct group_slot *slot,
                                         const struct commit_offsets *c,
-                                        const struct group_committer *who) HOLDS(slot->lock);
-static enum error_code check_txn_commit(struct groups *gs, struct group_slot *slot,
-                                        const struct commit_offsets *c,
-                                        const struct group_committer *who)
+                                        const struct group_committer *who) HOLDS(slot->lock)
 {
     if (who->generation < 0 && who->member_id.size == 0 && slice_is_null(who->instance_id)) {
         struct hosted_group *g = NULL;

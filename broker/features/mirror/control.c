@@ -62,8 +62,7 @@ void mirror_control_free(struct mirror_control *m)
 }
 
 static struct mirror_workers *workers_find(struct mirror_control *m, struct slice name)
-    HOLDS(m->lock);
-static struct mirror_workers *workers_find(struct mirror_control *m, struct slice name)
+    HOLDS(m->lock)
 {
     FOR_EACH (c, m->all_workers.items, m->all_workers.count)
         if (!(*c)->ended && slice_equals_text(name, (*c)->name))

@@ -102,8 +102,7 @@ static void offsets_run(void *arg)
     end(&c->offsets);
 }
 
-static void groups_choose(struct mirror_workers *c, struct slice text) HOLDS(c->lock);
-static void groups_choose(struct mirror_workers *c, struct slice text)
+static void groups_choose(struct mirror_workers *c, struct slice text) HOLDS(c->lock)
 {
     char reason[160];
     if (slice_is_null(text) ? c->groups_text == NULL
