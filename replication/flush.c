@@ -224,8 +224,8 @@ static void flush_run(void *arg)
 {
     struct log_dir *dir = arg;
     for (bool again = false;;) {
-        while (!again && sem_wait(&dir->flushers.work) != 0)
-            CHECK(errno == EINTR);
+        if (!again)
+            semaphore_wait(&dir->flushers.work, 1);
         struct replica_entry *e = take(dir);
         again = false;
         if (e == NULL) {

@@ -6,6 +6,7 @@
 #include "broker/core/cluster/peers.h"
 #include "broker/core/requests/proxy.h"
 #include "broker/self.h"
+#include "coord/quorum/pending.h"
 #include "proto/base/clock.h"
 
 #define CLIENT_ID      "millrace-console"
@@ -46,7 +47,6 @@ struct flight {
     enum error_code err;
     int32_t muted_ms;
     bool too_large; /* the answer was dropped */
-    sem_t *landed;
 };
 
 /* --- Connections --- */
@@ -119,7 +119,7 @@ static void land(void *arg, const struct proxy_response *out)
         buffer_append_slice(&f->frame, out->frame);
     else
         f->too_large = true;
-    sem_post(f->landed);
+    sem_post(&f->call->woken);
 }
 
 static void answered(void *arg, int err, const void *response)
@@ -258,12 +258,10 @@ void ask_all(struct call *c, int16_t api_key, struct ask *asks, size_t count, in
                                      .in = {.user = c->user,
                                             .groups = c->groups,
                                             .peer = c->peer,
-                                            .timeout_ms = (int32_t)timeout_ms},
-                                     .landed = &c->woken};
+                                            .timeout_ms = (int32_t)timeout_ms}};
         flight_start(c, api, &asks[i], &flights[i]);
     }
-    for (size_t i = 0; i < count; i++)
-        call_wait(c);
+    semaphore_wait(&c->woken, count);
     for (size_t i = 0; i < count; i++)
         flight_end(c, api, &asks[i], &flights[i]);
     image_unref(img);
@@ -298,21 +296,11 @@ bool ask_has(struct call *c, int64_t count, int64_t wanted)
     return call_ok(c);
 }
 
-static void caught_up(void *arg, enum error_code err, struct slice value)
-{
-    (void)value;
-    struct flight *f = arg;
-    f->err = err;
-    sem_post(f->landed);
-}
-
 /* A command that changes nothing, as in broker/core/requests/catch_up.c. */
 bool ask_catch_up(struct call *c)
 {
-    struct flight f = {.landed = &c->woken};
-    command_encode_delete_topic(&f.frame, &(struct delete_topic){.topic_id = UUID_ZERO});
-    quorum_submit(c->parts->quorum, buffer_slice(&f.frame), ASK_CHANGE_MS / 3, caught_up, &f);
-    call_wait(c);
-    buffer_deinit(&f.frame);
-    return f.err == ERR_UNKNOWN_TOPIC_ID;
+    struct quorum_pending pending;
+    struct delete_topic nothing = {.topic_id = UUID_ZERO};
+    quorum_begin(c->parts->quorum, COMMAND(delete_topic, &nothing), ASK_CHANGE_MS / 3, &pending);
+    return quorum_wait(&pending) == ERR_UNKNOWN_TOPIC_ID;
 }

@@ -188,12 +188,6 @@ void call_scratch_end(struct call *c, struct arena kept)
     c->arena = kept;
 }
 
-void call_wait(struct call *c)
-{
-    while (sem_wait(&c->woken) != 0)
-        continue;
-}
-
 bool call_pause(struct call *c, int64_t ms)
 {
     for (; ms > 0 && !c->console->stopping; ms -= PAUSE_MS_MAX)
@@ -257,7 +251,7 @@ bool call_flush(struct call *c)
     if (c->out.size > 0 || !c->streams) {
         text_mend(&c->out);
         net_call(c->parts->thread, piece_send, c);
-        call_wait(c);
+        semaphore_wait(&c->woken, 1);
         c->sent_ms = clock_monotonic_ms();
     }
     if (c->out.capacity > KEPT_BYTES_MAX)

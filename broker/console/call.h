@@ -115,8 +115,6 @@ void call_scratch_end(struct call *c, struct arena kept);
 /* Sends `out` as the next lines of a stream, and waits until the client has taken them. Returns
  * false if the stream has to end. */
 bool call_flush(struct call *c) MUST_CHECK;
-/* Waits for one post of `woken`. */
-void call_wait(struct call *c);
 /* Returns false if the call has to end. */
 bool call_pause(struct call *c, int64_t ms) MUST_CHECK;
 

@@ -641,7 +641,7 @@ static void later_get(struct wire_reader *r, enum command_kind kind, void *comma
 
 /* The copy is shallow: writing does not change what a field points to. */
 #define COMMAND_ENCODE(KIND, number, level, name, type)                                            \
-    void command_encode_##name(struct buffer *out, const struct type *c)                           \
+    struct buffer *command_encode_##name(struct buffer *out, const struct type *c)                 \
     {                                                                                              \
         struct wire_writer w;                                                                      \
         wire_writer_init(&w, out);                                                                 \
@@ -651,6 +651,7 @@ static void later_get(struct wire_reader *r, enum command_kind kind, void *comma
         fields_##type(&k, &copy);                                                                  \
         later_put(&w, COMMAND_##KIND, &copy);                                                      \
         wire_writer_deinit(&w);                                                                    \
+        return out;                                                                                \
     }
 COMMANDS(COMMAND_ENCODE)
 #undef COMMAND_ENCODE

@@ -629,11 +629,13 @@ struct command {
     };
 };
 
-/* Appends one command: command_encode_create_topic(&buffer, &c), ... */
+/* Appends one command, and returns `out`: command_encode_create_topic(&buffer, &c), ... */
 #define COMMAND_ENCODE(KIND, number, level, name, type)                                            \
-    void command_encode_##name(struct buffer *out, const struct type *c);
+    struct buffer *command_encode_##name(struct buffer *out, const struct type *c);
 COMMANDS(COMMAND_ENCODE)
 #undef COMMAND_ENCODE
+/* Encodes into a new buffer, for a function that frees it: COMMAND(create_topic, &c). */
+#define COMMAND(name, ...) command_encode_##name(&(struct buffer){0}, __VA_ARGS__)
 
 /* Returns 0, -EBADMSG, or -ENOMEM at the arena's limit. It checks the format only, not the
  * meaning. */

@@ -189,8 +189,7 @@ static void form_cluster(struct quorum *q)
         encode_with_users(q, &c, &command);
     else
         command_encode_form_cluster(&command, &c);
-    quorum_submit(q, buffer_slice(&command), 5000, form_done, q);
-    buffer_deinit(&command);
+    quorum_submit(q, &command, 5000, form_done, q);
 }
 
 void quorum_set_cluster_id(struct quorum *q, struct slice cluster_id)

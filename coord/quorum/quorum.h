@@ -149,19 +149,20 @@ bool quorum_address_split(const char *address, char host[QUORUM_ADDRESS_SIZE], i
  * process that was paused may be wrong. Use this before granting a lease. Any thread. */
 bool quorum_leads_surely(const struct quorum *q);
 
-/* Submits a command, encoded with command_encode_*() (command.h). It is copied. Any thread. done()
- * runs on the QUORUM thread, and should only pass the work on.
+/* Submits a command (COMMAND() in command.h), and frees its bytes. Any thread. done() may be NULL.
+ * It runs on the QUORUM thread, and should only pass the work on. To wait, see pending.h.
  *   ERR_REQUEST_TIMED_OUT      no answer within timeout_ms. The command may still take effect in
  *                              the next seconds, but not later
  *   ERR_RECORD_LIST_TOO_LARGE  the command is larger than the log accepts, or the metadata has no
  *                              room for these offsets or this group
  *   ERR_POLICY_VIOLATION       the metadata has no room for this topic or transactional id */
 typedef void quorum_done(void *arg, enum error_code err, struct slice value);
-void quorum_submit(struct quorum *q, struct slice command, int64_t timeout_ms, quorum_done *done,
+void quorum_submit(struct quorum *q, struct buffer *command, int64_t timeout_ms, quorum_done *done,
                    void *arg);
 
 /* The same for a decision of the active controller of this term. It times out as soon as this node
- * no longer leads in that term, because it rests on what a former controller has heard. */
+ * no longer leads in that term, because it rests on what a former controller has heard. With term
+ * 0 it has no such limit. The command is copied. */
 void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command, int64_t timeout_ms,
                            quorum_done *done, void *arg);
 

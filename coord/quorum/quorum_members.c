@@ -233,8 +233,7 @@ static void wanted_submit(struct quorum *q, int voters)
     struct buffer command = {0};
     command_encode_alter_configs(&command, &c);
     q->members.changing = true;
-    quorum_submit(q, buffer_slice(&command), WANTED_TIMEOUT_MS, wanted_done, q);
-    buffer_deinit(&command);
+    quorum_submit(q, &command, WANTED_TIMEOUT_MS, wanted_done, q);
 }
 
 static void handed_over(struct raft_transfer *req)

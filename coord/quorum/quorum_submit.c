@@ -520,10 +520,16 @@ static void submission_arrived(struct inbox_message *message)
     timer_needed(q);
 }
 
-void quorum_submit(struct quorum *q, struct slice command, int64_t timeout_ms, quorum_done *done,
+static void ignore(void *arg, enum error_code err, struct slice value)
+{
+    (void)arg, (void)err, (void)value;
+}
+
+void quorum_submit(struct quorum *q, struct buffer *command, int64_t timeout_ms, quorum_done *done,
                    void *arg)
 {
-    quorum_submit_in_term(q, 0, command, timeout_ms, done, arg);
+    quorum_submit_in_term(q, 0, buffer_slice(command), timeout_ms, done, arg);
+    buffer_deinit(command);
 }
 
 void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command, int64_t timeout_ms,
@@ -534,7 +540,7 @@ void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command,
     s->message.run = submission_arrived;
     s->q = q;
     s->deadline_ms = clock_monotonic_ms() + timeout_ms;
-    s->done = done;
+    s->done = done != NULL ? done : ignore; /* NULL means that it was answered */
     s->arg = arg;
     buffer_append_slice(&s->command, command);
     if (!inbox_post(&q->inbox, &s->message)) {

@@ -74,6 +74,12 @@ int thread_start(pthread_t *thread, struct thread_role *role, const char *name, 
     return 0;
 }
 
+void semaphore_wait(sem_t *s, size_t count)
+{
+    while (count > 0)
+        count -= sem_wait(s) == 0;
+}
+
 void rest_init(struct rest *r)
 {
     atomic_init(&r->ended, false);

@@ -58,6 +58,9 @@ void mutex_deinit(struct mutex *m);
 void mutex_lock(struct mutex *m) TS_(acquire_capability(*m));
 void mutex_unlock(struct mutex *m) TS_(release_capability(*m));
 
+/* Waits for `count` posts, such as one for each answer. A signal does not end the wait. */
+void semaphore_wait(sem_t *s, size_t count);
+
 /* The pauses of a thread that works from time to time. Other threads can end them. */
 struct rest {
     sem_t woken;

@@ -624,8 +624,7 @@ static void mover_run(void *arg)
         if (p == PROGRESS_AWAITED)
             (void)rest_for(&m->rest, LOOK_MS);
         else if (p == PROGRESS_NONE)
-            while (sem_wait(&m->work) != 0)
-                CHECK(errno == EINTR);
+            semaphore_wait(&m->work, 1);
     }
 }
 

@@ -94,10 +94,7 @@ static void tell(struct cordoning *c, struct slice folders, struct slice cordone
                                    .name = slice_from_text(name),
                                    .ops = ops,
                                    .ops_count = ids.size > 0 ? 3 : 2};
-    struct buffer command = {0};
-    command_encode_alter_resource(&command, &alter);
-    quorum_submit(c->quorum, buffer_slice(&command), COMMAND_MS, told, c);
-    buffer_deinit(&command);
+    quorum_submit(c->quorum, COMMAND(alter_resource, &alter), COMMAND_MS, told, c);
 }
 
 void cordoning_apply(struct cordoning *c, const struct image *img, bool complete)

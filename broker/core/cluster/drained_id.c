@@ -19,11 +19,6 @@ static bool is_newcomer(const struct link_parts *parts, const struct image *img)
     return replicas_disk_is_new(parts->replicas) && atomic_load(&parts->self->broker_epoch) < 0;
 }
 
-static void ended(void *arg, enum error_code err, struct slice value)
-{
-    (void)arg, (void)err, (void)value; /* the next hello shows whether the drain has ended */
-}
-
 bool drained_id_take(const struct link_parts *parts)
 {
     struct image *img = quorum_image(parts->quorum);
@@ -41,7 +36,7 @@ bool drained_id_take(const struct link_parts *parts)
     struct buffer command = {0};
     LOG_INFO("this node is empty, and takes the id of a drained broker", "node_id=%d", id);
     command_encode_alter_resource(&command, &alter);
-    quorum_submit(parts->quorum, buffer_slice(&command), COMMAND_MS, ended, NULL);
-    buffer_deinit(&command);
+    /* The next hello shows whether the drain has ended. */
+    quorum_submit(parts->quorum, &command, COMMAND_MS, NULL, NULL);
     return true;
 }

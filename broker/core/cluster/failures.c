@@ -99,10 +99,8 @@ static void report_send(struct failures *f, const struct image *img, struct repl
                          .serves = c.serves};
     c.node_id = f->parts.node_id;
     c.broker_epoch = image_find_broker(img, c.node_id)->epoch;
-    struct buffer command = {0};
-    command_encode_replica_failed(&command, &c);
-    quorum_submit(f->parts.quorum, buffer_slice(&command), f->parts.timeout_ms, report_done, r);
-    buffer_deinit(&command);
+    quorum_submit(f->parts.quorum, COMMAND(replica_failed, &c), f->parts.timeout_ms, report_done,
+                  r);
 }
 
 void failures_damaged(struct failures *f, const struct image *img, struct uuid topic_id,

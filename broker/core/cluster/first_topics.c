@@ -54,19 +54,16 @@ static void answered(void *arg, enum error_code err, struct slice value)
 static void submit(struct first_topics *f, struct buffer *command)
 {
     atomic_fetch_add(&f->asked, 1);
-    quorum_submit(f->quorum, buffer_slice(command), COMMAND_MS, answered, f);
-    buffer_deinit(command);
+    quorum_submit(f->quorum, command, COMMAND_MS, answered, f);
 }
 
 static void create(struct first_topics *f, struct create_topic *c)
 {
-    struct buffer command = {0};
     c->topic_id = rng_system_uuid();
     LOG_INFO("creating a topic of create.topics",
              "topic=" SLICE_FMT " partitions=%d replication_factor=%d", SLICE_ARG(c->name),
              c->partitions, c->replication_factor);
-    command_encode_create_topic(&command, c);
-    submit(f, &command);
+    submit(f, COMMAND(create_topic, c));
 }
 
 static void note(struct first_topics *f, struct slice names)
@@ -74,9 +71,7 @@ static void note(struct first_topics *f, struct slice names)
     struct command_config_op op = {
         .name = FIRST_TOPICS_MADE, .operation = CONFIG_APPEND, .value = names};
     struct alter_configs alter = {.topic = SLICE_NULL, .ops = &op, .ops_count = 1};
-    struct buffer command = {0};
-    command_encode_alter_configs(&command, &alter);
-    submit(f, &command);
+    submit(f, COMMAND(alter_configs, &alter));
 }
 
 /* Every voter is a broker, too, unless it has the role `controller` alone. */

@@ -251,11 +251,6 @@ static void hello_self(struct link *l, const struct broker_hello_request *in, st
     hello_answered(l, 0, &out);
 }
 
-static void told(void *arg, enum error_code err, struct slice value)
-{
-    (void)arg, (void)err, (void)value; /* the next image shows whether the metadata knows it */
-}
-
 /* This node is no broker. `millrace cluster status` must not take it for one that is down. */
 static void tell_that_it_votes(struct link *l, const struct image *img)
 {
@@ -269,8 +264,8 @@ static void tell_that_it_votes(struct link *l, const struct image *img)
             .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
         struct buffer command = {0};
         command_encode_alter_resource(&command, &alter);
-        quorum_submit(l->parts.quorum, buffer_slice(&command), TELL_MS, told, NULL);
-        buffer_deinit(&command);
+        /* The next image shows whether the metadata knows it. */
+        quorum_submit(l->parts.quorum, &command, TELL_MS, NULL, NULL);
     }
 }
 

@@ -92,8 +92,7 @@ static void send_logs(struct log_reports *r, const struct image *img,
     struct buffer command = {0};
     command_encode_report_logs(&command, &c);
     r->under_way++;
-    quorum_submit(r->parts.quorum, buffer_slice(&command), r->parts.timeout_ms, done, s);
-    buffer_deinit(&command);
+    quorum_submit(r->parts.quorum, &command, r->parts.timeout_ms, done, s);
 }
 
 /* Returns false if the image wants no report of this replica, or if its role comes later. It is

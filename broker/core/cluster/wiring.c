@@ -451,11 +451,8 @@ static void proposal_run(struct inbox_message *message)
         .isr_count = p->isr.isr_count,
         .verdict = p->isr.verdict,
     };
-    struct buffer command = {0};
-    command_encode_alter_partition(&command, &c);
-    quorum_submit(parts->quorum, buffer_slice(&command),
+    quorum_submit(parts->quorum, COMMAND(alter_partition, &c),
                   config_number(parts->config, CONFIG_REQUEST_TIMEOUT_MS), proposal_done, p);
-    buffer_deinit(&command);
 }
 
 /* Before the first image there is nothing to report. The failure is found when the roles are taken

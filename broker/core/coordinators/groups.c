@@ -310,8 +310,7 @@ static void submit_group(struct groups *gs, struct group_slot *slot, struct slic
     g->since_ms = self_stamp_ms(gs->parts.self);
     struct put_group to = {.slot = slot->number, .slot_epoch = slot->epoch, .group = id};
     group_encode(gs, g, to, &command);
-    quorum_submit(gs->parts.quorum, buffer_slice(&command), WRITE_MS, write_done, w);
-    buffer_deinit(&command);
+    quorum_submit(gs->parts.quorum, &command, WRITE_MS, write_done, w);
 }
 
 void group_outcome_apply(struct groups *gs, struct group_slot *slot, struct slice id,

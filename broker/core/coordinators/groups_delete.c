@@ -98,10 +98,8 @@ static void delete_submit(struct request *req, struct group_slot *slot, struct s
     encode_put_nothing(slot, id, &group);
     command_encode_delete_offsets(&offsets, &c);
     d->open = 2;
-    request_submit(req, buffer_slice(&group), DELETE_MS, deleted, d);
-    request_submit(req, buffer_slice(&offsets), DELETE_MS, deleted, d);
-    buffer_deinit(&group);
-    buffer_deinit(&offsets);
+    request_submit(req, &group, DELETE_MS, deleted, d);
+    request_submit(req, &offsets, DELETE_MS, deleted, d);
 }
 
 /* Hides the group until the deletion has ended, because the database still has it. */
@@ -171,12 +169,9 @@ void groups_delete_offsets(struct groups *gs, struct request *req, struct delete
     c->partitions_count = count;
     bool submit = err == ERR_NONE && count > 0;
     if (submit) {
-        struct buffer command = {0};
         c->slot = slot->number;
         c->slot_epoch = slot->epoch;
-        command_encode_delete_offsets(&command, c);
-        request_submit(req, buffer_slice(&command), DELETE_MS, done, NULL);
-        buffer_deinit(&command);
+        request_submit(req, COMMAND(delete_offsets, c), DELETE_MS, done, NULL);
     }
     mutex_unlock(&slot->lock);
     if (!submit)
@@ -204,12 +199,12 @@ static void expire_submit(struct groups *gs, struct group_slot *slot, struct del
     if (c->partitions_count > 0) {
         LOG_INFO("offsets expired", "group=" SLICE_FMT " partitions=%d", SLICE_ARG(c->group),
                  c->partitions_count);
-        quorum_submit(gs->parts.quorum, buffer_slice(&command), DELETE_MS, expired, NULL);
+        quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, NULL);
     }
     buffer_clear(&command);
     encode_put_nothing(slot, c->group, &command);
     if (all)
-        quorum_submit(gs->parts.quorum, buffer_slice(&command), DELETE_MS, expired, NULL);
+        quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, NULL);
     buffer_deinit(&command);
 }
 

@@ -333,13 +333,10 @@ void groups_commit(struct groups *gs, struct request *req, const struct group_co
     }
     bool submit = err == ERR_NONE && c->offsets_count > 0;
     if (submit) {
-        struct buffer command = {0};
         c->slot = slot->number;
         c->slot_epoch = slot->epoch;
-        command_encode_commit_offsets(&command, c);
-        request_submit(req, buffer_slice(&command), COMMIT_MS, commit_done,
+        request_submit(req, COMMAND(commit_offsets, c), COMMIT_MS, commit_done,
                        commit_wait_new(req, slot, c->group, done));
-        buffer_deinit(&command);
     }
     mutex_unlock(&slot->lock);
     if (!submit)
@@ -373,13 +370,10 @@ void groups_commit_txn(struct groups *gs, struct request *req, const struct grou
     enum error_code err = check_txn_commit(gs, slot, &c->commit, who);
     bool submit = err == ERR_NONE && c->commit.offsets_count > 0;
     if (submit) {
-        struct buffer command = {0};
         c->commit.slot = slot->number;
         c->commit.slot_epoch = slot->epoch;
-        command_encode_commit_txn_offsets(&command, c);
-        txns_submit(req, buffer_slice(&command), COMMIT_MS, commit_done,
+        txns_submit(req, COMMAND(commit_txn_offsets, c), COMMIT_MS, commit_done,
                     commit_wait_new(req, slot, c->commit.group, done));
-        buffer_deinit(&command);
     }
     mutex_unlock(&slot->lock);
     if (!submit)

@@ -149,8 +149,7 @@ static void shares_create(const struct kind_event *e, const struct partition_set
         c.shares[c.shares_count++] = (struct command_share){
             .topic_id = p->topic, .partition = p->index, .start_offset = p->epoch};
     put_encode(e, &c, &command);
-    quorum_submit(e->gs->parts.quorum, buffer_slice(&command), SUBMIT_MS, created, NULL);
-    buffer_deinit(&command);
+    quorum_submit(e->gs->parts.quorum, &command, SUBMIT_MS, created, NULL);
 }
 
 static void heartbeat_run(void *state, const struct kind_event *e, void *arg)

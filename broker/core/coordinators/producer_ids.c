@@ -70,8 +70,5 @@ void producer_ids_next(struct producer_ids *ids, struct request *req, int64_t ti
     struct producer_id_wait *wait = arena_need(&req->arena, sizeof(*wait));
     *wait = (struct producer_id_wait){ids, done};
     struct allocate_producer_ids c = {.node_id = ids->node_id};
-    struct buffer command = {0};
-    command_encode_allocate_producer_ids(&command, &c);
-    request_submit(req, buffer_slice(&command), timeout_ms, allocated, wait);
-    buffer_deinit(&command);
+    request_submit(req, COMMAND(allocate_producer_ids, &c), timeout_ms, allocated, wait);
 }

@@ -290,7 +290,6 @@ void txn_appends_submit(struct txn_appends *ts)
     partitions_fill(ts, &c);
     command_encode_add_to_txn(&command, &c);
     ts->open++;
-    txns_submit(req, buffer_slice(&command),
-                config_number(ts->all->config, CONFIG_REQUEST_TIMEOUT_MS), answered, ts);
-    buffer_deinit(&command);
+    txns_submit(req, &command, config_number(ts->all->config, CONFIG_REQUEST_TIMEOUT_MS), answered,
+                ts);
 }

@@ -194,11 +194,8 @@ static void complete(struct txn_markers *ms, const struct image *img, struct end
         .start_ms = named ? e->txn->start_ms : 0,
         .slot_epoch = named ? e->slot_epoch : 0,
     };
-    struct buffer bytes = {0};
-    command_encode_complete_txn(&bytes, &command);
-    quorum_submit(ms->parts.quorum, buffer_slice(&bytes), COMPLETE_MS, completed,
+    quorum_submit(ms->parts.quorum, COMMAND(complete_txn, &command), COMPLETE_MS, completed,
                   completion_new(ms, e));
-    buffer_deinit(&bytes);
     waits_over(e);
 }
 

@@ -200,17 +200,20 @@ static void begun(struct request *req, void *arg, enum error_code err, struct sl
 
 static void begin(struct request *req, struct beginning *b)
 {
-    request_submit(req, b->command, b->timeout_ms, begun, b);
+    struct buffer copy = {0};
+    buffer_append_slice(&copy, b->command);
+    request_submit(req, &copy, b->timeout_ms, begun, b);
 }
 
-void txns_submit(struct request *req, struct slice command, int64_t timeout_ms,
+void txns_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
                  request_submitted *done, void *arg)
 {
     struct beginning *b = arena_need(&req->arena, sizeof(*b));
-    *b = (struct beginning){.command = arena_copy(&req->arena, command),
+    *b = (struct beginning){.command = arena_copy(&req->arena, buffer_slice(command)),
                             .timeout_ms = timeout_ms,
                             .done = done,
                             .arg = arg};
+    buffer_deinit(command);
     begin(req, b);
 }
 
@@ -238,8 +241,7 @@ static void submit(struct txns *ts, struct slice id, struct buffer *command)
 {
     struct order *o = mem_zalloc(sizeof(*o));
     *o = (struct order){.ts = ts, .id = copy_of(id)};
-    quorum_submit(ts->parts.quorum, buffer_slice(command), COMMAND_MS, ordered, o);
-    buffer_deinit(command);
+    quorum_submit(ts->parts.quorum, command, COMMAND_MS, ordered, o);
 }
 
 static void time_out(struct txns *ts, const struct txn *t)

@@ -59,7 +59,7 @@ void txns_await_end(struct txns *ts, struct request *req, struct slice id,
 /* Submits a command that may begin a transaction. The COMPLETE_TXN of the transaction before may
  * still be under way. If another node submitted it, this command may be applied first, and fails
  * with CONCURRENT_TRANSACTIONS. It is then submitted again, a limited number of times. */
-void txns_submit(struct request *req, struct slice command, int64_t timeout_ms,
+void txns_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
                  request_submitted *done, void *arg) ON(NET);
 
 /* Returns the error code for a client, for an error of the quorum. `fencing_known` says whether

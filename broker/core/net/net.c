@@ -260,7 +260,6 @@ void net_call_wait(struct net_thread *thread, void (*fn)(void *arg), void *arg)
     sem_init(&done, 0, 0);
     struct net_call_message call = {.message.run = call_run, .fn = fn, .arg = arg, .done = &done};
     if (inbox_post(&thread->inbox, &call.message))
-        while (sem_wait(&done) != 0)
-            CHECK(errno == EINTR);
+        semaphore_wait(&done, 1);
     sem_destroy(&done);
 }

@@ -28,9 +28,6 @@ bool request_catch_up(struct request *req)
         return false;
     req->caught_up = true;
     struct delete_topic nothing = {.topic_id = UUID_ZERO};
-    struct buffer command = {0};
-    command_encode_delete_topic(&command, &nothing);
-    request_submit(req, buffer_slice(&command), timeout_ms, submitted, NULL);
-    buffer_deinit(&command);
+    request_submit(req, COMMAND(delete_topic, &nothing), timeout_ms, submitted, NULL);
     return true;
 }

@@ -585,7 +585,7 @@ static void command_done(void *arg, enum error_code err, struct slice value)
     net_post(call->thread, &call->message);
 }
 
-void request_submit(struct request *req, struct slice command, int64_t timeout_ms,
+void request_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
                     request_submitted *done, void *arg)
 {
     struct request_call *call = call_new(req);

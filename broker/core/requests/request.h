@@ -158,7 +158,7 @@ bool request_interrupt(struct request *req) ON(NET);
  * still take effect. */
 typedef void request_submitted(struct request *req, void *arg, enum error_code err,
                                struct slice value);
-void request_submit(struct request *req, struct slice command, int64_t timeout_ms,
+void request_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
                     request_submitted *done, void *arg) ON(NET);
 
 /* Keeps the request alive for a callback of another module. That module calls request_resume() on

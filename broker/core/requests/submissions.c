@@ -89,8 +89,7 @@ static void submit(struct request *req, struct submission *one, struct buffer *c
 {
     thread_assert(&NET);
     one->all->open++;
-    request_submit(req, buffer_slice(command), one->all->timeout_ms, submitted, one);
-    buffer_deinit(command);
+    request_submit(req, command, one->all->timeout_ms, submitted, one);
 }
 
 void submissions_add(struct request *req, struct submissions *s, struct buffer *command,

@@ -236,7 +236,6 @@ static bool skips_submit(struct action *a)
     struct mirror_task *task = a->task;
     struct note_mirrored c = {TASK_ARRAY(task, struct mirror_note, a->in->settings_count), 0};
     struct progress progress;
-    struct buffer command = {0};
     if (a->in->topics_count != 1 || a->count != 1)
         return task_problem(task, "--from needs the name of one topic that is stopped or paused.");
     progress_gather(task, a->topics, 1, false, &progress);
@@ -253,8 +252,7 @@ static bool skips_submit(struct action *a)
     if (c.notes_count < a->in->settings_count)
         return task_problem(
             task, "--from needs partitions that have a leader, and offsets above their ends here.");
-    command_encode_note_mirrored(&command, &c);
-    task_submit(task, &command, "skip records of topic", a->topics[0]->name);
+    task_submit(task, COMMAND(note_mirrored, &c), "skip records of topic", a->topics[0]->name);
     return task_wait(task);
 }
 

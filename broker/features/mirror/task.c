@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "coord/quorum/pending.h"
+
 #define SOURCE_MS      8000
 #define PEER_MS        3000
 #define COMMAND_MS     8000
@@ -30,13 +32,6 @@ void task_init(struct mirror_task *task, const struct mirror_control_parts *part
 {
     *task = (struct mirror_task){.parts = parts, .thread = net_data_thread(parts->net, 0)};
     sem_init(&task->answered, 0, 0);
-    sem_init(&task->applied, 0, 0);
-}
-
-static void await(struct mirror_task *task, size_t count)
-{
-    while (count > 0)
-        count -= sem_wait(&task->answered) == 0;
 }
 
 static void disconnect(void *arg)
@@ -91,7 +86,6 @@ void task_deinit(struct mirror_task *task)
     vec_deinit(&task->submitted);
     buffer_deinit(&task->connected);
     sem_destroy(&task->answered);
-    sem_destroy(&task->applied);
 }
 
 bool task_refresh(struct mirror_task *task)
@@ -355,7 +349,7 @@ static bool ask(struct mirror_task *task, int16_t api_key, struct question *ques
         asking.all[i] = (struct asked){task, api_find(api_key), &questions[i], .version = -1};
     if (asking.count > 0)
         net_call_wait(task->thread, send_all, &asking);
-    await(task, asking.count);
+    semaphore_wait(&task->answered, asking.count);
     for (size_t i = 0; i < asking.count; i++) {
         struct asked *a = &asking.all[i];
         questions[i].out = a->version >= 0 ? answer_decode(task, a) : NULL;
@@ -412,34 +406,22 @@ struct question *task_ask_each(struct mirror_task *task, const struct metadata_r
 /* --- Commands --- */
 
 struct submitted {
-    sem_t *applied;
+    struct quorum_pending pending;
     const char *what;
     struct slice name;
-    enum error_code err;
-    char reason[200];
 };
 
-static void applied(void *arg, enum error_code err, struct slice value)
+static void refused(struct mirror_task *task, const struct submitted *s, const char *reason)
 {
-    struct submitted *s = arg;
-    s->err = err;
-    if (err != ERR_NONE)
-        snprintf(s->reason, sizeof(s->reason), SLICE_FMT,
-                 SLICE_ARG(value.size > 0 ? value : slice_from_text(error_name(err))));
-    sem_post(s->applied);
+    task->refused = true;
+    task_problem(task, "Could not %s " SLICE_FMT ": %s.", s->what, SLICE_ARG(s->name), reason);
 }
 
 static void commands_await(struct mirror_task *task)
 {
-    for (size_t left = task->submitted.count; left > 0;)
-        left -= sem_wait(&task->applied) == 0;
-    FOR_EACH (it, task->submitted.items, task->submitted.count) {
-        const struct submitted *s = *it;
-        task->refused = task->refused || s->err != ERR_NONE;
-        if (s->err != ERR_NONE)
-            task_problem(task, "Could not %s " SLICE_FMT ": %s.", s->what, SLICE_ARG(s->name),
-                         s->reason);
-    }
+    FOR_EACH (s, task->submitted.items, task->submitted.count)
+        if (quorum_wait(&(*s)->pending) != ERR_NONE)
+            refused(task, *s, (*s)->pending.reason);
     vec_clear(&task->submitted);
 }
 
@@ -450,14 +432,14 @@ void task_submit(struct mirror_task *task, struct buffer *command, const char *w
     CHECK(!task->dry);
     if (task->submitted.count == COMMANDS_AHEAD)
         commands_await(task);
-    *s = (struct submitted){
-        .applied = &task->applied, .what = what, .name = arena_copy(&task->arena, name)};
+    *s = (struct submitted){.what = what, .name = arena_copy(&task->arena, name)};
+    if (task->canceled) {
+        refused(task, s, error_name(ERR_REQUEST_TIMED_OUT));
+        buffer_deinit(command);
+        return;
+    }
     vec_push(&task->submitted, s);
-    if (task->canceled)
-        applied(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
-    else
-        quorum_submit(task->parts->quorum, buffer_slice(command), COMMAND_MS, applied, s);
-    buffer_deinit(command);
+    quorum_begin(task->parts->quorum, command, COMMAND_MS, &s->pending);
 }
 
 bool task_wait(struct mirror_task *task)

@@ -55,7 +55,7 @@ struct mirror_task {
     /* private */
     struct net_thread *thread;
     VEC(struct image *) images;
-    sem_t answered, applied;
+    sem_t answered;
     struct buffer connected; /* name, addresses and cluster id of `source` */
     struct source *source;   /* NET only */
     struct map clients;      /* NET only; node id -> struct client */

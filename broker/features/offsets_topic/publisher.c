@@ -235,11 +235,6 @@ static void parts_reset(struct publisher *p, const struct image_topic *t)
     p->parts = t != NULL ? mem_zalloc(sizeof(*p->parts) * (size_t)p->parts_count) : NULL;
 }
 
-static void grown(void *arg, enum error_code err, struct slice value)
-{
-    (void)arg, (void)err, (void)value; /* a later image shows whether the replicas were added */
-}
-
 /* Adds replicas to the partitions that this node leads. Returns true if none needs any. */
 static bool topic_grow(struct publisher *p, const struct image_topic *t)
 {
@@ -252,7 +247,8 @@ static bool topic_grow(struct publisher *p, const struct image_topic *t)
         done = false;
         if (due) {
             p->grown_ms = now_ms;
-            quorum_submit(p->quorum, buffer_slice(&command), RETRY_MS, grown, NULL);
+            /* A later image shows whether the replicas were added. */
+            quorum_submit(p->quorum, &command, RETRY_MS, NULL, NULL);
         }
         buffer_deinit(&command);
     }

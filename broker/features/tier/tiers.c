@@ -9,6 +9,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
+#include "coord/quorum/pending.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -56,31 +57,15 @@ static void hands_call(void *arg, enum store_op op, struct store_call *calls, in
     mutex_unlock(&t->lock);
 }
 
-struct submitted {
-    sem_t ended;
-    enum error_code err;
-};
-
-static void submitted(void *arg, enum error_code err, struct slice value)
-{
-    (void)value;
-    struct submitted *s = arg;
-    s->err = err;
-    sem_post(&s->ended);
-}
-
 enum error_code tiers_submit(struct tiers *t, struct buffer *command)
 {
-    struct submitted s = {.err = ERR_REQUEST_TIMED_OUT};
-    CHECK(sem_init(&s.ended, 0, 0) == 0);
-    if (!atomic_load(&t->stopping)) {
-        quorum_submit(t->parts.quorum, buffer_slice(command), COMMIT_MS, submitted, &s);
-        while (sem_wait(&s.ended) != 0)
-            continue;
+    struct quorum_pending pending;
+    if (atomic_load(&t->stopping)) {
+        buffer_deinit(command);
+        return ERR_REQUEST_TIMED_OUT;
     }
-    sem_destroy(&s.ended);
-    buffer_deinit(command);
-    return s.err;
+    quorum_begin(t->parts.quorum, command, COMMIT_MS, &pending);
+    return quorum_wait(&pending);
 }
 
 enum error_code tiers_set(struct tiers *t, const char *name, int64_t number)
@@ -110,11 +95,6 @@ static enum error_code hands_commit(void *arg, const struct tier_change *c)
     return tiers_submit(arg, &command);
 }
 
-static void forget(void *arg, enum error_code err, struct slice value)
-{
-    (void)arg, (void)err, (void)value;
-}
-
 void tiers_raise_start(struct quorum *quorum, struct replica *r, int64_t offset, int64_t timeout_ms)
 {
     struct replica_view view = replica_view(r);
@@ -127,8 +107,7 @@ void tiers_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
                                                                .leader_epoch = view.leader_epoch,
                                                                .version = TIER_RAISE_START,
                                                                .start_offset = offset});
-    quorum_submit(quorum, buffer_slice(&command), timeout_ms, forget, NULL);
-    buffer_deinit(&command);
+    quorum_submit(quorum, &command, timeout_ms, NULL, NULL);
 }
 
 static struct tier_cleaner cleaner_of(const struct tiers *t, const struct image *img)

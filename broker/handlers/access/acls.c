@@ -144,9 +144,7 @@ HANDLER(create_acls)
     if (c.acls_count > ACLS_MAX) {
         created(req, out, ERR_POLICY_VIOLATION, SLICE("More than 10000 ACLs in one request"));
     } else if (c.acls_count > 0) {
-        struct buffer command = {0};
-        command_encode_create_acls(&command, &c);
-        submissions_add_custom(req, all, &command, created, out);
+        submissions_add_custom(req, all, COMMAND(create_acls, &c), created, out);
     }
     submissions_end(req, all);
 }

@@ -232,9 +232,7 @@ HANDLER(alter_client_quotas)
         }
         if (in->validate_only)
             continue;
-        struct buffer command = {0};
-        command_encode_alter_resource(&command, &c);
-        submissions_add(req, all, &command, &o->error_code, &o->error_message);
+        submissions_add(req, all, COMMAND(alter_resource, &c), &o->error_code, &o->error_message);
     }
     map_deinit(&entities);
     submissions_end(req, all);

@@ -216,14 +216,12 @@ static void expire_after(struct request *req, struct slice hmac, int64_t period_
         request_reply(req);
         return;
     }
-    struct buffer command = {0};
     struct expire_token c = {.id = token->id, .time_ms = self_wall_ms(&req->node->self)};
     c.expiry_ms = period_ms < 0 ? -1 : delegation_expiry_ms(token, period_ms, c.time_ms);
     *answer.expiry_ms = period_ms < 0 ? c.time_ms : c.expiry_ms;
     struct expiry *kept = arena_need(&req->arena, sizeof(*kept));
     *kept = answer;
-    command_encode_expire_token(&command, &c);
-    submit(req, &command, expiry_set, kept);
+    submit(req, COMMAND(expire_token, &c), expiry_set, kept);
 }
 
 HANDLER(renew_delegation_token)

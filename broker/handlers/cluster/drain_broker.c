@@ -72,18 +72,14 @@ static void setting_submit(struct request *req, int32_t node_id, bool wanted,
                                .name = arena_printf(&req->arena, "%d", node_id),
                                .ops = &op,
                                .ops_count = 1};
-    struct buffer command = {0};
-    command_encode_alter_resource(&command, &c);
-    submit(req, &command, out);
+    submit(req, COMMAND(alter_resource, &c), out);
 }
 
 static void unregister_submit(struct request *req, int32_t node_id,
                               struct drain_broker_response *out)
 {
     struct broker_change c = {.node_id = node_id, .broker_epoch = -1};
-    struct buffer command = {0};
-    command_encode_unregister_broker(&command, &c);
-    submit(req, &command, out);
+    submit(req, COMMAND(unregister_broker, &c), out);
 }
 
 HANDLER(drain_broker)

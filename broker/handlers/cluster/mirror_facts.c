@@ -143,6 +143,5 @@ HANDLER(mirror_facts)
         return;
     }
     command_encode_note_mirrored(&command, &(struct note_mirrored){0});
-    request_submit(req, buffer_slice(&command), CURRENT_MS, is_current, NULL);
-    buffer_deinit(&command);
+    request_submit(req, &command, CURRENT_MS, is_current, NULL);
 }

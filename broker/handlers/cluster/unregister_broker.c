@@ -17,8 +17,7 @@ HANDLER(unregister_broker)
     int64_t timeout_ms = config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS);
     struct submissions *all = submissions_new(req, timeout_ms, request_reply);
     struct broker_change c = {.node_id = in->broker_id, .broker_epoch = -1};
-    struct buffer command = {0};
-    command_encode_unregister_broker(&command, &c);
-    submissions_add(req, all, &command, &out->error_code, &out->error_message);
+    submissions_add(req, all, COMMAND(unregister_broker, &c), &out->error_code,
+                    &out->error_message);
     submissions_end(req, all);
 }

@@ -92,9 +92,7 @@ static void submit(struct request *req, const struct update_features_request *in
             in->feature_updates[i].feature, CONFIG_SET,
             arena_printf(&req->arena, "%d", in->feature_updates[i].max_version_level)};
     struct submissions *all = submissions_new(req, in->timeout_ms, finish);
-    struct buffer command = {0};
-    command_encode_alter_resource(&command, &c);
-    submissions_add(req, all, &command, &out->error_code, &out->error_message);
+    submissions_add(req, all, COMMAND(alter_resource, &c), &out->error_code, &out->error_message);
     submissions_end(req, all);
 }
 

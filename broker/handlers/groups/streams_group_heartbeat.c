@@ -115,9 +115,7 @@ static void create(struct request *req, struct submissions *all, int32_t i)
         s->messages[i] = arena_text(&req->arena, reason);
         return;
     }
-    struct buffer command = {0};
-    command_encode_create_topic(&command, &c);
-    submissions_add_custom(req, all, &command, submitted, &s->beat.missing[i]);
+    submissions_add_custom(req, all, COMMAND(create_topic, &c), submitted, &s->beat.missing[i]);
 }
 
 /* A client that may not create all of them creates none. */

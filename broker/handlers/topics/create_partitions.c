@@ -86,9 +86,8 @@ HANDLER(create_partitions)
         command_fill(req, &in->topics[i], &c);
         if (settle_early(req, &named, &c, o))
             continue;
-        struct buffer command = {0};
-        command_encode_create_partitions(&command, &c);
-        submissions_add(req, all, &command, &o->error_code, &o->error_message);
+        submissions_add(req, all, COMMAND(create_partitions, &c), &o->error_code,
+                        &o->error_message);
     }
     map_deinit(&named);
     submissions_end(req, all);

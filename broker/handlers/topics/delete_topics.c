@@ -96,9 +96,7 @@ static void delete_one(struct request *req, struct submissions *all, const struc
     o->name = topic->name;
     o->topic_id = topic->id;
     struct delete_topic c = {.topic_id = topic->id};
-    struct buffer command = {0};
-    command_encode_delete_topic(&command, &c);
-    submissions_add(req, all, &command, &o->error_code, &o->error_message);
+    submissions_add(req, all, COMMAND(delete_topic, &c), &o->error_code, &o->error_message);
 }
 
 static bool all_exist(const struct request *req, int32_t count)

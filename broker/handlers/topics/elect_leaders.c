@@ -189,9 +189,7 @@ HANDLER(elect_leaders)
     if (count > 0) {
         struct elect_leaders c = {
             .unclean = unclean, .partitions = e->partitions, .partitions_count = count};
-        struct buffer command = {0};
-        command_encode_elect_leaders(&command, &c);
-        submissions_add_custom(req, all, &command, elected, e);
+        submissions_add_custom(req, all, COMMAND(elect_leaders, &c), elected, e);
     }
     submissions_end(req, all);
 }

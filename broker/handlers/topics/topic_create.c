@@ -24,7 +24,5 @@ void topic_create_default(struct request *req, struct submissions *all, const st
     /* The client does not see a quota error for an automatic creation, so it is slowed down
      * afterwards instead. */
     CHECK(request_count_partitions(req, INT16_MAX, c.partitions) == ERR_NONE);
-    struct buffer command = {0};
-    command_encode_create_topic(&command, &c);
-    submissions_add_custom(req, all, &command, done, (void *)name);
+    submissions_add_custom(req, all, COMMAND(create_topic, &c), done, (void *)name);
 }

@@ -34,10 +34,7 @@ HANDLER(add_offsets_to_txn)
         .now_ms = self_stamp_ms(&req->node->self),
         .slot_epoch = txns_slot_epoch(req, in->transactional_id),
     };
-    struct buffer command = {0};
     txns_note(req->node->txns, req, &c.producer);
-    command_encode_add_to_txn(&command, &c);
-    request_submit(req, buffer_slice(&command),
+    request_submit(req, COMMAND(add_to_txn, &c),
                    config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), added, NULL);
-    buffer_deinit(&command);
 }

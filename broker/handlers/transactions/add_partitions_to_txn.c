@@ -131,9 +131,8 @@ static void add(struct request *req, struct adding *a)
         c.slot_epoch = txns_slot_epoch(req, a->in.transactional_id);
         command_encode_add_to_txn(&command, &c);
         a->all->open++;
-        request_submit(req, buffer_slice(&command),
-                       config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), added, a);
-        buffer_deinit(&command);
+        request_submit(req, &command, config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS),
+                       added, a);
     }
 }
 

@@ -61,9 +61,6 @@ HANDLER(end_txn)
         .now_ms = self_stamp_ms(&req->node->self),
         .slot_epoch = txns_slot_epoch(req, in->transactional_id),
     };
-    struct buffer command = {0};
-    command_encode_end_txn(&command, &c);
-    request_submit(req, buffer_slice(&command),
+    request_submit(req, COMMAND(end_txn, &c),
                    config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), ended, NULL);
-    buffer_deinit(&command);
 }

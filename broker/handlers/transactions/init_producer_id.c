@@ -57,7 +57,6 @@ static void initialized(struct request *req, void *arg, enum error_code err, str
 static void initialize(struct request *req)
 {
     const struct init_producer_id_request *in = req->in;
-    struct buffer command = {0};
     struct init_txn_producer c = {
         .transactional_id = in->transactional_id,
         .timeout_ms = in->transaction_timeout_ms,
@@ -66,10 +65,8 @@ static void initialize(struct request *req)
         .now_ms = self_stamp_ms(&req->node->self),
         .slot_epoch = txns_slot_epoch(req, in->transactional_id),
     };
-    command_encode_init_txn_producer(&command, &c);
-    request_submit(req, buffer_slice(&command),
+    request_submit(req, COMMAND(init_txn_producer, &c),
                    config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), initialized, NULL);
-    buffer_deinit(&command);
 }
 
 static enum error_code check(const struct request *req, const struct init_producer_id_request *in)

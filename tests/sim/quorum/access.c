@@ -81,7 +81,7 @@ void access_step(struct member *m)
     g->asked = m;
     m->waiting++;
     encode(&command, g);
-    quorum_submit(m->q, buffer_slice(&command), COMMAND_TIMEOUT_MS, done, g);
+    quorum_submit_in_term(m->q, 0, buffer_slice(&command), COMMAND_TIMEOUT_MS, done, g);
     buffer_deinit(&command);
 }
 

@@ -96,7 +96,7 @@ static void submit(struct member *m, enum command_kind kind, struct buffer *comm
                           .id_before = largest_id(),
                           .sent_ms = world->now_ms};
     m->waiting++;
-    quorum_submit(m->q, buffer_slice(command), COMMAND_TIMEOUT_MS, done, r);
+    quorum_submit_in_term(m->q, 0, buffer_slice(command), COMMAND_TIMEOUT_MS, done, r);
     buffer_deinit(command);
 }
 

@@ -38,10 +38,8 @@ struct slice ledger_get(struct mirror_task *task, enum ledger_kind kind, struct 
 
 static void submit(struct mirror_task *task, struct alter_resource c)
 {
-    struct buffer command = {0};
     c.kind = RESOURCE_MIRROR_LEDGER;
-    command_encode_alter_resource(&command, &c);
-    task_submit(task, &command, "note the work of mirror", task->name);
+    task_submit(task, COMMAND(alter_resource, &c), "note the work of mirror", task->name);
 }
 
 void ledger_put(struct mirror_task *task, enum ledger_kind kind, struct slice thing,

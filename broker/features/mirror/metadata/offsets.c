@@ -281,7 +281,6 @@ static void group_write(struct round *r, struct found *g, const struct progress 
     int slot = image_slot_of(g->id);
     struct commit_offsets c = {slot, task->img->slots[slot].epoch, g->id,
                                TASK_ARRAY(task, struct command_offset, g->changed_count), 0};
-    struct buffer command = {0};
     FOR_EACH (row, g->changed, g->changed_count) {
         const struct offset_fetch_group_partition *there = row->there;
         const struct mirror_progress_partition *p =
@@ -308,8 +307,7 @@ static void group_write(struct round *r, struct found *g, const struct progress 
     }
     if (c.offsets_count == 0)
         return;
-    command_encode_commit_offsets(&command, &c);
-    task_submit(task, &command, "copy the offsets of group", g->id);
+    task_submit(task, COMMAND(commit_offsets, &c), "copy the offsets of group", g->id);
 }
 
 static bool has_following_offsets(struct mirror_task *task, struct slice id)

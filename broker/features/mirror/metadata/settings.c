@@ -118,7 +118,6 @@ static void topic_follow(struct mirror_task *task, const struct image_topic *top
     struct image_config *wanted = settings_wanted(task, topic, source, &count);
     struct alter_configs c = {topic->name,
                               .ops = TASK_ARRAY(task, struct command_config_op, count)};
-    struct buffer command = {0};
     FOR_EACH (it, wanted, count) {
         if (keeps && begins_with_any(it->name, (const char *[]){"retention."}, 1))
             continue;
@@ -131,8 +130,7 @@ static void topic_follow(struct mirror_task *task, const struct image_topic *top
     }
     if (c.ops_count == 0)
         return;
-    command_encode_alter_configs(&command, &c);
-    task_submit(task, &command, "change the settings of topic", topic->name);
+    task_submit(task, COMMAND(alter_configs, &c), "change the settings of topic", topic->name);
 }
 
 bool settings_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count)

@@ -65,9 +65,7 @@ static struct mirror_topic command_of(struct mirror_task *task,
 
 static void submit(struct mirror_task *task, const struct mirror_topic *c, const char *what)
 {
-    struct buffer command = {0};
-    command_encode_mirror_topic(&command, c);
-    task_submit(task, &command, what, c->create.name);
+    task_submit(task, COMMAND(mirror_topic, c), what, c->create.name);
 }
 
 /* A topic gets its settings with its creation. Otherwise a default could delete its first records.

@@ -40,7 +40,6 @@ struct promotion {
 void states_change(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                    struct change_mirrored c)
 {
-    struct buffer command = {0};
     c.mirror = task->name;
     c.time_ms = self_wall_ms(task->parts->self);
     c.reason = slice_of(c.reason.size > 0 ? c.reason.data : (const uint8_t *)"",
@@ -51,8 +50,7 @@ void states_change(struct mirror_task *task, const struct image_topic **topics, 
         for (int32_t i = 0; i < count; i++)
             c.topics[i].topic_id = topics[i]->id;
     }
-    command_encode_change_mirrored(&command, &c);
-    task_submit(task, &command, "change the topics of mirror", task->name);
+    task_submit(task, COMMAND(change_mirrored, &c), "change the topics of mirror", task->name);
 }
 
 int64_t promote_begin(struct mirror_task *task, const struct image_topic **topics, int32_t count,

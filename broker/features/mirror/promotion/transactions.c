@@ -36,7 +36,6 @@ static bool some_copy(struct mirror_task *task, int32_t broker,
         .coordinator_epoch = coordinator_epoch,
         .replaces = offsets_have_returned(task),
         .txns = TASK_ARRAY(task, struct command_imported_txn, out->transaction_states_count)};
-    struct buffer command = {0};
     FOR_EACH (t, out->transaction_states, out->transaction_states_count) {
         if (t->error_code == ERR_TRANSACTIONAL_ID_NOT_FOUND)
             continue;
@@ -49,8 +48,8 @@ static bool some_copy(struct mirror_task *task, int32_t broker,
                 {t->transactional_id, t->producer_id, t->producer_epoch},
                 t->transaction_timeout_ms};
     }
-    command_encode_import_txns(&command, &c);
-    task_submit(task, &command, "take over the transactional ids of mirror", task->name);
+    task_submit(task, COMMAND(import_txns, &c), "take over the transactional ids of mirror",
+                task->name);
     return true;
 }
 
@@ -60,7 +59,6 @@ bool transactions_copy(struct mirror_task *task, const struct metadata_response 
     struct list_transactions_request all = {.duration_filter = -1};
     struct import_txns epoch_only = {self_stamp_ms(task->parts->self), coordinator_epoch,
                                      .txns_count = 0};
-    struct buffer command = {0};
     FOR_EACH (q, task_ask_each(task, m, API_LIST_TRANSACTIONS, &all), m->brokers_count) {
         const struct list_transactions_response *out = q->out;
         if (out == NULL)
@@ -78,8 +76,8 @@ bool transactions_copy(struct mirror_task *task, const struct metadata_response 
         }
     }
     if (coordinator_epoch >= 0) { /* also if the mirror's user may see no id */
-        command_encode_import_txns(&command, &epoch_only);
-        task_submit(task, &command, "take over the transactional ids of mirror", task->name);
+        task_submit(task, COMMAND(import_txns, &epoch_only),
+                    "take over the transactional ids of mirror", task->name);
     }
     return task_wait(task);
 }

@@ -20,7 +20,6 @@ void watch_hold(struct mirror_task *task, const struct image_topic *topic, const
                 int32_t count)
 {
     struct note_mirrored c = {TASK_ARRAY(task, struct mirror_note, topic->partitions_count), 0};
-    struct buffer command = {0};
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         int64_t held = topic_mirror_partition(topic, i).held_offset;
         int64_t offset = offsets == NULL                ? -1
@@ -32,8 +31,7 @@ void watch_hold(struct mirror_task *task, const struct image_topic *topic, const
     }
     if (c.notes_count == 0)
         return;
-    command_encode_note_mirrored(&command, &c);
-    task_submit(task, &command, "keep the way back open for topic", topic->name);
+    task_submit(task, COMMAND(note_mirrored, &c), "keep the way back open for topic", topic->name);
 }
 
 static int64_t beyond_ends(const struct image_topic *topic, const struct source_ends *ends)

@@ -132,15 +132,9 @@ enum error_code copy_step(const struct mirrors *ms, const struct fetcher_key *ke
 
 /* --- Commands. They are not waited for: a copy that still needs one asks again --- */
 
-static void submitted(void *arg, enum error_code err, struct slice value)
-{
-    (void)arg, (void)err, (void)value;
-}
-
 static void submit(struct mirrors *ms, struct buffer *command)
 {
-    quorum_submit(ms->parts.quorum, buffer_slice(command), REQUEST_MS, submitted, NULL);
-    buffer_deinit(command);
+    quorum_submit(ms->parts.quorum, command, REQUEST_MS, NULL, NULL);
 }
 
 static void note_add(struct mirrors *ms, const struct fetcher_key *key, struct mirror_note note)
@@ -164,9 +158,7 @@ static void notes_submit(struct mirrors *ms)
     for (size_t at = 0; at < ms->notes.count; at += NOTES_MAX) {
         struct note_mirrored c = {ms->notes.items + at,
                                   (int32_t)MIN(ms->notes.count - at, (size_t)NOTES_MAX)};
-        struct buffer command = {0};
-        command_encode_note_mirrored(&command, &c);
-        submit(ms, &command);
+        submit(ms, COMMAND(note_mirrored, &c));
     }
     vec_deinit(&ms->notes);
 }
@@ -193,9 +185,7 @@ void topic_stop(struct copied_topic *t, const char *fmt, ...)
                                 .time_ms = clock_wall_ms(),
                                 .topics = &topic,
                                 .topics_count = 1};
-    struct buffer command = {0};
-    command_encode_change_mirrored(&command, &c);
-    submit(t->mirror->all, &command);
+    submit(t->mirror->all, COMMAND(change_mirrored, &c));
 }
 
 /* --- An empty log begins at another offset. That syncs files, so another thread does it --- */

@@ -132,7 +132,7 @@ static void submit(struct letters_office *o, struct buffer *command, quorum_done
     if (!o->commanding && now_ms - o->commanded_ms >= TICK_MS) {
         o->commanding = true;
         o->commanded_ms = now_ms;
-        quorum_submit(o->routes.parts->quorum, buffer_slice(command), COMMAND_MS, done, o);
+        quorum_submit(o->routes.parts->quorum, command, COMMAND_MS, done, o);
     }
     buffer_deinit(command);
 }

@@ -122,8 +122,7 @@ static void commanded(void *arg, enum error_code err, struct slice value)
 static void submit(struct queue_states *h, struct buffer *command)
 {
     atomic_fetch_add(&h->commands, 1);
-    quorum_submit(h->parts.quorum, buffer_slice(command), COMMAND_MS, commanded, h);
-    buffer_deinit(command);
+    quorum_submit(h->parts.quorum, command, COMMAND_MS, commanded, h);
 }
 
 /* Creates the state partition `wanted` unless that is -1, and adds replicas to the state partitions

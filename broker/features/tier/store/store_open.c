@@ -2,11 +2,11 @@
 #include "broker/features/tier/store/store_open.h"
 
 #include <errno.h>
-#include <semaphore.h>
 
 #include "broker/features/tier/store/folder.h"
 #include "broker/features/tier/store/s3.h"
 #include "proto/base/logging.h"
+#include "proto/base/thread.h"
 
 #define FILE_SCHEME "file://"
 
@@ -48,7 +48,6 @@ void store_await(const struct store *store, void (*begin)(void *arg, struct stor
         call->arg = &ended;
         begin(store->arg, call);
     }
-    for (int left = count; left > 0;)
-        left -= sem_wait(&ended) == 0;
+    semaphore_wait(&ended, (size_t)count);
     sem_destroy(&ended);
 }

@@ -263,7 +263,7 @@ static inline struct waiter submit_many(struct cluster_node *n, const struct buf
     struct waiter w;
     waiter_init(&w, count);
     for (int i = 0; i < count; i++)
-        quorum_submit(n->q, buffer_slice(command), timeout_ms, waiter_done, &w);
+        quorum_submit_in_term(n->q, 0, buffer_slice(command), timeout_ms, waiter_done, &w);
     waiter_wait(&w);
     return w;
 }

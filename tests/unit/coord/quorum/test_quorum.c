@@ -10,6 +10,7 @@
 #include <glob.h>
 
 #include "coord/image/image_internal.h"
+#include "coord/quorum/pending.h"
 #include "tests/unit/await.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 
@@ -256,10 +257,10 @@ static void a_command_that_is_awaited_happens_without_those_that_timed_out(void 
     waiter_init(&first, 1);
     waiter_init(&late, 1);
     waiter_init(&awaited, 1);
-    quorum_submit(a->q, buffer_slice(&allocation), WAIT_MS, waiter_done, &first);
+    quorum_submit_in_term(a->q, 0, buffer_slice(&allocation), WAIT_MS, waiter_done, &first);
     AWAIT(atomic_load(&c.lost) > 0);
-    quorum_submit(a->q, buffer_slice(&setting), 1000, waiter_done, &late);
-    quorum_submit(a->q, buffer_slice(&allocation), WAIT_MS, waiter_done, &awaited);
+    quorum_submit_in_term(a->q, 0, buffer_slice(&setting), 1000, waiter_done, &late);
+    quorum_submit_in_term(a->q, 0, buffer_slice(&allocation), WAIT_MS, waiter_done, &awaited);
     atomic_store(&c.cut_from, atomic_load(&c.lost) + 1);
     waiter_wait(&first);
     waiter_wait(&late);
@@ -469,6 +470,26 @@ static void note_error(void *arg, enum error_code err, struct slice value)
     *out = err;
 }
 
+static void pending_commands_get_their_own_results(void **unused)
+{
+    (void)unused;
+    struct cluster c;
+    struct quorum_pending good, bad;
+    struct allocate_producer_ids ids = {1};
+    struct delete_topic nothing = {.topic_id = UUID_ZERO};
+    form(&c);
+    struct quorum *q = c.nodes[0].q;
+    int64_t first = allocate(&c.nodes[0]), block = allocate(&c.nodes[0]) - first;
+    quorum_submit(q, COMMAND(allocate_producer_ids, &ids), WAIT_MS, NULL, NULL);
+    quorum_begin(q, COMMAND(allocate_producer_ids, &ids), WAIT_MS, &good);
+    quorum_begin(q, COMMAND(delete_topic, &nothing), WAIT_MS, &bad);
+    assert_int_equal(quorum_wait(&bad), ERR_UNKNOWN_TOPIC_ID);
+    assert_string_not_equal(bad.reason, "");
+    assert_int_equal(quorum_wait(&good), ERR_NONE);
+    assert_int_equal(allocate(&c.nodes[0]), first + 4 * block); /* the one without done() counts */
+    cluster_deinit(&c);
+}
+
 static void a_command_that_would_hold_up_the_log_is_refused(void **unused)
 {
     (void)unused;
@@ -481,7 +502,7 @@ static void a_command_that_would_hold_up_the_log_is_refused(void **unused)
         &command, &(struct put_group){.group = SLICE("g"), .value = buffer_slice(&value)});
     assert_int_equal(inbox_init(&q.inbox), 0);
     submit_init(&q);
-    quorum_submit(&q, buffer_slice(&command), WAIT_MS, note_error, &err);
+    quorum_submit_in_term(&q, 0, buffer_slice(&command), WAIT_MS, note_error, &err);
     assert_int_equal(inbox_drain(&q.inbox), 1);
     assert_int_equal(err, ERR_RECORD_LIST_TOO_LARGE);
     assert_int_equal(q.queue_count, 0);
@@ -496,6 +517,7 @@ int main(void)
         cmocka_unit_test(commands_from_every_node_are_applied_once_in_one_order),
         cmocka_unit_test(a_follower_hears_of_a_commit_before_the_next_heartbeat),
         cmocka_unit_test(transactions_that_are_over_come_first_in_an_entry),
+        cmocka_unit_test(pending_commands_get_their_own_results),
         cmocka_unit_test(a_command_that_would_hold_up_the_log_is_refused),
         cmocka_unit_test(the_first_command_after_a_pause_does_not_wait_for_a_heartbeat),
         cmocka_unit_test(a_new_cluster_begins_with_the_settings_of_its_first_node),

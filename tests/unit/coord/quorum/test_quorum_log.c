@@ -148,7 +148,7 @@ static void write_megabytes(struct quorum *q, int count)
     command_encode_put_group(
         &command, &(struct put_group){0, -7, SLICE("g"), slice_of(bytes, sizeof(bytes))});
     for (int i = 0; i < count; i++)
-        quorum_submit(q, buffer_slice(&command), WAIT_MS, waiter_done, &w);
+        quorum_submit_in_term(q, 0, buffer_slice(&command), WAIT_MS, waiter_done, &w);
     pthread_mutex_lock(&w.lock);
     while (w.missing > 0)
         pthread_cond_wait(&w.cond, &w.lock);
@@ -385,7 +385,7 @@ static void write_alone(struct cluster_node *n)
     struct buffer command = {0};
     atomic_store(&count, 0);
     command_encode_allocate_producer_ids(&command, &(struct allocate_producer_ids){n->id});
-    quorum_submit(n->q, buffer_slice(&command), 200, timed_out, &count);
+    quorum_submit_in_term(n->q, 0, buffer_slice(&command), 200, timed_out, &count);
     buffer_deinit(&command);
     for (int64_t end = clock_monotonic_ms() + WAIT_MS; atomic_load(&count) == 0; usleep(2000))
         assert_true(clock_monotonic_ms() < end);

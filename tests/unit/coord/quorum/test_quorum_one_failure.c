@@ -82,7 +82,7 @@ static void works_on(const char *dir)
         CHECK(allocate(&n) >= 0);
     struct buffer command = {0};
     command_encode_allocate_producer_ids(&command, &(struct allocate_producer_ids){n.id});
-    quorum_submit(n.q, buffer_slice(&command), WAIT_MS, crash, n.q);
+    quorum_submit_in_term(n.q, 0, buffer_slice(&command), WAIT_MS, crash, n.q);
     for (;;)
         pause();
 }

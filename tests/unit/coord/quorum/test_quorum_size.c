@@ -45,7 +45,7 @@ static enum error_code submit(struct quorum *q, struct buffer *command)
     struct waiter w = {.missing = 1};
     pthread_mutex_init(&w.lock, NULL);
     pthread_cond_init(&w.cond, NULL);
-    quorum_submit(q, buffer_slice(command), WAIT_MS, waiter_done, &w);
+    quorum_submit_in_term(q, 0, buffer_slice(command), WAIT_MS, waiter_done, &w);
     pthread_mutex_lock(&w.lock);
     while (w.missing > 0)
         pthread_cond_wait(&w.cond, &w.lock);
