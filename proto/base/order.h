@@ -36,10 +36,13 @@ static inline int order_uuids(struct uuid a, struct uuid b)
     {                                                                                              \
         type const *x = a, *y = b;                                                                 \
         int order = first;                                                                         \
-        return order != 0 ? order : second;                                                        \
+        return order != 0 ? order : (second);                                                      \
     }
 
 #define ORDER_BY_VALUE(name, type)  ORDER_FUNCTION(name, type, ORDER(*x, *y), 0)
 #define ORDER_BY(name, type, field) ORDER_FUNCTION(name, type, ORDER(x->field, y->field), 0)
 #define ORDER_BY_TWO(name, type, first, second)                                                    \
     ORDER_FUNCTION(name, type, ORDER(x->first, y->first), ORDER(x->second, y->second))
+#define ORDER_BY_THREE(name, type, first, second, third)                                           \
+    ORDER_FUNCTION(name, type, ORDER(x->first, y->first),                                          \
+                   ORDER(x->second, y->second) ?: ORDER(x->third, y->third))

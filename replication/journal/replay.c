@@ -37,15 +37,6 @@ struct replay {
     int64_t entries, bytes;
 };
 
-static int find_file(const struct fs *fs, const char *path)
-{
-    struct fs_file file;
-    int err = fs->open(fs->arg, path, FS_READ, &file);
-    if (err == 0)
-        fs->close(fs->arg, file);
-    return err;
-}
-
 /* *out is NULL if the entry is void: its mark is gone, or retention has deleted its segment. */
 static int segment_of(struct replay *r, const struct journal_entry *entry, struct segment **out)
 {
@@ -59,10 +50,10 @@ static int segment_of(struct replay *r, const struct journal_entry *entry, struc
     snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(entry->folder));
     struct segment *seg = segment_new(fs, dir, entry->segment);
     log_mark_path(dir, entry->mark, path);
-    int err = MUTANT(MUTANT_MARKS_IGNORED) ? 0 : find_file(fs, path);
+    int err = MUTANT(MUTANT_MARKS_IGNORED) ? 0 : fs_find_file(fs, path);
     segment_path(seg, ".log", path);
     if (err == 0)
-        err = find_file(fs, path);
+        err = fs_find_file(fs, path);
     if (err == 0)
         vec_push(&r->drain.segments, seg);
     else
@@ -107,7 +98,7 @@ static int entry_compare(struct replay *r, struct segment *seg, const struct jou
         return lacks == -ENOENT ? 0 : lacks;
     fs_folder_of(seg->path, dir);
     log_mark_path(dir, entry->mark, path);
-    return find_file(seg->fs, path) != -ENOENT ? r->each(r->arg, entry) : 0;
+    return fs_find_file(seg->fs, path) != -ENOENT ? r->each(r->arg, entry) : 0;
 }
 
 static int entries_use(struct replay *r, struct slice rest)

@@ -3,6 +3,7 @@
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/topic_search.h"
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 #include "proto/text/letter_headers.h"
 
 #define LETTERS_MAX 1000
@@ -18,14 +19,7 @@ struct tally {
     int64_t letters, redriven, gone;
 };
 
-static int by_origin(const void *a, const void *b)
-{
-    const struct origin *x = a, *y = b;
-    int order = slice_compare(x->topic->name, y->topic->name);
-    if (order == 0)
-        order = (x->partition > y->partition) - (x->partition < y->partition);
-    return order != 0 ? order : (x->offset > y->offset) - (x->offset < y->offset);
-}
+ORDER_BY_THREE(by_origin, struct origin, topic->name, partition, offset)
 
 /* The leader refuses all offsets if its log lacks one. Halving finds which. */
 static void offsets_redrive(struct call *c, int32_t leader, struct redrive_shares_request in,

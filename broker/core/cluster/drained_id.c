@@ -33,10 +33,8 @@ bool drained_id_take(const struct link_parts *parts)
     struct command_config_op op = {BROKER_DRAIN, CONFIG_DELETE, SLICE_NULL};
     struct alter_resource alter = {
         .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
-    struct buffer command = {0};
     LOG_INFO("this node is empty, and takes the id of a drained broker", "node_id=%d", id);
-    command_encode_alter_resource(&command, &alter);
     /* The next hello shows whether the drain has ended. */
-    quorum_submit(parts->quorum, &command, COMMAND_MS, NULL, NULL);
+    quorum_submit(parts->quorum, COMMAND(alter_resource, &alter), COMMAND_MS, NULL, NULL);
     return true;
 }

@@ -262,10 +262,8 @@ static void tell_that_it_votes(struct link *l, const struct image *img)
         struct command_config_op op = {NODE_ONLY_VOTES, CONFIG_SET, SLICE("true")};
         struct alter_resource alter = {
             .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
-        struct buffer command = {0};
-        command_encode_alter_resource(&command, &alter);
         /* The next image shows whether the metadata knows it. */
-        quorum_submit(l->parts.quorum, &command, TELL_MS, NULL, NULL);
+        quorum_submit(l->parts.quorum, COMMAND(alter_resource, &alter), TELL_MS, NULL, NULL);
     }
 }
 

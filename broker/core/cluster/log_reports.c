@@ -89,10 +89,8 @@ static void send_logs(struct log_reports *r, const struct image *img,
                             .broker_epoch = image_find_broker(img, r->parts.node_id)->epoch,
                             .logs = s->logs,
                             .logs_count = count};
-    struct buffer command = {0};
-    command_encode_report_logs(&command, &c);
     r->under_way++;
-    quorum_submit(r->parts.quorum, &command, r->parts.timeout_ms, done, s);
+    quorum_submit(r->parts.quorum, COMMAND(report_logs, &c), r->parts.timeout_ms, done, s);
 }
 
 /* Returns false if the image wants no report of this replica, or if its role comes later. It is

@@ -40,15 +40,7 @@ static struct reach_survey *survey_new(const struct reach_question *q)
 
 ORDER_BY(by_node, struct reach_node, node_id)
 
-static int by_link(const void *a, const void *b)
-{
-    const struct reach_cut *x = a, *y = b;
-    if (x->from != y->from)
-        return x->from < y->from ? -1 : 1;
-    if (x->to != y->to)
-        return x->to < y->to ? -1 : 1;
-    return x->controller_port - y->controller_port;
-}
+ORDER_BY_THREE(by_link, struct reach_cut, from, to, controller_port)
 
 /* The result is sorted, because `restart-check --wait` prints each text that differs. */
 static void survey_release(struct reach_survey *s)

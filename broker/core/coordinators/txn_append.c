@@ -286,10 +286,8 @@ void txn_appends_submit(struct txn_appends *ts)
         .now_ms = self_stamp_ms(ts->all->self),
         .slot_epoch = txns_slot_epoch(req, ts->transactional_id),
     };
-    struct buffer command = {0};
     partitions_fill(ts, &c);
-    command_encode_add_to_txn(&command, &c);
     ts->open++;
-    txns_submit(req, &command, config_number(ts->all->config, CONFIG_REQUEST_TIMEOUT_MS), answered,
-                ts);
+    txns_submit(req, COMMAND(add_to_txn, &c),
+                config_number(ts->all->config, CONFIG_REQUEST_TIMEOUT_MS), answered, ts);
 }

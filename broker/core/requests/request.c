@@ -568,6 +568,8 @@ static void call_run(struct inbox_message *message)
         struct slice value =
             call->value_null ? SLICE_NULL : arena_copy(&req->arena, buffer_slice(&call->value));
         call->submitted(req, call->arg, call->err, value);
+    } else if (call->resumed == NULL) {
+        request_reply(req);
     } else {
         call->resumed(req, call->arg);
     }

@@ -153,9 +153,9 @@ void request_reply_each(struct request *req, int32_t count,
  * anything that is posted to this thread from now on. */
 bool request_interrupt(struct request *req) ON(NET);
 
-/* Submits an encoded metadata command. done() runs on this NET thread with the result. Its value is
- * in the request's arena. timeout_ms limits the wait. After ERR_REQUEST_TIMED_OUT the command may
- * still take effect. */
+/* Submits a metadata command, and frees its bytes. done() runs on this NET thread with the result.
+ * Its value is in the request's arena. timeout_ms limits the wait. After ERR_REQUEST_TIMED_OUT the
+ * command may still take effect. */
 typedef void request_submitted(struct request *req, void *arg, enum error_code err,
                                struct slice value);
 void request_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
@@ -167,6 +167,7 @@ void request_hold(struct request *req) ON(NET);
 /* Ends a hold without a callback. Returns false if the client has left. The request must then not
  * be used any more. */
 bool request_unhold(struct request *req) ON(NET) MUST_CHECK;
+/* If `fn` is NULL, the answer is sent. */
 void request_resume(struct request *req, void (*fn)(struct request *req, void *arg), void *arg);
 
 /* Finds the local replica that produce, fetch, list offsets and others use as the leader. The

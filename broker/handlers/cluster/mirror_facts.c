@@ -135,13 +135,12 @@ static void is_current(struct request *req, void *arg, enum error_code err, stru
 HANDLER(mirror_facts)
 {
     thread_assert(&NET);
-    struct buffer command = {0};
     if (in->wants_users && (req->conn->tls == NULL || !access_is_checked(req) ||
                             !slice_is_null(access_principal(req)))) {
         out->error_code = ERR_CLUSTER_AUTHORIZATION_FAILED;
         request_reply(req);
         return;
     }
-    command_encode_note_mirrored(&command, &(struct note_mirrored){0});
-    request_submit(req, &command, CURRENT_MS, is_current, NULL);
+    request_submit(req, COMMAND(note_mirrored, &(struct note_mirrored){0}), CURRENT_MS, is_current,
+                   NULL);
 }

@@ -2,13 +2,6 @@
 #include "broker/core/requests/proxy.h"
 #include "broker/node.h"
 
-static void reply(struct request *req, void *arg)
-{
-    (void)arg;
-    thread_assert(&NET);
-    request_reply(req);
-}
-
 /* Runs on the thread of the user's request. */
 static void done(void *arg, const struct proxy_response *answer)
 {
@@ -16,7 +9,7 @@ static void done(void *arg, const struct proxy_response *answer)
     struct proxy_response *out = req->out;
     *out = *answer;
     out->frame = arena_copy(&req->arena, answer->frame);
-    request_resume(req, reply, NULL);
+    request_resume(req, NULL, NULL);
 }
 
 HANDLER(proxy)

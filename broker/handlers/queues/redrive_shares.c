@@ -6,20 +6,13 @@
 
 #define OFFSETS_MAX 10000
 
-static void reply(struct request *req, void *arg)
-{
-    (void)arg;
-    thread_assert(&NET);
-    request_reply(req);
-}
-
 static void redriven(void *arg, enum error_code err, int32_t reopened)
 {
     struct request *req = arg;
     struct redrive_shares_response *out = req->out;
     out->error_code = (int16_t)err;
     out->reopened = reopened;
-    request_resume(req, reply, NULL);
+    request_resume(req, NULL, NULL);
 }
 
 HANDLER(redrive_shares)

@@ -3,16 +3,9 @@
 #include "broker/features/queues/state/state_host.h"
 #include "broker/node.h"
 
-static void reply(struct request *req, void *arg)
-{
-    (void)arg;
-    thread_assert(&NET);
-    request_reply(req);
-}
-
 static void served(void *arg)
 {
-    request_resume(arg, reply, NULL);
+    request_resume(arg, NULL, NULL);
 }
 
 HANDLER(store_shares)

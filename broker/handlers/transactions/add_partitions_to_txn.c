@@ -114,7 +114,6 @@ static void add(struct request *req, struct adding *a)
         .verify_only = a->in.verify_only,
         .now_ms = self_stamp_ms(&req->node->self),
     };
-    struct buffer command = {0};
     enum error_code err =
         req->header.api_version >= VERSION_BATCHED
             ? ERR_NONE
@@ -129,10 +128,9 @@ static void add(struct request *req, struct adding *a)
         if (req->header.api_version < VERSION_BATCHED)
             txns_note(req->node->txns, req, &c.producer);
         c.slot_epoch = txns_slot_epoch(req, a->in.transactional_id);
-        command_encode_add_to_txn(&command, &c);
         a->all->open++;
-        request_submit(req, &command, config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS),
-                       added, a);
+        request_submit(req, COMMAND(add_to_txn, &c),
+                       config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), added, a);
     }
 }
 

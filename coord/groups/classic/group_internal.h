@@ -9,6 +9,8 @@
 struct slice group_slice_copy(struct slice s);
 void group_slice_free(struct slice *s);
 void group_slice_set(struct slice *s, struct slice value); /* value may point into *s */
+/* The same, unless `value` is null. Returns true if the text has changed. */
+bool group_slice_update(struct slice *text, struct slice value);
 
 /* "prefix-uuid" */
 struct slice group_new_id(struct slice prefix, const struct uuid *unique, struct arena *arena);

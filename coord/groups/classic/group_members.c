@@ -246,3 +246,11 @@ struct slice group_member_metadata(const struct group_classic *g, const struct g
     }
     return SLICE("");
 }
+
+bool group_slice_update(struct slice *text, struct slice value)
+{
+    if (slice_is_null(value) || (!slice_is_null(*text) && slice_equal(*text, value)))
+        return false;
+    group_slice_set(text, value);
+    return true;
+}

@@ -160,21 +160,12 @@ struct consumer_member *consumer_member_find_instance(const struct group_consume
     return NULL;
 }
 
-/* Changes the text unless the value is null. Returns true when it changed. */
-static bool text_update(struct slice *text, struct slice value)
-{
-    if (slice_is_null(value) || (!slice_is_null(*text) && slice_equal(*text, value)))
-        return false;
-    group_slice_set(text, value);
-    return true;
-}
-
 /* Notes for whom the member's expression is matched. Returns true when that changed. */
 static bool client_update(struct group_consumer *g, struct consumer_member *m,
                           const struct consumer_heartbeat *in)
 {
     struct slice principal = m->regex.size > 0 ? in->principal : SLICE_NULL;
-    bool changed = text_update(&m->client_host, in->client_host);
+    bool changed = group_slice_update(&m->client_host, in->client_host);
     if (!slice_equal(m->principal, principal)) {
         group_slice_set(&m->principal, principal);
         changed = true;
@@ -187,15 +178,15 @@ static bool client_update(struct group_consumer *g, struct consumer_member *m,
 bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
                             const struct consumer_heartbeat *in)
 {
-    bool changed = text_update(&m->rack, in->rack);
-    changed |= text_update(&m->instance_id, in->instance_id);
-    changed |= text_update(&m->client_id, in->client_id);
-    changed |= text_update(&m->assignor, in->assignor);
+    bool changed = group_slice_update(&m->rack, in->rack);
+    changed |= group_slice_update(&m->instance_id, in->instance_id);
+    changed |= group_slice_update(&m->client_id, in->client_id);
+    changed |= group_slice_update(&m->assignor, in->assignor);
     if (in->rebalance_timeout_ms >= 0 && in->rebalance_timeout_ms != m->rebalance_timeout_ms) {
         m->rebalance_timeout_ms = in->rebalance_timeout_ms;
         changed = true;
     }
-    bool others = text_update(&m->regex, in->regex);
+    bool others = group_slice_update(&m->regex, in->regex);
     changed |= client_update(g, m, in);
     struct consumer_names names = {0};
     if (in->topics_count >= 0) {

@@ -135,21 +135,13 @@ static void member_remove(struct group_share *g, size_t at, struct group_effects
     epoch_begin(g, fx);
 }
 
-static void text_update(struct slice *text, struct slice value, struct group_effects *fx)
-{
-    if (slice_is_null(value) || (!slice_is_null(*text) && slice_equal(*text, value)))
-        return;
-    group_slice_set(text, value);
-    fx->changed = true;
-}
-
 /* Returns true when the member subscribes to other topics than before. */
 static bool member_update(struct group_share_member *m, const struct group_share_heartbeat *in,
                           struct group_effects *fx)
 {
-    text_update(&m->rack, in->rack, fx);
-    text_update(&m->client_id, in->client_id, fx);
-    text_update(&m->client_host, in->client_host, fx);
+    fx->changed |= group_slice_update(&m->rack, in->rack);
+    fx->changed |= group_slice_update(&m->client_id, in->client_id);
+    fx->changed |= group_slice_update(&m->client_host, in->client_host);
     if (in->topics_count < 0)
         return false;
     struct consumer_names before = m->topics;

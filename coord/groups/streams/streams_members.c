@@ -101,15 +101,6 @@ void streams_member_tag(struct streams_member *m, struct slice key, struct slice
 
 /* --- Updates. Each function returns true if it has changed something. --- */
 
-/* Null means that the text has not changed. */
-static bool text_update(struct slice *text, struct slice told)
-{
-    if (slice_is_null(told) || (!slice_is_null(*text) && slice_equal(*text, told)))
-        return false;
-    group_slice_set(text, told);
-    return true;
-}
-
 /* A negative number means the same. */
 static bool number_update(int32_t *number, int32_t told)
 {
@@ -145,7 +136,7 @@ static bool endpoint_update(struct streams_group *g, struct streams_member *m,
         group_slice_free(&m->host);
         return true;
     }
-    if (!text_update(&m->host, told->host) && m->port == told->port)
+    if (!group_slice_update(&m->host, told->host) && m->port == told->port)
         return false;
     m->port = told->port;
     streams_endpoints_changed(g, m);
@@ -169,17 +160,17 @@ bool streams_member_update(struct streams_group *g, struct streams_member *m,
                            const struct streams_heartbeat *beat, struct group_effects *fx)
 {
     const struct streams_group_heartbeat_request *in = beat->in;
-    bool matters = text_update(&m->process_id, in->process_id);
+    bool matters = group_slice_update(&m->process_id, in->process_id);
     if (matters && in->member_epoch == 0) /* its new process may have some of its tasks */
         partition_set_deinit(&m->assigned);
-    matters |= text_update(&m->rack, in->rack_id);
+    matters |= group_slice_update(&m->rack, in->rack_id);
     matters |= tags_update(m, in);
     matters |= endpoint_update(g, m, in);
     matters |= number_update(&m->topology_epoch, in->topology != NULL ? in->topology->epoch : -1);
     fx->changed |= matters;
-    fx->changed |= text_update(&m->instance_id, in->instance_id);
-    fx->changed |= text_update(&m->client_id, beat->client_id);
-    fx->changed |= text_update(&m->client_host, beat->client_host);
+    fx->changed |= group_slice_update(&m->instance_id, in->instance_id);
+    fx->changed |= group_slice_update(&m->client_id, beat->client_id);
+    fx->changed |= group_slice_update(&m->client_host, beat->client_host);
     fx->changed |= number_update(&m->rebalance_timeout_ms, in->rebalance_timeout_ms);
     offsets_update(g->topology, &m->offsets, in->task_offsets, in->task_offsets_count);
     offsets_update(g->topology, &m->end_offsets, in->task_end_offsets, in->task_end_offsets_count);

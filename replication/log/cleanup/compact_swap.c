@@ -95,16 +95,6 @@ static int swap_files(const struct swap *swap)
     return err == 0 ? compact_swap_end(swap->fs, swap->dir) : err;
 }
 
-/* Returns 0 if the file exists, -ENOENT if not, or another -errno if that is unknown. */
-static int find_file(const struct fs *fs, const char *path)
-{
-    struct fs_file file;
-    int err = fs->open(fs->arg, path, FS_READ, &file);
-    if (err == 0)
-        fs->close(fs->arg, file);
-    return err;
-}
-
 int compact_swap_note(const struct fs *fs, const char *dir, const struct compact_note *note,
                       bool *noted)
 {
@@ -113,7 +103,7 @@ int compact_swap_note(const struct fs *fs, const char *dir, const struct compact
     snprintf(text, sizeof(text), "0\n%" PRId64 " %" PRId64 " %d\n", note->base, note->end,
              note->has_txns);
     int err = fs_write_text(fs, path, text);
-    *noted = err == 0 || find_file(fs, path) != -ENOENT;
+    *noted = err == 0 || fs_find_file(fs, path) != -ENOENT;
     return err;
 }
 
@@ -184,6 +174,6 @@ int compact_finish_swap(const struct fs *fs, const char *dir)
     LOG_INFO("finishing a compaction", "dir=%s base=%" PRId64 " end=%" PRId64, dir, note->base,
              note->end);
     snprintf(path, sizeof(path), "%s/%020" PRId64 ".log" COMPACT_CLEANED, dir, note->base);
-    err = find_file(fs, path);
+    err = fs_find_file(fs, path);
     return err == 0 ? swap_files(&swap) : err == -ENOENT ? finish_without_new(&swap) : err;
 }

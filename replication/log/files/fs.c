@@ -398,3 +398,12 @@ int fs_write_at(const struct fs *fs, struct fs_file file, const void *data, size
     struct iovec part = {.iov_base = (void *)data, .iov_len = size};
     return fs->write(fs->arg, file, &part, 1, position);
 }
+
+int fs_find_file(const struct fs *fs, const char *path)
+{
+    struct fs_file file;
+    int err = fs->open(fs->arg, path, FS_READ, &file);
+    if (err == 0)
+        fs->close(fs->arg, file);
+    return err;
+}

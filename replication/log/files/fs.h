@@ -106,6 +106,8 @@ int fs_replace_text(const struct fs *fs, const char *path, const char *text) MUS
 int fs_put_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
 /* Syncs a file that is given by its path. */
 int fs_sync_path(const struct fs *fs, const char *path) MUST_CHECK;
+/* Returns 0 if the file exists, -ENOENT if not, or another -errno if that is unknown. */
+int fs_find_file(const struct fs *fs, const char *path);
 
 /* Returns the folder of a path; "." if the path has none. */
 void fs_folder_of(const char *path, char folder[FS_PATH_MAX]);

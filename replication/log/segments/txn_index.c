@@ -116,26 +116,14 @@ int txn_index_store(struct txn_index *ix)
     return err;
 }
 
-/* Returns -ENOENT if there is no such file. */
-static int file_sync(const struct fs *fs, const char *path)
-{
-    struct fs_file file;
-    int err = fs->open(fs->arg, path, FS_WRITE, &file);
-    if (err != 0)
-        return err;
-    err = fs->sync(fs->arg, file);
-    fs->close(fs->arg, file);
-    return err;
-}
-
 int txn_index_sync(const struct txn_index *ix)
 {
     char summary[FS_PATH_MAX];
-    int err = file_sync(ix->fs, ix->path);
+    int err = fs_sync_path(ix->fs, ix->path);
     if (err == 0) {
         const char *dot = strchr(strrchr(ix->path, '/'), '.');
         snprintf(summary, sizeof(summary), "%.*s" SUMMARY_SUFFIX, (int)(dot - ix->path), ix->path);
-        err = file_sync(ix->fs, summary);
+        err = fs_sync_path(ix->fs, summary);
     }
     return err == -ENOENT ? 0 : err; /* nothing was aborted, or the segment was deleted meanwhile */
 }
