@@ -292,23 +292,19 @@ static void line_add(struct lines *lines, const struct replica_entry *e, int64_t
     lines->count++;
 }
 
-static void collect(struct replica_entry *e, struct collected *c)
+static void collect(void *arg, struct replica_entry *e)
 {
+    struct collected *c = arg;
     char id[UUID_TEXT_SIZE];
     uuid_to_text(e->base.topic_id, id);
-    mutex_lock(&e->base.lock);
     if (e->base.partition != NULL)
         checkpoint_note(e);
     struct checkpointed said = e->checkpointed;
-    bool removed = e->removed;
-    if (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN))
-        removed = true;
     if (e->base.partition != NULL && log_has_truncation_note(partition_log(e->base.partition))) {
         atomic_fetch_add(&e->refs, 1);
         vec_push(&c->truncated, e);
     }
-    mutex_unlock(&e->base.lock);
-    if (removed)
+    if (e->removed || (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
         return;
     line_add(&c->recovery_points, e, said.recovery_point);
     line_add(&c->high_watermarks, e, said.high_watermark);
@@ -365,19 +361,12 @@ static void notes_end(struct collected *c, bool stored)
     FOR_EACH (entry, c->truncated.items, (ptrdiff_t)c->truncated.count) {
         struct replica_entry *e = *entry;
         mutex_lock(&e->base.lock);
-        if (stored && e->base.partition != NULL)
+        if (stored && e->base.partition != NULL && e->log_dir == c->log_dir)
             log_recovery_point_stored(partition_log(e->base.partition));
         mutex_unlock(&e->base.lock);
         replica_unref(&e->base);
     }
     vec_deinit(&c->truncated);
-}
-
-static void collect_if_here(void *arg, struct replica *r)
-{
-    struct collected *c = arg;
-    if (ENTRY(r)->log_dir == c->log_dir)
-        collect(ENTRY(r), c);
 }
 
 bool checkpoints_write_in(struct log_dir *dir)
@@ -386,10 +375,10 @@ bool checkpoints_write_in(struct log_dir *dir)
     struct collected c = {.log_dir = (int)(dir - rs->dirs)};
     if (dir->failed)
         return true; /* its checkpoints are still right for its replicas */
-    replicas_each(rs, collect_if_here, &c);
+    replicas_each_in(dir, collect, &c);
     bool current = c.truncated.count == 0; /* a note may need another try */
     FOR_EACH (e, dir->left_alone.items, (ptrdiff_t)dir->left_alone.count)
-        collect(*e, &c);
+        collect(&c, *e); /* no other thread knows it */
     dir->checkpoints_error = 0;
     bool all = file_write(rs, dir, CHECKPOINT_RECOVERY_POINTS, &c.recovery_points);
     notes_end(&c, all);

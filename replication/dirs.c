@@ -60,14 +60,10 @@ static int glance(const struct log_dir *dir)
 
 /* --- Failing --- */
 
-static void take_offline(void *dir, struct replica *r)
+static void take_offline(void *reason, struct replica_entry *e)
 {
-    if (replica_log_dir(ENTRY(r)) != dir)
-        return;
-    mutex_lock(&r->lock);
-    if (r->partition != NULL)
-        replica_offline(ENTRY(r), "its log folder failed");
-    mutex_unlock(&r->lock);
+    if (e->base.partition != NULL)
+        replica_offline(e, reason);
 }
 
 static void pause_begin(struct outage *o)
@@ -83,7 +79,7 @@ static void fail(struct log_dir *dir, int err)
               dir->path, strerror(-err));
     o->error = err;
     dir->failed = true;
-    replicas_each(dir->owner, take_offline, dir);
+    replicas_each_in(dir, take_offline, (char[]){"its log folder failed"});
     if (clock_monotonic_ms() - o->ended_ms > WELL_MS)
         o->pause_ms = 0;
     if (fs_is_denied(err))
@@ -169,16 +165,12 @@ static bool is_same_disk(const struct log_dir *dir)
 }
 
 /* Its open files would keep the operator from unmounting the disk. */
-static void give_up(void *dir, struct replica *r)
+static void give_up(void *arg, struct replica_entry *e)
 {
-    struct replica_entry *e = ENTRY(r);
-    if (replica_log_dir(e) != dir)
-        return;
-    mutex_lock(&r->lock);
+    (void)arg;
     loan_await_shown(e);
     e->unopened = false;
     replica_drop_unsynced(e);
-    mutex_unlock(&r->lock);
 }
 
 static void retry(struct log_dir *dir)
@@ -186,7 +178,7 @@ static void retry(struct log_dir *dir)
     struct outage *o = &dir->outage;
     o->retry_ms = 0;
     if (dir->disk.broken) {
-        replicas_each(dir->owner, give_up, dir);
+        replicas_each_in(dir, give_up, NULL);
     } else if (is_same_disk(dir) && probe(dir) == 0 && failure_end(dir)) {
         LOG_INFO("a log folder works again", "dir=%s next=\"its logs are recovered\"", dir->path);
         o->ended_ms = clock_monotonic_ms();
@@ -198,19 +190,10 @@ static void retry(struct log_dir *dir)
 
 /* --- Telling --- */
 
-struct cause {
-    const struct log_dir *dir;
-    int error;
-};
-
-static void cause_find(void *arg, struct replica *r)
+static void cause_find(void *cause, struct replica_entry *e)
 {
-    struct cause *cause = arg;
-    if (cause->error != 0 || replica_log_dir(ENTRY(r)) != cause->dir)
-        return;
-    mutex_lock(&r->lock);
-    cause->error = ENTRY(r)->disk_error;
-    mutex_unlock(&r->lock);
+    if (*(int *)cause == 0)
+        *(int *)cause = e->disk_error;
 }
 
 static void tell(struct log_dir *dir)
@@ -218,16 +201,16 @@ static void tell(struct log_dir *dir)
     struct troubles *troubles = dir->owner->options.troubles;
     struct outage *o = &dir->outage;
     bool full = replicas_folder_health(dir->owner, (int)(dir - dir->owner->dirs)).full;
-    struct cause cause = {dir, dir->failed ? o->error : full ? -ENOSPC : 0};
-    if (atomic_exchange(&o->troubled, false) && cause.error == 0)
-        replicas_each(dir->owner, cause_find, &cause);
-    if (cause.error != 0)
+    int cause = dir->failed ? o->error : full ? -ENOSPC : 0;
+    if (atomic_exchange(&o->troubled, false) && cause == 0)
+        replicas_each_in(dir, cause_find, &cause);
+    if (cause != 0)
         atomic_store(&o->troubled, true);
-    if (cause.error != o->told && cause.error != 0)
-        troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, strerror(-cause.error));
-    else if (cause.error != o->told)
+    if (cause != o->told && cause != 0)
+        troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, strerror(-cause));
+    else if (cause != o->told)
         troubles_clear(troubles, TROUBLE_FOLDER, -1, dir->path);
-    o->told = cause.error;
+    o->told = cause;
 }
 
 void dirs_check(struct log_dir *dir)

@@ -34,23 +34,20 @@ static void remove_deleted(struct replica_entry *e, struct age age)
         log_remove_deleted(partition_log(e->base.partition), age.ms);
 }
 
-static void visit(void *arg, struct replica *r)
+static void visit(void *arg, struct replica_entry *e)
 {
     const struct pass *pass = arg;
-    struct replica_entry *e = ENTRY(r);
-    if (replica_log_dir(e) != pass->dir || atomic_load(&e->owner->stopping))
+    if (atomic_load(&e->owner->stopping))
         return;
-    mutex_lock(&r->lock);
     loan_begin(e, LOAN_SHARED);
-    if (r->partition != NULL && replica_log_dir(e) == pass->dir)
+    if (e->base.partition != NULL && replica_log_dir(e) == pass->dir)
         pass->step(e, pass->age);
     loan_end(e);
-    mutex_unlock(&r->lock);
 }
 
 static void pass_run(struct log_dir *dir, void (*step)(struct replica_entry *e, struct age age))
 {
-    replicas_each(dir->owner, visit, &(struct pass){dir, replicas_age(dir->owner), step});
+    replicas_each_in(dir, visit, &(struct pass){dir, replicas_age(dir->owner), step});
 }
 
 static void checkpoint(struct log_dir *dir)

@@ -15,6 +15,7 @@ bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct 
     const struct log *log = replica_log(r);
     bool may = log != NULL && ((known && first.base_offset < log_end_offset(log)) ||
                                purges_begin_copy(r->partition, answer, purges));
+    may = may || loan_hides(ENTRY(r)); /* that is not known now */
     mutex_unlock(&r->lock);
     return may;
 }

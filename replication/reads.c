@@ -13,7 +13,7 @@ struct replica_view replica_view_locked(struct replica *r)
     if (p == NULL)
         return (struct replica_view){0};
     struct log *log = partition_log(p);
-    struct replica_view view = {
+    return (struct replica_view){
         .online = true,
         .role = partition_role(p),
         .leader_epoch = partition_leader_epoch(p),
@@ -26,14 +26,13 @@ struct replica_view replica_view_locked(struct replica *r)
         .size_bytes = log_size_bytes(log),
         .dir = replica_dir(r),
     };
-    view.moves = replica_find_copy(r, &view.copy);
-    return view;
 }
 
 struct replica_view replica_view(struct replica *r)
 {
     mutex_lock(&r->lock);
     struct replica_view view = loan_hides(ENTRY(r)) ? *ENTRY(r)->loan.view : replica_view_locked(r);
+    view.moves = view.online && replica_find_copy(r, &view.copy);
     mutex_unlock(&r->lock);
     return view;
 }

@@ -322,6 +322,24 @@ void replicas_each(struct replicas *rs, void (*each)(void *arg, struct replica *
     free(all);
 }
 
+void replicas_each_in(const struct log_dir *dir, void (*each)(void *arg, struct replica_entry *e),
+                      void *arg)
+{
+    size_t count;
+    struct replica_entry **all = snapshot(dir->owner, &count);
+    for (size_t i = 0; i < count; i++) {
+        struct replica_entry *e = all[i];
+        if (replica_log_dir(e) == dir) { /* another folder's disk may hold up its locks */
+            mutex_lock(&e->base.lock);
+            if (replica_log_dir(e) == dir)
+                each(arg, e);
+            mutex_unlock(&e->base.lock);
+        }
+        replica_unref(&e->base);
+    }
+    free(all);
+}
+
 int replicas_dirs_count(const struct replicas *rs)
 {
     return rs->dirs_count;

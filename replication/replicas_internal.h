@@ -152,7 +152,7 @@ struct log_dir {
     int64_t clean_epoch;  /* the broker epoch in the marker; -1: none */
     char closed_by[UUID_TEXT_SIZE]; /* the process id in the marker */
     char id[UUID_TEXT_SIZE];        /* its directory.id; "": not known */
-    int replicas_count;
+    atomic_int replicas_count;
     /* Replicas that are also in another log folder, and served from there. Written while
      * loading. */
     VEC(struct replica_entry *) left_alone;
@@ -275,6 +275,9 @@ struct replica_entry *replica_entry_new(struct replicas *rs, int log_dir, struct
                                         struct uuid topic_id, int32_t index);
 /* The log folder for a new replica; -1: all have failed. */
 int replicas_choose_dir(struct replicas *rs, struct uuid topic_id, int32_t index);
+/* Calls `each` with the lock of every replica that is in the log folder at that moment. */
+void replicas_each_in(const struct log_dir *dir, void (*each)(void *arg, struct replica_entry *e),
+                      void *arg);
 /* Puts a new entry into the table, which takes the reference. */
 void replicas_add(struct replicas *rs, struct replica_entry *e);
 /* Writes the path of its folder: <log dir>/<topic>-<index>. */

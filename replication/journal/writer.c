@@ -118,18 +118,15 @@ static void add(struct writer *w, struct replica_entry *e)
 
 /* --- Drains --- */
 
-static void check_replica(void *arg, struct replica *r)
+static void check_replica(void *arg, struct replica_entry *e)
 {
-    if (replica_log_dir(ENTRY(r)) != arg)
-        return;
-    mutex_lock(&r->lock);
-    loan_await_shown(ENTRY(r));
-    if (r->partition != NULL) {
-        log_check_journaled(partition_log(r->partition));
-        if (log_is_failed(partition_log(r->partition)))
-            replica_offline(ENTRY(r), "flush");
+    (void)arg;
+    loan_await_shown(e);
+    if (e->base.partition != NULL) {
+        log_check_journaled(partition_log(e->base.partition));
+        if (log_is_failed(partition_log(e->base.partition)))
+            replica_offline(e, "flush");
     }
-    mutex_unlock(&r->lock);
 }
 
 static void drain_end(struct writer *w)
@@ -141,7 +138,7 @@ static void drain_end(struct writer *w)
         w->retry_ms = clock_monotonic_ms() + RETRY_MS;
         writer_hurry(w);
     } else if (err != 0) {
-        replicas_each(w->dir->owner, check_replica, w->dir);
+        replicas_each_in(w->dir, check_replica, NULL);
     }
 }
 
@@ -171,15 +168,11 @@ static int64_t drains_keep(struct writer *w)
 
 /* --- A busy folder --- */
 
-static void write_held(void *arg, struct replica *r)
+static void write_held(void *arg, struct replica_entry *e)
 {
-    struct log_dir *dir = arg;
-    if (replica_log_dir(ENTRY(r)) != dir)
-        return;
-    mutex_lock(&r->lock);
-    if (r->partition != NULL)
-        (void)flush_write_held(ENTRY(r)); /* the drain meets an error that stays */
-    mutex_unlock(&r->lock);
+    (void)arg;
+    if (e->base.partition != NULL)
+        (void)flush_write_held(e); /* the drain meets an error that stays */
 }
 
 /* Returns for how long there is nothing to decide. */
@@ -200,7 +193,7 @@ static int64_t pace_keep(struct writer *w)
         w->paced_syncs = syncs;
         atomic_store(&w->counts.of[JOURNAL_HOLDING], w->holds);
         if (held && !w->holds)
-            replicas_each(w->dir->owner, write_held, w->dir);
+            replicas_each_in(w->dir, write_held, NULL);
     }
     return w->holds || w->gathers ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
 }

@@ -14,6 +14,7 @@
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/reads.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/scrub.h"
 
@@ -87,7 +88,8 @@ enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t
         return ERR_REPLICA_NOT_AVAILABLE;
     }
     mutex_lock(&r->lock);
-    enum error_code err = r->partition != NULL ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    bool online = r->partition != NULL || ENTRY(r)->loan.hidden != NULL;
+    enum error_code err = online ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     if (err == ERR_NONE)
         ENTRY(r)->wanted_dir = dir == ENTRY(r)->log_dir ? -1 : dir;
     mutex_unlock(&r->lock);
@@ -100,7 +102,9 @@ bool replica_find_copy(struct replica *r, struct replica_copy *copy)
 {
     const struct replica_entry *e = ENTRY(r);
     const struct move *move = e->move;
-    int64_t end = r->partition != NULL ? log_end_offset(r->partition->log) : 0;
+    int64_t end = r->partition != NULL ? log_end_offset(r->partition->log)
+                  : loan_hides(e)      ? e->loan.view->log_end_offset
+                                       : 0;
     bool under_way = move != NULL && move->dir == e->wanted_dir;
     *copy = (struct replica_copy){.dir = e->wanted_dir, .lag = end};
     if (under_way) {
@@ -227,13 +231,12 @@ static int read_piece(const struct replica_entry *e, struct move *move, struct f
     return got < 0 ? (int)got : got == (int64_t)size ? 0 : -EIO;
 }
 
-/* Appends the answer to the copy. Returns the number of bytes, 0 if the copy has everything, or
- * -errno. */
-static int64_t take(struct replica_entry *e, struct move *move, struct piece *piece)
+/* Appends the answer to the copy; `err` is from read_piece(). Returns the number of bytes, 0 if the
+ * copy has everything, or -errno. */
+static int64_t take(struct move *move, const struct piece *piece, int err)
 {
     struct partition_effects fx = {0};
     struct partition *copy = move->copy;
-    int err = read_piece(e, move, &piece->read.log.range);
     enum error_code code = partition_apply(copy, &piece->state, clock_monotonic_ms(), &fx);
     bool cut = piece->err != ERR_NONE || piece->read.diverging;
     struct fetched answer = {.error_code = piece->err,
@@ -259,8 +262,14 @@ static int64_t copy_piece(struct replica_entry *e, struct move *move)
     mutex_lock(&e->base.lock);
     loan_await_shown(e);
     bool online = ask(e, move, &piece);
+    uint64_t cuts = e->cuts;
     mutex_unlock(&e->base.lock);
-    return online ? take(e, move, &piece) : -ENODEV;
+    int err = read_piece(e, move, &piece.read.log.range);
+    mutex_lock(&e->base.lock);
+    /* After a truncation the bytes may be those of other records, which do not follow the copy. */
+    bool stale = e->cuts != cuts || loan_hides(e);
+    mutex_unlock(&e->base.lock);
+    return !online ? -ENODEV : stale ? 1 : take(move, &piece, err);
 }
 
 static int sync_copy(const struct move *move)
@@ -343,7 +352,9 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
         return NULL;
     int64_t bytes = 1, copied = 0;
     while (bytes > 0 && copied < NEAR_BYTES) {
-        bytes = ask(e, move, &piece) ? take(e, move, &piece) : -ENODEV;
+        if (!ask(e, move, &piece))
+            return NULL;
+        bytes = take(move, &piece, read_piece(e, move, &piece.read.log.range));
         copied += bytes;
     }
     if (bytes != 0 || e->removed || !may_swap(e, move))

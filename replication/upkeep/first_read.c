@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "replication/log/log_internal.h"
+#include "replication/replicas_internal.h"
 #include "replication/upkeep/mending.h"
 
 /* Remembers one range of checked bytes. That is enough, because consumers continue where they
@@ -22,7 +23,7 @@ static void note_read(struct segment *seg, int64_t from, int64_t to)
 static bool was_cut(struct replica *r, const struct log_read *read) HOLDS(r->lock)
 {
     const struct log *log = replica_log(r);
-    return log != NULL && log->truncations != read->truncations;
+    return log != NULL ? log->truncations != read->truncations : loan_hides(ENTRY(r));
 }
 
 /* Later reads of the damaged batch are checked as well, also if it was whole before. */

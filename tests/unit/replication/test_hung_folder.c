@@ -8,6 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/troubles.h"
 #include "replication/log/log_internal.h"
+#include "replication/purges.h"
 #include "replication/reads.h"
 #include "replication/recovering.h"
 
@@ -297,6 +298,88 @@ static void a_role_comes_after_a_truncation_and_nobody_waits_for_it(void **state
     replicas_close(rs);
 }
 
+static void a_replica_that_is_being_truncated_accepts_a_disk_move(void **state)
+{
+    (void)state;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0, keeping());
+    pthread_t thread;
+    commit(rs, r, 10);
+    commit(rs, r, 10);
+    assert_int_equal(role(rs, 2, 2), ERR_NONE);
+    gate_set(true);
+    assert_int_equal(pthread_create(&thread, NULL, cut_after_one_record, r), 0);
+    gate_await(&gate.waiting, 1);
+    enum error_code err = replicas_move(rs, topic_t, 0, 1);
+    struct replica_view view = replica_view(r);
+    struct fetched answer = {.records = SLICE("a batch")};
+    bool may_be_cut = replica_may_be_cut(r, &answer, (struct log_purges){0});
+    gate_set(false);
+    pthread_join(thread, NULL);
+    assert_int_equal(err, ERR_NONE);
+    assert_true(view.moves && view.copy.dir == 1 && view.copy.lag == 2);
+    assert_true(may_be_cut);
+    AWAIT(replica_dir(r) == 1);
+    assert_int_equal(end_of(r), 1);
+    replicas_close(rs);
+}
+
+static void follow_with(struct replica *r, int64_t offset, int32_t epoch)
+{
+    struct buffer bytes = {0};
+    bool flush_pending;
+    build_batch(&bytes, (struct batch_spec){.records = 1, .value_size = 10, .timestamp = 1000});
+    batch_set_offset_and_epoch(bytes.data, offset, epoch);
+    struct fetched answer = {
+        .leader_epoch = 2, .diverging_epoch = -1, .records = buffer_slice(&bytes)};
+    assert_int_equal(replica_fetched(NULL, r, &answer, &flush_pending), ERR_NONE);
+    buffer_deinit(&bytes);
+}
+
+static _Atomic int64_t batch_bytes;
+static atomic_int reads_begun, reads_allowed;
+
+/* Holds up the mover's reads of two batches. It makes them without the replica's lock. */
+static int64_t slow_read(void *arg, struct fs_file file, void *out, size_t size, int64_t position)
+{
+    if ((int64_t)size == 2 * batch_bytes && thread_has_role(&BACKGROUND) &&
+        thread_brief_locks() == 0) {
+        int number = ++reads_begun;
+        AWAIT(reads_allowed >= number);
+    }
+    return fs_real.read(arg, file, out, size, position);
+}
+
+static void a_disk_move_keeps_no_record_that_was_replaced_during_its_read(void **state)
+{
+    (void)state;
+    gate.fs.read = slow_read;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0, keeping());
+    struct batch_header second;
+    assert_int_equal(role(rs, 2, 2), ERR_NONE);
+    follow_with(r, 0, 1);
+    batch_bytes = replica_view(r).size_bytes;
+    follow_with(r, 1, 1);
+    assert_int_equal(replicas_move(rs, topic_t, 0, 1), ERR_NONE);
+    AWAIT(reads_begun == 1);
+    follow_with(r, 2, 1);
+    follow_with(r, 3, 1);
+    reads_allowed = 1;
+    AWAIT(reads_begun == 2);
+    (void)cut_after_one_record(r);
+    for (int offset = 1; offset < 4; offset++)
+        follow_with(r, offset, 2);
+    reads_allowed = INT32_MAX;
+    AWAIT(replica_dir(r) == 1);
+    mutex_lock(&r->lock);
+    int found = segment_header_at(log_active(partition_log(r->partition)), batch_bytes, &second);
+    mutex_unlock(&r->lock);
+    replicas_close(rs);
+    assert_int_equal(found, 1);
+    assert_int_equal(second.leader_epoch, 2);
+}
+
 static void an_append_does_not_sync_the_file_that_has_to_be_closed_for_it(void **state)
 {
     (void)state;
@@ -380,6 +463,8 @@ int main(void)
         TEST(a_log_commits_during_the_swap_of_its_compaction),
         TEST(a_replica_that_is_removed_during_a_swap_keeps_its_name_until_the_end),
         TEST(a_role_comes_after_a_truncation_and_nobody_waits_for_it),
+        TEST(a_replica_that_is_being_truncated_accepts_a_disk_move),
+        TEST(a_disk_move_keeps_no_record_that_was_replaced_during_its_read),
         TEST(an_append_does_not_sync_the_file_that_has_to_be_closed_for_it),
         TEST(a_folder_returns_with_its_records_when_it_can_be_written_again),
         TEST(a_log_whose_writes_were_lost_meanwhile_does_not_return),
