@@ -38,7 +38,8 @@ static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
     if (e->base.partition == NULL)
         return false;
     const struct log *log = partition_log(e->base.partition);
-    bool flush_comes = e->flushing || flush_is_due(e) || log_flush_is_due(log, INT64_MAX - 1);
+    bool flush_comes =
+        e->flush != FLUSH_IDLE || flush_is_due(e) || log_flush_is_due(log, INT64_MAX - 1);
     return flush_comes || log->deleted.count > 0 ||
            !partition_is_settled(e->base.partition, now_ms);
 }
@@ -49,13 +50,13 @@ static void tick_one(struct replica *r, struct age age)
     struct partition_effects fx = {0};
     mutex_lock(&r->lock);
     int64_t now_ms = clock_monotonic_ms();
-    bool removed = e->removed;
+    bool removed = state_is_removed(e->state);
     if (r->partition != NULL) {
         replica_note_places(e);
         partition_check_starts(r->partition, age);
         partition_tick(r->partition, now_ms, &fx);
         replica_effects(e, &fx);
-        if (!e->flushing && flush_is_due(e))
+        if (e->flush == FLUSH_IDLE && flush_is_due(e))
             flush_queue(e);
         if (partition_log(r->partition)->deleted.count > 0)
             atomic_store(&replica_log_dir(e)->has_deleted, true);

@@ -304,7 +304,8 @@ static void collect(void *arg, struct replica_entry *e)
         atomic_fetch_add(&e->refs, 1);
         vec_push(&c->truncated, e);
     }
-    if (e->removed || (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
+    if (state_is_removed(e->state) ||
+        (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
         return;
     line_add(&c->recovery_points, e, said.recovery_point);
     line_add(&c->high_watermarks, e, said.high_watermark);

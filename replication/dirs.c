@@ -169,7 +169,8 @@ static void give_up(void *arg, struct replica_entry *e)
 {
     (void)arg;
     loan_await_shown(e);
-    e->unopened = false;
+    if (replica_awaits_opening(e))
+        replica_enter(e, REPLICA_FAILED);
     replica_drop_unsynced(e);
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/wakeup.h"
@@ -32,10 +33,10 @@ static void push_for_threads(struct replica_entry *e)
  * follows. Otherwise the caller makes sure that a thread takes one entry from the queue. */
 static bool push(struct replica_entry *e)
 {
-    e->dirty = e->flushing || e->flush_reserved;
+    e->dirty = e->flush != FLUSH_IDLE;
     if (e->dirty)
         return false;
-    e->flushing = true;
+    e->flush = FLUSH_RUNNING;
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
     if (e->base.partition != NULL && writer_take(replica_log_dir(e)->writer, e))
         return false;
@@ -51,7 +52,7 @@ static void wake_one(void *flush_work)
 bool flush_is_due(const struct replica_entry *e)
 {
     const struct log *log = partition_log(e->base.partition);
-    if (e->closing)
+    if (e->state == REPLICA_REPLACING)
         return false;
     if (log_start_is_behind(log))
         return true;
@@ -66,6 +67,37 @@ void flush_queue(struct replica_entry *e)
 {
     if (push(e))
         wakeup(wake_one, &flushers_of(e)->work);
+}
+
+static void flush_ended(struct replica_entry *e)
+{
+    CHECK(e->flush == FLUSH_RUNNING || e->flush == FLUSH_LAST);
+    e->flush = e->flush == FLUSH_LAST ? FLUSH_PAUSED : FLUSH_IDLE;
+}
+
+void flush_await(struct replica_entry *e, enum flush_state state)
+{
+    while (e->flush != state) {
+        mutex_unlock(&e->base.lock);
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+        mutex_lock(&e->base.lock);
+    }
+}
+
+void flush_pause(struct replica_entry *e)
+{
+    e->flush = e->flush == FLUSH_IDLE ? FLUSH_PAUSED : FLUSH_LAST;
+    flush_await(e, FLUSH_PAUSED);
+}
+
+void flush_continue(struct replica_entry *e)
+{
+    CHECK(e->flush == FLUSH_PAUSED);
+    e->flush = FLUSH_IDLE;
+    if (e->state == REPLICA_FAILING)
+        replica_offline(e, "flush");
+    else if (state_is_open(e->state) && (e->dirty || flush_is_due(e)))
+        flush_queue(e);
 }
 
 static void follower_flushed(const struct replica_entry *e, const struct partition *p)
@@ -88,14 +120,14 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
         e->loan.flush_error = sync_error;
         return false;
     }
-    e->flushing = false;
+    flush_ended(e);
     e->flushed_ms = clock_monotonic_ms();
     if (p == NULL) { /* the replica was removed meanwhile */
         log_flush_drop(flush);
         return false;
     }
     enum error_code err = log_flush_end(partition_log(p), flush, sync_error);
-    if (log_is_failed(partition_log(p)) || e->doomed) {
+    if (log_is_failed(partition_log(p)) || e->state == REPLICA_FAILING) {
         replica_offline(e, sync_error < 0 ? strerror(-sync_error) : "flush");
         return false;
     }
@@ -145,8 +177,8 @@ static struct log *begin(struct replica_entry *e, struct log_flush *flush, bool 
     if (!any) {
         /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
          * wait for the callback. */
-        e->flushing = false;
-        if (log != NULL && (e->doomed || log_is_failed(log)))
+        flush_ended(e);
+        if (log != NULL && (e->state == REPLICA_FAILING || log_is_failed(log)))
             replica_offline(e, "flush");
         else if (log != NULL && partition_role(p) == PARTITION_FOLLOWER)
             follower_flushed(e, p);

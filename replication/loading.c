@@ -151,21 +151,24 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
 enum error_code replica_open_log(struct replica_entry *e, const struct partition_config *config)
 {
     enum error_code err = open_log(e, config);
-    if (err == ERR_NONE)
+    if (err == ERR_NONE) {
         e->disk_error = 0;
-    e->damaged = err == ERR_CORRUPT_MESSAGE;
-    e->unopened = err == ERR_REPLICA_NOT_AVAILABLE;
+        replica_enter(e, REPLICA_ONLINE);
+    } else if (err != ERR_REPLICA_NOT_AVAILABLE && err != ERR_KAFKA_STORAGE_ERROR) {
+        replica_enter(e, err == ERR_CORRUPT_MESSAGE ? REPLICA_DAMAGED : REPLICA_FAILED);
+    }
     return err;
 }
 
-void replica_close_log(struct replica_entry *e)
+void replica_close_log(struct replica_entry *e, enum replica_state to)
 {
     struct partition *p = e->base.partition;
+    to = replica_is_damaged(e) ? REPLICA_DAMAGED : to;
     checkpoint_note(e);
     const struct log *log = partition_log(p);
     FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count) {
         bool unsynced = (*seg)->journaled || (*seg)->end_offset > log->flushed_end_offset;
-        if (!unsynced || !(e->unopened || e->damaged))
+        if (!unsynced || to == REPLICA_FAILED)
             continue;
         segment_ref(*seg);
         vec_push(&e->unsynced, *seg);
@@ -173,7 +176,7 @@ void replica_close_log(struct replica_entry *e)
     e->was_open = true;
     e->closed_in_epoch = partition_leader_epoch(p);
     e->base.partition = NULL;
-    log_close(partition_take_log(p));
+    replica_enter(e, to);
     partition_free(p);
 }
 
@@ -240,12 +243,12 @@ static struct replica_entry *table_put(struct loading *l, struct replica_entry *
         rs->dirs[other->log_dir].replicas_count--;
     bool known = other != NULL && other->base.partition != NULL && e->base.partition != NULL;
     struct replica_entry *left = stays ? other : e;
-    if (left != NULL)
-        left->removed = known;
-    if (known)
+    if (known) {
         left->kept_aside = !has_all_of(stays ? e : other, left);
-    if (left != NULL && !known)
+        replica_leave_log(left);
+    } else if (left != NULL) {
         vec_push(&rs->dirs[left->log_dir].left_alone, left);
+    }
     mutex_unlock(&l->lock);
     return left;
 }
@@ -262,13 +265,13 @@ static void add_entry(struct loading *l, struct replica_entry *e, enum error_cod
     char folder[FS_PATH_MAX];
     replica_folder(other, folder);
     LOG_WARN("a partition is in two log folders", "dir=%s next=\"%s\"", folder,
-             !other->removed     ? "left alone"
+             !state_is_removed(other->state) ? "left alone"
              : other->kept_aside ? "set aside, it has records that the other folder lacks"
                                  : "deleted, the other folder has all its records");
-    if (other->removed)
+    if (state_is_removed(other->state))
         replica_unref(&other->base);
     else if (other->base.partition != NULL)
-        replica_close_log(other);
+        replica_close_log(other, REPLICA_FAILED);
 }
 
 /* Deletes a folder that a power cut left half made. Its topic will create it again. A folder with
@@ -332,6 +335,8 @@ static enum error_code open_folder(struct loading *l, int log_dir, const char *n
         replica_unref(&e->base);
         return err;
     }
+    if (err == ERR_KAFKA_STORAGE_ERROR)
+        replica_enter(e, REPLICA_FAILED);
     add_entry(l, e, err, path);
     return err;
 }
@@ -444,7 +449,7 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
         return;
     struct replica_entry *e = replica_entry_new(l->rs, log_dir, topic, id, index);
     e->checkpointed = checkpoints_of(dir, topic, index, id);
-    e->damaged = true;
+    replica_enter(e, REPLICA_DAMAGED);
     e->kept_aside = true; /* if its topic is gone, the folder may belong to another one */
     map_put(&l->table, MAP_KEY(replica), e);
     dir->replicas_count++;

@@ -80,13 +80,13 @@ bool loan_begin_cut(struct replica_entry *e)
 /* Does what other threads would have done if they had found the partition. */
 static void catch_up(struct replica_entry *e)
 {
-    if (e->removed)
+    if (state_is_removed(e->state))
         replica_leave_log(e);
-    if (e->base.partition != NULL && replica_log_dir(e)->failed)
-        e->doomed = true;
+    if (e->state == REPLICA_ONLINE && replica_log_dir(e)->failed)
+        replica_enter(e, REPLICA_FAILING);
     if (e->loan.flush != NULL)
         flush_resume(e, e->loan.flush, e->loan.flush_error);
-    else if (e->dirty && !e->flushing && e->base.partition != NULL)
+    else if (e->dirty && e->flush == FLUSH_IDLE && e->base.partition != NULL)
         flush_queue(e);
     free(e->loan.flush);
     e->loan.flush = NULL;
@@ -104,14 +104,15 @@ void loan_end(struct replica_entry *e)
     loan->view = NULL;
     if (loan->has_hidden)
         catch_up(e);
-    if (e->doomed && e->base.partition != NULL)
+    if (e->state == REPLICA_FAILING)
         replica_offline(e, "it failed during other work");
     if (loan->overdue_in != NULL)
         atomic_fetch_sub(&loan->overdue_in->overdue_loans, 1);
-    if (loan->overdue_in != NULL && (e->base.partition != NULL || e->removed))
+    if (loan->overdue_in != NULL && (e->base.partition != NULL || state_is_removed(e->state)))
         replicas_roles_due(e->owner);
     loan->has_hidden = false;
     loan->overdue_in = NULL;
+    CHECK(replica_invariant(e));
     pthread_cond_broadcast(&loan->ended);
 }
 

@@ -29,7 +29,7 @@ enum error_code replica_follow_purges(struct replica *r, const struct fetched *a
         return ERR_NONE;
     mutex_lock(&r->lock);
     bool lent = loan_begin_cut(ENTRY(r));
-    const struct log *log = ENTRY(r)->closing ? NULL : replica_log(r);
+    const struct log *log = ENTRY(r)->state == REPLICA_REPLACING ? NULL : replica_log(r);
     enum error_code err =
         log != NULL ? purges_follow(r->partition, answer, purges, &fx) : ERR_REPLICA_NOT_AVAILABLE;
     if (fx.cut)

@@ -2,7 +2,6 @@
 #include "replication/recovering.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
@@ -25,8 +24,8 @@ void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_
         return; /* a failed folder may have it: see may_be_elsewhere() */
     struct replica_entry *e =
         replica_entry_new(rs, replicas_choose_dir(rs, topic_id, index), topic, topic_id, index);
-    e->damaged = e->lost = lost;
-    e->unopened = e->doubtful = e->never_found = !lost;
+    replica_enter(e, lost ? REPLICA_LOST : REPLICA_MISSING);
+    e->doubtful = !lost;
     if (lost)
         LOG_ERROR("a replica was in a log folder that is gone",
                   "topic=%s partition=%d next=\"it is copied again when another replica leads\"",
@@ -37,7 +36,7 @@ void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_
 static void find_lost(void *arg, struct replica *r)
 {
     mutex_lock(&r->lock);
-    *(bool *)arg |= ENTRY(r)->lost && r->partition == NULL;
+    *(bool *)arg |= ENTRY(r)->state == REPLICA_LOST;
     mutex_unlock(&r->lock);
 }
 
@@ -69,9 +68,9 @@ static void report_epochs(const struct log *log, struct log_report *out)
 static void report_open(const struct replica_entry *e, struct log_report *out)
 {
     const struct log *log = partition_log(e->base.partition);
-    out->condition = e->write_caching                            ? LOG_UNSYNCED
-                     : e->doubtful || e->damaged || log->doubted ? LOG_DOUBTFUL
-                                                                 : LOG_WHOLE;
+    out->condition = e->write_caching                                       ? LOG_UNSYNCED
+                     : e->doubtful || replica_is_damaged(e) || log->doubted ? LOG_DOUBTFUL
+                                                                            : LOG_WHOLE;
     out->start_offset = MIN(partition_start_offset(e->base.partition), log_end_offset(log));
     out->end_offset = log_end_offset(log);
     report_epochs(log, out);
@@ -103,7 +102,8 @@ bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
     bool known = !e->lacks_role && !loan_hides(e);
-    bool damaged = known && r->partition == NULL && e->damaged && !rs->dirs[e->log_dir].failed;
+    bool damaged =
+        known && r->partition == NULL && replica_is_damaged(e) && !rs->dirs[e->log_dir].failed;
     int64_t cleaned_offset = e->checkpointed.cleaned_offset;
     if (r->partition != NULL)
         report_open(e, out);
@@ -116,15 +116,17 @@ bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
 
 /* --- Damaged logs --- */
 
-bool replica_may_start_over(const struct replica_entry *e, const struct partition_state *state)
+/* A damaged log is replaced by an empty one only when no other node relies on it: another replica
+ * leads, and this one is neither in the ISR nor eligible until it has caught up again. */
+static bool may_start_over(const struct replica_entry *e, const struct partition_state *state)
 {
     int32_t self = e->owner->options.node_id;
     if (ids_contain(state->isr, state->isr_count, self))
         return false;
     if (state->eligible && !MUTANT(MUTANT_ELIGIBLE_BEGINS_ANEW))
         return false;
-    bool mendable = e->base.partition != NULL && !e->repair.hopeless;
-    return e->damaged && !mendable && state->leader >= 0 && state->leader != self;
+    bool mendable = e->base.partition != NULL && e->repair.stage != REPAIR_HOPELESS;
+    return replica_is_damaged(e) && !mendable && state->leader >= 0 && state->leader != self;
 }
 
 /* To open a log again makes its entries in the journal void. And only the files that were open tell
@@ -134,7 +136,7 @@ static int sync_closed(struct replica_entry *e)
     int err = 0;
     for (size_t i = 0; i < e->unsynced.count && err == 0; i++)
         err = segment_settle(e->unsynced.items[i]);
-    if (e->damaged || !fs_is_full(err))
+    if (replica_is_damaged(e) || !fs_is_full(err))
         replica_drop_unsynced(e);
     return err;
 }
@@ -143,23 +145,37 @@ static int sync_closed(struct replica_entry *e)
 static enum error_code open_anew(struct replica_entry *e, const struct partition_config *config,
                                  struct checkpointed said)
 {
-    e->damaged = e->kept_aside = e->lost = e->told_damaged = false;
+    e->kept_aside = e->told_damaged = false;
     e->checkpointed = said;
     buffer_deinit(&e->repair.records);
     e->repair = (struct repair){0};
-    return replica_open_log(e, config);
+    replica_enter(e, REPLICA_CLOSED);
+    enum error_code err = replica_open_log(e, config);
+    if (err == ERR_KAFKA_STORAGE_ERROR)
+        replica_enter(e, REPLICA_FAILED);
+    return err;
 }
 
-enum error_code replica_start_over(struct replica_entry *e, const struct partition_config *config)
+/* Sets a damaged log aside, and begins with an empty one. This must happen before the replica takes
+ * its new role. Otherwise it would fetch from the old log's end, and the answer would leave a gap
+ * in the new log. */
+static enum error_code start_over(struct replica_entry *e, const struct partition_config *config)
+    HOLDS(e->base.lock)
 {
     char path[FS_PATH_MAX], aside[FS_PATH_MAX];
-    struct partition *p = e->base.partition;
-    e->base.partition = NULL;
+    if (state_is_open(e->state))
+        replica_enter(e, REPLICA_REPLACING);
+    flush_await(e, FLUSH_IDLE);
+    if (state_is_removed(e->state))
+        return ERR_NONE;
+    if (e->state == REPLICA_REPLACING) { /* or the last flush has failed, and closed the log */
+        struct partition *p = e->base.partition;
+        e->base.partition = NULL;
+        replica_enter(e, REPLICA_DAMAGED);
+        partition_free(p);
+    }
     waiters_cut(e, 0);
     replica_set_busy(e);
-    if (p != NULL)
-        log_close(partition_take_log(p));
-    partition_free(p);
     (void)sync_closed(e);
     replica_folder(e, path);
     int rc = partition_folder_set_aside(replica_log_dir(e)->fs, path, e->base.topic_id, aside);
@@ -176,7 +192,7 @@ enum error_code replica_start_over(struct replica_entry *e, const struct partiti
  * damage knows that the election meant it. */
 static bool may_salvage(const struct replica_entry *e, const struct partition_state *state)
 {
-    return e->base.partition == NULL && e->damaged && e->told_damaged &&
+    return e->base.partition == NULL && replica_is_damaged(e) && e->told_damaged &&
            state->leader == e->owner->options.node_id;
 }
 
@@ -211,38 +227,14 @@ static enum error_code salvage(struct replica_entry *e, const struct partition_c
 
 /* --- Taking a role --- */
 
-/* Waits until nothing uses the log any more: it takes no new records, and the last flush has ended.
- * The replica's lock is held, but is released while this waits. */
-static void come_to_rest(struct replica_entry *e) HOLDS(e->base.lock)
-{
-    e->closing = true;
-    while (e->flushing) {
-        struct timespec pause = {.tv_nsec = 1000000};
-        mutex_unlock(&e->base.lock);
-        nanosleep(&pause, NULL);
-        mutex_lock(&e->base.lock);
-    }
-}
-
-/* Replaces a damaged log by an empty one. This must happen before the replica takes its new role.
- * Otherwise it would fetch from the old log's end, and the answer would leave a gap in the new
- * log. */
-static enum error_code begin_anew(struct replica_entry *e, const struct partition_config *config)
-    HOLDS(e->base.lock)
-{
-    come_to_rest(e);
-    enum error_code err = e->removed ? ERR_NONE : replica_start_over(e, config);
-    e->closing = false;
-    return err;
-}
-
 /* A leader has forgotten its ISR proposals, which the controller may still accept. So it stays
  * offline until the partition has a new leader epoch. */
 static bool may_open_again(const struct replica_entry *e, const struct partition_state *state)
 {
     bool led = e->was_open && state->leader == e->owner->options.node_id &&
                state->leader_epoch <= e->closed_in_epoch;
-    return e->unopened && !led && !replica_log_dir(e)->failed && !(e->never_found && state->sure);
+    return replica_awaits_opening(e) && !led && !replica_log_dir(e)->failed &&
+           !(e->state == REPLICA_MISSING && state->sure);
 }
 
 /* Opens the log after a shortage or a denied access. */
@@ -254,35 +246,36 @@ static enum error_code open_again(struct replica_entry *e, const struct partitio
     int rc = sync_closed(e), denials = dir->disk.denials;
     if (rc != 0) {
         e->disk_error = rc;
-        e->unopened = fs_is_full(rc);
+        if (!fs_is_full(rc))
+            replica_enter(e, REPLICA_FAILED);
         return ERR_KAFKA_STORAGE_ERROR;
     }
+    bool missing = e->state == REPLICA_MISSING;
     enum error_code err = replica_open_log(e, config);
     bool denied = dir->disk.denials != denials && !dir->disk.broken;
-    if (err == ERR_NONE && e->never_found && log_note_loss(partition_log(e->base.partition)) != 0)
+    if (err == ERR_NONE && missing && log_note_loss(partition_log(e->base.partition)) != 0)
         LOG_WARN("could not note that a log was missing", "topic=%s partition=%d", e->topic,
                  e->base.index);
-    e->never_found = e->never_found && err != ERR_NONE;
-    if (err == ERR_KAFKA_STORAGE_ERROR)
-        e->unopened = denied || dir->full || reserve_help(rs, e->log_dir);
+    if (err == ERR_KAFKA_STORAGE_ERROR && !denied && !dir->full && !reserve_help(rs, e->log_dir))
+        replica_enter(e, REPLICA_FAILED);
     return err;
 }
 
 bool replica_may_recover(const struct replica_entry *e, const struct partition_state *state)
 {
-    return !e->removed &&
-           (replica_may_start_over(e, state) || may_salvage(e, state) || may_open_again(e, state));
+    return !state_is_removed(e->state) &&
+           (may_start_over(e, state) || may_salvage(e, state) || may_open_again(e, state));
 }
 
 enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
                                 const struct partition_config *config)
 {
     enum error_code err = ERR_NONE;
-    if (!e->removed && replica_may_start_over(e, state))
-        err = begin_anew(e, config);
-    else if (!e->removed && may_salvage(e, state))
+    if (!state_is_removed(e->state) && may_start_over(e, state))
+        err = start_over(e, config);
+    else if (!state_is_removed(e->state) && may_salvage(e, state))
         err = salvage(e, config);
-    if (!e->removed && e->unopened)
+    if (replica_awaits_opening(e))
         err = may_open_again(e, state) ? open_again(e, config) : ERR_KAFKA_STORAGE_ERROR;
     if (e->base.partition != NULL && state->sure) {
         e->doubtful = false;

@@ -85,7 +85,7 @@ int replica_retire_folder(struct replica_entry *e, const char *path)
 static int give_up_name(struct replica_entry *e) HOLDS(e->base.lock)
 {
     char path[FS_PATH_MAX], aside[FS_PATH_MAX];
-    if (e->retired)
+    if (e->state == REPLICA_RETIRED)
         return 0;
     if (e->loan.kind != LOAN_NONE)
         return -EBUSY;
@@ -101,20 +101,22 @@ static int give_up_name(struct replica_entry *e) HOLDS(e->base.lock)
                      : "the replica in another log folder has more records");
     /* No new replica is created in a log folder that has failed. Before it returns, the name is
      * freed. */
-    e->retired = err == 0 || dirs_leave_behind(replica_log_dir(e), path, e->kept_aside);
-    return e->retired ? 0 : err;
+    if (err != 0 && !dirs_leave_behind(replica_log_dir(e), path, e->kept_aside))
+        return err;
+    replica_enter(e, REPLICA_RETIRED);
+    return 0;
 }
 
 void replica_leave_log(struct replica_entry *e)
 {
-    e->removed = true;
     waiters_wake_all(e, ERR_UNKNOWN_TOPIC_OR_PARTITION);
-    if (e->base.partition == NULL)
-        return;
-    log_begin_life(partition_log(e->base.partition));
-    writer_hurry(e->owner->dirs[e->log_dir].writer);
-    e->left = e->base.partition;
-    e->base.partition = NULL;
+    if (e->base.partition != NULL) {
+        log_begin_life(partition_log(e->base.partition));
+        writer_hurry(e->owner->dirs[e->log_dir].writer);
+        e->left = e->base.partition;
+        e->base.partition = NULL;
+    }
+    replica_enter(e, REPLICA_REMOVED);
 }
 
 /* The journal would wait for room for the held batches, and so keep a deleted file on the disk. */
@@ -127,7 +129,7 @@ static void held_give_up(const struct log *log)
 static void entry_free(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
-    int err = e->removed ? give_up_name(e) : 0;
+    int err = state_is_removed(e->state) ? give_up_name(e) : 0;
     mutex_unlock(&e->base.lock);
     if (err != 0)
         LOG_WARN("could not remove a log folder", "topic=%s partition=%d error=\"%s\"", e->topic,
@@ -178,7 +180,7 @@ static void entry_forget(struct replica_entry *e)
 bool replica_remove(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
-    bool again = e->removed;
+    bool again = state_is_removed(e->state);
     if (!again) {
         replica_leave_log(e);
         (void)loan_await(e);

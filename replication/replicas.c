@@ -56,38 +56,37 @@ void replica_effects(struct replica_entry *e, const struct partition_effects *fx
 static bool may_return(const struct replica_entry *e, const struct log *log)
 {
     const struct log_dir *dir = replica_log_dir(e);
-    return !e->damaged &&
+    return !replica_is_damaged(e) &&
            (log_is_interrupted(log) || (fs_is_denied(e->disk_error) && !dir->disk.broken));
 }
 
 void replica_offline(struct replica_entry *e, const char *reason)
 {
     struct replicas *rs = e->owner;
-    bool in_use = e->flushing || e->loan.waits;
-    if (e->doomed && in_use)
+    bool in_use = e->flush != FLUSH_IDLE || e->loan.waits;
+    if (e->state != REPLICA_ONLINE && in_use)
         return; /* it goes offline when that use ends */
     LOG_ERROR("a replica is offline, its log failed", "topic=%s partition=%d dir=%s reason=\"%s\"",
               e->topic, e->base.index, rs->dirs[e->log_dir].path, reason);
     waiters_wake_all(e, ERR_KAFKA_STORAGE_ERROR);
     dirs_suspect(rs, e->log_dir, -EIO);
     if (in_use) {
-        e->doomed = true; /* another thread is using the log's files */
+        replica_enter(e, REPLICA_FAILING); /* another thread is using the log's files */
         return;
     }
     const struct replicas_callbacks *up = &rs->options.callbacks;
     const struct partition *p = e->base.partition;
     const struct log *log = partition_log(e->base.partition);
-    e->doomed = false;
     e->disk_error = log_is_failed(log) ? log_failure(log) : replica_log_dir(e)->outage.error;
     atomic_store(&replica_log_dir(e)->outage.troubled, true);
-    e->unopened = may_return(e, log);
-    if (e->unopened && log_met_full_disk(log))
+    bool returns = may_return(e, log);
+    if (returns && log_met_full_disk(log))
         reserve_give(rs, e->log_dir);
     /* The fetcher may wait for a flush that will not come. */
     if (partition_role(p) == PARTITION_FOLLOWER && up->follower_flushed != NULL)
         up->follower_flushed(up->arg, partition_leader(p), e->base.topic_id, e->base.index);
     waiters_cut(e, 0); /* an append that waits only later must not count on another log */
-    replica_close_log(e);
+    replica_close_log(e, returns ? REPLICA_CLOSED : REPLICA_FAILED);
     if (up->replica_failed != NULL)
         up->replica_failed(up->arg, e->base.topic_id, e->base.index, false);
 }
@@ -279,7 +278,7 @@ bool replicas_works(struct replicas *rs, struct uuid topic_id, int32_t index)
     if (r == NULL)
         return false;
     mutex_lock(&r->lock);
-    bool works = r->partition != NULL || ENTRY(r)->loan.hidden != NULL;
+    bool works = state_is_open(ENTRY(r)->state);
     mutex_unlock(&r->lock);
     replica_unref(r);
     return works;
@@ -457,7 +456,7 @@ static bool may_be_elsewhere(const struct replicas *rs, const struct partition_s
 static bool is_removed(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
-    bool removed = e->removed;
+    bool removed = state_is_removed(e->state);
     mutex_unlock(&e->base.lock);
     return removed;
 }
@@ -510,7 +509,8 @@ void replicas_proposal_failed(struct replicas *rs, const struct isr_proposal *pr
 /* The error for a replica without a partition. The replica's lock is held. */
 static enum error_code none_here(const struct replica *r)
 {
-    return ENTRY(r)->removed ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_KAFKA_STORAGE_ERROR;
+    return state_is_removed(ENTRY(r)->state) ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                                             : ERR_KAFKA_STORAGE_ERROR;
 }
 
 enum error_code replica_append(struct replicas *rs, struct replica *r, uint8_t *batch, size_t size,
@@ -530,7 +530,7 @@ enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t
     *out = (struct partition_append_result){.base_offset = -1};
     mutex_lock(&r->lock);
     enum error_code err = none_here(r);
-    if (ENTRY(r)->closing || ENTRY(r)->lacks_role || loan_hides(ENTRY(r)))
+    if (ENTRY(r)->state == REPLICA_REPLACING || ENTRY(r)->lacks_role || loan_hides(ENTRY(r)))
         err = ERR_NOT_LEADER_OR_FOLLOWER;
     else if (r->partition != NULL && (!disk_is_full(r) || is_known(r, header)))
         err = check != NULL ? check(arg, r->partition) : ERR_NONE;
@@ -602,7 +602,7 @@ enum error_code replica_fetched(struct replicas *rs, struct replica *r,
     mutex_lock(&r->lock);
     bool lent = loan_begin_cut(ENTRY(r));
     enum error_code err = none_here(r);
-    if (r->partition != NULL && !ENTRY(r)->closing &&
+    if (r->partition != NULL && ENTRY(r)->state != REPLICA_REPLACING &&
         (answer->records.size == 0 || !disk_is_full(r))) {
         err = partition_fetched(r->partition, answer, clock_wall_ms(), &fx);
         *flush_pending = (fx.appended && !ENTRY(r)->write_caching) || store_start(ENTRY(r));

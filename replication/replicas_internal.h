@@ -13,6 +13,7 @@
 #include "replication/disk/disk.h"
 #include "replication/loan.h"
 #include "replication/log/files/file_cache.h"
+#include "replication/replica_state.h"
 #include "replication/replicas.h"
 #include "replication/upkeep/repair.h"
 #include "replication/upkeep/scrub.h"
@@ -42,6 +43,7 @@ struct replica_entry {
     _Atomic int64_t reads_wait_until_ms; /* cold_reads.c: loading has not helped; 0: never */
 
     /* Guarded by base.lock; only flush_link is guarded by the lock of its queue. */
+    enum replica_state state; /* only replica_enter() sets it */
     struct list waiters;
     struct list followers; /* the waiters for appended data: each append looks only at these */
     struct list follower_watches, consumer_watches;
@@ -49,9 +51,9 @@ struct replica_entry {
     bool busy;                      /* it gets the next tick */
     bool as_closed;                 /* its log is as the last clean stop left it */
     bool write_caching;
-    bool flushing;      /* it is being flushed, or is queued for that */
-    int64_t flushed_ms; /* when the last flush ended */
-    bool dirty;         /* something was appended since the running flush began */
+    enum flush_state flush; /* only flush.c sets it */
+    int64_t flushed_ms;     /* when the last flush ended */
+    bool dirty;             /* something was appended since the running flush began */
     struct list flush_link;
     struct loan loan;
     bool lacks_role;            /* the role of the last replicas_apply() still waits for the disk */
@@ -60,25 +62,16 @@ struct replica_entry {
     /* Segments of the closed log, with references. They are synced before it is opened again. */
     VEC(struct segment *) unsynced;
     int disk_error;    /* -errno that has taken it offline; 0: none is known */
-    bool doomed;       /* it goes offline when the running flush and loan end */
-    bool damaged;      /* its log cannot be opened, or a bad batch was found in it */
-    bool lost;         /* it is damaged, because its log folder is gone */
-    bool never_found;  /* the metadata counted on it, but the start found no log */
     bool doubtful;     /* it is reported as LOG_DOUBTFUL, until the metadata is sure of it */
     bool told_damaged; /* it was reported as LOG_DAMAGED; only for replicas_apply()'s thread */
     struct log_peek left_of_log; /* likewise: what was reported */
-    /* Its log is closed for a shortage or a denied access. replicas_apply() tries to open it. */
-    bool unopened;
     bool was_open; /* its log was closed while the node ran, so the last clean stop says nothing */
     int32_t closed_in_epoch; /* the leader epoch at that time */
-    bool closing;            /* its log is being replaced by an empty one, and takes no writes */
     int64_t reported_ms;     /* when it last asked to leave the ISR because of damage; 0: never */
     struct repair repair;    /* of the bad batch that was found */
-    bool removed;            /* this node no longer has the replica */
     /* The partition of a removed replica. Threads that still use its log may finish; the log is
      * closed with the last reference. */
     struct partition *left;
-    bool retired;        /* no folder has the replica's name any more */
     VEC(char *) folders; /* its renamed folders, which will be deleted */
     bool brought;        /* constant: somebody put its folder here after a clean stop */
     bool kept_aside;     /* on removal, its folder is kept as *-stray */
@@ -86,9 +79,8 @@ struct replica_entry {
     struct move *move;   /* its copy in another log folder; NULL: none. Only the mover writes it */
     /* The log folder that it has left, where its old folder still has its name; -1: none. */
     int former_dir;
-    bool flush_reserved; /* no flush may start, because the mover waits for its turn */
-    int64_t tier_loads;  /* how many of its loads from the store have ended */
-    uint64_t cuts;       /* how often records at the log's end were removed */
+    int64_t tier_loads; /* how many of its loads from the store have ended */
+    uint64_t cuts;      /* how often records at the log's end were removed */
     /* It is kept while the replica is offline, so that the next start knows how much was on
      * disk. */
     struct checkpointed checkpointed;
@@ -298,23 +290,16 @@ bool loading_run(struct loading *l);
 /* Estimates the remaining time from the time that the finished logs took. `done` is at least 1. */
 int64_t loading_seconds_left(int64_t elapsed_ms, int done, int total);
 /* Opens or creates the log of an entry, and its partition. The log must have what e->checkpointed
- * says. Errors as for log_open(). */
+ * says. Errors as for log_open(). After ERR_KAFKA_STORAGE_ERROR the state is unchanged. */
 enum error_code replica_open_log(struct replica_entry *e,
                                  const struct partition_config *config) MUST_CHECK;
 
 /* Closes the log, which takes the replica offline. What the checkpoints say about it is kept. The
- * replica's lock is held. */
-void replica_close_log(struct replica_entry *e);
+ * replica's lock is held. `to` is its next state, unless it is damaged. */
+void replica_close_log(struct replica_entry *e, enum replica_state to);
 void replica_drop_unsynced(struct replica_entry *e);
 
-/* recovering.c. Sets a damaged log's folder aside as <name>.<id>-stray and begins with an empty
- * log. The replica's lock is held, and no other thread uses the log. */
-enum error_code replica_start_over(struct replica_entry *e,
-                                   const struct partition_config *config) MUST_CHECK;
-/* A damaged log is replaced by an empty one only when no other node relies on it: another replica
- * leads, and this one is neither in the ISR nor eligible until it has caught up again. */
-bool replica_may_start_over(const struct replica_entry *e, const struct partition_state *state);
-/* Whether replica_recover() would use the disk. */
+/* recovering.c. Whether replica_recover() would use the disk. */
 bool replica_may_recover(const struct replica_entry *e, const struct partition_state *state);
 /* Gives an offline replica a log again, as far as its state allows. The replica's lock is held. */
 enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
@@ -354,6 +339,12 @@ int flush_start(struct replicas *rs) MUST_CHECK;
 void flush_stop(struct replicas *rs);
 /* Queues the log for a flush. The replica's lock is held. */
 void flush_queue(struct replica_entry *e);
+/* Waits for the running flush, and lets no other begin until flush_continue(). The log stays open
+ * meanwhile. Both are for the mover, with the replica's lock. */
+void flush_pause(struct replica_entry *e) HOLDS(e->base.lock);
+void flush_continue(struct replica_entry *e);
+/* The replica's lock is released while this waits. */
+void flush_await(struct replica_entry *e, enum flush_state state) HOLDS(e->base.lock);
 /* These three are for the journal's thread, which holds no lock. flush_begin() begins a queued
  * flush and returns its log; NULL: there is nothing to do. One of the others follows: the flush is
  * durable in the journal, or a flush thread has to do it. */

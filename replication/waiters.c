@@ -17,12 +17,12 @@ static bool ready(const struct replica_entry *e, const struct waiter *w, enum er
 {
     struct partition *p = e->base.partition;
     *err = ERR_NONE;
-    if (e->removed) {
+    if (state_is_removed(e->state)) {
         *err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
         return true;
     }
     bool appended = w->kind == WAIT_HIGH_WATERMARK;
-    if (p == NULL || e->doomed) {
+    if (p == NULL || e->state == REPLICA_FAILING) {
         *err = appended ? after_append(ERR_KAFKA_STORAGE_ERROR) : ERR_KAFKA_STORAGE_ERROR;
         return true;
     }

@@ -213,7 +213,8 @@ struct watch *replica_watch(struct replica *r, struct watcher *w,
     struct list *watches = reader->fetch.replica >= 0 ? &e->follower_watches : &e->consumer_watches;
     struct watch *watch = NULL;
     mutex_lock(&r->lock);
-    if (r->partition != NULL && !e->doomed && partition_is_idle_for(r->partition, reader)) {
+    if (r->partition != NULL && e->state != REPLICA_FAILING &&
+        partition_is_idle_for(r->partition, reader)) {
         watches_check(e);
         prune(e, watches);
         watch = mem_zalloc(sizeof(*watch));

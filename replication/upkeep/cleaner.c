@@ -12,6 +12,7 @@
 #include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/replicas_internal.h"
+#include "replication/upkeep/mending.h"
 
 #define MAP_LOAD 0.9 /* log.cleaner.io.buffer.load.factor */
 #define HUNG_MS  10000
@@ -35,11 +36,6 @@ struct work {
     struct compaction *compaction;
 };
 
-static struct log *log_of(struct replica *r) HOLDS(r->lock)
-{
-    return r->partition != NULL && !ENTRY(r)->removed ? partition_log(r->partition) : NULL;
-}
-
 /* Whether the replica is moving to another log folder. Compacting it meanwhile could remove a
  * tombstone that the copy does not have yet. The copy would then keep the deleted record. */
 static bool moves(const struct replica *r) HOLDS(r->lock)
@@ -51,14 +47,14 @@ static bool must_stop(void *arg)
 {
     struct work *work = arg;
     mutex_lock(&work->replica->lock);
-    bool gone = log_of(work->replica) == NULL || moves(work->replica);
+    bool gone = replica_log(work->replica) == NULL || moves(work->replica);
     mutex_unlock(&work->replica->lock);
     return gone || atomic_load(&work->cleaner->stopping);
 }
 
 static bool may_purge(const struct cleaner *cleaner, struct replica *r) HOLDS(r->lock)
 {
-    return log_of(r) != NULL &&
+    return replica_log(r) != NULL &&
            partition_may_purge(r->partition, clock_monotonic_ms(), cleaner->replica_wait_ms);
 }
 
@@ -76,7 +72,7 @@ static void consider(void *arg, struct replica *r)
         return;
     mutex_lock(&r->lock);
     (void)may_purge(choice->cleaner, r); /* it notes since when a replica is down */
-    struct log *log = moves(r) ? NULL : log_of(r);
+    struct log *log = moves(r) ? NULL : replica_log(r);
     double ratio =
         log != NULL ? log_dirty_ratio(log, choice->now_ms, partition_upkeep_end(r->partition)) : -1;
     mutex_unlock(&r->lock);
@@ -94,11 +90,11 @@ static int swap(struct work *work)
     struct replica *r = work->replica;
     mutex_lock(&r->lock);
     loan_begin(ENTRY(r), LOAN_SHARED);
-    struct log *log = log_of(r);
+    struct log *log = replica_log(r);
     enum error_code err = log != NULL ? compaction_swap(work->compaction, log) : ERR_NONE;
     ENTRY(r)->as_closed = false;
     replica_changed(ENTRY(r));
-    if (err != ERR_NONE && log_of(r) != NULL && log_is_failed(log))
+    if (err != ERR_NONE && replica_log(r) != NULL && log_is_failed(log))
         replica_offline(ENTRY(r), "compaction");
     loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
@@ -111,7 +107,7 @@ static void finish(struct work *work, int err, int64_t started_ms)
     struct compact_stats stats;
     mutex_lock(&r->lock);
     loan_begin(ENTRY(r), LOAN_SHARED);
-    compaction_end(work->compaction, log_of(r), &stats);
+    compaction_end(work->compaction, replica_log(r), &stats);
     replica_changed(ENTRY(r));
     loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
@@ -138,7 +134,7 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
                                       .arg = &work};
     int64_t started_ms = clock_monotonic_ms();
     mutex_lock(&r->lock);
-    struct log *log = log_of(r);
+    struct log *log = replica_log(r);
     options.keeps_tombstones = !may_purge(cleaner, r);
     if (log != NULL)
         work.compaction =

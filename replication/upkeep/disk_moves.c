@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -88,8 +87,7 @@ enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t
         return ERR_REPLICA_NOT_AVAILABLE;
     }
     mutex_lock(&r->lock);
-    bool online = r->partition != NULL || ENTRY(r)->loan.hidden != NULL;
-    enum error_code err = online ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    enum error_code err = state_is_open(ENTRY(r)->state) ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     if (err == ERR_NONE)
         ENTRY(r)->wanted_dir = dir == ENTRY(r)->log_dir ? -1 : dir;
     mutex_unlock(&r->lock);
@@ -204,7 +202,7 @@ static bool ask(struct replica_entry *e, struct move *move, struct piece *out) H
     struct partition *p = e->base.partition;
     const struct log *copy = move->copy->log;
     *out = (struct piece){0};
-    if (p == NULL || e->removed)
+    if (p == NULL)
         return false;
     out->state = p->state;
     move->behind = log_bytes_between(p->log, log_end_offset(copy), log_end_offset(p->log));
@@ -289,15 +287,8 @@ static int sync_copy(const struct move *move)
 static int64_t flushes_take(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
-    e->flush_reserved = true;
-    while (e->flushing || loan_hides(e)) {
-        struct timespec pause = {.tv_nsec = 1000000};
-        mutex_unlock(&e->base.lock);
-        nanosleep(&pause, NULL);
-        mutex_lock(&e->base.lock);
-    }
-    e->flushing = true;
-    e->flush_reserved = false;
+    flush_pause(e);
+    loan_await_shown(e);
     struct partition *p = e->base.partition;
     int64_t flushed = p != NULL ? log_flushed_end_offset(p->log) : 0;
     mutex_unlock(&e->base.lock);
@@ -308,11 +299,9 @@ static void flushes_return(struct replica_entry *e, const char *failed)
 {
     mutex_lock(&e->base.lock);
     loan_await_shown(e);
-    e->flushing = false;
-    if (e->base.partition != NULL && (e->doomed || failed != NULL))
-        replica_offline(e, failed != NULL ? failed : "flush");
-    else if (e->base.partition != NULL && (e->dirty || flush_is_due(e)))
-        flush_queue(e);
+    if (e->base.partition != NULL && failed != NULL)
+        replica_offline(e, failed);
+    flush_continue(e);
     mutex_unlock(&e->base.lock);
 }
 
@@ -333,7 +322,7 @@ static bool may_swap(const struct replica_entry *e, const struct move *move) HOL
 {
     const struct log *log = e->base.partition->log;
     const struct log *copy = move->copy->log;
-    return !e->closing && !e->doomed && !log->failed && !copy->failed && log->compaction == NULL &&
+    return e->state == REPLICA_ONLINE && !log->failed && !copy->failed && log->compaction == NULL &&
            e->wanted_dir == move->dir && log_end_offset(copy) == log_end_offset(log) &&
            log_start_offset(copy) == log_start_offset(log) &&
            log_stored_start_offset(copy) >= log_stored_start_offset(log) &&
@@ -357,7 +346,7 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
         bytes = take(move, &piece, read_piece(e, move, &piece.read.log.range));
         copied += bytes;
     }
-    if (bytes != 0 || e->removed || !may_swap(e, move))
+    if (bytes != 0 || state_is_removed(e->state) || !may_swap(e, move))
         return NULL;
     struct log *log = e->base.partition->log;
     folder_in(e, move->dir, path);
@@ -476,7 +465,7 @@ static struct turn turn_of(struct replica_entry *e)
                   e->owner->dirs[e->wanted_dir].path);
         e->wanted_dir = -1;
     }
-    turn.wanted_dir = e->removed ? -1 : e->wanted_dir;
+    turn.wanted_dir = state_is_removed(e->state) ? -1 : e->wanted_dir;
     turn.online = p != NULL && p->role != PARTITION_NONE;
     if (p != NULL) {
         turn.config = p->config;
@@ -490,7 +479,7 @@ static struct turn turn_of(struct replica_entry *e)
 static bool move_set(struct replica_entry *e, struct move *move)
 {
     mutex_lock(&e->base.lock);
-    bool may = !e->removed || move == NULL;
+    bool may = !state_is_removed(e->state) || move == NULL;
     if (may)
         e->move = move;
     mutex_unlock(&e->base.lock);

@@ -17,7 +17,8 @@
 
 struct log *replica_log(struct replica *r)
 {
-    return r->partition != NULL && !ENTRY(r)->removed ? partition_log(r->partition) : NULL;
+    return r->partition != NULL && !state_is_removed(ENTRY(r)->state) ? partition_log(r->partition)
+                                                                      : NULL;
 }
 
 bool replica_close_segment(struct replica *r, const struct segment *seg,
@@ -47,16 +48,16 @@ void replica_found_damage(struct replica *r, const struct segment *seg,
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
     /* One repair at a time. Readers run into the same damage again and again. */
-    bool news = !e->damaged && replica_close_segment(r, seg, reading);
+    bool news = !replica_is_damaged(e) && replica_close_segment(r, seg, reading);
     if (news) {
-        e->damaged = true;
         atomic_store(&e->owner->scrub_now, true);
         e->reported_ms = 0;
         buffer_deinit(&e->repair.records);
         e->repair = (struct repair){.segment = seg->base_offset,
                                     .position = reading->position,
                                     .offset = reading->expected_offset,
-                                    .found_ms = clock_monotonic_ms()};
+                                    .found_ms = clock_monotonic_ms(),
+                                    .stage = REPAIR_PENDING};
     }
     mutex_unlock(&r->lock);
     if (news)
@@ -76,7 +77,7 @@ void replicas_mend(struct replicas *rs, struct uuid topic_id, int32_t partition,
         return;
     mutex_lock(&r->lock);
     struct repair *repair = &ENTRY(r)->repair;
-    if (ENTRY(r)->damaged && repair->offset == offset && repair->records.size == 0)
+    if (replica_is_damaged(ENTRY(r)) && repair->offset == offset && repair->records.size == 0)
         buffer_append_slice(&repair->records, records);
     mutex_unlock(&r->lock);
     replica_unref(r);
@@ -128,15 +129,13 @@ static int64_t put_over(const struct repair *repair, struct segment *seg)
 }
 
 /* Notes the result of a repair, unless other damage was found meanwhile. */
-static void note_mended(struct replica *r, const struct repair *repair, bool damaged, bool hopeless)
+static void note_mended(struct replica *r, const struct repair *repair, enum repair_stage stage)
 {
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
-    if (e->damaged && e->repair.segment == repair->segment &&
-        e->repair.position == repair->position) {
-        e->damaged = damaged;
-        e->repair.hopeless = hopeless;
-    }
+    if (e->state == REPLICA_ONLINE && replica_is_damaged(e) &&
+        e->repair.segment == repair->segment && e->repair.position == repair->position)
+        e->repair.stage = stage;
     mutex_unlock(&r->lock);
 }
 
@@ -181,7 +180,7 @@ void replica_mend(struct replica *r)
     if (size > 0)
         seg->fs->uncache(seg->fs->arg, seg->log.file, repair.position, size);
     bool hopeless = found > 0 && size == 0;
-    note_mended(r, &repair, hopeless || err != 0, hopeless);
+    note_mended(r, &repair, hopeless ? REPAIR_HOPELESS : err != 0 ? REPAIR_PENDING : REPAIR_NONE);
     if (found != 0)
         log_mended(seg, &repair, size, err);
     if (seg != NULL)
@@ -202,7 +201,7 @@ static struct scrub_view view_of(struct replica *r, int64_t now_ms) HOLDS(r->loc
         .isr_count = p->state.isr_count,
         .replicas_count = p->state.replicas_count,
         .min_insync_replicas = p->config.min_insync_replicas,
-        .hopeless = e->repair.hopeless,
+        .hopeless = e->repair.stage == REPAIR_HOPELESS,
         .recent = now_ms - e->repair.found_ms < RECENT_MS,
         .since_report_ms = e->reported_ms == 0 ? INT64_MAX : now_ms - e->reported_ms,
         .since_asked_ms = e->repair.asked_ms == 0 ? INT64_MAX : now_ms - e->repair.asked_ms};
@@ -216,10 +215,11 @@ void replica_heal(struct replica *r)
     int32_t leader = -1;
     mutex_lock(&r->lock);
     enum scrub_next next = SCRUB_WAIT;
-    if (e->damaged && replica_log(r) != NULL) {
+    if (replica_is_damaged(e) && replica_log(r) != NULL) {
         struct log *log = replica_log(r);
         /* No leader gives out what is below the log start. */
-        e->repair.hopeless |= e->repair.offset < log_start_offset(log);
+        if (e->repair.offset < log_start_offset(log))
+            e->repair.stage = REPAIR_HOPELESS;
         struct scrub_view view = view_of(r, now_ms);
         if (view.replicas_count == 1 || now_ms - e->repair.found_ms > DOUBTED_MS)
             log->doubted = false;

@@ -18,6 +18,9 @@
 
 #define REPAIR_BYTES (1024 * 1024) /* size of one request to the leader */
 
+/* It is hopeless if the leader's records do not fit. */
+enum repair_stage { REPAIR_NONE, REPAIR_PENDING, REPAIR_HOPELESS };
+
 /* The repair of one replica; guarded by its lock. */
 struct repair {
     int64_t segment;       /* base offset of the damaged segment */
@@ -26,7 +29,7 @@ struct repair {
     int64_t found_ms;      /* when the damage was found, monotonic */
     int64_t asked_ms;      /* when the leader was asked, monotonic; 0: not yet */
     struct buffer records; /* from the leader; empty: not here yet */
-    bool hopeless;         /* the leader's records do not fit */
+    enum repair_stage stage;
 };
 
 /* Returns how many bytes of `records` replace the damage: whole batches with good checksums. 0:

@@ -6,7 +6,7 @@
  * A damaged leader keeps serving what it has until another replica can lead. It asks to leave the
  * ISR, which hands its leadership over, and is then a damaged follower. A replica whose batches
  * cannot be repaired also leaves the ISR. When the metadata says that it has left, its folder is
- * set aside and everything is fetched anew (replica_start_over()).
+ * set aside and everything is fetched anew (recovering.h).
  *
  * So damage is only repaired while another member of the ISR has a copy. Until then it is logged,
  * and the data is kept.

@@ -46,7 +46,7 @@ static bool must_stop(const struct scrubber *s, struct replica *r)
     bool removed = false;
     if (r != NULL) {
         mutex_lock(&r->lock);
-        removed = ENTRY(r)->removed;
+        removed = state_is_removed(ENTRY(r)->state);
         mutex_unlock(&r->lock);
     }
     return removed || atomic_load(&s->stopping);
@@ -85,7 +85,7 @@ static bool is_due(const struct scrubber *s, const struct log *log, struct segme
 static struct segment *next_segment(const struct scrubber *s, struct replica *r, bool urgent,
                                     int64_t from) HOLDS(r->lock)
 {
-    const struct log *log = ENTRY(r)->damaged ? NULL : replica_log(r);
+    const struct log *log = replica_is_damaged(ENTRY(r)) ? NULL : replica_log(r);
     for (size_t i = log != NULL ? log_segment_floor(log, from) : 0;
          log != NULL && i < log->segments.count; i++) {
         struct segment *seg = log->segments.items[i];
@@ -178,7 +178,7 @@ static void note_good(struct visit *v)
         rebuild_indexes(v);
     mutex_lock(&v->r->lock);
     struct log *log = replica_log(v->r);
-    if (scrub_is_current(log, seg, &v->reading) && !ENTRY(v->r)->damaged) {
+    if (scrub_is_current(log, seg, &v->reading) && !replica_is_damaged(ENTRY(v->r))) {
         if (seg->unread_size <= v->reading.size)
             seg->unread_size = 0;
         seg->suspect = seg->unchecked = false;
@@ -218,7 +218,8 @@ static bool is_urgent(const struct scrubber *s, struct replica *r)
 {
     mutex_lock(&r->lock);
     struct log *log = replica_log(r);
-    bool urgent = log != NULL && (ENTRY(r)->damaged || next_segment(s, r, true, 0) != NULL);
+    bool urgent =
+        log != NULL && (replica_is_damaged(ENTRY(r)) || next_segment(s, r, true, 0) != NULL);
     urgent = urgent || loan_hides(ENTRY(r)); /* that is not known now */
     if (log != NULL && !urgent)
         log->doubted = false;

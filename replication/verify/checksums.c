@@ -208,7 +208,7 @@ static enum error_code describe(struct replica *r, struct job *job,
 {
     enum error_code err = ERR_KAFKA_STORAGE_ERROR;
     mutex_lock(&r->lock);
-    if (r->partition != NULL && !ENTRY(r)->removed) {
+    if (r->partition != NULL && !state_is_removed(ENTRY(r)->state)) {
         struct log *log = partition_log(r->partition);
         int64_t committed = partition_high_watermark(r->partition);
         out->leader_epoch = partition_leader_epoch(r->partition);

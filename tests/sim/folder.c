@@ -222,13 +222,13 @@ enum error_code folder_retry(struct folder *f, const struct folder_replica *whic
 bool folder_is_damaged(const struct folder *f, const struct folder_replica *which)
 {
     const struct replica_entry *e = find(f, which);
-    return e != NULL && e->damaged;
+    return e != NULL && replica_is_damaged(e);
 }
 
 bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which)
 {
     const struct replica_entry *e = find(f, which);
-    return e != NULL && e->never_found && e->unopened; /* after an error it needs a restart */
+    return e != NULL && e->state == REPLICA_MISSING; /* after an error it needs a restart */
 }
 
 static bool is_intact(const struct log *log, struct segment *seg)
@@ -250,17 +250,18 @@ void folder_scrub(struct folder *f, const struct folder_replica *which)
     if (e->base.partition == NULL)
         return;
     const struct log *log = partition_log(e->base.partition);
-    for (size_t i = 0; i < log->segments.count && !e->damaged; i++)
-        e->damaged = !is_intact(log, log->segments.items[i]);
-    if (e->damaged)
-        replica_close_log(e);
+    for (size_t i = 0; i < log->segments.count && !replica_is_damaged(e); i++)
+        if (!is_intact(log, log->segments.items[i]))
+            e->repair.stage = REPAIR_HOPELESS;
+    if (replica_is_damaged(e))
+        replica_close_log(e, REPLICA_DAMAGED);
 }
 
 void folder_take_offline(struct folder *f, const struct folder_replica *which)
 {
     struct replica_entry *e = find(f, which);
     if (e != NULL && e->base.partition != NULL)
-        replica_close_log(e);
+        replica_close_log(e, REPLICA_FAILED);
 }
 
 bool folder_remove(struct folder *f, const struct folder_replica *which)

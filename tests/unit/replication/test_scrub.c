@@ -293,7 +293,7 @@ static int64_t flip_in_first_segment(struct replica *r, struct buffer *good)
 static bool is_damaged(struct replica *r)
 {
     mutex_lock(&r->lock);
-    bool damaged = ENTRY(r)->damaged;
+    bool damaged = replica_is_damaged(ENTRY(r));
     mutex_unlock(&r->lock);
     return damaged;
 }
@@ -566,8 +566,8 @@ static void damage(struct replicas *rs, struct replica *r, struct buffer *good)
     assert_int_equal(batch_next(&rest, &batch, &h), 1);
     mutex_lock(&r->lock);
     struct segment *seg = partition_log(r->partition)->segments.items[0];
-    ENTRY(r)->damaged = true;
-    ENTRY(r)->repair = (struct repair){.position = batch_size(&h), .offset = offset};
+    ENTRY(r)->repair =
+        (struct repair){.position = batch_size(&h), .offset = offset, .stage = REPAIR_PENDING};
     file_cache_remove(seg->files, &seg->log);
     mutex_unlock(&r->lock);
     replicas_mend(rs, topic_t, 0, offset, rest);

@@ -219,7 +219,7 @@ static inline int64_t journaled(struct replicas *rs, struct replica *r)
 static inline bool is_flushing(struct replica *r)
 {
     mutex_lock(&r->lock);
-    bool flushing = ENTRY(r)->flushing;
+    bool flushing = ENTRY(r)->flush != FLUSH_IDLE;
     mutex_unlock(&r->lock);
     return flushing;
 }

@@ -1,0 +1,137 @@
+/* The states of a replica: what is allowed, and what stops the process. */
+#include <signal.h>
+#include <sys/wait.h>
+
+#include "replicas_fixture.h"
+#include "tests/unit/await.h"
+
+#include "replication/partition/partition_internal.h"
+#include "replication/replicas_internal.h"
+
+static struct partition any_partition;
+
+static void on_abort(int number)
+{
+    _exit(number);
+}
+
+static bool stops(struct replica_entry *e, enum replica_state to)
+{
+    int status;
+    pid_t child = fork();
+    if (child == 0) {
+        signal(SIGABRT, on_abort);
+        replica_enter(e, to);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    return status != 0;
+}
+
+static void only_a_closed_or_missing_replica_comes_online(void **state)
+{
+    (void)state;
+    for (enum replica_state from = 0; from <= REPLICA_RETIRED; from++) {
+        struct replica_entry e = {.state = from, .base.partition = &any_partition};
+        assert_int_equal(stops(&e, REPLICA_ONLINE),
+                         from != REPLICA_CLOSED && from != REPLICA_MISSING);
+    }
+}
+
+static void a_replica_is_removed_from_any_state_but_only_once(void **state)
+{
+    (void)state;
+    for (enum replica_state from = 0; from <= REPLICA_RETIRED; from++)
+        assert_int_equal(stops(&(struct replica_entry){.state = from}, REPLICA_REMOVED),
+                         from >= REPLICA_REMOVED);
+}
+
+static void the_fields_have_to_fit_the_new_state(void **state)
+{
+    (void)state;
+    struct replica_entry e = {.state = REPLICA_CLOSED};
+    assert_true(stops(&e, REPLICA_ONLINE));
+    e = (struct replica_entry){.state = REPLICA_ONLINE, .flush = FLUSH_RUNNING};
+    assert_true(stops(&e, REPLICA_FAILED));
+    e.base.partition = &any_partition;
+    assert_true(stops(&e, REPLICA_REMOVED));
+    assert_true(stops(&e, REPLICA_REPLACING));
+    e.repair.stage = REPAIR_HOPELESS;
+    assert_false(stops(&e, REPLICA_REPLACING));
+}
+
+static enum replica_state state_of(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    enum replica_state state = ENTRY(r)->state;
+    mutex_unlock(&r->lock);
+    return state;
+}
+
+static void a_log_that_fails_during_a_flush_is_closed_after_it(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 3);
+    gate_set(true);
+    (void)produce(rs, r);
+    gate_await(&gate.waiting, 1);
+    mutex_lock(&r->lock);
+    replica_offline(ENTRY(r), "test");
+    mutex_unlock(&r->lock);
+    assert_int_equal(state_of(r), REPLICA_FAILING);
+    gate_set(false);
+    AWAIT(state_of(r) == REPLICA_FAILED);
+    replicas_remove(rs, topic_t, 0);
+    assert_int_equal(state_of(r), REPLICA_RETIRED);
+    replica_unref(r);
+    replicas_close(rs);
+}
+
+static void *follow_outside_the_isr(void *rs)
+{
+    struct partition_state state = led_by(2, 2, 2, 1);
+    state.isr[0] = 2;
+    (void)!apply(rs, state);
+    return NULL;
+}
+
+static void a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    struct partition_config config = config_alone();
+    config.write_caching = true; /* so that the record is synced when the log is set aside */
+    struct replica *r = lead_alone(rs, 0, &config);
+    pthread_t thread;
+    (void)produce(rs, r);
+    mutex_lock(&r->lock);
+    ENTRY(r)->repair.stage = REPAIR_HOPELESS;
+    replica_offline(ENTRY(r), "test");
+    mutex_unlock(&r->lock);
+    assert_int_equal(state_of(r), REPLICA_DAMAGED);
+    gate_set(true);
+    assert_int_equal(pthread_create(&thread, NULL, follow_outside_the_isr, rs), 0);
+    gate_await(&gate.waiting, 1);
+    mutex_lock(&r->lock);
+    replica_leave_log(ENTRY(r));
+    mutex_unlock(&r->lock);
+    gate_set(false);
+    pthread_join(thread, NULL);
+    AWAIT(state_of(r) == REPLICA_RETIRED);
+    assert_int_equal(end_of(r), -1);
+    replica_unref(r);
+    replicas_close(rs);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_closed_or_missing_replica_comes_online),
+        cmocka_unit_test(a_replica_is_removed_from_any_state_but_only_once),
+        cmocka_unit_test(the_fields_have_to_fit_the_new_state),
+        REPLICAS_TEST(a_log_that_fails_during_a_flush_is_closed_after_it),
+        REPLICAS_TEST(a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
