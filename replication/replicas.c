@@ -27,8 +27,10 @@
 
 void replica_changed(struct replica_entry *e)
 {
-    if (e->base.partition != NULL)
+    if (e->base.partition != NULL) {
+        CHECK(partition_invariant(e->base.partition));
         watches_check(e);
+    }
     replica_set_busy(e);
 }
 

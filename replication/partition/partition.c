@@ -6,6 +6,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
+#include "replication/log/log_internal.h"
 #include "replication/log/recovery/log_aside.h"
 #include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_internal.h"
@@ -782,6 +783,16 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
 }
 
 /* --- Facts --- */
+
+/* The high watermark may be below the start, if it is in a gap between two segments. */
+bool partition_invariant(const struct partition *p)
+{
+    const struct log *log = p->log;
+    int64_t end = log_active(log)->end_offset;
+    return (p->high_watermark <= end && log->start_offset <= end &&
+            log->flushed_end_offset <= end) ||
+           log->failed;
+}
 
 bool partition_is_under_min_isr(const struct partition *p)
 {

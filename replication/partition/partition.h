@@ -294,6 +294,8 @@ struct partition_marks {
     int64_t log_end_offset;
 };
 struct partition_marks partition_marks(const struct partition *p);
+/* Unless the log has failed, no offset is above its end, whatever a disk or a leader has said. */
+bool partition_invariant(const struct partition *p);
 
 /* An idle follower went on fetching from `offset` until fetch_ms, and the log ended there all that
  * time. Call it before the next tick after an append. */

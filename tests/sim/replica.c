@@ -55,6 +55,8 @@ static void flush_start(struct sim *s, struct replica *r)
 void replica_react(struct sim *s, struct replica *r, const struct partition_effects *fx)
 {
     r->settled = false;
+    if (!partition_invariant(r->partition))
+        fail(s, "node %d: an offset of partition %d is above its end", r->node, r->index);
     if (fx->appended || fx->flush)
         flush_start(s, r);
     if (fx->propose)

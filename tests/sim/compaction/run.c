@@ -221,6 +221,8 @@ static void node_step(struct world *w, int n)
     else if (node->partition != NULL && draw(w, in_isr(w, n) || w->healing ? 1 : 2) == 0)
         node_fetch(w, n);
     crash_stopped(w);
+    if (node->partition != NULL && !partition_invariant(node->partition))
+        fail(w, "node %d has an offset above the end of its log", n);
     if (node->partition != NULL && in_isr(w, n) && draw(w, 40) == 0)
         check_replica(w, n);
 }

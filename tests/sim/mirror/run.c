@@ -242,6 +242,8 @@ static void node_step(struct world *w, struct cluster *c, int n)
 {
     struct node *node = &c->nodes[n];
     struct partition_effects fx = {0};
+    if (node->partition != NULL && !partition_invariant(node->partition))
+        fail(w, "node %d has an offset above the end of its log", n);
     if (node->partition == NULL && w->now_ms >= node->back_ms)
         node_start(c, n);
     if (node->partition == NULL)

@@ -314,6 +314,8 @@ static void node_step(struct world *w, int n)
         start(w, n);
     if (!runs(w, n))
         return;
+    if (!partition_invariant(node->r.partition))
+        fail(w, "node %d has an offset above the end of its log", n);
     if (w->state.leader < 0 && in_isr(w, n))
         elect(w, n);
     if (draw(w, 4) == 0) /* the metadata reaches each node late */

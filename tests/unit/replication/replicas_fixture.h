@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "replication/partition/partition_internal.h"
 #include "replication/replicas.h"
 #include "tests/unit/replication/log/log_fixture.h"
 
@@ -347,6 +348,14 @@ static inline int64_t end_of(struct replica *r)
     int64_t end = r->partition != NULL ? log_end_offset(partition_log(r->partition)) : -1;
     mutex_unlock(&r->lock);
     return end;
+}
+
+/* The replica's lock is held. */
+static inline void truncate_replica(struct replica *r, int64_t offset)
+{
+    struct partition *p = r->partition;
+    assert_int_equal(log_truncate(p->log, offset, 0), ERR_NONE);
+    p->high_watermark = MIN(p->high_watermark, log_end_offset(p->log));
 }
 
 /* --- A parked request --- */

@@ -309,7 +309,7 @@ static void what_was_written_after_a_truncation_is_missed_as_well(void **state)
     fill(rs);
     struct replica *r = replicas_find(rs, topic_t, 0);
     mutex_lock(&r->lock);
-    assert_int_equal(log_truncate(partition_log(r->partition), 3, 0), ERR_NONE);
+    truncate_replica(r, 3);
     mutex_unlock(&r->lock);
     for (int i = 0; i < 4; i++) /* the log ends below its old recovery point */
         produce(rs, r);

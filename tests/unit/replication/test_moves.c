@@ -195,7 +195,7 @@ static void the_copy_is_cut_where_the_log_was(void **state)
     mutex_lock(&r->lock);
     gate_set(false);
     struct log *log = partition_log(r->partition);
-    assert_int_equal(log_truncate(log, 7, 0), ERR_NONE);
+    truncate_replica(r, 7);
     assert_int_equal(log_begin_epoch(log, 5), ERR_NONE);
     append(log, 30, 5);
     assert_int_equal(log_begin_epoch(log, 9), ERR_NONE); /* an epoch without records */

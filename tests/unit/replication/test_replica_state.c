@@ -5,6 +5,7 @@
 #include "replicas_fixture.h"
 #include "tests/unit/await.h"
 
+#include "replication/log/log_internal.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas_internal.h"
 
@@ -124,6 +125,39 @@ static void a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed(void
     replicas_close(rs);
 }
 
+static void no_answer_of_a_leader_puts_an_offset_above_the_end(void **state)
+{
+    (void)state;
+    static const int64_t offsets[] = {-2, 0, 1, INT64_MAX / 2};
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 3);
+    bool flush_pending;
+    (void)produce(rs, r);
+    (void)produce(rs, r);
+    assert_int_equal(apply(rs, led_by(2, 2, 2, 3)), ERR_NONE);
+    for (int i = 0; i < 3 * 16; i++) {
+        struct fetched answer = {.error_code = i >= 32 ? ERR_OFFSET_OUT_OF_RANGE : ERR_NONE,
+                                 .leader_epoch = 2,
+                                 .high_watermark = offsets[i % 4],
+                                 .log_start_offset = offsets[i / 4 % 4],
+                                 .diverging_epoch = i / 16 == 1 ? 1 : -1,
+                                 .diverging_end_offset = offsets[3 - i % 4]};
+        assert_int_equal(replica_fetched(rs, r, &answer, &flush_pending), ERR_NONE);
+    }
+    mutex_lock(&r->lock);
+    struct partition *p = r->partition;
+    int64_t *checked[] = {&p->high_watermark, &p->log->start_offset, &p->log->flushed_end_offset};
+    FOR_EACH (offset, checked, 3) {
+        int64_t was = **offset;
+        **offset = log_end_offset(p->log) + 1;
+        assert_false(partition_invariant(p));
+        **offset = was;
+    }
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    replicas_close(rs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +166,7 @@ int main(void)
         cmocka_unit_test(the_fields_have_to_fit_the_new_state),
         REPLICAS_TEST(a_log_that_fails_during_a_flush_is_closed_after_it),
         REPLICAS_TEST(a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed),
+        REPLICAS_TEST(no_answer_of_a_leader_puts_an_offset_above_the_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

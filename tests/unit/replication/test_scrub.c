@@ -496,7 +496,7 @@ static void a_log_that_was_cut_before_its_first_check_is_not_damaged(void **stat
         read_first(r, 0, &read);
         mutex_lock(&r->lock);
         struct log *log = partition_log(r->partition);
-        assert_int_equal(log_truncate(log, end - 10, 0), ERR_NONE);
+        truncate_replica(r, end - 10);
         size_t segments = log->segments.count;
         for (int i = 0; again && i < 10; i++)
             append(log, 1, 1);

@@ -295,7 +295,7 @@ static void a_checkpoint_and_a_new_segment_write_them(void **state)
 static void cut(struct replica *r, int64_t offset)
 {
     mutex_lock(&r->lock);
-    assert_int_equal(log_truncate(partition_log(r->partition), offset, 0), ERR_NONE);
+    truncate_replica(r, offset);
     mutex_unlock(&r->lock);
 }
 

@@ -190,7 +190,7 @@ static void a_truncation_is_not_undone(void **state)
     int64_t end = journaled(rs, r);
     journaled(rs, r);
     mutex_lock(&r->lock);
-    assert_int_equal(log_truncate(partition_log(r->partition), end, 0), ERR_NONE);
+    truncate_replica(r, end);
     mutex_unlock(&r->lock);
     lose_power(rs);
     rs = start();
