@@ -23,7 +23,7 @@ mutable_library(sim_mutable "coord/(quorum|database)/")
 
 add_library(sim_world OBJECT cli.c journal.c sim.c plan.c net.c quorum.c node.c replica.c
             folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c clocks.c
-            harm_indexes.c journaling.c handover.c
+            harm_indexes.c journaling.c handover.c sessions.c
             txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c reports.c)
 target_compile_definitions(sim_world PRIVATE MILLRACE_MUTANTS)
 add_dependencies(sim_world generated)
@@ -117,6 +117,10 @@ set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 600)
 # 10 harms of 3 nodes, alone and among other faults.
 add_test(NAME sim_health_seeds COMMAND sim_health --seeds 1 60)
 set_tests_properties(sim_health_seeds PROPERTIES LABELS sim TIMEOUT 300)
+
+# In these seeds the followers use the real fetcher.
+add_test(NAME sim_sessions COMMAND sim --seeds 4000 60)
+set_tests_properties(sim_sessions PROPERTIES LABELS sim TIMEOUT 300)
 
 # These seeds also change users, ACLs and tokens.
 add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)

@@ -51,7 +51,7 @@ static bool is_idle(const struct replica *r, const struct follower_fetch *fetch)
     return r->settled && partition_is_idle_for(r->partition, &reader);
 }
 
-void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
+struct message *fetch_answer(struct sim *s, struct replica *r, const struct message *m)
 {
     struct partition *p = r->partition;
     struct partition_effects fx = {0};
@@ -88,15 +88,11 @@ void fetch_serve(struct sim *s, struct replica *r, const struct message *m)
                                        .log_start_offset = log_start_offset(partition_log(p)),
                                        .diverging_epoch = diverging ? read.diverging_epoch : -1,
                                        .diverging_end_offset = read.diverging_end_offset};
-    post(s, answer);
+    return answer;
 }
 
-/* A follower has one connection per leader. It ignores the response to a fetch that timed out. */
-void fetch_take(struct sim *s, struct replica *r, struct message *m)
+enum error_code fetch_append(struct sim *s, struct replica *r, struct message *m)
 {
-    if (m->id != r->fetch_id[m->from])
-        return;
-    r->fetch_id[m->from] = 0;
     int64_t end = log_end_offset(partition_log(r->partition));
     struct partition_effects fx = {0};
     m->fetched.records = buffer_slice(&m->bytes);
@@ -114,4 +110,14 @@ void fetch_take(struct sim *s, struct replica *r, struct message *m)
     replica_react(s, r, &fx);
     if (m->fetched.error_code == ERR_NONE) /* otherwise the error is from the leader's disk */
         replica_storage(s, r, err, "what was fetched");
+    return err;
+}
+
+/* A follower has one connection per leader. It ignores the response to a fetch that timed out. */
+void fetch_take(struct sim *s, struct replica *r, struct message *m)
+{
+    if (m->id != r->fetch_id[m->from])
+        return;
+    r->fetch_id[m->from] = 0;
+    (void)fetch_append(s, r, m);
 }

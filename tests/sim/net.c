@@ -19,6 +19,9 @@ void message_free(struct message *m)
 {
     buffer_deinit(&m->bytes);
     image_unref(m->img);
+    FOR_EACH (part, m->parts, PARTITIONS_MAX)
+        if (*part != NULL)
+            message_free(*part);
     free(m);
 }
 
@@ -58,6 +61,14 @@ static struct producer *on_connection(struct sim *s, const struct message *m)
     return m->kind == MSG_PRODUCE && m->producer >= 0 ? &s->producers[m->producer] : NULL;
 }
 
+/* The messages of a fetch session do not overtake each other. */
+static void keep_order(const struct sim *s, struct message *m)
+{
+    FOR_EACH (other, s->messages.items, (ptrdiff_t)s->messages.count)
+        if ((*other)->kind == m->kind && (*other)->session_id == m->session_id)
+            m->at_ms = MAX(m->at_ms, (*other)->at_ms);
+}
+
 void post(struct sim *s, struct message *m)
 {
     bool reliable = is_reliable(m);
@@ -79,6 +90,8 @@ void post(struct sim *s, struct message *m)
         struct node *node = &s->nodes[m->to];
         m->at_ms = node->entry_at_ms = MAX(m->at_ms, node->entry_at_ms);
     }
+    if (m->session_id != 0)
+        keep_order(s, m);
     m->order = s->order++;
     vec_push(&s->messages, m);
 }

@@ -7,6 +7,7 @@
 #include "tests/sim/harm_indexes.h"
 #include "tests/sim/journaling.h"
 #include "tests/sim/node.h"
+#include "tests/sim/sessions.h"
 
 /* --- Start and stop --- */
 
@@ -28,6 +29,7 @@ static void folder_close(struct node *node)
         r->partition = NULL;
         vec_clear(&r->parked);
     }
+    sessions_free(node);
     journaling_free(node);
     folder_free(node->folder);
     node->folder = NULL;
@@ -348,10 +350,14 @@ static void take(struct sim *s, int n, struct message *m)
         return;
     switch (m->kind) {
     case MSG_FETCH:
-        fetch_serve(s, r, m);
+        post(s, fetch_answer(s, r, m));
         break;
     case MSG_FETCHED:
         fetch_take(s, r, m);
+        break;
+    case MSG_SESSION_FETCH:
+    case MSG_SESSION_FETCHED:
+        sessions_take(s, n, m);
         break;
     case MSG_PRODUCE:
         produce_take(s, n, m);
@@ -477,6 +483,7 @@ void node_step(struct sim *s, int n)
         if (!node->up)
             return;
     }
+    sessions_step(s, n);
     reports_step(s, n);
     if (s->now_ms - node->hello_ms >= 40)
         hello_send(s, n);

@@ -47,7 +47,8 @@ void reports_step(struct sim *s, int n);
 
 /* fetch.c */
 void fetch_send(struct sim *s, struct replica *r);
-void fetch_serve(struct sim *s, struct replica *r, const struct message *m);
+enum error_code fetch_append(struct sim *s, struct replica *r, struct message *m);
+struct message *fetch_answer(struct sim *s, struct replica *r, const struct message *m);
 void fetch_take(struct sim *s, struct replica *r, struct message *m);
 
 /* produce.c: answers waiting requests once their records are replicated, or cannot be. */

@@ -7,6 +7,7 @@
 #include "coord/image/topic_config.h"
 #include "tests/sim/journaling.h"
 #include "tests/sim/node.h"
+#include "tests/sim/sessions.h"
 
 #define RETRY_MS    100  /* between two attempts to open a log */
 #define RESTART_MS  500  /* uptime after which a node with an offline replica is restarted */
@@ -172,6 +173,7 @@ void replica_open(struct sim *s, struct replica *r)
     struct partition_config config = config_of(s, node->wired);
     struct folder_replica place = place_of(r, &config);
     r->flushing = r->leaving = false;
+    sessions_leave(s, r);
     r->told_ms = 0;
     take_partition(s, r, folder_get(node->folder, &place, node_wall_ms(s, r->node), &r->partition));
     s->seen.offline += r->offline;
@@ -188,6 +190,7 @@ void replica_load(struct sim *s, struct replica *r)
         return;
     }
     r->flushing = r->leaving = false;
+    sessions_leave(s, r);
     r->offline = true;
     r->told_ms = 0;
 }
@@ -436,7 +439,8 @@ void replica_step(struct sim *s, struct replica *r)
     if (!node->up || r->offline)
         return;
     harm_step(s, r);
-    fetch_send(s, r);
+    if (!s->plan.sessions)
+        fetch_send(s, r);
     if (s->now_ms % 50 == r->node)
         tick(s, r);
     if (s->now_ms % 250 == r->node)

@@ -87,6 +87,7 @@ struct plan {
     /* The mean time between two faults; 0: never. For FAULT_HARM it is no time: one in this many
      * crashes or stops damages the disk. */
     int every_ms[FAULT_KINDS];
+    bool sessions; /* followers use the real fetcher; see sessions.h */
     bool txns;
     int32_t txn_timeout_ms;
     int16_t txn_epoch; /* the producers' first epoch; 0: they are new */
@@ -118,7 +119,9 @@ enum message_kind {
     MSG_TXN_PRODUCE,
     MSG_TXN_PRODUCED,
     MSG_MARKER,
-    MSG_MARKED
+    MSG_MARKED,
+    MSG_SESSION_FETCH,
+    MSG_SESSION_FETCHED
 };
 
 struct txn_request {
@@ -159,6 +162,8 @@ struct message {
     int producer;
     struct follower_fetch fetch;
     struct fetched fetched;
+    int32_t session_id;
+    struct message *parts[PARTITIONS_MAX]; /* of a session's answer; owned */
     struct buffer bytes;
     struct log_flush flush;
     struct controller_hello hello;
@@ -228,6 +233,7 @@ struct node {
     struct folder *folder;         /* NULL: the node is down */
     struct journaling *journaling; /* NULL: this process has begun no journal */
     struct replica replicas[PARTITIONS_MAX];
+    struct peer *peers[NODES_MAX]; /* sessions.c */
     int64_t hello_ms;
     bool lossy;    /* it may have lost data, and is not in sync again yet */
     bool new_disk; /* it started with an empty disk, and still misses logs */
