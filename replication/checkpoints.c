@@ -139,15 +139,8 @@ bool replicas_closed_by(const struct replicas *rs, struct uuid incarnation)
 
 int checkpoints_peek(const struct fs *fs, struct log_dir *dir)
 {
-    struct map *const lines[CHECKPOINT_FILES_COUNT] = {
-        [CHECKPOINT_RECOVERY_POINTS] = &dir->recovery_points,
-        [CHECKPOINT_HIGH_WATERMARKS] = &dir->high_watermarks,
-        [CHECKPOINT_LOG_STARTS] = &dir->log_starts,
-        [CHECKPOINT_CLEANED_OFFSETS] = &dir->cleaned_offsets,
-        [CHECKPOINT_IDS] = &dir->ids,
-    };
     for (int i = 0; i < CHECKPOINT_FILES_COUNT; i++) {
-        int err = file_read(fs, dir, i, lines[i]);
+        int err = file_read(fs, dir, i, &dir->lines[i]);
         if (err != 0)
             return err;
     }
@@ -198,7 +191,7 @@ int64_t checkpoint_find(const struct map *offsets, struct slice topic, int32_t i
 
 const char *checkpoint_id(const struct log_dir *dir, struct slice topic, int32_t index)
 {
-    return line_find(&dir->ids, topic, index, "");
+    return line_find(&dir->lines[CHECKPOINT_IDS], topic, index, "");
 }
 
 struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic, int32_t index,
@@ -206,7 +199,7 @@ struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic
 {
     char id[UUID_TEXT_SIZE];
     const char *known = checkpoint_id(dir, topic, index);
-    const char *log = line_find(&dir->ids, topic, index, LINE_OF_LOG);
+    const char *log = line_find(&dir->lines[CHECKPOINT_IDS], topic, index, LINE_OF_LOG);
     int64_t made_ms = 0, first_offset = INT64_MAX, repeated = INT64_MAX;
     uuid_to_text(topic_id, id);
     if (log != NULL &&
@@ -216,16 +209,16 @@ struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic
         return (struct checkpointed){.first_offset = INT64_MAX};
     /* After a clean stop this overrules the log's own file, and it has no checksum. So one wrong
      * bit must not delete records. */
-    int64_t log_start = checkpoint_find(&dir->log_starts, topic, index);
+    int64_t log_start = checkpoint_find(&dir->lines[CHECKPOINT_LOG_STARTS], topic, index);
     if (dir->closed_by[0] != '\0' && repeated >= 0)
         log_start = MIN(log_start, repeated);
     return (struct checkpointed){
         .first_offset = first_offset,
         .made_ms = made_ms,
-        .recovery_point = checkpoint_find(&dir->recovery_points, topic, index),
-        .high_watermark = checkpoint_find(&dir->high_watermarks, topic, index),
+        .recovery_point = checkpoint_find(&dir->lines[CHECKPOINT_RECOVERY_POINTS], topic, index),
+        .high_watermark = checkpoint_find(&dir->lines[CHECKPOINT_HIGH_WATERMARKS], topic, index),
         .log_start = log_start,
-        .cleaned_offset = checkpoint_find(&dir->cleaned_offsets, topic, index)};
+        .cleaned_offset = checkpoint_find(&dir->lines[CHECKPOINT_CLEANED_OFFSETS], topic, index)};
 }
 
 /* Reads partition.metadata again, because the log was moved to another log folder. The copy there
@@ -262,13 +255,10 @@ void checkpoint_note(struct replica_entry *e)
 
 void checkpoints_forget(struct log_dir *dir)
 {
-    MAP_FOR_EACH (entry, &dir->ids)
+    MAP_FOR_EACH (entry, &dir->lines[CHECKPOINT_IDS])
         free(entry->value);
-    map_deinit(&dir->ids);
-    map_deinit(&dir->recovery_points);
-    map_deinit(&dir->high_watermarks);
-    map_deinit(&dir->log_starts);
-    map_deinit(&dir->cleaned_offsets);
+    FOR_EACH (lines, dir->lines, CHECKPOINT_FILES_COUNT)
+        map_deinit(lines);
 }
 
 struct lines {
@@ -278,11 +268,7 @@ struct lines {
 
 struct collected {
     int log_dir;
-    struct lines recovery_points;
-    struct lines high_watermarks;
-    struct lines log_starts;
-    struct lines cleaned_offsets;
-    struct lines ids;
+    struct lines lines[CHECKPOINT_FILES_COUNT];
     VEC(struct replica_entry *) truncated; /* with references; each has a truncation note */
 };
 
@@ -295,6 +281,7 @@ static void line_add(struct lines *lines, const struct replica_entry *e, int64_t
 static void collect(void *arg, struct replica_entry *e)
 {
     struct collected *c = arg;
+    struct lines *ids = &c->lines[CHECKPOINT_IDS];
     char id[UUID_TEXT_SIZE];
     uuid_to_text(e->base.topic_id, id);
     if (e->base.partition != NULL)
@@ -307,19 +294,19 @@ static void collect(void *arg, struct replica_entry *e)
     if (state_is_removed(e->state) ||
         (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
         return;
-    line_add(&c->recovery_points, e, said.recovery_point);
-    line_add(&c->high_watermarks, e, said.high_watermark);
+    line_add(&c->lines[CHECKPOINT_RECOVERY_POINTS], e, said.recovery_point);
+    line_add(&c->lines[CHECKPOINT_HIGH_WATERMARKS], e, said.high_watermark);
     if (said.log_start > 0)
-        line_add(&c->log_starts, e, said.log_start);
+        line_add(&c->lines[CHECKPOINT_LOG_STARTS], e, said.log_start);
     if (said.cleaned_offset > 0)
-        line_add(&c->cleaned_offsets, e, said.cleaned_offset);
-    buffer_printf(&c->ids.text, "%s %" PRId32 " %s\n", e->topic, e->base.index, id);
-    c->ids.count++;
+        line_add(&c->lines[CHECKPOINT_CLEANED_OFFSETS], e, said.cleaned_offset);
+    buffer_printf(&ids->text, "%s %" PRId32 " %s\n", e->topic, e->base.index, id);
+    ids->count++;
     if (said.first_offset == INT64_MAX)
         return; /* the replica is offline, and its log was never identified */
-    buffer_printf(&c->ids.text, "%s %" PRId32 LINE_OF_LOG " %" PRId64 ":%" PRId64 ":%" PRId64 "\n",
+    buffer_printf(&ids->text, "%s %" PRId32 LINE_OF_LOG " %" PRId64 ":%" PRId64 ":%" PRId64 "\n",
                   e->topic, e->base.index, said.made_ms, said.first_offset, said.log_start);
-    c->ids.count++;
+    ids->count++;
 }
 
 /* Returns false if the file could not be written, and is unchanged. */
@@ -381,15 +368,15 @@ bool checkpoints_write_in(struct log_dir *dir)
     FOR_EACH (e, dir->left_alone.items, (ptrdiff_t)dir->left_alone.count)
         collect(&c, *e); /* no other thread knows it */
     dir->checkpoints_error = 0;
-    bool all = file_write(rs, dir, CHECKPOINT_RECOVERY_POINTS, &c.recovery_points);
+    bool all =
+        file_write(rs, dir, CHECKPOINT_RECOVERY_POINTS, &c.lines[CHECKPOINT_RECOVERY_POINTS]);
     notes_end(&c, all);
-    all = file_write(rs, dir, CHECKPOINT_HIGH_WATERMARKS, &c.high_watermarks) && all;
-    all = file_write(rs, dir, CHECKPOINT_LOG_STARTS, &c.log_starts) && all;
-    all = file_write(rs, dir, CHECKPOINT_CLEANED_OFFSETS, &c.cleaned_offsets) && all;
+    for (int file = CHECKPOINT_HIGH_WATERMARKS; file < CHECKPOINT_IDS; file++)
+        all = file_write(rs, dir, file, &c.lines[file]) && all;
     /* The ids are written last, so that a new id is there only if the other files were written
          * for its log. */
-    all = all && file_write(rs, dir, CHECKPOINT_IDS, &c.ids);
-    buffer_deinit(&c.ids.text);
+    all = all && file_write(rs, dir, CHECKPOINT_IDS, &c.lines[CHECKPOINT_IDS]);
+    buffer_deinit(&c.lines[CHECKPOINT_IDS].text);
     return current && all;
 }
 

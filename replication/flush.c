@@ -15,15 +15,10 @@
 #include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
 
-static struct flushers *flushers_of(const struct replica_entry *e)
-{
-    return &replica_log_dir(e)->flushers;
-}
-
 /* The replica does not move to another log folder until the flush has ended. */
 static void push_for_threads(struct replica_entry *e)
 {
-    struct flushers *f = flushers_of(e);
+    struct flushers *f = &replica_log_dir(e)->flushers;
     mutex_lock(&f->lock);
     list_push_back(&f->queue, &e->flush_link);
     mutex_unlock(&f->lock);
@@ -66,7 +61,7 @@ bool flush_is_due(const struct replica_entry *e)
 void flush_queue(struct replica_entry *e)
 {
     if (push(e))
-        wakeup(wake_one, &flushers_of(e)->work);
+        wakeup(wake_one, &replica_log_dir(e)->flushers.work);
 }
 
 static void flush_ended(struct replica_entry *e)
@@ -204,7 +199,7 @@ void flush_pass_on(struct replica_entry *e, struct log_flush *flush)
 {
     log_flush_drop(flush);
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
-    struct flushers *f = flushers_of(e);
+    struct flushers *f = &replica_log_dir(e)->flushers;
     push_for_threads(e);
     wakeup(wake_one, &f->work);
 }

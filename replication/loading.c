@@ -343,12 +343,6 @@ static enum error_code open_folder(struct loading *l, int log_dir, const char *n
 
 /* --- Unfinished copies --- */
 
-static bool ends_with(const char *name, const char *ending)
-{
-    size_t size = strlen(name), suffix = strlen(ending);
-    return size > suffix && strcmp(name + size - suffix, ending) == 0;
-}
-
 /* Finds the replica of an unfinished copy, <topic>-<index>.<topic id>-future. NULL: it is not on
  * this node. */
 static struct replica_entry *future_owner(struct loading *l, const char *path)
@@ -441,7 +435,7 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
     struct uuid id;
     int32_t index;
     if (recovery_point == 0 || MUTANT(MUTANT_LOST_END_LEADS) ||
-        !line_parse(key, map_find(&dir->ids, key), &topic, &index, &id))
+        !line_parse(key, map_find(&dir->lines[CHECKPOINT_IDS], key), &topic, &index, &id))
         return;
     struct replica_key replica = replica_key(id, index);
     if (map_find(&l->table, MAP_KEY(replica)) != NULL ||
@@ -464,7 +458,7 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
 
 bool replicas_deletes_folder(const char *name)
 {
-    return ends_with(name, FUTURE_FOLDER) || ends_with(name, DELETED_FOLDER);
+    return name_ends_with(name, FUTURE_FOLDER) || name_ends_with(name, DELETED_FOLDER);
 }
 
 /* Sorts the content of a log folder. Partition folders and unfinished copies are noted. Folders
@@ -476,9 +470,9 @@ static int folder_found(void *arg, const char *name)
     int32_t index;
     if (folder_dash(name, &index) != NULL) {
         vec_push(&dir->names, mem_strdup(name));
-    } else if (ends_with(name, FUTURE_FOLDER)) {
+    } else if (name_ends_with(name, FUTURE_FOLDER)) {
         vec_push(&dir->futures, mem_strdup(name));
-    } else if (ends_with(name, DELETED_FOLDER)) {
+    } else if (name_ends_with(name, DELETED_FOLDER)) {
         char path[FS_PATH_MAX];
         snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir->index].path, name);
         if (clock_monotonic_ms() - dir->loading->started_ms > DELETE_MS) {
@@ -625,16 +619,13 @@ struct loading *loading_new(struct replicas *rs, bool *usable)
 static void loaded(struct loading *l)
 {
     struct replicas *rs = l->rs;
-    int failed = 0;
-    for (int i = 0; i < rs->dirs_count; i++)
-        failed += rs->dirs[i].failed;
     for (int i = 0; i < rs->dirs_count; i++) {
         struct log_dir *dir = &rs->dirs[i];
         LOG_INFO("log folder loaded", "dir=%s replicas=%d clean=%d", dir->path, dir->replicas_count,
                  dir->clean);
         FOR_EACH (name, l->dirs[i].futures.items, (ptrdiff_t)l->dirs[i].futures.count)
-            future_resume(l, i, *name, failed == 0);
-        MAP_FOR_EACH (line, &dir->recovery_points)
+            future_resume(l, i, *name, !replicas_any_dir_failed(rs));
+        MAP_FOR_EACH (line, &dir->lines[CHECKPOINT_RECOVERY_POINTS])
             if (!dir->failed) /* a failed folder was not listed */
                 add_missing(l, i, line->key, checkpoint_value(line->value));
     }

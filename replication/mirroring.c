@@ -20,10 +20,7 @@ static enum error_code step_run(struct replica *r, bool writes, replica_step *st
     }
     if (fx.appended || fx.watermark_advanced || log_start_offset(log) != start)
         replica_effects(e, &fx);
-    if (err == ERR_KAFKA_STORAGE_ERROR && log_is_failed(log))
-        replica_offline(e, "append as mirror");
-    else if (err == ERR_KAFKA_STORAGE_ERROR && log_met_full_disk(log))
-        reserve_give(e->owner, e->log_dir);
+    replica_check_log(e, err, "append as mirror");
     return err;
 }
 

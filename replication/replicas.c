@@ -515,14 +515,6 @@ static enum error_code none_here(const struct replica *r)
                                              : ERR_KAFKA_STORAGE_ERROR;
 }
 
-enum error_code replica_append(struct replicas *rs, struct replica *r, uint8_t *batch, size_t size,
-                               const struct batch_header *header, int16_t acks,
-                               struct partition_append_result *out)
-{
-    (void)rs;
-    return replica_append_checked(r, batch, size, header, acks, NULL, NULL, out);
-}
-
 enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t size,
                                        const struct batch_header *header, int16_t acks,
                                        replica_check *check, void *arg,

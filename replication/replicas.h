@@ -85,7 +85,7 @@ struct replicas_options {
 
 /* Changes the rate at which replicas are copied between log folders. Any thread. */
 void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second);
-/* Passes new options to cleaner_set(). Any thread. */
+/* Changes all settings but the first two. A new buffer size is for the next log. Any thread. */
 void replicas_set_cleaner(struct replicas *rs, const struct cleaner_options *options);
 
 /* The owner of a log folder, as its meta.properties names it. replicas_folder_owner() returns 0,
@@ -209,13 +209,10 @@ struct replica_copy {
 /* Returns false when the replica is not moving. The caller holds the replica's lock. */
 bool replica_find_copy(struct replica *r, struct replica_copy *copy);
 
+/* It may refuse an append, and is called with the partition's lock held. NULL: none. */
+typedef enum error_code replica_check(void *arg, struct partition *p);
 /* These functions call their namesakes in partition.h. They take the lock, read the clock, and
  * handle the effects (waking requests, flushing, proposing). Any thread. */
-enum error_code replica_append(struct replicas *rs, struct replica *r, uint8_t *batch, size_t size,
-                               const struct batch_header *header, int16_t acks,
-                               struct partition_append_result *out) MUST_CHECK;
-/* Like replica_append(), but check() may refuse. It is called with the partition's lock held. */
-typedef enum error_code replica_check(void *arg, struct partition *p);
 enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t size,
                                        const struct batch_header *header, int16_t acks,
                                        replica_check *check, void *arg,

@@ -150,12 +150,8 @@ struct log_dir {
     VEC(struct replica_entry *) left_alone;
     VEC(char *) undeleted; /* folders that the start had no time to delete; for the remover */
     /* The lines of the checkpoint files, only while loading. The key is "topic index", the value is
-     * the offset + 1 as a pointer. */
-    struct map recovery_points;
-    struct map high_watermarks;
-    struct map log_starts;
-    struct map cleaned_offsets;
-    struct map ids; /* the same keys -> the topic's id as text */
+     * the offset + 1 as a pointer, or the topic's id as text. */
+    struct map lines[CHECKPOINT_FILES_COUNT];
     /* The content of each checkpoint file, so that an unchanged file is not written again. Used
      * only by the thread that writes them. */
     struct buffer written[CHECKPOINT_FILES_COUNT];
@@ -169,6 +165,7 @@ struct replica_key {
     int32_t zero;
 };
 
+/* Keys instead of references, which would keep the files of removed replicas. */
 struct replica_keys {
     VEC(struct replica_key) keys;
 };
@@ -191,10 +188,9 @@ struct replicas {
     _Atomic int logs_left;      /* logs that are not open yet */
     _Atomic bool loaded;        /* all logs are open and all threads run */
 
-    bool ticking;           /* constant; false in simulations, which have no background thread */
-    struct mutex busy_lock; /* taken after a replica's lock, or alone */
-    /* Guarded by busy_lock. References would keep the files of removed replicas. */
-    struct replica_keys busy;
+    bool ticking;             /* constant; false in simulations, which have no background thread */
+    struct mutex busy_lock;   /* taken after a replica's lock, or alone */
+    struct replica_keys busy; /* guarded by busy_lock */
 
     pthread_t background;
     struct rest rest;                 /* pauses of the background thread */

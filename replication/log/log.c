@@ -175,11 +175,6 @@ int log_failure(const struct log *log)
     return log->failure;
 }
 
-bool log_is_uncleanable(const struct log *log)
-{
-    return log->uncleanable;
-}
-
 enum error_code log_read_error(struct log *log, const char *what, int err)
 {
     if (err != -EAGAIN) /* the reader did not want to wait (page_cache.h) */

@@ -132,8 +132,6 @@ bool log_is_interrupted(const struct log *log);
 bool log_has_truncation_note(const struct log *log);
 /* The last refused write met a full disk, and no write has succeeded since. */
 bool log_met_full_disk(const struct log *log);
-/* Compaction has found a damaged batch. It does not try again until the log is opened again. */
-bool log_is_uncleanable(const struct log *log);
 
 /* Call this after log_open(), with what the checkpoints of the log folder say: the log start, which
  * counts if the log has stored none, and the offset up to which the log was compacted. */
@@ -327,9 +325,8 @@ void log_each_aborted(struct log *log, int64_t offset, int64_t end_offset,
 
 /* Deletes segments that are past retention, but none that reaches beyond end_offset_max (the high
  * watermark). Returns how many were deleted. Also closes the active segment when segment.ms has
- * passed. Here and below, now_ms is the time of age_clock.h. */
-int log_apply_retention(struct log *log, int64_t now_ms, int64_t end_offset_max);
-/* The same, but only what `expiry` names is deleted because of its age. */
+ * passed. Here and below, now_ms is the time of age_clock.h. Only what `expiry` names is deleted
+ * because of its age. */
 struct log_expiry {
     bool records, producers;
 };

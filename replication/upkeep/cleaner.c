@@ -208,19 +208,15 @@ static void options_take(struct cleaner *cleaner, const struct cleaner_options *
     atomic_store(&cleaner->backoff_ms, options->backoff_ms);
 }
 
-void cleaner_set(struct cleaner *cleaner, const struct cleaner_options *options)
+void replicas_set_cleaner(struct replicas *rs, const struct cleaner_options *options)
 {
+    struct cleaner *cleaner = rs->cleaner;
     if (cleaner == NULL)
         return;
     bool cut = atomic_load(&cleaner->backoff_ms) != options->backoff_ms;
     options_take(cleaner, options);
     if (cut)
         rest_cut(&cleaner->rest);
-}
-
-void replicas_set_cleaner(struct replicas *rs, const struct cleaner_options *options)
-{
-    cleaner_set(rs->cleaner, options);
 }
 
 struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options *options)

@@ -22,8 +22,5 @@ struct cleaner_options {
 /* Starts the thread. The caller passes the result to cleaner_stop(). Returns NULL when the cleaner
  * is not enabled. */
 struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options *options);
-/* Changes all settings but the first two. The new size of the buffer holds from the next log on.
- * Any thread. `cleaner` may be NULL. */
-void cleaner_set(struct cleaner *cleaner, const struct cleaner_options *options);
 /* Cancels a compaction that is running, and waits for the thread. `cleaner` may be NULL. */
 void cleaner_stop(struct cleaner *cleaner);

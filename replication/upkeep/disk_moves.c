@@ -92,7 +92,8 @@ enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t
         ENTRY(r)->wanted_dir = dir == ENTRY(r)->log_dir ? -1 : dir;
     mutex_unlock(&r->lock);
     replica_unref(r);
-    mover_wake(rs->mover);
+    if (rs->mover != NULL)
+        CHECK(sem_post(&rs->mover->work) == 0);
     return err;
 }
 
@@ -438,9 +439,7 @@ static bool change_places(struct replica_entry *e, struct move *move)
         LOG_INFO("moved a replica to another log folder", "topic=%s partition=%d to=%s ms=%" PRId64,
                  e->topic, e->base.index, e->owner->dirs[move->dir].path,
                  clock_monotonic_ms() - move->started_ms);
-    partition_free(move->copy);
-    buffer_deinit(&move->piece);
-    free(move);
+    move_free(move, false);
     return true;
 }
 
@@ -570,14 +569,9 @@ static enum progress turn(struct mover *m, struct replica_entry *e)
 
 /* --- All replicas --- */
 
-struct mirror_control {
-    /* Keys instead of references, which would keep the files of removed replicas. */
-    VEC(struct replica_key) keys;
-};
-
 static void consider(void *arg, struct replica *r)
 {
-    struct mirror_control *moving = arg;
+    struct replica_keys *moving = arg;
     mutex_lock(&r->lock);
     bool is = ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->move != NULL;
     mutex_unlock(&r->lock);
@@ -599,7 +593,7 @@ static void rest_by_rate(struct mover *m)
  * once, else PROGRESS_AWAITED if any needs a pause. */
 static enum progress turns(struct mover *m)
 {
-    struct mirror_control moving = {0};
+    struct replica_keys moving = {0};
     enum progress most = PROGRESS_NONE;
     replicas_each(m->replicas, consider, &moving);
     FOR_EACH (key, moving.keys.items, (ptrdiff_t)moving.keys.count) {
@@ -647,19 +641,13 @@ void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second)
         atomic_store(&rs->mover->bytes_per_second, bytes_per_second);
 }
 
-void mover_wake(struct mover *m)
-{
-    if (m != NULL)
-        CHECK(sem_post(&m->work) == 0);
-}
-
 void mover_stop(struct mover *m)
 {
     if (m == NULL)
         return;
     atomic_store(&m->stopping, true);
     rest_end(&m->rest);
-    mover_wake(m);
+    CHECK(sem_post(&m->work) == 0);
     pthread_join(m->thread, NULL);
     rest_deinit(&m->rest);
     sem_destroy(&m->work);

@@ -26,8 +26,6 @@ struct replica_entry;
 struct mover *mover_start(struct replicas *rs, const struct mover_options *options);
 /* Stops the thread. The next start continues with unfinished copies. */
 void mover_stop(struct mover *m);
-/* Call this after a replica's wanted_dir was set. Any thread. */
-void mover_wake(struct mover *m);
 
 /* Returns and forgets the log folder that was requested for a replica before it existed. -1:
  * none. */

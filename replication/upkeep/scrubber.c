@@ -20,19 +20,14 @@
 #define SLICE_MS      20  /* longest pause before `stopping` is checked again */
 #define URGENT_MS     200 /* pause between two steps of a repair */
 
-/* Keys instead of references, which would keep the files of removed replicas. */
-struct keys {
-    VEC(struct replica_key) of;
-};
-
 struct scrubber {
     struct replicas *replicas; /* constant */
     struct scrubber_options options;
     pthread_t thread;
     struct rest rest;
     _Atomic bool stopping;
-    struct keys urgent; /* replicas that are damaged or have a suspect segment */
-    int64_t urgent_ms;  /* when they are served next */
+    struct replica_keys urgent; /* replicas that are damaged or have a suspect segment */
+    int64_t urgent_ms;          /* when they are served next */
     /* counts of the present pass */
     int64_t segments, bytes, damaged;
 };
@@ -231,7 +226,7 @@ static void consider_urgent(void *arg, struct replica *r)
 {
     struct scrubber *s = arg;
     if (is_urgent(s, r))
-        vec_push(&s->urgent.of, replica_key(r->topic_id, r->index));
+        vec_push(&s->urgent.keys, replica_key(r->topic_id, r->index));
 }
 
 static void serve_urgent(struct scrubber *s)
@@ -239,28 +234,28 @@ static void serve_urgent(struct scrubber *s)
     if (clock_monotonic_ms() < s->urgent_ms)
         return;
     if (atomic_exchange(&s->replicas->scrub_now, false)) {
-        vec_clear(&s->urgent.of);
+        vec_clear(&s->urgent.keys);
         replicas_each(s->replicas, consider_urgent, s);
     }
     size_t kept = 0;
-    FOR_EACH (key, s->urgent.of.items, (ptrdiff_t)s->urgent.of.count) {
+    FOR_EACH (key, s->urgent.keys.items, (ptrdiff_t)s->urgent.keys.count) {
         struct replica *r = replicas_find(s->replicas, key->topic_id, key->index);
         if (r == NULL)
             continue;
         scrub_replica(s, r, true);
         replica_heal(r);
         if (is_urgent(s, r))
-            s->urgent.of.items[kept++] = *key;
+            s->urgent.keys.items[kept++] = *key;
         replica_unref(r);
     }
-    s->urgent.of.count = kept;
+    s->urgent.keys.count = kept;
     s->urgent_ms = clock_monotonic_ms() + URGENT_MS;
 }
 
 struct due {
     const struct scrubber *scrubber;
     int replicas;
-    struct keys keys;
+    struct replica_keys found;
 };
 
 static void consider(void *arg, struct replica *r)
@@ -271,7 +266,7 @@ static void consider(void *arg, struct replica *r)
     bool is = next_segment(due->scrubber, r, false, 0) != NULL;
     mutex_unlock(&r->lock);
     if (is)
-        vec_push(&due->keys.of, replica_key(r->topic_id, r->index));
+        vec_push(&due->found.keys, replica_key(r->topic_id, r->index));
 }
 
 /* Returns how many searches to leave out. */
@@ -281,14 +276,14 @@ static int scrub_all(struct scrubber *s)
     int64_t started_ms = clock_monotonic_ms();
     s->segments = s->bytes = s->damaged = 0;
     replicas_each(s->replicas, consider, &due);
-    FOR_EACH (key, due.keys.of.items, (ptrdiff_t)due.keys.of.count) {
+    FOR_EACH (key, due.found.keys.items, (ptrdiff_t)due.found.keys.count) {
         struct replica *r = replicas_find(s->replicas, key->topic_id, key->index);
         if (r != NULL)
             scrub_replica(s, r, false);
         replica_unref(r);
     }
-    int skipped = due.keys.of.count > 0 ? 0 : due.replicas / LOOK_REPLICAS;
-    vec_deinit(&due.keys.of);
+    int skipped = due.found.keys.count > 0 ? 0 : due.replicas / LOOK_REPLICAS;
+    vec_deinit(&due.found.keys);
     if (s->segments > 0)
         LOG_INFO("scrubbed",
                  "segments=%" PRId64 " bytes=%" PRId64 " damaged=%" PRId64 " ms=%" PRId64,
@@ -307,8 +302,8 @@ static void scrubber_run(void *arg)
             int skipped = scrub_all(s);
             look_ms = clock_monotonic_ms() + (int64_t)skipped * LOOK_MS + LOOK_MS / 2;
         }
-    } while (!rest_for(&s->rest, s->urgent.of.count > 0 ? URGENT_MS : LOOK_MS));
-    vec_deinit(&s->urgent.of);
+    } while (!rest_for(&s->rest, s->urgent.keys.count > 0 ? URGENT_MS : LOOK_MS));
+    vec_deinit(&s->urgent.keys);
 }
 
 struct scrubber *scrubber_start(struct replicas *rs, const struct scrubber_options *options)

@@ -110,7 +110,8 @@ static double append_batches(const char *folder, const struct buffer *batch, int
                                &v) == ERR_NONE);
         CHECK(validated_finish(&v, &rules, clock_wall_ms(), &scratch, &rebuilt, &bytes) ==
               ERR_NONE);
-        CHECK(replica_append(rs, r, batch->data, batch->size, &v.header, -1, &result) == ERR_NONE);
+        CHECK(replica_append_checked(r, batch->data, batch->size, &v.header, -1, NULL, NULL,
+                                     &result) == ERR_NONE);
         arena_deinit(&arena);
     }
     double seconds = cpu_seconds() - began;

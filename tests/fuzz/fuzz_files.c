@@ -106,7 +106,7 @@ static void check_checkpoint(const struct fs *fs, struct slice bytes)
     put(fs, "recovery-point-offset-checkpoint", bytes);
     put(fs, ".kafka_cleanshutdown", bytes);
     CHECK(checkpoints_read(&rs, &dir) == 0);
-    CHECK(checkpoint_find(&dir.recovery_points, SLICE("topic"), 3) >= 0);
+    CHECK(checkpoint_find(&dir.lines[CHECKPOINT_RECOVERY_POINTS], SLICE("topic"), 3) >= 0);
     checkpoints_forget(&dir);
 }
 

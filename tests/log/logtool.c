@@ -84,7 +84,8 @@ static void send(struct writer *w, struct buffer *bytes)
     struct partition_append_result result;
     struct batch_header h;
     CHECK(batch_header_decode(buffer_slice(bytes), &h) == 0);
-    CHECK(replica_append(w->rs, w->replica, bytes->data, bytes->size, &h, 1, &result) == ERR_NONE);
+    CHECK(replica_append_checked(w->replica, bytes->data, bytes->size, &h, 1, NULL, NULL,
+                                 &result) == ERR_NONE);
     buffer_clear(bytes);
 }
 

@@ -60,7 +60,7 @@ static void append(struct replicas *rs, int32_t i, struct slice batch)
     uint8_t *copy = mem_alloc(batch.size);
     memcpy(copy, batch.data, batch.size);
     CHECK(r != NULL && batch_header_decode(batch, &h) == 0);
-    CHECK(replica_append(rs, r, copy, batch.size, &h, 1, &out) == ERR_NONE);
+    CHECK(replica_append_checked(r, copy, batch.size, &h, 1, NULL, NULL, &out) == ERR_NONE);
     free(copy);
     replica_unref(r);
 }

@@ -74,11 +74,6 @@ static void keep_producers(const struct log *log)
         (void)!fs_sync_path(log->fs, path);
 }
 
-int log_apply_retention(struct log *log, int64_t now_ms, int64_t end_offset_max)
-{
-    return log_retain(log, now_ms, end_offset_max, (struct log_expiry){true, true});
-}
-
 int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct log_expiry expiry)
 {
     if (log->failed)

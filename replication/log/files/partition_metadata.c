@@ -88,10 +88,10 @@ struct folder {
     int64_t log_bytes; /* for add_log_bytes() */
 };
 
-static bool ends_with(const char *name, const char *suffix)
+bool name_ends_with(const char *name, const char *suffix)
 {
     size_t n = strlen(name), s = strlen(suffix);
-    return n >= s && strcmp(name + n - s, suffix) == 0;
+    return n > s && strcmp(name + n - s, suffix) == 0;
 }
 
 static int64_t file_bytes(const struct folder *folder, const char *name)
@@ -111,10 +111,10 @@ static int64_t file_bytes(const struct folder *folder, const char *name)
 static int is_content(void *arg, const char *name)
 {
     const struct folder *folder = arg;
-    if (ends_with(name, ".index") || ends_with(name, ".timeindex") ||
+    if (name_ends_with(name, ".index") || name_ends_with(name, ".timeindex") ||
         strcmp(name, FILE_NAME) == 0 || strcmp(name, "leader-epoch-checkpoint") == 0)
         return 0;
-    if (!ends_with(name, ".log"))
+    if (!name_ends_with(name, ".log"))
         return 1;
     int64_t bytes = file_bytes(folder, name);
     return bytes < 0 ? (int)bytes : bytes > 0;
@@ -147,7 +147,7 @@ void partition_folder_name(const char *dir, struct uuid topic_id, const char *en
 static int add_log_bytes(void *arg, const char *name)
 {
     struct folder *folder = arg;
-    int64_t bytes = ends_with(name, ".log") ? file_bytes(folder, name) : 0;
+    int64_t bytes = name_ends_with(name, ".log") ? file_bytes(folder, name) : 0;
     folder->log_bytes += MAX(bytes, 0);
     return 0;
 }

@@ -53,3 +53,5 @@ int partition_folder_set_aside(const struct fs *fs, const char *dir, struct uuid
  * removes it afterwards. `aside` is set as above. It is not synced: if a power cut brings the old
  * name back, the next start renames it again. 0 or -errno. */
 int partition_folder_keep(const struct fs *fs, const char *dir, char aside[FS_PATH_MAX]) MUST_CHECK;
+
+bool name_ends_with(const char *name, const char *suffix);

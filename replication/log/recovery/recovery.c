@@ -58,12 +58,6 @@ static enum error_code open_error(struct log *log, const char *what, int err)
 
 /* --- The folder --- */
 
-static bool ends_with(const char *name, const char *suffix)
-{
-    size_t n = strlen(name), s = strlen(suffix);
-    return n >= s && strcmp(name + n - s, suffix) == 0;
-}
-
 bool log_parse_name(const char *name, const char *suffix, int64_t *offset)
 {
     uint64_t value = 0;
@@ -90,14 +84,15 @@ static int take_file(void *arg, const char *name)
     char path[FS_PATH_MAX];
     int64_t offset;
     log_path(log, name, path);
-    if (ends_with(name, ".deleted") || ends_with(name, ".tmp") || ends_with(name, ".cleaned"))
+    if (name_ends_with(name, ".deleted") || name_ends_with(name, ".tmp") ||
+        name_ends_with(name, ".cleaned"))
         return log->fs->remove(log->fs->arg, path);
-    if (ends_with(name, LOG_MARK_SUFFIX))
+    if (name_ends_with(name, LOG_MARK_SUFFIX))
         return remove_mark(log, path);
     if (strcmp(name, LOG_PURGES_FILE) == 0)
         return log_purges_load(log);
     /* A start with many logs would spend much of its time on looking for missing files. */
-    log->has_indexes |= ends_with(name, "index");
+    log->has_indexes |= name_ends_with(name, "index");
     log->has_checkpoints |=
         strcmp(name, LOG_START_FILE) == 0 || strcmp(name, LOG_TRUNCATION_FILE) == 0;
     log->has_epochs |= strcmp(name, LOG_EPOCHS_FILE) == 0;
@@ -285,7 +280,7 @@ static int reindex_segment(struct log *log, struct segment *seg)
 
 static bool is_hidden(const struct segment *seg)
 {
-    return ends_with(seg->offsets.path, NOT_WHOLE_YET);
+    return name_ends_with(seg->offsets.path, NOT_WHOLE_YET);
 }
 
 static int name_index(struct log *log, struct segment *seg, const char *suffix)

@@ -303,6 +303,14 @@ static inline struct replica *lead_alone(struct replicas *rs, int32_t index,
 
 /* --- Records --- */
 
+static inline enum error_code replica_append(struct replicas *rs, struct replica *r, uint8_t *batch,
+                                             size_t size, const struct batch_header *header,
+                                             int16_t acks, struct partition_append_result *out)
+{
+    (void)rs;
+    return replica_append_checked(r, batch, size, header, acks, NULL, NULL, out);
+}
+
 static inline enum error_code produce_as(struct replicas *rs, struct replica *r, int16_t acks,
                                          struct partition_append_result *out)
 {

@@ -318,3 +318,8 @@ static inline void read_all(struct log *log, int64_t from, int32_t bytes_max)
         out.range.release(out.range.owner);
     }
 }
+
+static inline int log_apply_retention(struct log *log, int64_t now_ms, int64_t end_offset_max)
+{
+    return log_retain(log, now_ms, end_offset_max, (struct log_expiry){true, true});
+}

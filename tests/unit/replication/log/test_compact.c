@@ -348,7 +348,7 @@ static void what_was_cut_off_under_a_round_is_no_damage(void **state)
     assert_int_equal(log_truncate(log, in_first, 1000), ERR_NONE);
     assert_int_equal(compaction_map(c), -EBADMSG);
     compaction_end(c, log, &stats);
-    assert_false(log_is_uncleanable(log));
+    assert_false(log->uncleanable);
     log_close(log);
 }
 
@@ -368,7 +368,7 @@ static void damage_is_found_and_nothing_is_lost(void **state)
     assert_int_equal(compact(log, 5000), -EBADMSG);
     assert_int_equal(log->segments.count, segments);
     assert_int_equal(log_cleaned_offset(log), 0);
-    assert_true(log_is_uncleanable(log));
+    assert_true(log->uncleanable);
     log_close(log);
 }
 
