@@ -67,7 +67,7 @@ static void take_made(struct replica_entry *e, bool known, int64_t made_ms)
 {
     struct checkpointed *said = &e->checkpointed;
     /* A clean stop writes them last, so a difference is damage, and they are checked. */
-    bool current = e->owner->dirs[e->log_dir].clean && !e->was_open;
+    bool current = replica_log_dir(e)->clean && !e->was_open;
     if (known && !current && said->first_offset != INT64_MAX && said->made_ms != made_ms)
         *said = (struct checkpointed){.first_offset = INT64_MAX};
     said->made_ms = made_ms;
@@ -107,7 +107,7 @@ static enum error_code check_start(const struct fs *fs, const char *path,
 static enum error_code open_log(struct replica_entry *e, const struct partition_config *config)
 {
     struct replicas *rs = e->owner;
-    struct log_dir *dir = &rs->dirs[e->log_dir];
+    struct log_dir *dir = replica_log_dir(e);
     char path[FS_PATH_MAX];
     struct log *log;
     struct log_config log_config = config->log;
@@ -230,24 +230,23 @@ static bool has_all_of(const struct replica_entry *more, const struct replica_en
  * the folder stays, and its line in the checkpoints too. */
 static struct replica_entry *table_put(struct loading *l, struct replica_entry *e)
 {
-    struct replicas *rs = l->rs;
     struct replica_key key = replica_key(e->base.topic_id, e->base.index);
     mutex_lock(&l->lock);
     struct replica_entry *other = map_find(&l->table, MAP_KEY(key));
     bool stays = other == NULL || goes_further(e, other);
     if (stays) {
         map_put(&l->table, MAP_KEY(key), e);
-        rs->dirs[e->log_dir].replicas_count++;
+        replica_log_dir(e)->replicas_count++;
     }
     if (stays && other != NULL)
-        rs->dirs[other->log_dir].replicas_count--;
+        replica_log_dir(other)->replicas_count--;
     bool known = other != NULL && other->base.partition != NULL && e->base.partition != NULL;
     struct replica_entry *left = stays ? other : e;
     if (known) {
         left->kept_aside = !has_all_of(stays ? e : other, left);
         replica_leave_log(left);
     } else if (left != NULL) {
-        vec_push(&rs->dirs[left->log_dir].left_alone, left);
+        vec_push(&replica_log_dir(left)->left_alone, left);
     }
     mutex_unlock(&l->lock);
     return left;

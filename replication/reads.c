@@ -168,7 +168,7 @@ bool replica_is_truncating(const struct replica *r)
 
 bool replica_is_gathered(const struct replica *r)
 {
-    return writer_awaits_leaders(ENTRY(r)->owner->dirs[ENTRY(r)->log_dir].writer);
+    return writer_awaits_leaders(replica_log_dir(ENTRY(r))->writer);
 }
 
 bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_position *out)

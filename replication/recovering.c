@@ -103,7 +103,7 @@ bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
     mutex_lock(&r->lock);
     bool known = !e->lacks_role && !loan_hides(e);
     bool damaged =
-        known && r->partition == NULL && replica_is_damaged(e) && !rs->dirs[e->log_dir].failed;
+        known && r->partition == NULL && replica_is_damaged(e) && !replica_log_dir(e)->failed;
     int64_t cleaned_offset = e->checkpointed.cleaned_offset;
     if (r->partition != NULL)
         report_open(e, out);
@@ -242,7 +242,7 @@ static enum error_code open_again(struct replica_entry *e, const struct partitio
     HOLDS(e->base.lock)
 {
     struct replicas *rs = e->owner;
-    const struct log_dir *dir = &rs->dirs[e->log_dir];
+    const struct log_dir *dir = replica_log_dir(e);
     int rc = sync_closed(e), denials = dir->disk.denials;
     if (rc != 0) {
         e->disk_error = rc;

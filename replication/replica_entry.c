@@ -25,8 +25,7 @@
 
 void replica_folder(const struct replica_entry *e, char path[FS_PATH_MAX])
 {
-    snprintf(path, FS_PATH_MAX, "%s/%s-%d", e->owner->dirs[e->log_dir].path, e->topic,
-             e->base.index);
+    snprintf(path, FS_PATH_MAX, "%s/%s-%d", replica_log_dir(e)->path, e->topic, e->base.index);
 }
 
 struct replica_entry *replica_entry_new(struct replicas *rs, int log_dir, struct slice topic,
@@ -112,7 +111,7 @@ void replica_leave_log(struct replica_entry *e)
     waiters_wake_all(e, ERR_UNKNOWN_TOPIC_OR_PARTITION);
     if (e->base.partition != NULL) {
         log_begin_life(partition_log(e->base.partition));
-        writer_hurry(e->owner->dirs[e->log_dir].writer);
+        writer_hurry(replica_log_dir(e)->writer);
         e->left = e->base.partition;
         e->base.partition = NULL;
     }
@@ -170,7 +169,7 @@ static void entry_forget(struct replica_entry *e)
     bool known = map_find(&rs->table, MAP_KEY(key)) == e;
     if (known) {
         (void)map_remove(&rs->table, MAP_KEY(key));
-        rs->dirs[e->log_dir].replicas_count--;
+        replica_log_dir(e)->replicas_count--;
     }
     mutex_unlock(&rs->lock);
     if (known)

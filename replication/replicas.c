@@ -69,7 +69,7 @@ void replica_offline(struct replica_entry *e, const char *reason)
     if (e->state != REPLICA_ONLINE && in_use)
         return; /* it goes offline when that use ends */
     LOG_ERROR("a replica is offline, its log failed", "topic=%s partition=%d dir=%s reason=\"%s\"",
-              e->topic, e->base.index, rs->dirs[e->log_dir].path, reason);
+              e->topic, e->base.index, replica_log_dir(e)->path, reason);
     waiters_wake_all(e, ERR_KAFKA_STORAGE_ERROR);
     dirs_suspect(rs, e->log_dir, -EIO);
     if (in_use) {
@@ -107,7 +107,7 @@ void replica_check_log(struct replica_entry *e, enum error_code err, const char 
 
 static bool disk_is_full(const struct replica *r)
 {
-    return atomic_load(&ENTRY(r)->owner->dirs[ENTRY(r)->log_dir].full);
+    return atomic_load(&replica_log_dir(ENTRY(r))->full);
 }
 
 /* Whether a batch is in the log already. It then needs no room, and its producer has to learn that
@@ -413,7 +413,7 @@ void replicas_add(struct replicas *rs, struct replica_entry *e)
 {
     struct replica_key key = replica_key(e->base.topic_id, e->base.index);
     mutex_lock(&rs->lock);
-    rs->dirs[e->log_dir].replicas_count++;
+    replica_log_dir(e)->replicas_count++;
     CHECK(map_put(&rs->table, MAP_KEY(key), e) == NULL);
     if (rs->table.count == 1 && atomic_load(&rs->loaded))
         rest_cut(&rs->rest);

@@ -220,7 +220,7 @@ static inline struct replica_key replica_key(struct uuid topic_id, int32_t index
 
 static inline struct log_dir *replica_log_dir(const struct replica_entry *e)
 {
-    return &e->owner->dirs[e->log_dir];
+    return &e->owner->dirs[atomic_load(&e->log_dir)];
 }
 
 /* roles.c. The part of replicas_apply() for a replica that exists. No lock is held. */

@@ -186,7 +186,7 @@ static struct move *move_begin(struct replica_entry *e, int dir,
                                log, log_start_offset(log));
     LOG_INFO("moving a replica to another log folder",
              "topic=%s partition=%d from=%s to=%s end=%" PRId64, e->topic, e->base.index,
-             rs->dirs[e->log_dir].path, rs->dirs[dir].path, log_end_offset(log));
+             replica_log_dir(e)->path, rs->dirs[dir].path, log_end_offset(log));
     return move;
 }
 

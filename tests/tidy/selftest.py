@@ -87,6 +87,8 @@ CASES = [ # check, findings, files
     ("includes", 1, {"broker/a.c": c("#include <raft/uv.h>")}),
     ("includes", 1, {"coord/a.c": c("#include <event2/event.h>")}),
     ("includes", 1, {"replication/a.c": c("#include <sqlite3.h>")}),
+    ("atomic_indexes", 1,
+     {"proto/a.c": c("struct s {\n    atomic_int i;\n};\nint f(void) { return a[s->i]; }")}),
     ("banned_calls", 1, {"proto/a.c": c("void f(void) { strcpy(a, b); }")}),
     ("banned_calls", 1, {"proto/a.c": c("void f(void) { snprintf(a, 1, b); sprintf (a, b); }")}),
     ("banned_calls", 1, {"coord/a.c": c("void *f(void) { return malloc(1); }")}),

@@ -257,6 +257,23 @@ def banned_calls(tree):
 
 
 @check
+def atomic_indexes(tree):
+    """gcc reads an atomic field that is a whole subscript as a plain one, which is a data race."""
+    declared = re.compile(r"^ +(?:_Atomic \w+|atomic_\w+) ([\w, ]+);", re.M)
+    texts = {path: "\n".join(line for _, line in tree.lines(path))
+             for path in tree.c_files(*SOURCE_FOLDERS)}
+    fields = {path: re.findall(r"\w+", " ".join(declared.findall(text)))
+              for path, text in texts.items()}
+    for path, text in texts.items():
+        sources = [path, *re.findall(r'#include "(.+)"', text)]
+        atomic = {name for source in sources for name in fields.get(source, ())}
+        atomic -= {"count", "index"} # many plain fields have these names too
+        for number, line in tree.code(path):
+            for name in atomic.intersection(re.findall(r"\[[\w().>-]*->(\w+)\]", line)):
+                yield path, number, f"{name} is atomic; use atomic_load() in a subscript"
+
+
+@check
 def typedefs(tree):
     """No typedef for structs or pointers; function types may have one."""
     pattern = re.compile(r"\s*typedef\s+(struct|union|enum)\b[^(]*;|\s*typedef\b[^(]*\*[^(]*;|"
