@@ -168,7 +168,7 @@ def broker_room_may_include(path, name):
         return True
     if len(other) < 3:
         return name == "broker/self.h" or parts[1] == "handlers"
-    return broker_rank(name) <= broker_rank(path)
+    return broker_rank(name) <= broker_rank(path) or (parts[1], other[1]) == ("features", "observe")
 
 
 @check
