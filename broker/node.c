@@ -22,7 +22,6 @@
 #include "broker/core/requests/server.h"
 #include "broker/features/mirror/control.h"
 #include "broker/features/mirror/records/mirrors.h"
-#include "broker/features/offsets_topic/publisher.h"
 #include "broker/features/queues/queues.h"
 #include "broker/features/queues/state/queue_states.h"
 #include "broker/features/tier/tiers.h"
@@ -70,6 +69,7 @@ static void on_published(void *arg, struct image *img)
         return; /* parts_are_up() repeats it */
     replica_throttle_published(n->replica_throttle, img);
     tiers_published(n->tiers, img);
+    SUBSYSTEMS_CALL(&n->subsystems, published, img);
     wiring_published(n->wiring, img);
     link_status_changed(n->link); /* the image may have a registration or a fencing */
     groups_published(n->groups);
@@ -81,7 +81,7 @@ static void on_published(void *arg, struct image *img)
 static void on_groups_changed(void *arg, const struct slice *ids, size_t count)
 {
     const struct node *n = arg;
-    publisher_groups_changed(n->publisher, ids, count);
+    SUBSYSTEMS_CALL(&n->subsystems, groups_changed, ids, count);
 }
 
 static void on_status_changed(void *arg, const struct quorum_status *status)
@@ -160,10 +160,10 @@ static bool on_controller_address(void *arg, int32_t node_id, char host[QUORUM_A
 /* The roles of an image were taken over. */
 static void on_applied(void *arg, const struct image *img)
 {
-    const struct node *n = arg;
+    struct node *n = arg;
     server_resize(n->server, node_network_threads(&n->config, img));
     peers_look_up(n->peers, img);
-    publisher_applied(n->publisher, img);
+    subsystems_applied(&n->subsystems, img);
     tiers_wake(n->tiers);
     mirrors_apply(n->mirrors, img);
     queue_states_applied(n->queue_states, img);
@@ -335,7 +335,6 @@ static struct peers *peers_make(struct node *n)
 static int cluster_start(struct node *n)
 {
     n->peers = peers_make(n);
-    n->publisher = publisher_new(&n->self, n->quorum, n->replicas);
     n->fetchers = fetchers_start(&(struct fetchers_parts){.config = &n->config,
                                                           .self = &n->self,
                                                           .net = &n->net,
@@ -439,6 +438,22 @@ static void coordinators_start(struct node *n)
                                             n->peers, n->queue_states, n->memory});
 }
 
+static struct services services_make(struct node *n)
+{
+    return (struct services){.config = &n->config,
+                             .self = &n->self,
+                             .net = &n->net,
+                             .server = n->server,
+                             .quorum = n->quorum,
+                             .replicas = n->replicas,
+                             .wiring = n->wiring,
+                             .peers = n->peers,
+                             .groups = n->groups,
+                             .scans = n->scans,
+                             .memory = n->memory,
+                             .subsystems = &n->subsystems};
+}
+
 static int events_begin(struct node *n)
 {
     n->facts = mem_alloc(sizeof(*n->facts));
@@ -499,13 +514,16 @@ int node_start(struct node *n)
     if (rc < 0)
         return rc;
     coordinators_start(n);
+    n->services = services_make(n);
     n->mirror_control = mirror_control_new(&(struct mirror_control_parts){
         &n->config, &n->self, &n->net, n->quorum, n->peers, n->mirrors, .groups = n->groups});
     n->inspector = inspector_new(n->quorum, n->replicas, n->queues);
     n->checksummer = checksummer_new(&n->config, n->replicas);
     n->patrol = patrol_start(&(struct patrol_parts){&n->config, n->self.id, n->quorum, n->peers,
                                                     net_data_thread(&n->net, 0)});
-    rc = events_begin(n);
+    rc = subsystems_start(&n->services);
+    if (rc == 0)
+        rc = events_begin(n);
     if (rc == 0)
         rc = web_port_start(n, &n->web_port);
     if (rc < 0)
@@ -551,6 +569,7 @@ static void linger(const struct node *n)
 static void parts_free(struct node *n)
 {
     web_port_free(n->web_port);
+    subsystems_stop(&n->subsystems, STOP_DETACH);
     tiers_free(n->tiers);
     replicas_close(n->replicas);
     net_free(&n->net);
@@ -561,7 +580,7 @@ static void parts_free(struct node *n)
     server_free(n->server);
     tls_context_free(n->tls);
     quorum_free(n->quorum);
-    publisher_free(n->publisher);
+    subsystems_stop(&n->subsystems, STOP_FREE);
     mirrors_free(n->mirrors);
     work_queue_free(n->scans);
     mirror_control_free(n->mirror_control);
@@ -588,6 +607,7 @@ void node_stop(struct node *n)
     LOG_INFO("stopping, handing leaderships over", "node_id=%d", n->self.id);
     replicas_cancel_load(n->replicas);
     pthread_join(n->loader, NULL);
+    subsystems_stop(&n->subsystems, STOP_DRAIN);
     queues_drain(n->queues); /* first: their state partitions take no updates during the handover */
     /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
      * enough to wait for it. */
@@ -600,12 +620,14 @@ void node_stop(struct node *n)
         linger(n);
     atomic_store(&n->self.stopping, true);
     server_stop(n->server);
+    subsystems_stop(&n->subsystems, STOP_CANCEL);
     tiers_stop(n->tiers);
     web_port_stop(n->web_port);
     mirror_control_stop(n->mirror_control);
     events_stop(n->events); /* its readers use the groups */
     peers_stop(n->facts->peers);
     inspector_free(n->inspector);
+    subsystems_stop(&n->subsystems, STOP_WORK);
     patrol_stop(n->patrol);
     checksummer_free(n->checksummer);
     groups_stop(n->groups);
@@ -619,7 +641,6 @@ void node_stop(struct node *n)
     wiring_stop(n->wiring);     /* it uses the quorum and the fetchers */
     fetchers_stop(n->fetchers); /* they append to the replicas */
     mirrors_stop(n->mirrors);
-    publisher_stop(n->publisher);
     /* The last answers may still be on their way to the network threads, and may use the quorum and
      * the replicas. A replica that closes also posts messages to these threads. So nothing is freed
      * before all threads have ended. */

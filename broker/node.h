@@ -8,41 +8,8 @@
 
 #include "broker/core/access/acl/permits.h"
 #include "broker/core/cluster/barrier.h"
-#include "broker/core/config/config.h"
-#include "broker/self.h"
 #include "broker/service.h"
-#include "coord/quorum/quorum.h"
-#include "replication/replicas.h"
-
-struct budget;
-struct server;
-struct relay;
-struct tls;
-struct link;
-struct fetchers;
-struct wiring;
-struct work_queue;
-struct groups;
-struct txns;
-struct txn_batches;
-struct publisher;
-struct queues;
-struct mirrors;
-struct mirror_control;
-struct queue_states;
-struct producer_ids;
-struct fetch_sessions;
-struct quotas;
-struct telemetry;
-struct controller_host;
-struct suspects;
-struct replica_throttle;
-struct metrics;
-struct inspector;
-struct checksummer;
-struct patrol;
-struct tiers;
-struct web_port;
+#include "broker/subsystem.h"
 
 struct node {
     const char *version;           /* constant; of this program. May be NULL */
@@ -69,7 +36,6 @@ struct node {
     struct groups *groups;           /* the group coordinator */
     struct txns *txns;               /* the transaction coordinator */
     struct txn_batches *txn_batches; /* batches that wait for their transaction */
-    struct publisher *publisher;     /* fills __consumer_offsets */
     struct mirrors *mirrors;         /* copies the records of mirrored partitions */
     struct mirror_control
         *mirror_control;               /* copies all else of a mirror, and promotes its topics */
@@ -93,6 +59,9 @@ struct node {
     struct web_port *web_port;          /* the HTTP port; NULL: none */
     struct barrier barrier;             /* waits until every broker has a change */
     struct controller_host *controller; /* runs the controller while this node leads the quorum */
+
+    struct services services;
+    struct subsystems subsystems; /* the features */
 
     _Atomic bool up; /* all parts have started, and callbacks may use them */
 };

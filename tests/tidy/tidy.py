@@ -167,7 +167,7 @@ def broker_room_may_include(path, name):
     if len(parts) < 3 or parts[0] != "broker" or other[0] != "broker" or name.endswith(".def"):
         return True
     if len(other) < 3:
-        return name == "broker/self.h" or parts[1] == "handlers"
+        return name in ("broker/self.h", "broker/subsystem.h") or parts[1] == "handlers"
     return broker_rank(name) <= broker_rank(path) or (parts[1], other[1]) == ("features", "observe")
 
 

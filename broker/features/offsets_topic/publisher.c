@@ -1,10 +1,10 @@
-/* See publisher.h. */
-#include "broker/features/offsets_topic/publisher.h"
-
+/* Keeps the partitions of __consumer_offsets that this node leads equal to the metadata. Its thread
+ * starts when the topic exists. */
 #include <stdlib.h>
 
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/features/offsets_topic/written.h"
+#include "broker/subsystem.h"
 #include "coord/controller/own_topics.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -302,8 +302,9 @@ static void run(void *arg)
 
 /* --- Other threads --- */
 
-void publisher_groups_changed(struct publisher *p, const struct slice *ids, size_t count)
+static void publisher_groups_changed(void *state, const struct slice *ids, size_t count)
 {
+    struct publisher *p = state;
     struct changed *c = &p->changed;
     mutex_lock(&p->lock);
     bool was_idle = !c->all && c->ids.count == 0;
@@ -317,8 +318,9 @@ void publisher_groups_changed(struct publisher *p, const struct slice *ids, size
         rest_cut(&p->work);
 }
 
-void publisher_applied(struct publisher *p, const struct image *img)
+static void publisher_applied(void *state, const struct image *img)
 {
+    struct publisher *p = state;
     const struct image_topic *t = image_find_topic(img, OFFSETS_TOPIC);
     bool ours = offsets_topic_is(t);
     if (t != NULL && !ours && !p->warned)
@@ -332,29 +334,38 @@ void publisher_applied(struct publisher *p, const struct image *img)
         rest_cut(&p->work);
 }
 
-struct publisher *publisher_new(struct self *self, struct quorum *quorum, struct replicas *replicas)
+static int publisher_start(const struct services *s, void **state)
 {
-    struct publisher *p = mem_alloc(sizeof(*p));
-    *p = (struct publisher){.self = self, .quorum = quorum, .replicas = replicas};
+    struct publisher *p = *state = mem_alloc(sizeof(*p));
+    *p = (struct publisher){.self = s->self, .quorum = s->quorum, .replicas = s->replicas};
     rest_init(&p->work);
     rest_init(&p->pause);
     mutex_init(&p->lock);
-    return p;
+    return 0;
 }
 
-void publisher_stop(struct publisher *p)
+static void publisher_stop(void *state)
 {
+    struct publisher *p = state;
     rest_end(&p->work);
     rest_end(&p->pause);
     if (p->started)
         pthread_join(p->thread, NULL);
 }
 
-void publisher_free(struct publisher *p)
+static void publisher_free(void *state)
 {
+    struct publisher *p = state;
     map_deinit(&p->changed.ids);
     mutex_deinit(&p->lock);
     rest_deinit(&p->pause);
     rest_deinit(&p->work);
     free(p);
 }
+
+const struct subsystem OFFSETS_TOPIC_SUBSYSTEM = {
+    .start = publisher_start,
+    .applied = publisher_applied,
+    .groups_changed = publisher_groups_changed,
+    .stop = {[STOP_WORK] = publisher_stop, [STOP_FREE] = publisher_free},
+};
