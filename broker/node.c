@@ -20,13 +20,6 @@
 #include "broker/core/net/tls.h"
 #include "broker/core/quotas/quotas.h"
 #include "broker/core/requests/server.h"
-#include "broker/features/mirror/control.h"
-#include "broker/features/mirror/records/mirrors.h"
-#include "broker/features/queues/queues.h"
-#include "broker/features/queues/state/queue_states.h"
-#include "broker/features/tier/tiers.h"
-#include "broker/features/verify/checksummer.h"
-#include "broker/features/verify/patrol.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/records/fetch_sessions.h"
 #include "broker/node_data.h"
@@ -35,7 +28,6 @@
 #include "broker/observe/inspect/inspector.h"
 #include "broker/observe/metrics/metrics.h"
 #include "broker/observe/metrics/telemetry.h"
-#include "broker/observe/why/facts.h"
 #include "broker/service.h"
 #include "broker/web_port.h"
 #include "proto/base/budget.h"
@@ -68,13 +60,11 @@ static void on_published(void *arg, struct image *img)
     if (!atomic_load(&n->up))
         return; /* parts_are_up() repeats it */
     replica_throttle_published(n->replica_throttle, img);
-    tiers_published(n->tiers, img);
     SUBSYSTEMS_CALL(&n->subsystems, published, img);
     wiring_published(n->wiring, img);
     link_status_changed(n->link); /* the image may have a registration or a fencing */
     groups_published(n->groups);
     txns_published(n->txns, img);
-    mirror_control_published(n->mirror_control, img);
     events_published(n->events, img, decided_by(n, img));
 }
 
@@ -164,10 +154,6 @@ static void on_applied(void *arg, const struct image *img)
     server_resize(n->server, node_network_threads(&n->config, img));
     peers_look_up(n->peers, img);
     subsystems_applied(&n->subsystems, img);
-    tiers_wake(n->tiers);
-    mirrors_apply(n->mirrors, img);
-    queue_states_applied(n->queue_states, img);
-    queues_applied(n->queues, img);
 }
 
 static void on_roles_lost(void *arg)
@@ -189,11 +175,6 @@ static void on_ended(struct request *req)
 static void on_broker_lost(struct node *n, uint64_t connection)
 {
     controller_host_connection_lost(n->controller, connection);
-}
-
-static void on_member_lost(struct node *n, uint64_t connection)
-{
-    queues_connection_lost(n->queues, connection);
 }
 
 /* --- Start --- */
@@ -238,8 +219,8 @@ static bool is_serving(struct node *n, int64_t *unfenced_ms)
     image_unref(img);
     img = wiring_image(n->wiring); /* Metadata answers from this one */
     if (serving && clock_monotonic_ms() - *unfenced_ms < FIRST_TOPICS_MS)
-        serving = !n->config.is_broker ||
-                  (!first_topics_awaited(&n->config, img) && !tiers_is_awaited(n->tiers, img));
+        serving = !n->config.is_broker || (!first_topics_awaited(&n->config, img) &&
+                                           !subsystems_are_awaited(&n->subsystems, img));
     image_unref(img);
     return serving;
 }
@@ -342,8 +323,6 @@ static int cluster_start(struct node *n)
                                                           .replicas = n->replicas,
                                                           .throttle = n->replica_throttle,
                                                           .suspects = n->suspects});
-    n->mirrors = mirrors_start(
-        &(struct mirrors_parts){&n->config, n->self.id, &n->net, n->quorum, n->replicas});
     n->controller = controller_host_start(
         &(struct controller_host_parts){.config = &n->config,
                                         .quorum = n->quorum,
@@ -358,10 +337,6 @@ static int cluster_start(struct node *n)
                                   .applied = on_applied,
                                   .arg = n};
     int rc = wiring_start(&wiring, &n->wiring);
-    if (rc == 0)
-        rc = tiers_start(
-            &(struct tiers_parts){&n->config, &n->self, n->quorum, n->replicas, n->wiring},
-            &n->tiers);
     n->barrier = (struct barrier){
         .node_id = n->self.id, .quorum = n->quorum, .wiring = n->wiring, .peers = n->peers};
     return rc;
@@ -404,7 +379,7 @@ static void server_open(struct node *n)
                                                    .quorum = n->quorum,
                                                    .replicas = n->replicas,
                                                    .wiring = n->wiring,
-                                                   .tiers = n->tiers,
+                                                   .services = &n->services,
                                                    .barrier = &n->barrier,
                                                    .quotas = n->quotas,
                                                    .memory = n->memory,
@@ -413,8 +388,7 @@ static void server_open(struct node *n)
                                                    .answered = on_answered,
                                                    .handle = HANDLER_FUNCTIONS,
                                                    .ended = on_ended,
-                                                   .broker_lost = on_broker_lost,
-                                                   .member_lost = on_member_lost});
+                                                   .broker_lost = on_broker_lost});
 }
 
 static void coordinators_start(struct node *n)
@@ -431,11 +405,6 @@ static void coordinators_start(struct node *n)
     n->groups = groups_start(&parts);
     n->txns = txns_start(&parts);
     n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
-    n->queue_states = queue_states_start(&(struct queue_states_parts){
-        &n->config, &n->self, n->quorum, n->replicas, n->peers, &n->net});
-    n->queues =
-        queues_start(&(struct queues_parts){&n->config, &n->self, &n->net, n->quorum, n->replicas,
-                                            n->peers, n->queue_states, n->memory});
 }
 
 static struct services services_make(struct node *n)
@@ -448,22 +417,18 @@ static struct services services_make(struct node *n)
                              .replicas = n->replicas,
                              .wiring = n->wiring,
                              .peers = n->peers,
+                             .side_peers = peers_start_like(n->peers),
                              .groups = n->groups,
                              .scans = n->scans,
                              .memory = n->memory,
+                             .events = n->events,
+                             .counters = n->metrics,
+                             .telemetry = n->telemetry,
                              .subsystems = &n->subsystems};
 }
 
 static int events_begin(struct node *n)
 {
-    n->facts = mem_alloc(sizeof(*n->facts));
-    *n->facts = (struct facts_parts){.node_id = n->self.id,
-                                     .events = n->events,
-                                     .peers = peers_make(n),
-                                     .quorum = n->quorum,
-                                     .replicas = n->replicas,
-                                     .groups = n->groups,
-                                     .tiers = n->tiers};
     return events_start(
         n->events, events_table_new(n->quorum_dir, config_number(&n->config, CONFIG_EVENTS_ROWS),
                                     config_number(&n->config, CONFIG_EVENTS_BYTES)));
@@ -515,12 +480,7 @@ int node_start(struct node *n)
         return rc;
     coordinators_start(n);
     n->services = services_make(n);
-    n->mirror_control = mirror_control_new(&(struct mirror_control_parts){
-        &n->config, &n->self, &n->net, n->quorum, n->peers, n->mirrors, .groups = n->groups});
-    n->inspector = inspector_new(n->quorum, n->replicas, n->queues);
-    n->checksummer = checksummer_new(&n->config, n->replicas);
-    n->patrol = patrol_start(&(struct patrol_parts){&n->config, n->self.id, n->quorum, n->peers,
-                                                    net_data_thread(&n->net, 0)});
+    n->inspector = inspector_new(&n->services);
     rc = subsystems_start(&n->services);
     if (rc == 0)
         rc = events_begin(n);
@@ -565,29 +525,23 @@ static void linger(const struct node *n)
         usleep(LINGER_MS * 1000);
 }
 
-/* All threads of the node have ended, but for those of the store and the replicas. */
+/* All threads of the node have ended, but for those that serve the replicas. */
 static void parts_free(struct node *n)
 {
     web_port_free(n->web_port);
     subsystems_stop(&n->subsystems, STOP_DETACH);
-    tiers_free(n->tiers);
     replicas_close(n->replicas);
     net_free(&n->net);
     events_free(n->events);
-    peers_free(n->facts->peers);
-    free(n->facts);
+    peers_free(n->services.side_peers);
     peers_free(n->peers);
     server_free(n->server);
     tls_context_free(n->tls);
     quorum_free(n->quorum);
     subsystems_stop(&n->subsystems, STOP_FREE);
-    mirrors_free(n->mirrors);
     work_queue_free(n->scans);
-    mirror_control_free(n->mirror_control);
     groups_free(n->groups);
     txns_free(n->txns);
-    queues_free(n->queues);
-    queue_states_free(n->queue_states);
     txn_batches_free(n->txn_batches);
     producer_ids_free(n->producer_ids);
     suspects_free(n->suspects);
@@ -608,7 +562,6 @@ void node_stop(struct node *n)
     replicas_cancel_load(n->replicas);
     pthread_join(n->loader, NULL);
     subsystems_stop(&n->subsystems, STOP_DRAIN);
-    queues_drain(n->queues); /* first: their state partitions take no updates during the handover */
     /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
      * enough to wait for it. */
     if (has_successor(n))
@@ -621,26 +574,19 @@ void node_stop(struct node *n)
     atomic_store(&n->self.stopping, true);
     server_stop(n->server);
     subsystems_stop(&n->subsystems, STOP_CANCEL);
-    tiers_stop(n->tiers);
     web_port_stop(n->web_port);
-    mirror_control_stop(n->mirror_control);
     events_stop(n->events); /* its readers use the groups */
-    peers_stop(n->facts->peers);
+    peers_stop(n->services.side_peers);
     inspector_free(n->inspector);
     subsystems_stop(&n->subsystems, STOP_WORK);
-    patrol_stop(n->patrol);
-    checksummer_free(n->checksummer);
     groups_stop(n->groups);
     txns_stop(n->txns);
-    queues_stop(n->queues);
-    queue_states_stop(n->queue_states);
     work_queue_stop(n->scans); /* groups and transactions use it */
     peers_stop(n->peers);
     controller_host_stop(n->controller);
     link_stop(n->link);
     wiring_stop(n->wiring);     /* it uses the quorum and the fetchers */
     fetchers_stop(n->fetchers); /* they append to the replicas */
-    mirrors_stop(n->mirrors);
     /* The last answers may still be on their way to the network threads, and may use the quorum and
      * the replicas. A replica that closes also posts messages to these threads. So nothing is freed
      * before all threads have ended. */

@@ -36,26 +36,17 @@ struct node {
     struct groups *groups;           /* the group coordinator */
     struct txns *txns;               /* the transaction coordinator */
     struct txn_batches *txn_batches; /* batches that wait for their transaction */
-    struct mirrors *mirrors;         /* copies the records of mirrored partitions */
-    struct mirror_control
-        *mirror_control;               /* copies all else of a mirror, and promotes its topics */
-    struct queues *queues;             /* the share-partitions that this node leads */
-    struct queue_states *queue_states; /* stores their state */
-    struct tiers *tiers;               /* tiered storage; NULL: it is switched off */
     struct producer_ids *producer_ids;
     struct mutex fetch_sessions_lock;
     struct fetch_sessions *fetch_sessions; /* guarded by fetch_sessions_lock */
     struct suspects *suspects;             /* brokers that have probably died */
     struct events *events;                 /* what this node has seen happen */
-    struct facts_parts *facts;             /* for questions about events and reasons */
     struct budget *memory;                 /* client.memory.max.bytes */
     struct quotas *quotas;
     struct replica_throttle *replica_throttle;
     struct telemetry *telemetry;
     struct metrics *metrics;            /* counters */
     struct inspector *inspector;        /* answers the consoles of all nodes */
-    struct checksummer *checksummer;    /* reads replicas for comparisons */
-    struct patrol *patrol;              /* compares them in the background; NULL: it does not */
     struct web_port *web_port;          /* the HTTP port; NULL: none */
     struct barrier barrier;             /* waits until every broker has a change */
     struct controller_host *controller; /* runs the controller while this node leads the quorum */

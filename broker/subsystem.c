@@ -1,6 +1,9 @@
 /* Walks the table of subsystems. */
 #include "broker/subsystem.h"
 
+#include "coord/image/topic_config_set.h"
+#include "coord/metadata/metadata.h"
+
 const struct subsystem *const SUBSYSTEMS[SUBSYSTEMS_COUNT] = {
 #define SUBSYSTEM(name, hooks, ...) &hooks,
 #include "broker/subsystems.def"
@@ -34,4 +37,43 @@ void subsystems_stop(struct subsystems *all, enum stop_step step)
             SUBSYSTEMS[i]->stop[step](all->states[i]);
     if (step == STOP_FREE)
         mutex_deinit(&all->lock);
+}
+
+bool subsystems_are_awaited(const struct subsystems *all, const struct image *img)
+{
+    FOR_EACH_HOOK (i, is_awaited)
+        if (all->states[i] != NULL && SUBSYSTEMS[i]->is_awaited(all->states[i], img))
+            return true;
+    return false;
+}
+
+/* Frees the settings of `topic`. */
+static enum error_code topic_check(const struct services *s, const struct image *img,
+                                   const struct image_topic *before, struct image_topic *topic,
+                                   char reason[200])
+{
+    enum error_code err = ERR_NONE;
+    FOR_EACH_HOOK (i, check_topic)
+        if (err == ERR_NONE)
+            err = SUBSYSTEMS[i]->check_topic(s, img, before, topic, reason);
+    topic_config_set_free(topic->configs, topic->configs_count);
+    return err;
+}
+
+enum error_code subsystems_check_create(const struct services *s, const struct image *img,
+                                        const struct create_topic *c, char reason[200])
+{
+    struct image_topic topic = {.name = c->name, .configs_count = c->configs_count};
+    topic.configs = topic_config_set_new(c->configs, &topic.configs_count);
+    return topic_check(s, img, NULL, &topic, reason);
+}
+
+enum error_code subsystems_check_alter(const struct services *s, const struct image *img,
+                                       const struct alter_configs *c, char reason[200])
+{
+    struct image_topic topic = {.name = c->topic};
+    if (slice_is_null(c->topic))
+        return ERR_NONE;
+    topic.configs = metadata_altered_configs(img, c, &topic.configs_count);
+    return topic_check(s, img, image_find_topic(img, c->topic), &topic, reason);
 }

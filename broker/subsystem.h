@@ -4,8 +4,16 @@
 #include "broker/core/config/config.h"
 #include "broker/core/net/net.h"
 #include "broker/self.h"
+#include "coord/metadata/command.h"
 #include "coord/quorum/quorum.h"
 #include "replication/replicas.h"
+
+struct events_rows;
+struct exposition;
+struct node_facts_replica;
+struct request;
+struct why;
+struct why_span;
 
 /* The parts of the core that features and observers use. It is constant, and may be copied. */
 struct services {
@@ -17,9 +25,13 @@ struct services {
     struct replicas *replicas;
     struct wiring *wiring;
     struct peers *peers;
+    struct peers *side_peers; /* for slow questions, which must not delay the work of nodes */
     struct groups *groups;
     struct work_queue *scans; /* reads of whole tables */
     struct budget *memory;    /* client.memory.max.bytes */
+    struct events *events;
+    struct metrics *counters;
+    struct telemetry *telemetry;
     struct subsystems *subsystems;
 };
 
@@ -44,7 +56,35 @@ struct subsystem {
     void (*applied)(void *state, const struct image *img);
     /* See quorum_callbacks.groups_changed. */
     void (*groups_changed)(void *state, const struct slice *ids, size_t count);
+    /* Whether a starting node should wait a moment before it serves. `img` may be NULL. */
+    bool (*is_awaited)(void *state, const struct image *img);
+    /* A connection with conn.member was closed. NET thread. */
+    void (*member_lost)(void *state, uint64_t connection);
     void (*stop[STOP_STEPS])(void *state);
+
+    /* May refuse a topic's settings. `topic` has only those and its name. `before` may be NULL. */
+    enum error_code (*check_topic)(const struct services *services, const struct image *img,
+                                   const struct image_topic *before,
+                                   const struct image_topic *topic, char reason[200]);
+
+    /* Adds to /metrics, on the HTTP port's thread. It must not wait. */
+    void (*metrics)(const struct services *from, struct exposition *e);
+    const struct survey_rule *survey; /* for metrics that need other brokers (survey.h) */
+
+    const struct log_rule *log_events; /* log lines that are events, too (from_log.h) */
+    /* Like events_of_images(). Images may be skipped, but not where is_news() returns true. */
+    void (*events)(const struct image *before, const struct image *now, struct arena *arena,
+                   struct events_rows *out);
+    bool (*is_news)(const struct image *before, const struct image *now);
+
+    /* Before an Explain, on its NET thread. It ends with ready(), and keeps req->state. */
+    void (*explain_begin)(struct request *req, void **found, void (*ready)(struct request *req));
+    /* The rest runs on the events thread. This one adds to what a node reports of a replica. */
+    void (*replica_facts)(void *state, struct node_facts_replica *out);
+    /* These add sentences (why.h). The first returns true if they replace those on retention. */
+    bool (*explain_storage)(struct why *w, const struct why_span *span);
+    void (*explain_topic)(struct why *w, const struct why_span *span);
+    void (*explain_group)(struct why *w, struct slice name, const void *found);
 };
 
 #define SUBSYSTEM(name, hooks, ...) extern const struct subsystem hooks;
@@ -88,3 +128,10 @@ struct subsystems {
 int subsystems_start(const struct services *services) MUST_CHECK;
 void subsystems_applied(struct subsystems *all, const struct image *img);
 void subsystems_stop(struct subsystems *all, enum stop_step step);
+bool subsystems_are_awaited(const struct subsystems *all, const struct image *img);
+
+/* These run check_topic(). Call them after metadata_check_*() has allowed the command. */
+enum error_code subsystems_check_create(const struct services *s, const struct image *img,
+                                        const struct create_topic *c, char reason[200]) MUST_CHECK;
+enum error_code subsystems_check_alter(const struct services *s, const struct image *img,
+                                       const struct alter_configs *c, char reason[200]) MUST_CHECK;

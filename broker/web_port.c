@@ -66,28 +66,9 @@ static int port_start(struct node *n, const struct listener_address *address, st
     int rc = http_new(&n->config, address, &p->http);
     if (rc < 0)
         return rc;
-    struct metrics_parts parts = {.counters = n->metrics,
-                                  .config = &n->config,
-                                  .server = n->server,
-                                  .self = &n->self,
-                                  .quorum = n->quorum,
-                                  .replicas = n->replicas,
-                                  .groups = n->groups,
-                                  .queues = n->queues,
-                                  .telemetry = n->telemetry,
-                                  .memory = n->memory,
-                                  .peers = n->peers,
-                                  .tiers = n->tiers,
-                                  .wiring = n->wiring,
-                                  .patrol = n->patrol,
-                                  .mirror_control = n->mirror_control,
-                                  .net = &n->net,
-                                  .scans = n->scans,
-                                  .partitions =
-                                      config_number(&n->config, CONFIG_METRICS_PARTITIONS) != 0};
     if (!is_main || n->config.metrics.name[0] == '\0')
-        p->scrapes = scrapes_new(&parts, http_thread(p->http));
-    p->probes = probes_new(&parts, n->config.is_broker);
+        p->scrapes = scrapes_new(&n->services, http_thread(p->http));
+    p->probes = probes_new(&n->services, n->config.is_broker);
     p->console = is_main ? console_begin(n, http_thread(p->http)) : NULL;
     http_start(p->http, p->console != NULL ? BODY_BYTES_MAX : 0, serve, p);
     return 0;

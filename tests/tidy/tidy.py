@@ -55,14 +55,20 @@ ROOM_MAY_INCLUDE = {
     "proto/base": set(),
     "proto": {"proto/base"},
 }
-# Subfolders of broker/: each may include those before it, and broker/self.h. Only handlers and the
-# files in broker/ itself know the whole node.
+# Subfolders of broker/: each may include those before it, and BROKER_SHARED. Only handlers and the
+# files in broker/ itself know the whole node. "features" stands for those that are not named.
 BROKER_ROOMS = (
-    "core/config", "core/net", "core/quotas", "core/access", "observe/events",
-    "features/tier/store", "core/cluster", "features/tier", "features/mirror/records",
-    "features/backup", "core/requests", "features/verify", "observe/audit", "features/queues",
-    "core/coordinators", "features/offsets_topic", "features/mirror", "observe/why", "core/http",
-    "observe/metrics", "observe/inspect", "console", "handlers")
+    "core/config", "core/net", "core/quotas", "core/access", "observe/events", "core/cluster",
+    "core/requests", "observe/audit", "core/coordinators", "observe/why", "core/http",
+    "observe/metrics", "features/tier/store", "features/tier", "features/mirror/records",
+    "features/backup", "features/verify", "features/queues", "features/offsets_topic",
+    "features/mirror", "features", "observe/inspect", "console", "handlers")
+# The last one is pure. The coordinator of a share group chooses state partitions with it.
+BROKER_SHARED = {"broker/self.h", "broker/subsystem.h",
+                 "broker/features/queues/state/state_topic.h"}
+# These know the features only through broker/subsystems.def.
+FEATURELESS = re.compile(r"broker/(\w+\.[ch]$|observe/(metrics|why|events)/|"
+                         r"handlers/cluster/explain\.c)")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
 GENERATED = {"proto/messages.h"}
@@ -166,9 +172,9 @@ def broker_room_may_include(path, name):
     parts, other = path.split("/"), name.split("/")
     if len(parts) < 3 or parts[0] != "broker" or other[0] != "broker" or name.endswith(".def"):
         return True
-    if len(other) < 3:
-        return name in ("broker/self.h", "broker/subsystem.h") or parts[1] == "handlers"
-    return broker_rank(name) <= broker_rank(path) or (parts[1], other[1]) == ("features", "observe")
+    if name in BROKER_SHARED or parts[1] == "handlers":
+        return True
+    return len(other) >= 3 and broker_rank(name) <= broker_rank(path)
 
 
 @check
@@ -210,6 +216,20 @@ def includes(tree):
                     yield path, number, f'"{name}" is no file of this tree'
             if top in SOURCE_FOLDERS and name.endswith("_internal.h") and first != top:
                 yield path, number, f'"{name}" is for {first}/ alone'
+
+
+@check
+def subsystems(tree):
+    """The code of the node, the scrape, `why` and the events names no feature."""
+    rows = re.findall(r"(?m)^SUBSYSTEM\((\w+),\s*\w+,\s*(?:struct (\w+))?",
+                      tree.text("broker/subsystems.def"))
+    names = "|".join(["broker/features", *(name for row in rows for name in row if name)])
+    pattern = re.compile(rf"(?i)(?<![a-z])({names})(s|ed)?(?![a-z])")
+    for path in filter(FEATURELESS.match, tree.c_files("broker")):
+        for number, line in tree.code(path):
+            match = pattern.search(line.replace("list_offsets", ""))  # an API of Kafka
+            if match:
+                yield path, number, f'"{match[0]}" names a feature; use a hook of subsystem.h'
 
 
 BANNED = {

@@ -9,13 +9,12 @@
 #include "broker/core/config/config_groups.h"
 #include "broker/core/config/cordons.h"
 #include "broker/core/config/node_settings.h"
-#include "broker/core/config/topic_tier.h"
 #include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/config_own.h"
 #include "broker/core/requests/named.h"
 #include "broker/core/requests/submissions.h"
-#include "broker/features/tier/tiers.h"
 #include "broker/self.h"
+#include "broker/subsystem.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/topic_config.h"
@@ -323,14 +322,12 @@ static enum error_code try_now(struct request *req, const struct config_change *
     enum error_code err;
     struct alter_configs all = wide(c);
     struct alter_resource one = narrow(c);
-    struct tiers_status store;
-    tiers_status(req->parts->tiers, &store);
     if (is_wide(c))
         err = metadata_check_alter_configs(req->image, &all, reason);
     else
         err = metadata_check_alter_resource(req->image, &one, reason);
     if (err == ERR_NONE && is_wide(c))
-        err = topic_tier_check_alter(req->parts->config, req->image, &all, store.reason, reason);
+        err = subsystems_check_alter(req->parts->services, req->image, &all, reason);
     return err == ERR_INVALID_CONFIG && c->type == CONFIG_RESOURCE_BROKER ? ERR_INVALID_REQUEST
                                                                           : err;
 }

@@ -24,6 +24,7 @@
 #include "broker/core/requests/server.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/self.h"
+#include "broker/subsystem.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -315,7 +316,7 @@ void conn_close(struct conn *c, const char *reason)
     if (c->hello)
         c->all->parts.broker_lost(c->all->parts.node, c->number);
     if (c->member)
-        c->all->parts.member_lost(c->all->parts.node, c->number);
+        SUBSYSTEMS_CALL(c->all->parts.services->subsystems, member_lost, c->number);
     unsettle(c);
     output_deinit(&c->output);
     charge_end(&c->charge);

@@ -48,7 +48,7 @@ struct server_parts {
     struct quorum *quorum;
     struct replicas *replicas;
     struct wiring *wiring;
-    struct tiers *tiers; /* NULL: the node has no store */
+    const struct services *services;
     const struct barrier *barrier;
     struct quotas *quotas;
     struct budget *memory;                /* client.memory.max.bytes */
@@ -60,8 +60,6 @@ struct server_parts {
     void (*ended)(struct request *req);
     /* A connection on which a broker's hellos came was closed. */
     void (*broker_lost)(struct node *node, uint64_t connection);
-    /* A connection that has had a share session was closed. */
-    void (*member_lost)(struct node *node, uint64_t connection);
 };
 
 /* A request, or the waiting answers of a connection, may take this much without a charge. */
@@ -151,7 +149,7 @@ struct conn {
     bool counted;        /* address_limits.h counts this connection */
     uint64_t number;     /* identifies the connection within this process */
     bool hello;          /* a broker's hellos come here; the controller learns when it breaks */
-    bool member;         /* it has had a share session, which ends with it */
+    bool member;         /* its end is reported to subsystem.member_lost */
 };
 
 /* A socket on its way to its thread. */

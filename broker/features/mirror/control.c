@@ -12,7 +12,8 @@ struct task_queue {
 };
 
 struct mirror_control {
-    struct mirror_control_parts parts;
+    struct services parts;
+    struct mirrors *records;
     struct mutex lock;
     /* guarded by lock */
     VEC(struct mirror_workers *) all_workers;
@@ -20,21 +21,22 @@ struct mirror_control {
     bool stopped;
 };
 
-struct mirror_control *mirror_control_new(const struct mirror_control_parts *parts)
+static int mirror_control_start(const struct services *parts, void **state)
 {
-    struct mirror_control *m = mem_zalloc(sizeof(*m));
+    struct mirror_control *m = *state = mem_zalloc(sizeof(*m));
     m->parts = *parts;
-    m->parts.control = m;
+    m->records = mirrors_start(parts);
     mutex_init(&m->lock);
     m->changes.thread = work_queue_new("mirror-changes", 1);
     m->looks.thread = work_queue_new("mirror-status", 1);
     task_init(&m->changes.task, &m->parts);
     task_init(&m->looks.task, &m->parts);
-    return m;
+    return 0;
 }
 
-void mirror_control_stop(struct mirror_control *m)
+static void mirror_control_stop(void *state)
 {
+    struct mirror_control *m = state;
     mutex_lock(&m->lock);
     __typeof__(m->all_workers) all_workers = m->all_workers;
     m->all_workers = (__typeof__(m->all_workers)){0};
@@ -51,13 +53,16 @@ void mirror_control_stop(struct mirror_control *m)
     FOR_EACH (c, all_workers.items, all_workers.count)
         workers_free(*c);
     vec_deinit(&all_workers);
+    mirrors_stop(m->records);
 }
 
-void mirror_control_free(struct mirror_control *m)
+static void mirror_control_free(void *state)
 {
+    struct mirror_control *m = state;
     work_queue_free(m->changes.thread);
     work_queue_free(m->looks.thread);
     mutex_deinit(&m->lock);
+    mirrors_free(m->records);
     free(m);
 }
 
@@ -71,8 +76,9 @@ static struct mirror_workers *workers_find(struct mirror_control *m, struct slic
 }
 
 /* The workers are freed with a later image than the one that ends them, so nothing waits here. */
-void mirror_control_published(struct mirror_control *m, const struct image *img)
+static void mirror_control_published(void *state, const struct image *img)
 {
+    struct mirror_control *m = state;
     int count;
     const struct image_resource *mirrors = image_mirrors(img, &count);
     mutex_lock(&m->lock);
@@ -93,6 +99,12 @@ void mirror_control_published(struct mirror_control *m, const struct image *img)
         if (workers_find(m, mirror->name) == NULL)
             vec_push(&m->all_workers, workers_start(&m->parts, mirror));
     mutex_unlock(&m->lock);
+}
+
+static void mirror_control_applied(void *state, const struct image *img)
+{
+    const struct mirror_control *m = state;
+    mirrors_apply(m->records, img);
 }
 
 bool mirror_control_holds_group(struct mirror_control *m, const struct image *img,
@@ -152,7 +164,7 @@ static void topic_progress(struct mirror_control *m, const struct image_topic *t
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct mirror_progress p;
         if (topic->partitions[i].leader != m->parts.self->id ||
-            !mirrors_progress(m->parts.mirrors, topic->id, i, &p))
+            !mirrors_progress(m->records, topic->id, i, &p))
             continue;
         out->partitions[out->partitions_count++] = (struct mirror_progress_partition){
             .topic_id = topic->id,
@@ -194,3 +206,15 @@ void mirror_control_progress(struct mirror_control *m, const struct mirror_progr
     map_deinit(&topics);
     image_unref(img);
 }
+
+const struct subsystem MIRROR_SUBSYSTEM = {
+    .start = mirror_control_start,
+    .published = mirror_control_published,
+    .applied = mirror_control_applied,
+    .stop = {[STOP_WORK] = mirror_control_stop, [STOP_FREE] = mirror_control_free},
+    .metrics = metrics_mirrors_print,
+    .log_events = MIRROR_LOG_EVENTS,
+    .events = events_of_mirrors,
+    .is_news = mirror_states_differ,
+    .explain_topic = why_mirrored,
+};

@@ -10,14 +10,7 @@
 
 #include "broker/core/requests/request.h"
 #include "broker/features/mirror/task.h"
-
-struct mirror_control *mirror_control_new(const struct mirror_control_parts *parts);
-/* Ends the threads. Call it after the server has stopped, and before the parts do. */
-void mirror_control_stop(struct mirror_control *m);
-/* Call it after the network threads have ended. */
-void mirror_control_free(struct mirror_control *m);
-/* QUORUM thread. */
-void mirror_control_published(struct mirror_control *m, const struct image *img);
+#include "broker/observe/events/from_log.h"
 
 /* Returns true if a new member has to ask again, because its group may still be at a source. The
  * offsets are then copied once more. Any thread. */
@@ -30,3 +23,11 @@ void mirror_control_describe(struct mirror_control *m, struct request *req) ON(N
 /* What this node knows of a mirror. The answer is in the arena. Any thread. */
 void mirror_control_progress(struct mirror_control *m, const struct mirror_progress_request *in,
                              struct arena *arena, struct mirror_progress_response *out);
+
+/* The hooks in metrics_mirrors.c and from_mirrors.c. */
+void metrics_mirrors_print(const struct services *from, struct exposition *e);
+extern const struct log_rule MIRROR_LOG_EVENTS[];
+void events_of_mirrors(const struct image *before, const struct image *now, struct arena *arena,
+                       struct events_rows *out);
+bool mirror_states_differ(const struct image *before, const struct image *now);
+void why_mirrored(struct why *w, const struct why_span *s);

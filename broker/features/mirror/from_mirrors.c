@@ -1,9 +1,20 @@
-/* The changes of mirrored topics. Topics with the same change share one row. */
+/* What the events and `why` say about mirrors. Topics with the same change share one row. */
 #include <ctype.h>
 
+#include "broker/features/mirror/control.h"
 #include "broker/observe/events/from_images.h"
-#include "coord/image/image_mirrors.h"
-#include "proto/base/map.h"
+#include "broker/observe/why/why.h"
+
+const struct log_rule MIRROR_LOG_EVENTS[] = {
+    {"a mirror has a problem", "mirror", "mirror", "{mirror}",
+     .details = "it cannot copy {copies} ({reason})"},
+    {"a mirror's problem is over", "mirror", "mirror", "{mirror}",
+     .details = "it copies {copies} again"},
+    {"a producer still writes to the source of a promoted topic", "mirror", "mirror", "{mirror}",
+     "the source has taken {records} records of topic {topic} since the promotion",
+     .reason = "a producer was forgotten"},
+    {0},
+};
 
 struct bundle {
     const struct image_topic *first;
@@ -27,20 +38,20 @@ static bool is_same_state(const struct image_topic *was, const struct image_topi
            (is->mirror == NULL || was->mirror->attempt == is->mirror->attempt);
 }
 
-bool events_same_mirror_states(const struct image *before, const struct image *now)
+bool mirror_states_differ(const struct image *before, const struct image *now)
 {
     int count;
     if (image_mirrors(now, &count) == NULL)
-        return true;
+        return false;
     for (int32_t a = 0, b = 0; a < before->topics_count && b < now->topics_count;) {
         const struct image_topic *was = before->topics[a], *is = now->topics[b];
         int order = was == is ? 0 : slice_compare(was->name, is->name);
         if (order == 0 && was != is && !is_same_state(was, is))
-            return false;
+            return true;
         a += order <= 0;
         b += order >= 0;
     }
-    return true;
+    return false;
 }
 
 /* Returns NULL if nothing happened. */
@@ -104,4 +115,11 @@ void events_of_mirrors(const struct image *before, const struct image *now, stru
         vec_push(&out->list, row);
     }
     map_deinit(&bundles);
+}
+
+void why_mirrored(struct why *w, const struct why_span *s)
+{
+    if (topic_is_mirrored(s->topic))
+        why_say(w, WHY_FACT, "It is a mirror's copy (%s), and refuses writes until it is promoted.",
+                mirror_state_name(s->topic->mirror->state));
 }

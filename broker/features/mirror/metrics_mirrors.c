@@ -1,6 +1,6 @@
 /* Mirrors: the lag of the partitions that this node leads, and the state of its other work. */
 #include "broker/features/mirror/control.h"
-#include "broker/observe/metrics/metrics_internal.h"
+#include "broker/observe/metrics/exposition.h"
 
 enum family { LAG, LAG_SECONDS, TOPICS, OFFSETS_AGE, PROBLEMS, FORGOTTEN, FAMILIES_COUNT };
 
@@ -72,7 +72,7 @@ static void mirror_print(struct exposition *e, enum family family, const struct 
     }
 }
 
-static void look(const struct metrics_parts *from, const struct image *img, struct arena *arena,
+static void look(const struct services *from, const struct image *img, struct arena *arena,
                  struct seen *s)
 {
     struct mirror_progress_request in = {
@@ -87,12 +87,12 @@ static void look(const struct metrics_parts *from, const struct image *img, stru
         if (!paused && (MIRROR_BIT(m->state) & MIRROR_COPYING) != 0)
             in.topics[in.topics_count++] = (*topic)->id;
     }
-    mirror_control_progress(from->mirror_control, &in, arena, &s->progress);
+    mirror_control_progress(from->subsystems->mirror, &in, arena, &s->progress);
     if (paused || !mirror_copies(s->mirror, "groups"))
         s->progress.offsets_age_ms = -1;
 }
 
-void metrics_mirrors_print(const struct metrics_parts *from, struct exposition *e)
+void metrics_mirrors_print(const struct services *from, struct exposition *e)
 {
     struct image *img = quorum_image(from->quorum);
     struct arena arena = {0};

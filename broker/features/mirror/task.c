@@ -28,7 +28,7 @@ static const struct {
                 {API_INCREMENTAL_ALTER_CONFIGS, 0, 1},
                 {API_FETCH, 12, 12}};
 
-void task_init(struct mirror_task *task, const struct mirror_control_parts *parts)
+void task_init(struct mirror_task *task, const struct services *parts)
 {
     *task = (struct mirror_task){.parts = parts, .thread = net_data_thread(parts->net, 0)};
     sem_init(&task->answered, 0, 0);

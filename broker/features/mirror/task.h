@@ -8,7 +8,6 @@
 
 #include "broker/core/cluster/peers.h"
 #include "broker/features/mirror/records/mirrors.h"
-#include "broker/self.h"
 #include "coord/groups/topic_regex.h"
 #include "coord/image/image_mirrors.h"
 #include "proto/base/map.h"
@@ -20,20 +19,6 @@
 #define MIRROR_REPLICAS "replicas" /* absent: as at the source, if there are enough brokers */
 #define MIRROR_WITHOUT  "without"  /* some of groups, settings, acls and quotas, with commas */
 
-struct groups;
-struct mirror_control;
-
-struct mirror_control_parts {
-    const struct config *config;
-    struct self *self;
-    struct net *net;
-    struct quorum *quorum;
-    struct peers *peers;
-    struct mirrors *mirrors;
-    struct groups *groups;
-    struct mirror_control *control; /* mirror_control_new() sets it */
-};
-
 struct finding {
     struct mirror_finding said;
     const char *kind; /* its format */
@@ -41,7 +26,7 @@ struct finding {
 };
 
 struct mirror_task {
-    const struct mirror_control_parts *parts;
+    const struct services *parts;
     struct arena arena;
     struct image *img;
     const struct image_resource *mirror; /* of `img`, or one that is not created yet */
@@ -63,7 +48,7 @@ struct mirror_task {
     bool refused;
 };
 
-void task_init(struct mirror_task *task, const struct mirror_control_parts *parts);
+void task_init(struct mirror_task *task, const struct services *parts);
 /* It must have no connections: see task_cancel() and task_end(). */
 void task_deinit(struct mirror_task *task);
 /* Makes all its questions fail, now and later. Any thread but a network thread. */

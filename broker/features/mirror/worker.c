@@ -253,7 +253,7 @@ static void worker_start(struct mirror_workers *c, struct worker *w, const char 
     CHECK(thread_start(&w->thread, &BACKGROUND, name, run, c) == 0);
 }
 
-struct mirror_workers *workers_start(const struct mirror_control_parts *parts,
+struct mirror_workers *workers_start(const struct services *parts,
                                      const struct image_resource *mirror)
 {
     struct mirror_workers *c = mem_zalloc(sizeof(*c));

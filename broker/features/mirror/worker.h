@@ -16,7 +16,7 @@ struct worker {
 };
 
 struct mirror_workers {
-    const struct mirror_control_parts *parts;
+    const struct services *parts;
     char *name, *cluster_id;
     struct worker offsets, topics;
     _Atomic int running; /* threads */
@@ -31,7 +31,7 @@ struct mirror_workers {
     struct map forgotten;       /* topic id -> records */
 };
 
-struct mirror_workers *workers_start(const struct mirror_control_parts *parts,
+struct mirror_workers *workers_start(const struct services *parts,
                                      const struct image_resource *mirror);
 /* Lets the threads end after their present step. Any thread. */
 void workers_end(struct mirror_workers *c);

@@ -1,10 +1,10 @@
 /* Depth and age of queues, and the counts of this broker. */
-#include "broker/observe/metrics/metrics_queues.h"
-
 #include "broker/core/config/config_groups.h"
+#include "broker/features/queues/queue_stats.h"
 #include "broker/features/queues/queues.h"
-#include "broker/self.h"
+#include "broker/observe/metrics/survey.h"
 #include "proto/base/clock.h"
+#include "proto/base/ids.h"
 #include "proto/text/queue_sums.h"
 
 enum value { LAG, AVAILABLE, HELD, DELAYED, ARCHIVING, AGE, PAUSED, VALUES_COUNT };
@@ -27,50 +27,30 @@ struct topic_sums {
     int64_t of[VALUES_COUNT]; /* -1: a leader did not answer */
 };
 
-struct metrics_queues {
-    VEC(struct topic_sums) sums;
-};
-
-struct metrics_queues *metrics_queues_read(const struct metrics_parts *from,
-                                           const struct survey *survey, bool led)
+static void figures_begin(struct survey_part *p)
 {
-    struct metrics_queues *q = mem_zalloc(sizeof(*q));
-    VEC(struct queue_row) chosen = {0};
-    size_t count;
-    const struct queue_row *rows = survey_queues(survey, &count);
-    for (size_t i = 0; i < count;) {
-        const struct queue_row *first = &rows[i];
-        vec_clear(&chosen);
-        for (; i < count && uuid_equal(rows[i].topic_id, first->topic_id) &&
-               slice_equal(rows[i].group, first->group);
-             i++)
-            if (!led || rows[i].leader == from->self->id)
-                vec_push(&chosen, rows[i]);
-        if (chosen.count == 0)
-            continue;
-        struct queue_row sum = queue_sums(chosen.items, (int32_t)chosen.count);
-        struct topic_sums s = {first,
-                               {sum.lag, sum.available, sum.held, sum.delayed, sum.archiving,
-                                queue_age_ms(&sum, clock_wall_ms()),
-                                config_group_number(from->config, survey_image(survey),
-                                                    first->group, "share.paused")}};
-        vec_push(&q->sums, s);
-    }
-    vec_deinit(&chosen);
-    return q;
+    int count;
+    struct queue_stats *stats = p->found = queue_stats_new(p->arena, survey_image(p->survey));
+    queue_stats_want(stats, SLICE_NULL);
+    p->question = queue_stats_question(stats);
+    struct queue_figures_response own =
+        queue_stats_own(p->from->subsystems->queues, p->question, p->arena);
+    queue_stats_take(stats, &own);
+    const struct queue_row *rows = queue_stats_of(stats, SLICE_NULL, &count);
+    FOR_EACH (row, rows, p->led ? 0 : count)
+        if (row->leader >= 0 && row->leader != p->from->self->id &&
+            !ids_contain(p->asked.items, (int)p->asked.count, row->leader))
+            vec_push(&p->asked, row->leader);
 }
 
-void metrics_queues_free(struct metrics_queues *q)
+static void figures_take(void *stats, const void *response)
 {
-    if (q != NULL)
-        vec_deinit(&q->sums);
-    free(q);
+    queue_stats_take(stats, response);
 }
 
 static void sum_row(const void *arg, int family, size_t i, struct exposition *e)
 {
-    const struct metrics_queues *q = arg;
-    const struct topic_sums *s = &q->sums.items[i];
+    const struct topic_sums *s = (const struct topic_sums *)arg + i;
     if (s->of[family] < 0)
         return;
     metric_row(e, VALUES[family].name);
@@ -82,15 +62,42 @@ static void sum_row(const void *arg, int family, size_t i, struct exposition *e)
         metric_value(e, s->of[family]);
 }
 
-struct metric_table metrics_queues_table(const struct metrics_queues *q)
+static struct metric_table sums_table(const struct survey_part *p)
 {
-    return (struct metric_table){VALUES, VALUES_COUNT, q->sums.count, sum_row, q, false};
+    VEC(struct queue_row) chosen = {0};
+    int count;
+    const struct queue_row *rows = queue_stats_of(p->found, SLICE_NULL, &count);
+    struct topic_sums *sums = arena_need(p->arena, sizeof(*sums) * (size_t)count);
+    struct metric_table table = {VALUES, VALUES_COUNT, .row = sum_row, .arg = sums};
+    for (int i = 0; i < count;) {
+        const struct queue_row *first = &rows[i];
+        vec_clear(&chosen);
+        for (; i < count && uuid_equal(rows[i].topic_id, first->topic_id) &&
+               slice_equal(rows[i].group, first->group);
+             i++)
+            if (!p->led || rows[i].leader == p->from->self->id)
+                vec_push(&chosen, rows[i]);
+        if (chosen.count == 0)
+            continue;
+        struct queue_row sum = queue_sums(chosen.items, (int32_t)chosen.count);
+        struct topic_sums s = {first,
+                               {sum.lag, sum.available, sum.held, sum.delayed, sum.archiving,
+                                queue_age_ms(&sum, clock_wall_ms()),
+                                config_group_number(p->from->config, survey_image(p->survey),
+                                                    first->group, "share.paused")}};
+        sums[table.rows++] = s;
+    }
+    vec_deinit(&chosen);
+    return table;
 }
 
-void metrics_queues_print(const struct metrics_parts *from, struct exposition *e)
+const struct survey_rule QUEUES_SURVEY = {"millrace_queue_", API_QUEUE_FIGURES, figures_begin,
+                                          figures_take, sums_table};
+
+void metrics_queues_print(const struct services *from, struct exposition *e)
 {
     static const char RECORDS[] = "millrace_queue_records_total";
-    struct queues_totals totals = queues_totals(from->queues);
+    struct queues_totals totals = queues_totals(from->subsystems->queues);
     const struct share_counts *c = &totals.records;
     const struct {
         const char *event;

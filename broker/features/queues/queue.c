@@ -419,7 +419,7 @@ void queue_claim(struct queue *q)
     if (q->phase != QUEUE_AWAITING)
         return;
     q->phase = QUEUE_LOADING;
-    q->claim = queue_states_claim(q->queues->parts.states, &terms, &CALLBACKS, queue_ref(q));
+    q->claim = queue_states_claim(q->queues->states, &terms, &CALLBACKS, queue_ref(q));
 }
 
 void queue_configure(struct queue *q, const struct queue_settings *settings)

@@ -20,9 +20,10 @@
 struct succession;
 
 struct queues {
-    struct queues_parts parts; /* constant */
-    struct net_thread *thread; /* constant; runs the timers */
-    struct sessions *sessions; /* constant */
+    struct services parts;       /* constant */
+    struct net_thread *thread;   /* constant; runs the timers */
+    struct sessions *sessions;   /* constant */
+    struct queue_states *states; /* constant */
     _Atomic bool draining;
 
     struct mutex sync_lock;

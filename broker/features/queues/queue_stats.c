@@ -21,8 +21,7 @@ struct queue_stats {
     int missing;                       /* rows with a leader that are not loaded */
 
     struct request *req; /* for queue_stats_gather() */
-    struct queues *queues;
-    struct peers *peers;
+    void *state;         /* of its caller */
     void (*ready)(struct request *req);
     int64_t deadline_ms;
 };
@@ -208,6 +207,12 @@ struct queue_figures_response queue_stats_own(struct queues *s,
 
 static void round_begin(struct request *req);
 
+static void finish(struct queue_stats *c)
+{
+    c->req->state = c->state;
+    c->ready(c->req);
+}
+
 static void round_ended(struct request *req, void *arg)
 {
     thread_assert(&NET);
@@ -217,7 +222,7 @@ static void round_ended(struct request *req, void *arg)
     else if (c->missing > 0 && clock_monotonic_ms() < c->deadline_ms)
         request_when_any(req, AGAIN_MS, round_begin);
     else
-        c->ready(req);
+        finish(c);
 }
 
 static void answered(void *arg, int32_t node_id, int err, const void *response)
@@ -239,15 +244,16 @@ static void round_begin(struct request *req)
     struct queue_stats *c = req->state;
     struct arena scratch;
     arena_init(&scratch, 0);
-    struct queue_figures_response own = queue_stats_own(c->queues, &c->question, &scratch);
+    struct queue_figures_response own =
+        queue_stats_own(req->parts->services->subsystems->queues, &c->question, &scratch);
     queue_stats_take(c, &own);
     arena_deinit(&scratch);
     if (c->missing == 0) {
-        c->ready(req);
+        finish(c);
         return;
     }
     request_hold(req);
-    peers_ask(c->peers, req->thread, c->img,
+    peers_ask(req->parts->services->side_peers, req->thread, c->img,
               &(struct peers_question){.api_key = API_QUEUE_FIGURES,
                                        .message = &c->question,
                                        .timeout_ms = ANSWER_MS,
@@ -257,17 +263,16 @@ static void round_begin(struct request *req)
                                        .arg = c});
 }
 
-void queue_stats_gather(struct queue_stats *c, struct request *req, struct queues *s,
-                        struct peers *peers, void (*ready)(struct request *req))
+void queue_stats_gather(struct queue_stats *c, struct request *req,
+                        void (*ready)(struct request *req))
 {
+    c->state = req->state;
     req->state = c;
     c->req = req;
-    c->queues = s;
-    c->peers = peers;
     c->ready = ready;
     c->deadline_ms = clock_monotonic_ms() + LOADING_MS;
     if (c->missing > 0)
         round_begin(req);
     else
-        ready(req);
+        finish(c);
 }

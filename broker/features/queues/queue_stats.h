@@ -8,7 +8,6 @@
 #include "broker/core/requests/request.h"
 
 struct queue_stats;
-struct peers;
 struct queues;
 
 /* Everything is in the arena. The image must outlive it, and may be NULL. */
@@ -24,10 +23,10 @@ struct queue_figures_response queue_stats_own(struct queues *s,
                                               const struct queue_figures_request *in,
                                               struct arena *arena);
 
-/* Asks all brokers, and waits a moment for state that is being loaded. Then calls `ready`, with the
- * statistics in req->state. */
-void queue_stats_gather(struct queue_stats *c, struct request *req, struct queues *s,
-                        struct peers *peers, void (*ready)(struct request *req)) ON(NET);
+/* Asks all brokers, and waits a moment for state that is being loaded. Then calls `ready`, with
+ * req->state as it was. */
+void queue_stats_gather(struct queue_stats *c, struct request *req,
+                        void (*ready)(struct request *req)) ON(NET);
 
 /* The rows of a group that was wanted. A null slice gives all rows, if all were wanted. */
 const struct queue_row *queue_stats_of(const struct queue_stats *c, struct slice group, int *count);

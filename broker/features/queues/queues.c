@@ -42,6 +42,11 @@ struct sessions *queues_sessions(struct queues *s)
     return s->sessions;
 }
 
+struct queue_states *queues_states(struct queues *s)
+{
+    return s->states;
+}
+
 struct queue_list queues_list(struct queues *s, unsigned phases)
 {
     struct queue_list list = {0};
@@ -229,13 +234,14 @@ static void table_sync(struct queues *s, const struct image *before) HOLDS(s->sy
         net_call(s->thread, ask_soon, s);
 }
 
-void queues_applied(struct queues *s, const struct image *img)
+static void queues_applied(void *state, const struct image *img)
 {
+    struct queues *s = state;
+    queue_states_applied(s->states, img);
     mutex_lock(&s->sync_lock);
     struct image *before = s->image;
     s->image = image_ref((struct image *)img);
-    if (!s->stopped)
-        table_sync(s, before);
+    table_sync(s, before);
     mutex_unlock(&s->sync_lock);
     image_unref(before);
 }
@@ -273,21 +279,25 @@ static void timers_start(void *arg)
     CHECK(s->sync_timer != NULL);
 }
 
-struct queues *queues_start(const struct queues_parts *parts)
+static int queues_start(const struct services *parts, void **state)
 {
-    struct queues *s = mem_zalloc(sizeof(*s));
+    struct queues *s = *state = mem_zalloc(sizeof(*s));
     s->parts = *parts;
+    s->states = queue_states_start(parts);
     s->thread = net_data_thread(parts->net, 0);
     s->sessions = sessions_new((int32_t)config_number(parts->config, CONFIG_SHARE_SESSIONS_MAX));
     s->image_index = -1;
     mutex_init(&s->sync_lock);
     mutex_init(&s->lock);
     net_call_wait(s->thread, timers_start, s);
-    return s;
+    return 0;
 }
 
-void queues_drain(struct queues *s)
+/* Hands out no more records, and gives the members a moment to acknowledge those that they hold.
+ * Later, during the handover, the state partitions take no updates. */
+static void queues_drain(void *state)
 {
+    struct queues *s = state;
     int64_t end_ms = clock_monotonic_ms() + DRAIN_MS;
     atomic_store(&s->draining, true);
     struct queue_list list = queues_list(s, ALL_PHASES);
@@ -313,19 +323,23 @@ static void timers_stop(void *arg)
     s->sync_timer = NULL;
 }
 
-void queues_stop(struct queues *s)
+static void queues_stop(void *state)
 {
+    struct queues *s = state;
     mutex_lock(&s->sync_lock);
     s->stopped = true;
     all_follow(s, NULL);
     mutex_unlock(&s->sync_lock);
     net_call_wait(s->thread, timers_stop, s);
+    queue_states_stop(s->states);
 }
 
-void queues_free(struct queues *s)
+static void queues_free(void *state)
 {
+    struct queues *s = state;
     succession_free(s->succession);
     sessions_free(s->sessions);
+    queue_states_free(s->states);
     map_deinit(&s->queues);
     image_unref(s->image);
     mutex_deinit(&s->lock);
@@ -356,8 +370,9 @@ static void session_lost(void *arg, struct slice group, const struct session_vie
         queues_release(s, group, view, false);
 }
 
-void queues_connection_lost(struct queues *s, uint64_t connection)
+static void queues_connection_lost(void *state, uint64_t connection)
 {
+    struct queues *s = state;
     sessions_lose(s->sessions, connection, session_lost, s);
 }
 
@@ -498,3 +513,15 @@ void queues_redrive(struct queues *s, const struct queues_redrive *redrive)
     queue_unref(q);
     image_unref(img);
 }
+
+const struct subsystem QUEUES_SUBSYSTEM = {
+    .start = queues_start,
+    .applied = queues_applied,
+    .member_lost = queues_connection_lost,
+    .stop = {[STOP_DRAIN] = queues_drain, [STOP_WORK] = queues_stop, [STOP_FREE] = queues_free},
+    .metrics = metrics_queues_print,
+    .survey = &QUEUES_SURVEY,
+    .log_events = QUEUES_LOG_EVENTS,
+    .explain_begin = why_queue_begin,
+    .explain_group = why_queue,
+};

@@ -6,42 +6,19 @@
  */
 #pragma once
 
-#include "broker/core/config/config.h"
-#include "broker/core/net/net.h"
-#include "broker/self.h"
-#include "coord/quorum/quorum.h"
+#include "broker/observe/events/from_log.h"
+#include "broker/subsystem.h"
 #include "proto/base/arena.h"
 #include "replication/queues/share_figures.h"
-#include "replication/replicas.h"
 
-struct budget;
-struct queue_states;
-struct peers;
-struct queues;
+struct queue_states *queues_states(struct queues *s);
 
-struct queues_parts {
-    const struct config *config;
-    struct self *self;
-    struct net *net;
-    struct quorum *quorum;
-    struct replicas *replicas;
-    struct peers *peers;
-    struct queue_states *states;
-    struct budget *memory; /* client.memory.max.bytes */
-};
-
-struct queues *queues_start(const struct queues_parts *parts);
-/* The replicas have the roles of this image. */
-void queues_applied(struct queues *s, const struct image *img);
-/* Ends the sessions of a connection, and releases what their members hold. Any thread. */
-void queues_connection_lost(struct queues *s, uint64_t connection);
-/* Before a clean stop: hands out no more records, and gives the members a moment to acknowledge
- * those that they hold. Main thread. */
-void queues_drain(struct queues *s);
-/* Call it after the connections were closed, and before the state partitions stop. Main thread. */
-void queues_stop(struct queues *s);
-/* Call it after the network threads have ended. */
-void queues_free(struct queues *s);
+/* The hooks in metrics_queues.c and why_queue.c. */
+void metrics_queues_print(const struct services *from, struct exposition *e);
+extern const struct survey_rule QUEUES_SURVEY;
+extern const struct log_rule QUEUES_LOG_EVENTS[];
+void why_queue_begin(struct request *req, void **found, void (*ready)(struct request *req));
+void why_queue(struct why *w, struct slice name, const void *found);
 
 /* --- Figures. Any thread; they do not wait. --- */
 

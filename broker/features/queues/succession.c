@@ -77,7 +77,7 @@ static void round_done(void *arg)
  * joins later, cannot have led them since. An earlier round may still wait for a dead broker. */
 static void round_begin(struct succession *su) ON(NET)
 {
-    const struct queues_parts *parts = &su->queues->parts;
+    const struct services *parts = &su->queues->parts;
     struct list_leaving_shares_request in;
     struct round *r = mem_alloc(sizeof(*r));
     *r = (struct round){su, ++su->rounds, .image = quorum_image(parts->quorum)};

@@ -1,13 +1,34 @@
 /* Why the records of a share group wait, come again, or get lost. */
 #include "broker/core/config/share_settings.h"
+#include "broker/core/requests/access.h"
+#include "broker/features/queues/queue_stats.h"
+#include "broker/features/queues/queues.h"
 #include "broker/observe/why/why.h"
 #include "proto/text/queue_sums.h"
 
 #define OLD_MS 300000
 
-static void depth_tell(struct why *w, const struct queue_row *sum)
+const struct log_rule QUEUES_LOG_EVENTS[] = {
+    /* The names of topics are left out, because everybody who may see the group sees these. */
+    {"dead letters wait", "queue", "group", "{group}",
+     .details = "its dead letters cannot be written, so their records wait"},
+    {"a record's due time cannot be read, delivering it at once", "queue", "group", "{group}",
+     "a record was delivered at once", .reason = "its header has no time"},
+    {"a record is due only after retention may have deleted it", "queue", "group", "{group}",
+     .details = "a record is due only after retention may have deleted it"},
+    {0},
+};
+
+/* A share group. */
+struct why_queue {
+    const struct queue_row *rows; /* of the topics that the client may describe */
+    int32_t count;
+    const struct share_settings *settings;
+    bool shows_settings; /* the client may see them */
+};
+
+static void depth_tell(struct why *w, const struct why_queue *q, const struct queue_row *sum)
 {
-    const struct why_queue *q = w->queue;
     if (sum->lag == 0) {
         why_say(w, WHY_FACT, "It is a share group, and no record waits.");
         return;
@@ -29,9 +50,8 @@ static void depth_tell(struct why *w, const struct queue_row *sum)
 }
 
 /* Returns true if it has said something. */
-static bool row_tell(struct why *w, const struct queue_row *row)
+static bool row_tell(struct why *w, const struct why_queue *q, const struct queue_row *row)
 {
-    const struct why_queue *q = w->queue;
     const char *name =
         (const char *)arena_printf(w->arena, SLICE_FMT "-%d", SLICE_ARG(row->topic), row->partition)
             .data;
@@ -58,9 +78,8 @@ static bool row_tell(struct why *w, const struct queue_row *row)
 }
 
 /* These counts begin when a leader loads a share-partition. */
-static void counts_tell(struct why *w)
+static void counts_tell(struct why *w, const struct why_queue *q)
 {
-    const struct why_queue *q = w->queue;
     struct queue_row all = {0};
     int unbegun = 0;
     FOR_EACH (row, q->rows, q->count) {
@@ -98,16 +117,42 @@ static void counts_tell(struct why *w)
                 why_counted(w, all.late_due, "record"));
 }
 
-void why_queue(struct why *w)
+static void queue_tell(struct why *w, const struct why_queue *q)
 {
-    const struct why_queue *q = w->queue;
     struct queue_row sum = queue_sums(q->rows, q->count);
     int told = 0;
     if (q->settings->paused)
         why_say(w, WHY_PROBLEM, "It is paused. `millrace queue resume` starts deliveries again.");
     if (sum.loaded && q->count > 0)
-        depth_tell(w, &sum);
+        depth_tell(w, q, &sum);
     FOR_EACH (row, q->rows, q->count)
-        told += told < WHY_SHOWN && row_tell(w, row);
-    counts_tell(w);
+        told += told < WHY_SHOWN && row_tell(w, q, row);
+    counts_tell(w, q);
+}
+
+void why_queue_begin(struct request *req, void **found, void (*ready)(struct request *req))
+{
+    thread_assert(&NET);
+    const struct explain_request *in = req->in;
+    struct queue_stats *stats = *found = queue_stats_new(&req->arena, req->image);
+    if (slice_equals_text(in->resource, "group") &&
+        access_shows(req, ACL_GROUP, in->subject, ACL_DESCRIBE))
+        queue_stats_want(stats, in->subject);
+    queue_stats_gather(stats, req, ready);
+}
+
+void why_queue(struct why *w, struct slice name, const void *found)
+{
+    int count;
+    const struct queue_row *rows = queue_stats_of(found, name, &count);
+    if (count == 0)
+        return;
+    struct queue_row *shown = describe_queues_queue_row_array(w->arena, count);
+    struct share_settings settings = share_settings_of(w->services->config, w->img, name);
+    struct why_queue q = {shown, 0, &settings,
+                          visibility_allows(w->visibility, ACL_GROUP, name, ACL_DESCRIBE_CONFIGS)};
+    FOR_EACH (row, rows, count)
+        if (visibility_allows(w->visibility, ACL_TOPIC, row->topic, ACL_DESCRIBE))
+            shown[q.count++] = q.shows_settings ? *row : queue_stats_without_settings(*row);
+    queue_tell(w, &q);
 }

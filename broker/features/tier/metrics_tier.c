@@ -1,7 +1,7 @@
 /* Tiered storage: the calls of the store, and what each topic has there. A node without a store has
  * none of these metrics. */
-#include "broker/features/tier/tiers.h"
-#include "broker/observe/metrics/metrics_internal.h"
+#include "broker/features/tier/tiers_internal.h"
+#include "broker/observe/metrics/exposition.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
 
@@ -38,14 +38,14 @@ struct row {
 };
 
 /* Adds up the partitions that this broker leads. Returns false if there is none. */
-static bool row_read(const struct metrics_parts *from, struct row *row)
+static bool row_read(const struct services *from, struct row *row)
 {
     int64_t object_bytes = config_number(from->config, CONFIG_TIER_OBJECT_BYTES), *f = row->figures;
     bool any = false;
     for (int32_t i = 0; i < row->topic->partitions_count; i++) {
         struct tiers_partition p;
         const struct image_tier *head = row->topic->partitions[i].tier;
-        if (!tiers_partition(from->tiers, row->topic->id, i, &p))
+        if (!tiers_partition(from->subsystems->tier, row->topic->id, i, &p))
             continue;
         any = true;
         f[LAG_BYTES] += p.overdue ? p.lag_bytes : 0;
@@ -60,7 +60,7 @@ static bool row_read(const struct metrics_parts *from, struct row *row)
     return any;
 }
 
-static void topics_print(const struct metrics_parts *from, struct exposition *e)
+static void topics_print(const struct services *from, struct exposition *e)
 {
     VEC(struct row) rows = {0};
     struct image *img = quorum_image(from->quorum);
@@ -92,10 +92,10 @@ static void count(struct exposition *e, const char *name, const char *help, int6
     metric_one(e, name, "counter", help, (double)value);
 }
 
-void metrics_tier_print(const struct metrics_parts *from, struct exposition *e)
+void metrics_tier_print(const struct services *from, struct exposition *e)
 {
     struct tiers_status s;
-    if (!tiers_status(from->tiers, &s))
+    if (!tiers_status(from->subsystems->tier, &s))
         return;
     const struct tiers_calls *puts = &s.calls[STORE_PUT], *deletes = &s.calls[STORE_DELETE];
     int64_t failing_ms = MAX(s.failing_ms, s.reads_failing_ms);

@@ -189,7 +189,8 @@ bool tiers_status(struct tiers *t, struct tiers_status *out)
     return true;
 }
 
-bool tiers_is_awaited(struct tiers *t, const struct image *img)
+/* Whether the cluster is about to note its store. Until then, no topic can be tiered. */
+static bool tiers_is_awaited(void *t, const struct image *img)
 {
     struct tiers_status status;
     return tiers_status(t, &status) && status.failing_ms < 0 &&
@@ -237,9 +238,10 @@ static void tiers_run(void *arg)
     image_unref(before);
 }
 
-void tiers_published(struct tiers *t, const struct image *img)
+static void tiers_published(void *state, const struct image *img)
 {
-    if (t == NULL || slice_is_null(img->cluster_id))
+    struct tiers *t = state;
+    if (slice_is_null(img->cluster_id))
         return;
     mutex_lock(&t->lock);
     if (!t->has_prefix)
@@ -250,8 +252,14 @@ void tiers_published(struct tiers *t, const struct image *img)
 
 void tiers_wake(struct tiers *t)
 {
-    if (t != NULL && !atomic_exchange(&t->woken, true))
+    if (!atomic_exchange(&t->woken, true))
         rest_cut(&t->rest);
+}
+
+static void tiers_applied(void *state, const struct image *img)
+{
+    (void)img;
+    tiers_wake(state);
 }
 
 /* --- Start and stop --- */
@@ -286,10 +294,9 @@ static struct tier_cache *cache_make(struct tiers *t)
         .loaded = loaded});
 }
 
-int tiers_start(const struct tiers_parts *parts, struct tiers **out)
+static int tiers_start(const struct services *parts, void **out)
 {
     struct store_host host;
-    *out = NULL;
     if (!store_is_wanted(parts->config) && config_number(parts->config, CONFIG_TIER) != 0)
         LOG_WARN("tiered storage stays off, it has no store", "key=%s right=\"set %s\"",
                  config_name(CONFIG_TIER), config_name(CONFIG_STORE_URL));
@@ -313,10 +320,9 @@ int tiers_start(const struct tiers_parts *parts, struct tiers **out)
     return err == 0 ? restore_points_start(t, &t->points) : err;
 }
 
-void tiers_stop(struct tiers *t)
+static void tiers_stop(void *state)
 {
-    if (t == NULL)
-        return;
+    struct tiers *t = state;
     atomic_store(&t->stopping, true);
     t->host.stop(t->host.store.arg);
     rest_end(&t->rest);
@@ -326,10 +332,9 @@ void tiers_stop(struct tiers *t)
     work_queue_stop(t->workers);
 }
 
-void tiers_free(struct tiers *t)
+static void tiers_free(void *state)
 {
-    if (t == NULL)
-        return;
+    struct tiers *t = state;
     t->host.free(t->host.store.arg);
     replicas_set_tier(t->parts.replicas, NULL);
     tier_cache_free(t->reader.cache);
@@ -340,3 +345,17 @@ void tiers_free(struct tiers *t)
     mutex_deinit(&t->lock);
     free(t);
 }
+
+const struct subsystem TIER_SUBSYSTEM = {
+    .start = tiers_start,
+    .published = tiers_published,
+    .applied = tiers_applied,
+    .is_awaited = tiers_is_awaited,
+    /* Readers may wait for the store, and the store's threads use the replicas. */
+    .stop = {[STOP_CANCEL] = tiers_stop, [STOP_DETACH] = tiers_free},
+    .check_topic = topic_tier_check,
+    .metrics = metrics_tier_print,
+    .log_events = TIER_LOG_EVENTS,
+    .replica_facts = tier_replica_facts,
+    .explain_storage = why_tier,
+};

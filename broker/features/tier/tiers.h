@@ -1,38 +1,14 @@
 /*
  * Tiered storage on this broker: opens the store, gives the replicas their reader, and runs the
  * jobs of the partitions that it leads (replication/tier/). A node without a store has none of
- * this, and all calls but tiers_start() take NULL.
+ * this, and all calls take NULL.
  */
 #pragma once
 
 #include "broker/core/cluster/wiring.h"
-#include "broker/self.h"
+#include "broker/subsystem.h"
 #include "replication/tier/cache.h"
 #include "replication/tier/job.h"
-
-struct tiers;
-
-struct tiers_parts {
-    const struct config *config;
-    struct self *self;
-    struct quorum *quorum;
-    struct replicas *replicas;
-    struct wiring *wiring;
-};
-
-/* Call it before the logs are loaded. 0, or -errno after logging it. *out stays NULL if the tier is
- * switched off. */
-int tiers_start(const struct tiers_parts *parts, struct tiers **out) MUST_CHECK;
-/* Ends all jobs. Reads from the store fail from now on. The quorum still runs. */
-void tiers_stop(struct tiers *t);
-/* Call it when nothing reads a replica any more, before the replicas are closed. */
-void tiers_free(struct tiers *t);
-
-/* Call the first before the replicas get an image, and the second afterwards. Any thread. */
-void tiers_published(struct tiers *t, const struct image *img);
-void tiers_wake(struct tiers *t);
-/* Whether the cluster is about to note its store. Until then, no topic can be tiered. */
-bool tiers_is_awaited(struct tiers *t, const struct image *img);
 
 /* For DeleteRecords: commits the start of a tiered partition, unless the replica has it already. It
  * does not wait, and needs no store. */

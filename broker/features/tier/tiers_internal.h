@@ -3,6 +3,7 @@
 
 #include "broker/features/tier/store/store_open.h"
 #include "broker/features/tier/tiers.h"
+#include "broker/observe/events/from_log.h"
 #include "proto/base/map.h"
 #include "proto/base/work_queue.h"
 #include "replication/tier/reader.h"
@@ -14,7 +15,7 @@ struct lost_topic {
 
 struct tiers {
     /* constant */
-    struct tiers_parts parts;
+    struct services parts;
     struct store_host host;
     struct tier_reader reader; /* its prefix is set once, before a replica has a role */
     struct tier_hands hands;
@@ -49,6 +50,7 @@ struct tiers {
 };
 
 /* tiers.c */
+void tiers_wake(struct tiers *t); /* any thread */
 struct tier_options tiers_options(struct tiers *t, const struct image *img);
 const char *tiers_log_dir(const struct tiers *t); /* the first one that works */
 enum error_code tiers_submit(struct tiers *t, struct buffer *command) MUST_CHECK;
@@ -63,3 +65,12 @@ void schedule_deinit(struct tiers *t);
 
 /* ownership.c: what is not about one partition. `before` is the image of the last call, or NULL. */
 void ownership_tend(struct tiers *t, const struct image *before, const struct image *img);
+
+/* The hooks in topic_tier.c, metrics_tier.c and why_tier.c. */
+enum error_code topic_tier_check(const struct services *s, const struct image *img,
+                                 const struct image_topic *before, const struct image_topic *topic,
+                                 char reason[200]);
+void metrics_tier_print(const struct services *from, struct exposition *e);
+extern const struct log_rule TIER_LOG_EVENTS[];
+void tier_replica_facts(void *tiers, struct node_facts_replica *out);
+bool why_tier(struct why *w, const struct why_span *s);

@@ -1,21 +1,18 @@
-/* Which settings of tiered storage go together. */
-#include "broker/core/config/topic_tier.h"
-
+/* Which settings of tiered storage go together, by the rules of Apache Kafka. */
 #include <stdio.h>
 
 #include "broker/core/config/topic_settings.h"
+#include "broker/features/tier/tiers_internal.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
-#include "coord/image/topic_config_set.h"
 #include "coord/image/topic_name.h"
-#include "coord/metadata/metadata.h"
 
 struct check {
     const struct config *config;
     const struct image *img;
-    struct image_topic topic; /* only its name and its settings */
-    const char *failure;
+    const struct image_topic *topic; /* only its name and its settings */
+    const char *failure;             /* why the store fails for this broker; "": it does not */
     char *reason;
 };
 
@@ -30,7 +27,7 @@ static int64_t number(const struct check *k, const char *name, const char *unit)
     char whole[48];
     struct config_node node = topic_config_node(k->config);
     snprintf(whole, sizeof(whole), "%s%s", name, unit);
-    return topic_config_number(k->img, &k->topic, whole, &node);
+    return topic_config_number(k->img, k->topic, whole, &node);
 }
 
 /* `unit` is "ms" or "bytes". */
@@ -70,7 +67,7 @@ static enum error_code check_switching_on(const struct check *k)
     }
     if (slice_is_null(image_tier_store(k->img)))
         return refuse(k, "No broker has reached the store yet: `millrace events` names the cause");
-    if (topic_name_is_internal(k->topic.name))
+    if (topic_name_is_internal(k->topic->name))
         return refuse(k, "An internal topic cannot use tiered storage");
     return ERR_NONE;
 }
@@ -78,7 +75,7 @@ static enum error_code check_switching_on(const struct check *k)
 static enum error_code check_switching_off(const struct check *k)
 {
     struct config_node node = topic_config_node(k->config);
-    if (topic_config_list_has(k->img, &k->topic, "cleanup.policy", "compact", &node))
+    if (topic_config_list_has(k->img, k->topic, "cleanup.policy", "compact", &node))
         return refuse(k, "A compacted topic would lose the keys that only the store has. To switch "
                          "tiered storage off all the same, set cleanup.policy=delete");
     if (number(k, "remote.log.delete.on.disable", "") == 0)
@@ -104,27 +101,11 @@ static enum error_code check(const struct check *k, const struct image_topic *be
     return err != ERR_NONE ? err : check_limits(k, "bytes");
 }
 
-enum error_code topic_tier_check_create(const struct config *c, const struct image *img,
-                                        const struct create_topic *command, const char *failure,
-                                        char reason[200])
+enum error_code topic_tier_check(const struct services *s, const struct image *img,
+                                 const struct image_topic *before, const struct image_topic *topic,
+                                 char reason[200])
 {
-    struct check k = {c, img, {.name = command->name}, failure, reason};
-    k.topic.configs_count = command->configs_count;
-    k.topic.configs = topic_config_set_new(command->configs, &k.topic.configs_count);
-    enum error_code err = check(&k, NULL);
-    topic_config_set_free(k.topic.configs, k.topic.configs_count);
-    return err;
-}
-
-enum error_code topic_tier_check_alter(const struct config *c, const struct image *img,
-                                       const struct alter_configs *command, const char *failure,
-                                       char reason[200])
-{
-    if (slice_is_null(command->topic))
-        return ERR_NONE;
-    struct check k = {c, img, {.name = command->topic}, failure, reason};
-    k.topic.configs = metadata_altered_configs(img, command, &k.topic.configs_count);
-    enum error_code err = check(&k, image_find_topic(img, command->topic));
-    topic_config_set_free(k.topic.configs, k.topic.configs_count);
-    return err;
+    struct tiers_status store;
+    tiers_status(s->subsystems->tier, &store);
+    return check(&(struct check){s->config, img, topic, store.reason, reason}, before);
 }

@@ -2,6 +2,7 @@
 #include "broker/features/verify/checksummer.h"
 
 #include "broker/core/requests/scans.h"
+#include "broker/subsystem.h"
 #include "replication/verify/checksums.h"
 
 struct pool {
@@ -14,20 +15,21 @@ struct checksummer {
     struct pool pools[2]; /* by checksum_replica_request.background */
 };
 
-struct checksummer *checksummer_new(const struct config *config, struct replicas *replicas)
+static int checksummer_start(const struct services *s, void **state)
 {
-    struct checksummer *c = mem_zalloc(sizeof(*c));
-    c->pools[false].bytes_per_second = config_number(config, CONFIG_VERIFY_RATE);
-    c->pools[true].bytes_per_second = config_number(config, CONFIG_SCRUB_RATE);
+    struct checksummer *c = *state = mem_zalloc(sizeof(*c));
+    c->pools[false].bytes_per_second = config_number(s->config, CONFIG_VERIFY_RATE);
+    c->pools[true].bytes_per_second = config_number(s->config, CONFIG_SCRUB_RATE);
     FOR_EACH (pool, c->pools, 2) {
-        pool->checksums = checksums_new(replicas, pool->bytes_per_second, CHECKSUMS_JOB_BYTES);
+        pool->checksums = checksums_new(s->replicas, pool->bytes_per_second, CHECKSUMS_JOB_BYTES);
         pool->queue = work_queue_new("checksums", 1);
     }
-    return c;
+    return 0;
 }
 
-void checksummer_free(struct checksummer *c)
+static void checksummer_free(void *state)
 {
+    struct checksummer *c = state;
     FOR_EACH (pool, c->pools, 2) {
         work_queue_free(pool->queue);
         checksums_free(pool->checksums);
@@ -53,3 +55,8 @@ void checksummer_reply(struct checksummer *c, struct request *req)
     req->state = pool->checksums;
     scans_reply(pool->queue, req, fill);
 }
+
+const struct subsystem VERIFY_SUBSYSTEM = {
+    .start = checksummer_start,
+    .stop = {[STOP_WORK] = checksummer_free},
+};

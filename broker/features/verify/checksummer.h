@@ -8,7 +8,4 @@
 
 struct checksummer;
 
-struct checksummer *checksummer_new(const struct config *config, struct replicas *replicas);
-/* Call it after the server has stopped, and before the network threads stop. */
-void checksummer_free(struct checksummer *c);
 void checksummer_reply(struct checksummer *c, struct request *req) ON(NET);

@@ -1,6 +1,14 @@
-/* Sends the questions of comparisons in the background. All of it runs on one network thread. */
-#include "broker/features/verify/patrol.h"
-
+/*
+ * Compares the replicas of the partitions that this broker leads, one at a time, in the background
+ * (proto/comparison.h). log.scrub.interval.ms is the time between two passes, and each broker reads
+ * at its log.scrub.bytes.per.second. All of it runs on one network thread.
+ *
+ * The first pass waits an hour at most after the start. Partitions that differed, or that could not
+ * be compared fully, are tried again every ten minutes while all their replicas are in sync.
+ */
+#include "broker/core/cluster/peers.h"
+#include "broker/observe/metrics/exposition.h"
+#include "broker/subsystem.h"
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
@@ -35,7 +43,8 @@ struct connection {
 };
 
 struct patrol {
-    struct patrol_parts parts;
+    struct services parts;
+    struct net_thread *thread;
     int64_t interval_ms;
     _Atomic int64_t compared, different;
 
@@ -154,7 +163,7 @@ static void ask_all(struct patrol *p, const struct image *img) ON(NET)
         if (!r->asked)
             continue;
         if (b == NULL || b->fenced ||
-            !peers_connect_as_node(p->parts.peers, p->parts.thread, b, "millrace-verify",
+            !peers_connect_as_node(p->parts.peers, p->thread, b, "millrace-verify",
                                    &connection->client)) {
             comparison_drop(c, r, VERDICT_DOWN);
             continue;
@@ -200,7 +209,7 @@ static void plan(struct patrol *p, const struct image *img)
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *part = &(*topic)->partitions[i];
             struct place place = {(*topic)->id, i};
-            if (part->leader == p->parts.node_id && part->replicas_count > 1 &&
+            if (part->leader == p->parts.self->id && part->replicas_count > 1 &&
                 map_find(&p->doubts, MAP_KEY(place)) == NULL)
                 vec_push(&p->due, place);
         }
@@ -230,20 +239,21 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 static void begin(void *arg)
 {
     struct patrol *p = arg;
-    p->timer = evtimer_new(p->parts.thread->base, on_timer, p);
+    p->timer = evtimer_new(p->thread->base, on_timer, p);
     CHECK(p->timer != NULL);
     wake_in(p, MIN(p->interval_ms, FIRST_MS));
 }
 
-struct patrol *patrol_start(const struct patrol_parts *parts)
+static int patrol_start(const struct services *parts, void **state)
 {
     if (!parts->config->is_broker || config_number(parts->config, CONFIG_SCRUB_RATE) == 0)
-        return NULL;
-    struct patrol *p = mem_zalloc(sizeof(*p));
+        return 0;
+    struct patrol *p = *state = mem_zalloc(sizeof(*p));
     p->parts = *parts;
+    p->thread = net_data_thread(parts->net, 0);
     p->interval_ms = MIN(config_number(parts->config, CONFIG_SCRUB_INTERVAL_MS), INT64_MAX / 2);
-    net_call(parts->thread, begin, p);
-    return p;
+    net_call(p->thread, begin, p);
+    return 0;
 }
 
 static void end(void *arg)
@@ -258,11 +268,10 @@ static void end(void *arg)
     }
 }
 
-void patrol_stop(struct patrol *p)
+static void patrol_stop(void *state)
 {
-    if (p == NULL)
-        return;
-    net_call_wait(p->parts.thread, end, p);
+    struct patrol *p = state;
+    net_call_wait(p->thread, end, p);
     MAP_FOR_EACH (entry, &p->doubts)
         free(entry->value);
     map_deinit(&p->doubts);
@@ -272,8 +281,19 @@ void patrol_stop(struct patrol *p)
     free(p);
 }
 
-struct patrol_counts patrol_counts(const struct patrol *p)
+static void comparisons_print(const struct services *from, struct exposition *e)
 {
-    return p != NULL ? (struct patrol_counts){p->compared, p->different}
-                     : (struct patrol_counts){0};
+    const struct patrol *p = from->subsystems->patrol;
+    metric_one(e, "millrace_partitions_compared_total", "counter",
+               "How often this broker compared the replicas of a partition.",
+               p != NULL ? (double)p->compared : 0);
+    metric_one(e, "millrace_partitions_with_unequal_replicas", "gauge",
+               "Partitions in which this broker found a replica that differs or is damaged.",
+               p != NULL ? (double)p->different : 0);
 }
+
+const struct subsystem PATROL_SUBSYSTEM = {
+    .start = patrol_start,
+    .stop = {[STOP_WORK] = patrol_stop},
+    .metrics = comparisons_print,
+};

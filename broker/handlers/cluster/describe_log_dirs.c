@@ -134,10 +134,11 @@ static bool has_tiered_topic(const struct image *img)
 static struct slice store_failure(struct request *req)
 {
     struct tiers_status s;
-    if (req->node->tiers == NULL && req->node->config.is_broker && has_tiered_topic(req->image))
+    if (req->node->subsystems.tier == NULL && req->node->config.is_broker &&
+        has_tiered_topic(req->image))
         return SLICE("it has none: set remote.log.storage.system.enable=true and "
                      "remote.storage.url on every broker");
-    if (!tiers_status(req->node->tiers, &s) || MAX(s.failing_ms, s.reads_failing_ms) < 0)
+    if (!tiers_status(req->node->subsystems.tier, &s) || MAX(s.failing_ms, s.reads_failing_ms) < 0)
         return SLICE("");
     return arena_printf(&req->arena, "%s", s.failing_ms >= 0 ? s.reason : s.cache.reason);
 }

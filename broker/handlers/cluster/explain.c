@@ -2,13 +2,16 @@
  * broker/observe/why. */
 #include <ctype.h>
 
-#include "broker/core/config/share_settings.h"
 #include "broker/core/config/topic_settings.h"
-#include "broker/features/queues/queue_stats.h"
 #include "broker/node.h"
 #include "broker/observe/why/gather.h"
 #include "broker/observe/why/why.h"
 #include "proto/base/clock.h"
+
+struct preparation {
+    int next; /* a row of subsystems.def */
+    void *found[SUBSYSTEMS_COUNT];
+};
 
 /* Returns -1 if the text is no node id. */
 static int32_t id_of(struct slice text)
@@ -22,27 +25,6 @@ static int32_t id_of(struct slice text)
     return (int32_t)id;
 }
 
-/* NULL: the group has no share-partitions. */
-static const struct why_queue *queue_of(struct gathering *g, struct slice name)
-{
-    struct request *req = g->req;
-    int count;
-    const struct queue_row *rows = queue_stats_of(req->state, name, &count);
-    if (count == 0)
-        return NULL;
-    struct queue_row *shown = describe_queues_queue_row_array(&req->arena, count);
-    struct share_settings *settings = arena_need(&req->arena, sizeof(*settings));
-    struct why_queue *q = arena_need(&req->arena, sizeof(*q));
-    *settings = share_settings_of(&req->node->config, req->image, name);
-    *q =
-        (struct why_queue){shown, 0, settings,
-                           visibility_allows(g->visibility, ACL_GROUP, name, ACL_DESCRIBE_CONFIGS)};
-    FOR_EACH (row, rows, count)
-        if (visibility_allows(g->visibility, ACL_TOPIC, row->topic, ACL_DESCRIBE))
-            shown[q->count++] = q->shows_settings ? *row : queue_stats_without_settings(*row);
-    return q;
-}
-
 static enum error_code group_explain(struct gathering *g, struct why *w, struct slice name)
 {
     struct committed_offset *offsets;
@@ -52,7 +34,6 @@ static enum error_code group_explain(struct gathering *g, struct why *w, struct 
     FOR_EACH (o, offsets, count)
         if (visibility_allows(g->visibility, ACL_TOPIC, o->topic, ACL_DESCRIBE))
             offsets[shown++] = *o;
-    w->queue = queue_of(g, name);
     return why_group(w, name, offsets, shown);
 }
 
@@ -81,6 +62,8 @@ static void fill(struct gathering *g)
                     .visibility = g->visibility,
                     .controller = status.leader_id,
                     .votes = quorum_status_votes(&status, id_of(g->question.subject)),
+                    .services = g->parts,
+                    .found = ((struct preparation *)req->state)->found,
                     .events = g->events,
                     .events_count = g->events_count};
     if (visibility_allows(g->visibility, ACL_TOPIC, g->question.subject, ACL_DESCRIBE_CONFIGS))
@@ -114,7 +97,7 @@ static void begin(struct request *req)
     bool valid = in->subject.size > 0 && (by_name || (by_id && id_of(in->subject) >= 0));
     struct gathering g = {
         .req = req,
-        .parts = req->node->facts,
+        .parts = &req->node->services,
         .question = {.resource = by_id ? SLICE("broker") : in->resource,
                      .subject =
                          by_id ? arena_printf(&req->arena, "%d", id_of(in->subject)) : in->subject,
@@ -131,12 +114,21 @@ static void begin(struct request *req)
     request_reply(req);
 }
 
+/* Lets one subsystem after the other gather what it needs. */
+static void prepare(struct request *req)
+{
+    struct preparation *p = req->state;
+    int i = p->next++;
+    if (i == SUBSYSTEMS_COUNT)
+        begin(req);
+    else if (SUBSYSTEMS[i]->explain_begin != NULL)
+        SUBSYSTEMS[i]->explain_begin(req, &p->found[i], prepare);
+    else
+        prepare(req);
+}
+
 HANDLER(explain)
 {
-    thread_assert(&NET);
-    struct queue_stats *stats = queue_stats_new(&req->arena, req->image);
-    if (slice_equals_text(in->resource, "group") &&
-        access_shows(req, ACL_GROUP, in->subject, ACL_DESCRIBE))
-        queue_stats_want(stats, in->subject);
-    queue_stats_gather(stats, req, req->node->queues, req->node->facts->peers, begin);
+    req->state = arena_need(&req->arena, sizeof(struct preparation));
+    prepare(req);
 }

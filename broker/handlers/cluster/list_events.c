@@ -42,7 +42,7 @@ HANDLER(list_events)
     thread_assert(&NET);
     struct gathering g = {
         .req = req,
-        .parts = req->node->facts,
+        .parts = &req->node->services,
         .question = {.kinds = kinds_read(&req->arena, in->kinds),
                      .resource = in->resource,
                      .subject = in->subject,
@@ -64,5 +64,5 @@ HANDLER(list_events)
 HANDLER(node_facts)
 {
     thread_assert(&NET);
-    gather_answer(req->node->facts, req);
+    gather_answer(&req->node->services, req);
 }

@@ -7,7 +7,7 @@ HANDLER(alter_mirror)
 {
     thread_assert(&NET);
     if (req->image != NULL) {
-        mirror_control_alter(req->node->mirror_control, req);
+        mirror_control_alter(req->node->subsystems.mirror, req);
         return;
     }
     out->error_code = ERR_BROKER_NOT_AVAILABLE;
@@ -18,7 +18,7 @@ HANDLER(describe_mirrors)
 {
     thread_assert(&NET);
     if (req->image != NULL) {
-        mirror_control_describe(req->node->mirror_control, req);
+        mirror_control_describe(req->node->subsystems.mirror, req);
         return;
     }
     out->error_code = ERR_BROKER_NOT_AVAILABLE;
@@ -28,6 +28,6 @@ HANDLER(describe_mirrors)
 HANDLER(mirror_progress)
 {
     thread_assert(&NET);
-    mirror_control_progress(req->node->mirror_control, in, &req->arena, out);
+    mirror_control_progress(req->node->subsystems.mirror, in, &req->arena, out);
     request_reply(req);
 }

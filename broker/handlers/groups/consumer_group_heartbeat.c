@@ -109,7 +109,7 @@ static enum error_code may_join(struct request *req,
     for (int i = 0; err == ERR_NONE && i < in->subscribed_topic_names_count; i++)
         err = access_check(req, ACL_TOPIC, in->subscribed_topic_names[i], ACL_DESCRIBE);
     if (err == ERR_NONE && in->member_epoch == 0 &&
-        mirror_control_holds_group(req->node->mirror_control, req->image, in->group_id))
+        mirror_control_holds_group(req->node->subsystems.mirror, req->image, in->group_id))
         return ERR_COORDINATOR_LOAD_IN_PROGRESS;
     return err;
 }

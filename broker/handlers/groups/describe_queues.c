@@ -98,14 +98,14 @@ HANDLER(describe_queues)
         request_reply(req);
         return;
     }
-    struct queue_stats *stats = queue_stats_new(&req->arena, req->image);
+    struct queue_stats *stats = req->state = queue_stats_new(&req->arena, req->image);
     queue_stats_want(stats, in->group);
-    queue_stats_gather(stats, req, req->node->queues, req->node->facts->peers, counted);
+    queue_stats_gather(stats, req, counted);
 }
 
 HANDLER(queue_figures)
 {
     thread_assert(&NET);
-    *out = queue_stats_own(req->node->queues, in, &req->arena);
+    *out = queue_stats_own(req->node->subsystems.queues, in, &req->arena);
     request_reply(req);
 }

@@ -90,7 +90,7 @@ static void fill(struct request *req)
 HANDLER(describe_share_group_offsets)
 {
     thread_assert(&NET);
-    struct queue_stats *stats = queue_stats_new(&req->arena, req->image);
+    struct queue_stats *stats = req->state = queue_stats_new(&req->arena, req->image);
     bool enabled = shares_enabled(req->image);
     out->groups = describe_share_group_offsets_group_result_array(&req->arena, in->groups_count);
     FOR_EACH (g, in->groups, in->groups_count) {
@@ -105,5 +105,5 @@ HANDLER(describe_share_group_offsets)
         out->groups[out->groups_count].group_id = g->group_id;
         out->groups[out->groups_count++].error_code = (int16_t)err;
     }
-    queue_stats_gather(stats, req, req->node->queues, req->node->facts->peers, fill);
+    queue_stats_gather(stats, req, fill);
 }

@@ -40,7 +40,7 @@ HANDLER(join_group)
     if (err == ERR_NONE && in->protocols_count > PROTOCOLS_MAX)
         err = ERR_INVALID_REQUEST;
     if (err == ERR_NONE &&
-        mirror_control_holds_group(req->node->mirror_control, req->image, in->group_id))
+        mirror_control_holds_group(req->node->subsystems.mirror, req->image, in->group_id))
         err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err != ERR_NONE) {
         joined(req,

@@ -396,7 +396,7 @@ static void answer(struct request *req)
     FOR_EACH (group, in->groups, in->groups_count)
         queue_stats_add(req, group->group_id);
     if (req->state != NULL)
-        queue_stats_gather(req->state, req, req->node->queues, req->node->facts->peers, fill);
+        queue_stats_gather(req->state, req, fill);
     else
         fill(req);
 }

@@ -4,14 +4,12 @@
  * While the group lacks internal topics, each heartbeat tries to create them, with the rights and
  * the quota of its client. What goes wrong is added to the status that the client logs.
  */
-#include "broker/core/config/topic_tier.h"
 #include "broker/core/coordinators/groups_streams.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/config_change.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/features/mirror/control.h"
-#include "broker/features/tier/tiers.h"
 #include "broker/node.h"
 #include "broker/observe/audit/audit.h"
 #include "coord/image/topic_name.h"
@@ -103,12 +101,10 @@ static void create(struct request *req, struct submissions *all, int32_t i)
         c.configs[c.configs_count++] =
             (struct image_config){config->key, config_value_trim(config->value)};
     char reason[200] = "";
-    struct tiers_status store;
-    tiers_status(req->parts->tiers, &store);
     s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, reason);
     if (s->errors[i] == ERR_NONE)
-        s->errors[i] = (int16_t)topic_tier_check_create(req->parts->config, req->image, &c,
-                                                        store.reason, reason);
+        s->errors[i] =
+            (int16_t)subsystems_check_create(req->parts->services, req->image, &c, reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] = (int16_t)request_count_partitions(req, 0, c.partitions);
     if (s->errors[i] != ERR_NONE) {
@@ -210,7 +206,7 @@ HANDLER(streams_group_heartbeat)
     if (err == ERR_NONE)
         err = streams_request_check(in, &req->arena, &message);
     if (err == ERR_NONE && in->member_epoch == 0 &&
-        mirror_control_holds_group(req->node->mirror_control, req->image, in->group_id))
+        mirror_control_holds_group(req->node->subsystems.mirror, req->image, in->group_id))
         err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (err != ERR_NONE) {
         refuse(req, err, message);

@@ -6,6 +6,6 @@
 HANDLER(list_leaving_shares)
 {
     thread_assert(&NET);
-    succession_answer(req->node->queues, &req->arena, out);
+    succession_answer(req->node->subsystems.queues, &req->arena, out);
     request_reply(req);
 }

@@ -34,11 +34,12 @@ HANDLER(redrive_shares)
         return;
     }
     request_hold(req);
-    queues_redrive(req->node->queues, &(struct queues_redrive){.group = in->group_id,
-                                                               .topic_id = in->topic_id,
-                                                               .partition = in->partition,
-                                                               .offsets = in->offsets,
-                                                               .offsets_count = in->offsets_count,
-                                                               .done = redriven,
-                                                               .arg = req});
+    queues_redrive(req->node->subsystems.queues,
+                   &(struct queues_redrive){.group = in->group_id,
+                                            .topic_id = in->topic_id,
+                                            .partition = in->partition,
+                                            .offsets = in->offsets,
+                                            .offsets_count = in->offsets_count,
+                                            .done = redriven,
+                                            .arg = req});
 }

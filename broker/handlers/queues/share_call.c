@@ -73,7 +73,8 @@ enum error_code share_call_begin(struct share_call *c)
         c->session.added_count = c->named_count;
     }
     req->conn->member = true;
-    return sessions_begin(queues_sessions(req->node->queues), &c->session, &req->arena, &c->view);
+    return sessions_begin(queues_sessions(req->node->subsystems.queues), &c->session, &req->arena,
+                          &c->view);
 }
 
 enum error_code share_call_place(const struct share_call *c, struct session_partition id,
@@ -119,7 +120,8 @@ static enum error_code acknowledge(struct share_call *c, struct share_named *n) 
         err = share_acks_check(&acks, &n->reason);
     if (err != ERR_NONE || n->acks_count == 0)
         return err;
-    struct queue *q = place.row != NULL ? queues_find(c->req->node->queues, place.row) : NULL;
+    struct queue *q =
+        place.row != NULL ? queues_find(c->req->node->subsystems.queues, place.row) : NULL;
     if (q == NULL)
         return place.leads && place.row == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION
                                                 : ERR_NOT_LEADER_OR_FOLLOWER;
@@ -145,7 +147,7 @@ void share_call_acknowledge(struct share_call *c, void (*stored)(struct request 
             n->error = err;
     }
     if (c->session.epoch == SESSION_EPOCH_CLOSE)
-        queues_release(req->node->queues, c->session.group, &c->view, true);
+        queues_release(req->node->subsystems.queues, c->session.group, &c->view, true);
     /* A wake-up from another thread runs here only after this function. */
     if (atomic_fetch_sub(&c->open, 1) == 1)
         stored(req);

@@ -121,7 +121,8 @@ static void results_fill(struct fetch_state *st)
 static void answer(struct request *req, struct fetch_state *st) ON(NET)
 {
     struct share_fetch_response *out = req->out;
-    sessions_leave(queues_sessions(req->node->queues), &st->call.session, st->call.view.turn);
+    sessions_leave(queues_sessions(req->node->subsystems.queues), &st->call.session,
+                   st->call.view.turn);
     parts_leave(st);
     FOR_EACH (p, st->parts, st->parts_count)
         queue_unref(p->queue);
@@ -140,7 +141,8 @@ static void part_find(struct fetch_state *st, int32_t i, struct fetch_round *rou
     struct part *p = &st->parts[i];
     struct share_place place;
     enum error_code err = share_call_place(&st->call, st->call.view.partitions[i], &place);
-    struct queue *q = place.row != NULL ? queues_find(st->call.req->node->queues, place.row) : NULL;
+    struct queue *q =
+        place.row != NULL ? queues_find(st->call.req->node->subsystems.queues, place.row) : NULL;
     if (q != p->queue)
         part_leave(p);
     queue_unref(p->queue);

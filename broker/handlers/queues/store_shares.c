@@ -1,5 +1,6 @@
 /* StoreShares: another node sends the state of its share-partitions, or their dead letters. */
 #include "broker/core/requests/request.h"
+#include "broker/features/queues/queues.h"
 #include "broker/features/queues/state/state_host.h"
 #include "broker/node.h"
 
@@ -12,6 +13,6 @@ HANDLER(store_shares)
 {
     thread_assert(&NET);
     request_hold(req);
-    queue_states_serve(req->node->queue_states,
+    queue_states_serve(queues_states(req->node->subsystems.queues),
                        &(struct state_call){in, out, &req->arena, served, req});
 }

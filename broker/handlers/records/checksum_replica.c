@@ -13,7 +13,7 @@ HANDLER(checksum_replica)
         topic != NULL ? access_check(req, ACL_TOPIC, topic->name, ACL_READ) : ERR_UNKNOWN_TOPIC_ID;
     out->error_code = (int16_t)err;
     if (err == ERR_NONE)
-        checksummer_reply(req->node->checksummer, req);
+        checksummer_reply(req->node->subsystems.verify, req);
     else
         request_reply(req);
 }

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "broker/core/config/topic_settings.h"
-#include "broker/core/config/topic_tier.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/config_change.h"
@@ -11,7 +10,6 @@
 #include "broker/core/requests/request_quota.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/features/offsets_topic/topic.h"
-#include "broker/features/tier/tiers.h"
 #include "broker/node.h"
 #include "coord/image/topic_name.h"
 #include "coord/metadata/command.h"
@@ -131,12 +129,10 @@ static bool settle_early(struct request *req, const struct map *named, const str
         return true;
     }
     char reason[200] = "";
-    struct tiers_status store;
-    tiers_status(req->parts->tiers, &store);
     o->error_code = (int16_t)metadata_check_create_topic(req->image, c, reason);
     if (o->error_code == ERR_NONE)
-        o->error_code = (int16_t)topic_tier_check_create(req->parts->config, req->image, c,
-                                                         store.reason, reason);
+        o->error_code =
+            (int16_t)subsystems_check_create(req->parts->services, req->image, c, reason);
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)request_count_partitions(req, STRICT_VERSION,
                                                           MAX(c->partitions, c->assignments_count));

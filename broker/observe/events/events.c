@@ -5,6 +5,7 @@
 
 #include "broker/observe/events/from_images.h"
 #include "broker/observe/events/from_log.h"
+#include "broker/subsystem.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
@@ -156,7 +157,7 @@ static bool same_brokers(const struct image *a, const struct image *b)
 }
 
 /* Needs the lock. A change of a broker is compared by itself: it is the reason for the changes of
- * partitions in the same image. So is a new state of a mirrored topic: it may last only a moment,
+ * partitions in the same image. So is a subsystem's news: it may last only a moment,
  * and the next one overwrites its reason. */
 static bool replaces_last(const struct events *e, const struct item *it)
 {
@@ -178,7 +179,9 @@ void events_published(struct events *e, struct image *img, int32_t controller)
     if (!e->stopped && (e->newest == NULL || e->newest->index < img->index)) {
         before = e->newest;
         e->newest = image_ref(img);
-        it->alone = !same_brokers(before, img) || !events_same_mirror_states(before, img);
+        it->alone = !same_brokers(before, img);
+        FOR_EACH_HOOK (i, is_news)
+            it->alone = it->alone || SUBSYSTEMS[i]->is_news(before, img);
         dropped = replaces_last(e, it) ? e->last : NULL;
         if (dropped != NULL)
             list_remove(&dropped->link);

@@ -1,6 +1,7 @@
 /* The changes of brokers and partitions, and their reasons. */
 #include "broker/observe/events/from_images.h"
 
+#include "broker/subsystem.h"
 #include "coord/image/best_log.h"
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
@@ -319,5 +320,6 @@ void events_of_images(const struct image *before, const struct image *now, struc
         buffer_deinit(&b->list);
     }
     map_deinit(&d.bundles);
-    events_of_mirrors(before, now, arena, out);
+    FOR_EACH_HOOK (i, events)
+        SUBSYSTEMS[i]->events(before, now, arena, out);
 }

@@ -8,8 +8,3 @@
  * failover makes a few rows however many partitions there are. */
 void events_of_images(const struct image *before, const struct image *now, struct arena *arena,
                       struct events_rows *out);
-/* from_mirrors.c: the same for the topics of mirrors. */
-void events_of_mirrors(const struct image *before, const struct image *now, struct arena *arena,
-                       struct events_rows *out);
-/* Returns false if a topic that both images have is in another state of its mirror. */
-bool events_same_mirror_states(const struct image *before, const struct image *now);

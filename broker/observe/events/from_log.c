@@ -2,20 +2,12 @@
 #include "broker/observe/events/from_log.h"
 
 #include "broker/observe/events/events.h"
+#include "broker/subsystem.h"
 #include "proto/base/json.h"
 #include "proto/base/log_format.h"
 
-/* In the texts, {key} stands for that fact of the line. */
-struct rule {
-    const char *words;
-    const char *kind, *resource;
-    const char *subject; /* NULL: this node */
-    const char *details, *reason;
-    const char *if_reason; /* the rule fits only lines with this `reason`; NULL: any */
-};
-
 /* The first rule that fits counts. */
-static const struct rule RULES[] = {
+static const struct log_rule RULES[] = {
     {"started", "broker", "broker", .details = "its process has started"},
     {"stopping, handing leaderships over", "broker", "broker",
      .details = "its process was asked to stop"},
@@ -49,16 +41,6 @@ static const struct rule RULES[] = {
     {"a trouble lasts", "health", "broker", .details = "it has trouble with {where}: {error}"},
     {"a trouble ended", "health", "broker", .details = "its trouble with {where} has ended",
      .reason = "{reason}"},
-    {"the store fails", "disk", "broker", .details = "it cannot use the store of tiered topics",
-     .reason = "{reason}"},
-    {"the store works again", "disk", "broker",
-     .details = "the store of tiered topics works again"},
-    {"a copy of this cluster uses the same store", "disk", "broker",
-     .details = "a copy of this cluster uses its store, so neither deletes anything there"},
-    {"could not read from the store", "disk", "broker", .details = "it cannot read {key}",
-     .reason = "{reason}"},
-    {"records are neither in the store nor on the leader's disk", "disk", "topic", "{topic}",
-     .details = "partition {partition} has lost the offsets from {offset} to below {end}"},
     {"a cold segment is damaged", "disk", "broker", .details = "{segment} is damaged"},
     {"mended a cold segment", "disk", "broker", .details = "{segment} was repaired"},
     {"a client is over its quota, throttling it", "throttled", "broker",
@@ -66,24 +48,11 @@ static const struct rule RULES[] = {
      .reason = "it is over its {quota} of {limit}"},
     {"aborting a transaction that took too long", "txn_timeout", "transaction", "{id}",
      "it is aborted", .reason = "it was open for more than {timeout_ms} ms"},
-    {"a mirror has a problem", "mirror", "mirror", "{mirror}",
-     .details = "it cannot copy {copies} ({reason})"},
-    {"a mirror's problem is over", "mirror", "mirror", "{mirror}",
-     .details = "it copies {copies} again"},
-    {"a producer still writes to the source of a promoted topic", "mirror", "mirror", "{mirror}",
-     "the source has taken {records} records of topic {topic} since the promotion",
-     .reason = "a producer was forgotten"},
-    /* The names of topics are left out, because everybody who may see the group sees these. */
-    {"dead letters wait", "queue", "group", "{group}",
-     .details = "its dead letters cannot be written, so their records wait"},
-    {"a record's due time cannot be read, delivering it at once", "queue", "group", "{group}",
-     "a record was delivered at once", .reason = "its header has no time"},
-    {"a record is due only after retention may have deleted it", "queue", "group", "{group}",
-     .details = "a record is due only after retention may have deleted it"},
     {"access denied", "denied", "broker",
      .details = "it refused {operation} on {resource} {name}, asked for"},
     {"a client could not log in", "denied", "broker",
      .details = "the user \"{user}\" could not log in from {peer} ({reason})"},
+    {0},
 };
 
 static struct slice fact(const struct json *line, struct slice key)
@@ -110,7 +79,8 @@ static struct slice fill(struct arena *arena, const struct json *line, const cha
 
 /* Returns false if the rule does not fit. The line is read as JSON, where no value can pose as
  * another fact. */
-static bool rule_apply(struct events *e, const struct rule *rule, const char *fmt, va_list facts)
+static bool rule_apply(struct events *e, const struct log_rule *rule, const char *fmt,
+                       va_list facts)
 {
     struct log_head head = {.time = "", .level = "", .event = "", .component = ""};
     struct arena arena;
@@ -135,9 +105,17 @@ static bool rule_apply(struct events *e, const struct rule *rule, const char *fm
     return fits;
 }
 
+static void rules_apply(struct events *e, const struct log_rule *rule, const char *words,
+                        const char *fmt, va_list facts)
+{
+    for (; rule->words != NULL; rule++)
+        if (strcmp(rule->words, words) == 0 && rule_apply(e, rule, fmt, facts))
+            return;
+}
+
 void events_of_log_line(void *events, const char *words, const char *fmt, va_list facts)
 {
-    FOR_EACH (rule, RULES, ARRAY_COUNT(RULES))
-        if (strcmp(rule->words, words) == 0 && rule_apply(events, rule, fmt, facts))
-            return;
+    rules_apply(events, RULES, words, fmt, facts);
+    FOR_EACH_HOOK (i, log_events)
+        rules_apply(events, SUBSYSTEMS[i]->log_events, words, fmt, facts);
 }

@@ -7,5 +7,14 @@
 
 #include <stdarg.h>
 
+/* In the texts, {key} stands for that fact of the line. A list of rules ends with {0}. */
+struct log_rule {
+    const char *words;
+    const char *kind, *resource;
+    const char *subject; /* NULL: this node */
+    const char *details, *reason;
+    const char *if_reason; /* the rule fits only lines with this `reason`; NULL: any */
+};
+
 /* A listener of proto/base/logging.h. `events` is a struct events. */
 void events_of_log_line(void *events, const char *words, const char *fmt, va_list facts);

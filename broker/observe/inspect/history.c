@@ -20,9 +20,7 @@ struct subject {
 };
 
 struct history {
-    struct quorum *quorum;
-    struct replicas *replicas;
-    struct queues *queues;
+    const struct services *from;
     int64_t began_ms;
     pthread_t thread;
     struct rest rest;
@@ -99,7 +97,7 @@ static void forget(struct history *h, enum history_subject of)
 static struct replica_view view_of(const struct history *h, const struct image_topic *topic,
                                    int32_t index)
 {
-    struct replica *r = topic != NULL ? replicas_find(h->replicas, topic->id, index) : NULL;
+    struct replica *r = topic != NULL ? replicas_find(h->from->replicas, topic->id, index) : NULL;
     struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
     replica_unref(r);
     return view;
@@ -110,7 +108,7 @@ static int64_t topic_measure(struct history *h, const struct image_topic *topic)
 {
     struct measured m = {0};
     int64_t size = 0;
-    if (!replicas_traffic(h->replicas, topic->id, m.traffic))
+    if (!replicas_traffic(h->from->replicas, topic->id, m.traffic))
         return 0;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct replica_view view = view_of(h, topic, i);
@@ -128,7 +126,7 @@ static int64_t group_measure(struct history *h, const struct image *img, struct 
     struct arena arena;
     int count;
     arena_init(&arena, 0);
-    if (quorum_read_offsets(h->quorum, group, &arena, &offsets, &count) == 0)
+    if (quorum_read_offsets(h->from->quorum, group, &arena, &offsets, &count) == 0)
         FOR_EACH (o, offsets, count) {
             struct replica_view view = view_of(h, image_find_topic(img, o->topic), o->partition);
             if (view.role == PARTITION_LEADER && o->offset >= 0)
@@ -145,7 +143,8 @@ static void queue_measure(struct history *h, struct slice group)
     struct arena arena;
     int32_t count;
     arena_init(&arena, 0);
-    const struct queue_figures *figures = queues_figures(h->queues, group, &arena, &count);
+    const struct queue_figures *figures =
+        queues_figures(h->from->subsystems->queues, group, &arena, &count);
     FOR_EACH (f, figures, count) {
         if (!f->loaded)
             continue;
@@ -169,11 +168,11 @@ static void measure(struct history *h, const struct image *img)
     struct arena arena;
     int count;
     arena_init(&arena, 0);
-    replicas_traffic_total(h->replicas, all.traffic);
+    replicas_traffic_total(h->from->replicas, all.traffic);
     FOR_EACH (topic, img->topics, img->topics_count)
         all.size += topic_measure(h, *topic);
     forget(h, HISTORY_TOPIC);
-    if (quorum_list_groups(h->quorum, &arena, &groups, &count) == 0) {
+    if (quorum_list_groups(h->from->quorum, &arena, &groups, &count) == 0) {
         FOR_EACH (group, groups, count)
             all.lag += group_measure(h, img, *group);
         forget(h, HISTORY_GROUP);
@@ -193,7 +192,8 @@ static void history_loop(void *arg)
     int64_t last_ms = 0, rest_ms = 0;
     while (!rest_for(&h->rest, rest_ms)) {
         int64_t now_ms = clock_monotonic_ms();
-        struct image *img = replicas_loaded(h->replicas) ? quorum_image(h->quorum) : NULL;
+        struct image *img =
+            replicas_loaded(h->from->replicas) ? quorum_image(h->from->quorum) : NULL;
         rest_ms = STEP_MS / 10;
         if (img == NULL)
             continue;
@@ -207,13 +207,10 @@ static void history_loop(void *arg)
     }
 }
 
-struct history *history_start(struct quorum *quorum, struct replicas *replicas,
-                              struct queues *queues)
+struct history *history_start(const struct services *from)
 {
     struct history *h = mem_zalloc(sizeof(*h));
-    *h = (struct history){.quorum = quorum,
-                          .replicas = replicas,
-                          .queues = queues,
+    *h = (struct history){.from = from,
                           .began_ms = clock_monotonic_ms(),
                           .rings_left = RINGS_MAX,
                           .broker_rings_left = MEASURES};

@@ -7,9 +7,8 @@
 #pragma once
 
 #include "broker/observe/inspect/series.h"
-#include "coord/quorum/quorum.h"
+#include "broker/subsystem.h"
 #include "proto/messages.h"
-#include "replication/replicas.h"
 
 enum history_subject { HISTORY_BROKER = 1, HISTORY_TOPIC, HISTORY_GROUP, HISTORY_QUEUE };
 enum measure {
@@ -25,11 +24,9 @@ enum measure {
 enum queue_measure { QUEUE_AVAILABLE, QUEUE_HELD, QUEUE_DELAYED, QUEUE_ARCHIVING, QUEUE_MEASURES };
 
 struct history;
-struct queues;
 
 /* Starts the thread that measures. The other functions may run on any thread. */
-struct history *history_start(struct quorum *quorum, struct replicas *replicas,
-                              struct queues *queues);
+struct history *history_start(const struct services *from);
 void history_stop(struct history *h); /* frees it; NULL is allowed */
 
 /* The broker's name is empty. */

@@ -9,21 +9,16 @@
 #define SEARCHERS 2
 
 struct inspector {
-    struct quorum *quorum;
-    struct replicas *replicas;
-    struct queues *queues;
+    const struct services *from;
     struct work_queue *figures, *queries, *searches;
     struct mutex lock;
     struct history *history; /* set once, under the lock */
 };
 
-struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
-                                struct queues *queues)
+struct inspector *inspector_new(const struct services *from)
 {
     struct inspector *in = mem_zalloc(sizeof(*in));
-    in->quorum = quorum;
-    in->replicas = replicas;
-    in->queues = queues;
+    in->from = from;
     in->figures = work_queue_new("figures", 1);
     in->queries = work_queue_new("queries", 1);
     in->searches = work_queue_new("search", SEARCHERS);
@@ -35,7 +30,7 @@ void inspector_start(struct inspector *in)
 {
     mutex_lock(&in->lock);
     if (in->history == NULL)
-        in->history = history_start(in->quorum, in->replicas, in->queues);
+        in->history = history_start(in->from);
     mutex_unlock(&in->lock);
 }
 

@@ -2,12 +2,11 @@
 #pragma once
 
 #include "broker/core/requests/request.h"
+#include "broker/subsystem.h"
 
-struct queues;
 struct inspector;
 
-struct inspector *inspector_new(struct quorum *quorum, struct replicas *replicas,
-                                struct queues *queues);
+struct inspector *inspector_new(const struct services *from);
 /* Starts the history, unless it runs. Any thread. */
 void inspector_start(struct inspector *in);
 /* Call it after server_stop(), before the network threads stop. */

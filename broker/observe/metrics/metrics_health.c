@@ -10,7 +10,7 @@
 #define SYNCS "millrace_log_dir_sync_seconds"
 
 /* The controller reports them, because a demoted broker may not answer a scrape. */
-static void demotions_print(const struct metrics_parts *from, struct exposition *e)
+static void demotions_print(const struct services *from, struct exposition *e)
 {
     static const char NAME[] = "millrace_broker_demoted";
     struct quorum_status status;
@@ -28,7 +28,7 @@ static void demotions_print(const struct metrics_parts *from, struct exposition 
     image_unref(img);
 }
 
-static void troubles_print(const struct metrics_parts *from, struct exposition *e)
+static void troubles_print(const struct services *from, struct exposition *e)
 {
     static const char NAME[] = "millrace_troubles";
     struct trouble_list list = {0};
@@ -70,7 +70,7 @@ static void syncs_print(struct exposition *e, const char *path, struct folder_sy
     metric_value(e, (int64_t)count);
 }
 
-void metrics_health_print(const struct metrics_parts *from, struct exposition *e)
+void metrics_health_print(const struct services *from, struct exposition *e)
 {
     demotions_print(from, e);
     troubles_print(from, e);

@@ -27,12 +27,8 @@ void metrics_requests_print(const struct metrics *m, struct exposition *e);
 void metrics_process_print(struct exposition *e);
 void metrics_memory_print(struct budget *memory, struct exposition *e);
 /* metrics_node.c: this broker's threads, connections, replicas and log folders */
-void metrics_node_print(const struct metrics_parts *from, struct exposition *e);
+void metrics_node_print(const struct services *from, struct exposition *e);
 /* metrics_quorum.c: the cluster as this node sees it */
-void metrics_quorum_print(const struct metrics_parts *from, struct exposition *e);
+void metrics_quorum_print(const struct services *from, struct exposition *e);
 /* metrics_health.c */
-void metrics_health_print(const struct metrics_parts *from, struct exposition *e);
-/* metrics_tier.c */
-void metrics_tier_print(const struct metrics_parts *from, struct exposition *e);
-/* metrics_mirrors.c: nothing without a mirror */
-void metrics_mirrors_print(const struct metrics_parts *from, struct exposition *e);
+void metrics_health_print(const struct services *from, struct exposition *e);

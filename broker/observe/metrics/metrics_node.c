@@ -6,14 +6,13 @@
 #include "broker/core/net/tls.h"
 #include "broker/core/requests/server.h"
 #include "broker/core/requests/strangers.h"
-#include "broker/features/verify/patrol.h"
 #include "broker/observe/metrics/metrics_internal.h"
 #include "replication/journal/writer.h"
 #include "replication/reads.h"
 #include "replication/strays.h"
 
 /* Kafka has network threads and request handlers. Here the same threads do both. */
-static void threads_print(const struct metrics_parts *from, struct exposition *e)
+static void threads_print(const struct services *from, struct exposition *e)
 {
     static const char HELP[] =
         "Share of the last 30 s in which the network threads had nothing to do, from 0 to 1.";
@@ -28,7 +27,7 @@ static void threads_print(const struct metrics_parts *from, struct exposition *e
                HELP, idle);
 }
 
-static void connections_print(const struct metrics_parts *from, struct exposition *e)
+static void connections_print(const struct services *from, struct exposition *e)
 {
     const struct listener *l;
     metric_one(e, "kafka_server_socketserver_connections", "gauge",
@@ -43,7 +42,7 @@ static void connections_print(const struct metrics_parts *from, struct expositio
     }
 }
 
-static void logins_print(const struct metrics_parts *from, struct exposition *e)
+static void logins_print(const struct services *from, struct exposition *e)
 {
     static const struct metric_family LOGINS[LOGIN_ENDS] = {
         [LOGIN_DONE] = {"kafka_server_socket_server_metrics_successful_authentication_total",
@@ -71,7 +70,7 @@ static void logins_print(const struct metrics_parts *from, struct exposition *e)
     }
 }
 
-static void mechanisms_print(const struct metrics_parts *from, struct exposition *e)
+static void mechanisms_print(const struct services *from, struct exposition *e)
 {
     const struct listener *l;
     static const char NAME[] = "millrace_logins_total";
@@ -93,7 +92,7 @@ static void mechanisms_print(const struct metrics_parts *from, struct exposition
     }
 }
 
-static void strangers_print(const struct metrics_parts *from, struct exposition *e)
+static void strangers_print(const struct services *from, struct exposition *e)
 {
     static const char *const REASONS[STRANGER_ENDS] = {[STRANGER_NO_ROOM] = "no_room",
                                                        [STRANGER_LATE] = "timeout",
@@ -113,7 +112,7 @@ static void strangers_print(const struct metrics_parts *from, struct exposition 
     }
 }
 
-static void certificates_print(const struct metrics_parts *from, struct exposition *e)
+static void certificates_print(const struct services *from, struct exposition *e)
 {
     static const struct {
         const char *name, *help;
@@ -150,7 +149,7 @@ static void replica_count(void *arg, struct replica *r)
     c->at_min_isr += leads && view.at_min_isr;
 }
 
-static void replicas_print(const struct metrics_parts *from, struct exposition *e)
+static void replicas_print(const struct services *from, struct exposition *e)
 {
     struct replica_counts c = {0};
     int64_t shrinks, expands;
@@ -185,18 +184,7 @@ static void replicas_print(const struct metrics_parts *from, struct exposition *
         replicas_logs_left(from->replicas));
 }
 
-static void comparisons_print(const struct metrics_parts *from, struct exposition *e)
-{
-    struct patrol_counts counts = patrol_counts(from->patrol);
-    metric_one(e, "millrace_partitions_compared_total", "counter",
-               "How often this broker compared the replicas of a partition.",
-               (double)counts.compared);
-    metric_one(e, "millrace_partitions_with_unequal_replicas", "gauge",
-               "Partitions in which this broker found a replica that differs or is damaged.",
-               (double)counts.different);
-}
-
-static void dir_print(const struct metrics_parts *from, struct exposition *e, const char *name,
+static void dir_print(const struct services *from, struct exposition *e, const char *name,
                       const char *help, bool free)
 {
     struct statvfs disk;
@@ -212,7 +200,7 @@ static void dir_print(const struct metrics_parts *from, struct exposition *e, co
     }
 }
 
-static void journals_print(const struct metrics_parts *from, struct exposition *e)
+static void journals_print(const struct services *from, struct exposition *e)
 {
     static const struct metric_family FAMILIES[JOURNAL_COUNTS] = {
         [JOURNAL_SYNCS] = {"millrace_journal_syncs_total", "counter",
@@ -244,7 +232,7 @@ static void journals_print(const struct metrics_parts *from, struct exposition *
     }
 }
 
-static void dirs_print(const struct metrics_parts *from, struct exposition *e)
+static void dirs_print(const struct services *from, struct exposition *e)
 {
     int failed = 0;
     for (int i = 0; i < replicas_dirs_count(from->replicas); i++)
@@ -263,7 +251,7 @@ static void dirs_print(const struct metrics_parts *from, struct exposition *e)
                (double)strays.bytes);
 }
 
-void metrics_node_print(const struct metrics_parts *from, struct exposition *e)
+void metrics_node_print(const struct services *from, struct exposition *e)
 {
     threads_print(from, e);
     connections_print(from, e);
@@ -272,6 +260,5 @@ void metrics_node_print(const struct metrics_parts *from, struct exposition *e)
     strangers_print(from, e);
     certificates_print(from, e);
     replicas_print(from, e);
-    comparisons_print(from, e);
     dirs_print(from, e);
 }

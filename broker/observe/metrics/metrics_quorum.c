@@ -51,7 +51,7 @@ static void controller_print(const struct image *img, const struct partition_cou
                active ? c->not_preferred : 0);
 }
 
-static void image_print(const struct metrics_parts *from, const struct image *img, bool active,
+static void image_print(const struct services *from, const struct image *img, bool active,
                         struct exposition *e)
 {
     struct partition_counts c = partitions_count(img, from->self->id);
@@ -77,7 +77,7 @@ static const char *raft_state(const struct quorum_status *status, int32_t node_i
     return quorum_status_votes(status, node_id) ? "follower" : "observer";
 }
 
-static void raft_print(const struct metrics_parts *from, const struct quorum_status *status,
+static void raft_print(const struct services *from, const struct quorum_status *status,
                        struct exposition *e)
 {
     struct quorum_pace pace = quorum_pace(from->quorum);
@@ -104,7 +104,7 @@ static void raft_print(const struct metrics_parts *from, const struct quorum_sta
                last.count > 0 ? (double)last.sum / (double)last.count / 1000 : 0);
 }
 
-static void size_print(const struct metrics_parts *from, struct exposition *e)
+static void size_print(const struct services *from, struct exposition *e)
 {
     int64_t bytes, bytes_max;
     quorum_metadata_size(from->quorum, &bytes, &bytes_max);
@@ -117,7 +117,7 @@ static void size_print(const struct metrics_parts *from, struct exposition *e)
                (double)bytes_max);
 }
 
-static void clock_print(const struct metrics_parts *from, struct exposition *e)
+static void clock_print(const struct services *from, struct exposition *e)
 {
     if (atomic_load(&from->self->broker_epoch) < 0)
         return; /* only registered brokers hear the time */
@@ -129,7 +129,7 @@ static void clock_print(const struct metrics_parts *from, struct exposition *e)
                (double)self_clock_offset_ms(from->self) / 1000);
 }
 
-void metrics_quorum_print(const struct metrics_parts *from, struct exposition *e)
+void metrics_quorum_print(const struct services *from, struct exposition *e)
 {
     struct quorum_status status;
     struct image *img = quorum_image(from->quorum);

@@ -101,7 +101,7 @@ static void topic_read(struct metrics_topics *t, struct replicas *replicas,
         vec_push(&t->topics, row);
 }
 
-static void partition_read_into(struct metrics_topics *t, const struct metrics_parts *from,
+static void partition_read_into(struct metrics_topics *t, const struct services *from,
                                 const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
@@ -135,7 +135,7 @@ static void partition_read_into(struct metrics_topics *t, const struct metrics_p
         vec_push(&t->partitions, row);
 }
 
-struct metrics_topics *metrics_topics_read(const struct metrics_parts *from)
+struct metrics_topics *metrics_topics_read(const struct services *from)
 {
     struct metrics_topics *t = mem_zalloc(sizeof(*t));
     struct topic_row all = {0};
@@ -145,7 +145,8 @@ struct metrics_topics *metrics_topics_read(const struct metrics_parts *from)
     for (int i = 0; t->img != NULL && i < t->img->topics_count; i++) {
         const struct image_topic *topic = t->img->topics[i];
         topic_read(t, from->replicas, topic);
-        for (int32_t k = 0; from->partitions && k < topic->partitions_count; k++)
+        bool each = config_number(from->config, CONFIG_METRICS_PARTITIONS) != 0;
+        for (int32_t k = 0; each && k < topic->partitions_count; k++)
             partition_read_into(t, from, topic, k);
     }
     return t;

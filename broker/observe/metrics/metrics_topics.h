@@ -10,7 +10,7 @@
 struct metrics_topics;
 
 /* Reads the numbers. The result does not change any more. */
-struct metrics_topics *metrics_topics_read(const struct metrics_parts *from);
+struct metrics_topics *metrics_topics_read(const struct services *from);
 void metrics_topics_free(struct metrics_topics *t);
 
 #define METRICS_TOPICS_TABLES 3

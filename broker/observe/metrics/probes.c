@@ -19,7 +19,7 @@
 #define CUT_SIZE    (REACH_ERROR_SIZE + 100)
 
 struct probes {
-    struct metrics_parts from;
+    struct services from;
     bool is_broker;
     _Atomic int64_t started_ms; /* 0: not yet */
     _Atomic int pings;          /* network threads that have not answered */
@@ -168,7 +168,7 @@ bool probes_serve(struct probes *p, struct answer *a)
     return true;
 }
 
-struct probes *probes_new(const struct metrics_parts *from, bool is_broker)
+struct probes *probes_new(const struct services *from, bool is_broker)
 {
     struct probes *p = mem_zalloc(sizeof(*p));
     p->from = *from;

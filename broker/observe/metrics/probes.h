@@ -11,7 +11,7 @@
 
 struct probes;
 
-struct probes *probes_new(const struct metrics_parts *from, bool is_broker);
+struct probes *probes_new(const struct services *from, bool is_broker);
 /* The node accepts clients now. Any thread. */
 void probes_started(struct probes *p);
 /* Returns false if the path is none of the two. */

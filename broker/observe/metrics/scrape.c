@@ -8,7 +8,6 @@
 #include "broker/observe/metrics/metrics_cluster.h"
 #include "broker/observe/metrics/metrics_groups.h"
 #include "broker/observe/metrics/metrics_internal.h"
-#include "broker/observe/metrics/metrics_queues.h"
 #include "broker/observe/metrics/metrics_topics.h"
 #include "broker/observe/metrics/telemetry.h"
 #include "proto/base/clock.h"
@@ -17,10 +16,11 @@
 #define PIECE_BYTES 65536
 #define TEXT_0_0_4  "text/plain; version=0.0.4; charset=utf-8"
 #define OPENMETRICS "application/openmetrics-text"
-#define TABLES_MAX  (METRICS_GROUPS_TABLES + METRICS_CLUSTER_TABLES + METRICS_TOPICS_TABLES + 1)
+#define TABLES_MAX                                                                                 \
+    (METRICS_GROUPS_TABLES + METRICS_CLUSTER_TABLES + METRICS_TOPICS_TABLES + SUBSYSTEMS_COUNT)
 
 struct scrapes {
-    struct metrics_parts from;
+    struct services from;
     struct net_thread *thread;
     struct gate *gate;
     struct list running;
@@ -30,13 +30,12 @@ struct scrapes {
 struct scrape {
     struct list link;
     struct scrapes *all;
-    bool cluster, led, gzip;
+    bool cluster, partitions, gzip;
     int64_t began_us;
     char *collect;
     struct survey *survey;
     struct metrics_topics *topics;
     struct metrics_groups *groups;
-    struct metrics_queues *queues;
     struct telemetry_page *clients; /* for /clients, which has no survey and no tables */
     struct answer *answer;
     struct exposition e;
@@ -51,7 +50,6 @@ static void scrape_free(struct scrape *s)
     list_remove(&s->link);
     s->all->count--;
     metrics_groups_free(s->groups);
-    metrics_queues_free(s->queues);
     metrics_topics_free(s->topics);
     survey_free(s->survey);
     buffer_deinit(&s->e.text);
@@ -80,7 +78,7 @@ static void go_on(void *arg)
     thread_assert(&NET);
     struct scrape *s = arg;
     while (s->table < s->tables_count && !answer_is_pointless(s->answer)) {
-        bool left_out = s->tables[s->table].by_partition && !s->all->from.partitions;
+        bool left_out = s->tables[s->table].by_partition && !s->partitions;
         if (!left_out && !metric_table(&s->e, &s->tables[s->table], &s->place, PIECE_BYTES)) {
             answer_send(s->answer, &s->e.text, go_on, s);
             return;
@@ -104,8 +102,8 @@ static void tables_choose(struct scrape *s)
     s->groups = metrics_groups_read(s->survey);
     metrics_groups_tables(s->groups, s->tables + s->tables_count);
     s->tables_count += METRICS_GROUPS_TABLES;
-    s->queues = metrics_queues_read(&s->all->from, s->survey, s->led);
-    s->tables[s->tables_count++] = metrics_queues_table(s->queues);
+    FOR_EACH_HOOK (i, survey)
+        s->tables[s->tables_count++] = survey_table(s->survey, i);
 }
 
 static void surveyed(void *arg)
@@ -118,9 +116,8 @@ static void surveyed(void *arg)
         metrics_health_print(&s->all->from, &s->e);
         metrics_requests_print(s->all->from.counters, &s->e);
         metrics_quorum_print(&s->all->from, &s->e);
-        metrics_tier_print(&s->all->from, &s->e);
-        metrics_queues_print(&s->all->from, &s->e);
-        metrics_mirrors_print(&s->all->from, &s->e);
+        FOR_EACH_HOOK (i, metrics)
+            SUBSYSTEMS[i]->metrics(&s->all->from, &s->e);
         metrics_process_print(&s->e);
         metrics_memory_print(s->all->from.memory, &s->e);
     }
@@ -158,23 +155,24 @@ static struct scrape *scrape_new(struct scrapes *all, struct answer *a) ON(NET)
 
 static void scrape_start(struct scrapes *all, struct answer *a, bool cluster) ON(NET)
 {
-    const struct metrics_parts *from = &all->from;
+    const struct services *from = &all->from;
     struct evhttp_request *req = answer_request(a);
     struct scrape *s = scrape_new(all, a);
     s->cluster = cluster;
+    s->partitions = config_number(from->config, CONFIG_METRICS_PARTITIONS) != 0;
     s->collect = query_value(req, "collect");
     s->e.collect = s->collect;
     s->e.openmetrics = answer_asked_has(a, "Accept", OPENMETRICS);
     char *groups = query_value(req, "groups");
     struct survey_options options = {
         .groups = exposition_wants(&s->e, "kafka_consumergroup_"),
-        .queues = exposition_wants(&s->e, "millrace_queue_"),
+        .times = s->partitions,
         .led = !cluster && groups != NULL && strcmp(groups, "led") == 0,
-        .partitions =
-            cluster && from->partitions && exposition_wants(&s->e, "kafka_topic_partition_"),
+        .partitions = cluster && s->partitions && exposition_wants(&s->e, "kafka_topic_partition_"),
     };
     free(groups);
-    s->led = options.led;
+    FOR_EACH_HOOK (i, survey)
+        options.subsystems[i] = exposition_wants(&s->e, SUBSYSTEMS[i]->survey->prefix);
     s->survey = survey_start(from, all->thread, &options, surveyed, s);
 }
 
@@ -217,7 +215,7 @@ bool scrapes_serve(struct scrapes *all, struct answer *a)
     return true;
 }
 
-struct scrapes *scrapes_new(const struct metrics_parts *from, struct net_thread *thread)
+struct scrapes *scrapes_new(const struct services *from, struct net_thread *thread)
 {
     struct scrapes *all = mem_zalloc(sizeof(*all));
     *all = (struct scrapes){.from = *from, .thread = thread, .gate = gate_new(from->config)};

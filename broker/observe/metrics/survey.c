@@ -5,8 +5,6 @@
 
 #include "broker/core/cluster/peers.h"
 #include "broker/core/coordinators/groups.h"
-#include "broker/features/queues/queue_stats.h"
-#include "broker/self.h"
 #include "proto/base/order.h"
 #include "proto/base/work_queue.h"
 #include "proto/messages.h"
@@ -35,7 +33,7 @@ struct leader {
 };
 
 struct survey {
-    struct metrics_parts from; /* constant */
+    struct services from; /* constant */
     struct net_thread *thread;
     struct survey_options options;
     survey_done *done;
@@ -48,7 +46,7 @@ struct survey {
     VEC(struct survey_partition *) partitions;
     VEC(struct leader *) leaders;
     VEC(struct question *) questions;
-    struct queue_stats *stats;
+    struct survey_part parts[SUBSYSTEMS_COUNT];
     int open;                /* questions without an answer */
     void (*next)(void *arg); /* what follows the last answer */
     bool busy;               /* the scans thread has it, or `next` is about to run */
@@ -112,11 +110,12 @@ static void tables_read(void *arg)
     if (s->options.groups && quorum_list_groups(s->from.quorum, &s->arena, &ids, &count) == 0)
         FOR_EACH (id, ids, count)
             group_read(s, *id);
-    if (s->options.queues) {
-        queue_stats_want(s->stats, SLICE_NULL);
-        struct queue_figures_response own =
-            queue_stats_own(s->from.queues, queue_stats_question(s->stats), &s->arena);
-        queue_stats_take(s->stats, &own);
+    FOR_EACH_HOOK (i, survey) {
+        if (!s->options.subsystems[i])
+            continue;
+        s->parts[i] = (struct survey_part){s, SUBSYSTEMS[i]->survey, &s->from, &s->arena,
+                                           .led = s->options.led};
+        s->parts[i].rule->begin(&s->parts[i]);
     }
     net_call(s->thread, leaders_ask, s);
 }
@@ -250,30 +249,23 @@ static void leader_ask(struct survey *s, struct leader *l)
     }
 }
 
-static void queues_answered(void *arg, int err, const void *response)
+static void part_answered(void *arg, int err, const void *response)
 {
-    struct survey *s = arg;
+    struct survey_part *p = arg;
     if (err == 0)
-        queue_stats_take(s->stats, response);
-    answer_came(s);
+        p->rule->answered(p->found, response);
+    answer_came(p->survey);
 }
 
-static void queues_ask(struct survey *s)
+static void part_ask(struct survey *s, struct survey_part *p) ON(NET)
 {
-    thread_assert(&NET);
-    size_t count;
-    const struct queue_row *rows = survey_queues(s, &count);
-    FOR_EACH (row, rows, s->options.led ? 0 : count) {
-        struct leader *l = row->leader >= 0 && row->leader != s->from.self->id
-                               ? leader_find(s, row->leader)
-                               : NULL;
-        if (l == NULL || l->as_node != NULL ||
-            !peers_connect_as_node(s->from.peers, s->thread, image_find_broker(s->img, l->id),
+    FOR_EACH (id, p->asked.items, p->asked.count) {
+        struct leader *l = leader_find(s, *id);
+        if (!peers_connect_as_node(s->from.peers, s->thread, image_find_broker(s->img, l->id),
                                    "millrace-metrics", &l->as_node))
             continue;
         s->open++;
-        client_send(l->as_node, API_QUEUE_FIGURES, 0, queue_stats_question(s->stats), ANSWER_MS_MAX,
-                    queues_answered, s);
+        client_send(l->as_node, p->rule->api_key, 0, p->question, ANSWER_MS_MAX, part_answered, p);
     }
 }
 
@@ -294,8 +286,9 @@ static void leaders_ask(void *arg)
     }
     FOR_EACH (l, s->leaders.items, s->leaders.count)
         leader_ask(s, *l);
-    queues_ask(s);
-    s->next = s->from.partitions ? times_begin : end; /* only partitions have ages */
+    FOR_EACH (p, s->parts, SUBSYSTEMS_COUNT)
+        part_ask(s, p);
+    s->next = s->options.times ? times_begin : end;
     answer_came(s);
 }
 
@@ -409,6 +402,8 @@ static void survey_destroy(struct survey *s)
         vec_deinit(&(*q)->offsets);
         free(*q);
     }
+    FOR_EACH (p, s->parts, SUBSYSTEMS_COUNT)
+        vec_deinit(&p->asked);
     vec_deinit(&s->leaders);
     vec_deinit(&s->questions);
     vec_deinit(&s->partitions);
@@ -420,7 +415,7 @@ static void survey_destroy(struct survey *s)
     free(s);
 }
 
-struct survey *survey_start(const struct metrics_parts *from, struct net_thread *thread,
+struct survey *survey_start(const struct services *from, struct net_thread *thread,
                             const struct survey_options *options, survey_done *done, void *arg)
 {
     struct survey *s = mem_zalloc(sizeof(*s));
@@ -432,7 +427,6 @@ struct survey *survey_start(const struct metrics_parts *from, struct net_thread 
                          .busy = true};
     arena_init(&s->arena, 0);
     s->img = quorum_image(from->quorum);
-    s->stats = queue_stats_new(&s->arena, s->img);
     if (s->img != NULL)
         work_queue_run_urgent(from->scans, tables_read, s);
     else
@@ -472,10 +466,8 @@ struct survey_partition *const *survey_partitions(const struct survey *s, size_t
     return s->partitions.items;
 }
 
-const struct queue_row *survey_queues(const struct survey *s, size_t *count)
+struct metric_table survey_table(const struct survey *s, int row)
 {
-    int rows_count;
-    const struct queue_row *rows = queue_stats_of(s->stats, SLICE_NULL, &rows_count);
-    *count = (size_t)rows_count;
-    return rows;
+    const struct survey_part *p = &s->parts[row];
+    return p->rule != NULL ? p->rule->table(p) : (struct metric_table){0};
 }

@@ -9,9 +9,8 @@
  */
 #pragma once
 
-#include "broker/core/net/net.h"
+#include "broker/observe/metrics/exposition.h"
 #include "broker/observe/metrics/metrics.h"
-#include "coord/quorum/quorum.h"
 #include "proto/base/map.h"
 
 #define SURVEY_UNKNOWN -1
@@ -40,19 +39,38 @@ struct survey_group {
 
 struct survey_options {
     bool groups;     /* read the groups */
-    bool queues;     /* read the share-partitions */
+    bool times;      /* ask for the age of the records that they have not committed */
     bool led;        /* only partitions that this broker leads */
     bool partitions; /* all partitions, and not only those for which a group has an offset */
+    bool subsystems[SUBSYSTEMS_COUNT];
 };
 
-struct queue_row;
-struct survey;
+/* One subsystem's part of a survey. */
+struct survey_part {
+    struct survey *survey;
+    const struct survey_rule *rule;
+    const struct services *from;
+    struct arena *arena;
+    bool led; /* as in the options */
+    /* begin() sets the rest */
+    VEC(int32_t) asked; /* other brokers */
+    const void *question;
+    void *found;
+};
+
+struct survey_rule {
+    const char *prefix;                   /* of the names of its metrics */
+    int16_t api_key;                      /* of the question, which has version 0 */
+    void (*begin)(struct survey_part *p); /* on the scans thread, if there is an image */
+    void (*answered)(void *found, const void *response);
+    struct metric_table (*table)(const struct survey_part *p);
+};
 
 typedef void survey_done(void *arg);
 
 /* done() is called once, on `thread`, after this function returned. Until survey_free() the results
  * do not change. */
-struct survey *survey_start(const struct metrics_parts *from, struct net_thread *thread,
+struct survey *survey_start(const struct services *from, struct net_thread *thread,
                             const struct survey_options *options, survey_done *done, void *arg)
     ON(NET);
 /* If it has not ended, done() will not be called. NULL is allowed. */
@@ -63,5 +81,5 @@ const struct survey_group *survey_groups(const struct survey *s, size_t *count);
 const struct survey_offset *survey_offsets(const struct survey *s, size_t *count);
 /* Returns the partitions, in the image's order if all are surveyed. */
 struct survey_partition *const *survey_partitions(const struct survey *s, size_t *count);
-/* The share-partitions, by group and topic. */
-const struct queue_row *survey_queues(const struct survey *s, size_t *count);
+/* The metrics of this row of subsystems.def. They point to the survey. */
+struct metric_table survey_table(const struct survey *s, int row);

@@ -2,14 +2,13 @@
 #include "broker/observe/why/facts.h"
 
 #include "broker/core/coordinators/groups.h"
-#include "broker/features/tier/tiers.h"
 #include "broker/observe/events/events.h"
 #include "replication/reads.h"
 
 #define TIMES_MAX 200 /* timestamps in one answer; each may need a read from the disk */
 
 struct reading {
-    const struct facts_parts *parts;
+    const struct services *parts;
     VEC(struct node_facts_replica) replicas;
     int times;
 };
@@ -28,16 +27,6 @@ static int64_t time_at(struct reading *reading, struct replica *r, int64_t offse
     return offset >= 0 && reading->times++ < TIMES_MAX ? replica_time_at(r, offset) : -1;
 }
 
-static void tier_note(struct tiers *tiers, struct node_facts_replica *out)
-{
-    struct tiers_partition p;
-    struct tiers_status s;
-    if (!tiers_partition(tiers, out->topic_id, out->partition, &p) || !tiers_status(tiers, &s))
-        return;
-    out->unsent_bytes = p.lag_bytes;
-    out->store_fails = p.failing || s.failing_ms >= 0 || s.reads_failing_ms >= 0;
-}
-
 static void replica_add(struct reading *reading, const struct image_topic *topic, int32_t index,
                         bool with_age)
 {
@@ -47,7 +36,7 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
     struct replica_view view = replica_view(r);
     struct node_facts_replica out = {.topic_id = topic->id,
                                      .partition = index,
-                                     .node = reading->parts->node_id,
+                                     .node = reading->parts->self->id,
                                      .start_offset = view.log_start_offset,
                                      .end_offset = view.log_end_offset,
                                      .watermark = view.high_watermark,
@@ -61,7 +50,7 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
         if (with_age && out.start_offset < out.watermark)
             out.oldest_ms = time_at(reading, r, out.start_offset);
     }
-    tier_note(reading->parts->tiers, &out);
+    SUBSYSTEMS_CALL(reading->parts->subsystems, replica_facts, &out);
     if (view.online)
         vec_push(&reading->replicas, out);
     replica_unref(r);
@@ -86,7 +75,7 @@ static void moving_read(struct reading *reading, const struct image *img)
 static void group_read(struct reading *reading, const struct facts_question *q, struct arena *arena,
                        struct node_facts_response *out)
 {
-    const struct facts_parts *parts = reading->parts;
+    const struct services *parts = reading->parts;
     struct group_view view = groups_describe(parts->groups, q->in->subject, arena);
     struct committed_offset *offsets;
     int count;
@@ -104,7 +93,7 @@ static void group_read(struct reading *reading, const struct facts_question *q, 
     }
 }
 
-static void state_read(const struct facts_parts *parts, const struct facts_question *q,
+static void state_read(const struct services *parts, const struct facts_question *q,
                        struct arena *arena, struct node_facts_response *out)
 {
     struct reading reading = {.parts = parts};
@@ -120,7 +109,7 @@ static void state_read(const struct facts_parts *parts, const struct facts_quest
     vec_deinit(&reading.replicas);
 }
 
-void facts_read(const struct facts_parts *parts, struct events_table *table,
+void facts_read(const struct services *parts, struct events_table *table,
                 const struct facts_question *q, struct arena *arena,
                 struct node_facts_response *out)
 {

@@ -76,7 +76,7 @@ static void answer_fill(void *arg, struct events_table *table)
     request_resume(req, reply, NULL);
 }
 
-void gather_answer(const struct facts_parts *parts, struct request *req)
+void gather_answer(const struct services *parts, struct request *req)
 {
     req->state = (void *)parts;
     hold(req);
@@ -134,7 +134,7 @@ static void ask(void *arg)
     const struct image_broker *b = image_find_broker(g->req->image, call->source->node);
     b = b != NULL ? b : &only_votes;
     struct client *client = !b->fenced && b->level >= LEVEL_FACTS
-                                ? peers_client(g->parts->peers, g->req->thread, b)
+                                ? peers_client(g->parts->side_peers, g->req->thread, b)
                                 : NULL;
     struct node_facts_request in = merge_question(&g->merge, call->source, g->question);
     if (client != NULL)
@@ -158,7 +158,7 @@ static void sources_find(struct gathering *g)
     quorum_status(g->parts->quorum, &status);
     size_t most = (size_t)(1 + img->brokers_count + status.voters_count);
     g->merge.sources = arena_need(&g->req->arena, sizeof(*g->merge.sources) * most);
-    source_add(&g->merge, g->parts->node_id);
+    source_add(&g->merge, g->parts->self->id);
     FOR_EACH (b, img->brokers, img->brokers_count)
         source_add(&g->merge, (*b)->node_id);
     FOR_EACH (id, status.voters, status.voters_count)

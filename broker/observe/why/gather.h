@@ -12,7 +12,7 @@
 /* In the request's arena. */
 struct gathering {
     struct request *req;
-    const struct facts_parts *parts;
+    const struct services *parts;
     struct node_facts_request question;
     /* Writes the answer, on the events thread. */
     void (*fill)(struct gathering *g);
@@ -34,4 +34,4 @@ enum error_code gather_begin(const struct gathering *wanted, struct slice cursor
     ON(NET) MUST_CHECK;
 
 /* Answers the NodeFacts of another node. */
-void gather_answer(const struct facts_parts *parts, struct request *req) ON(NET);
+void gather_answer(const struct services *parts, struct request *req) ON(NET);

@@ -6,6 +6,7 @@
 
 #include "broker/observe/why/causes.h"
 #include "broker/observe/why/visibility.h"
+#include "broker/subsystem.h"
 #include "coord/database/database.h"
 #include "coord/image/topic_config.h"
 #include "proto/base/map.h"
@@ -15,14 +16,10 @@
 #define WHY_EVENTS    200 /* of each kind, from each node */
 #define WHY_SHOWN     3   /* partitions that get a sentence of their own, for each rule */
 
-struct share_settings;
-
-/* A share group. */
-struct why_queue {
-    const struct queue_row *rows; /* of the topics that the client may describe */
-    int32_t count;
-    const struct share_settings *settings;
-    bool shows_settings; /* the client may see them */
+/* The partitions that are asked for. */
+struct why_span {
+    const struct image_topic *topic;
+    int32_t first, end;
 };
 
 struct why {
@@ -39,7 +36,8 @@ struct why {
     struct map replicas;      /* why_learn() fills these three */
     struct slice group_state; /* empty: no coordinator answered */
     int32_t group_members;
-    const struct why_queue *queue; /* NULL: the subject is no share group with partitions */
+    const struct services *services; /* for subsystems */
+    void *const *found;              /* by row: what explain_begin() has found */
     VEC(struct explain_reason) reasons;
 };
 
@@ -84,9 +82,6 @@ const struct node_facts_replica *why_replica(const struct why *w, const struct i
 const char *why_number(struct why *w, int64_t number);
 const char *why_counted(struct why *w, int64_t count, const char *noun);
 const char *why_duration(struct why *w, int64_t ms);
-
-/* Says what the records of w->queue wait for. */
-void why_queue(struct why *w);
 
 /* why_move() says how far a partition has moved. why_transaction() says if an old transaction holds
  * up the partition's readers. */

@@ -157,8 +157,8 @@ enum error_code why_group(struct why *w, struct slice name, const struct committ
         why_say(w, WHY_PROBLEM,
                 "No task runs, because topics of its topology are missing or have the wrong number "
                 "of partitions. The application's log names them.");
-    if (w->queue != NULL)
-        why_queue(w);
+    FOR_EACH_HOOK (i, explain_group)
+        SUBSYSTEMS[i]->explain_group(w, name, w->found[i]);
     lag_tell(w, offsets, count);
     unread_tell(w, offsets, count);
     rebalances_tell(w);

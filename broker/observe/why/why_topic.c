@@ -2,20 +2,12 @@
 #include "broker/observe/why/why.h"
 
 #include "coord/image/demotion.h"
-#include "coord/image/image_mirrors.h"
-#include "coord/image/image_tier.h"
 #include "coord/image/offline.h"
 #include "proto/base/ids.h"
 
 #define TRANSACTION_MS 60000 /* the producers' default of transaction.timeout.ms */
 
-/* The partitions that are asked for. */
-struct span {
-    const struct image_topic *topic;
-    int32_t first, end;
-};
-
-static int64_t setting(const struct why *w, const struct span *s, const char *name)
+static int64_t setting(const struct why *w, const struct why_span *s, const char *name)
 {
     return topic_config_number(w->img, s->topic, name, w->settings);
 }
@@ -106,7 +98,7 @@ bool why_transaction(struct why *w, const struct image_topic *topic, int32_t ind
     return true;
 }
 
-static void offline_tell(struct why *w, const struct span *s)
+static void offline_tell(struct why *w, const struct why_span *s)
 {
     int count = 0;
     for (int32_t i = s->first; i < s->end; i++) {
@@ -124,7 +116,7 @@ static void offline_tell(struct why *w, const struct span *s)
         why_cite(w, (struct why_filter){"leader", .new_value = ""}, 1);
 }
 
-static void minimum_tell(struct why *w, const struct span *s)
+static void minimum_tell(struct why *w, const struct why_span *s)
 {
     int64_t minimum = setting(w, s, "min.insync.replicas");
     int few = 0, never = 0;
@@ -145,7 +137,7 @@ static void minimum_tell(struct why *w, const struct span *s)
 }
 
 /* One sentence for each broker that is missing in an ISR. */
-static void behind_tell(struct why *w, const struct span *s)
+static void behind_tell(struct why *w, const struct why_span *s)
 {
     struct behind {
         int32_t id, count, worst;
@@ -178,7 +170,7 @@ static void behind_tell(struct why *w, const struct span *s)
     map_deinit(&brokers);
 }
 
-static void moves_tell(struct why *w, const struct span *s)
+static void moves_tell(struct why *w, const struct why_span *s)
 {
     int count = 0;
     for (int32_t i = s->first; i < s->end; i++) {
@@ -190,7 +182,7 @@ static void moves_tell(struct why *w, const struct span *s)
         why_say(w, WHY_FACT, "In all, %d partitions are moving.", count);
 }
 
-static void retention_tell(struct why *w, const struct span *s)
+static void retention_tell(struct why *w, const struct why_span *s)
 {
     int64_t ms = setting(w, s, "retention.ms"), bytes = setting(w, s, "retention.bytes");
     int64_t oldest_ms = w->now_ms, size = 0;
@@ -224,30 +216,8 @@ static void retention_tell(struct why *w, const struct span *s)
                 (long long)size, (long long)bytes, (long long)setting(w, s, "segment.bytes"));
 }
 
-static void tier_tell(struct why *w, const struct span *s)
-{
-    int64_t stored = 0, unsent = 0;
-    int32_t failing = 0, broker = -1;
-    for (int32_t i = s->first; i < s->end; i++) {
-        const struct image_partition *p = &s->topic->partitions[i];
-        const struct node_facts_replica *r = why_replica(w, s->topic, i, p->leader);
-        stored += p->tier != NULL ? p->tier->bytes : 0;
-        unsent += r != NULL ? r->unsent_bytes : 0;
-        if (r != NULL && r->store_fails && failing++ == 0)
-            broker = p->leader;
-    }
-    why_say(w, WHY_FACT, "It is tiered. The store has %lld bytes, and %lld are not uploaded.",
-            (long long)stored, (long long)unsent);
-    if (failing > 0)
-        why_say(w, WHY_PROBLEM,
-                "The store fails for the leader of %s: see millrace why broker %d. Records stay "
-                "on the disks until they are uploaded, and consumers of older ones may have to "
-                "wait.",
-                why_counted(w, failing, "partition"), broker);
-}
-
 /* Whether it is about a replica of these partitions, or about the way between two. */
-static bool concerns(const struct why *w, const struct span *s, const struct cause_row *row)
+static bool concerns(const struct why *w, const struct why_span *s, const struct cause_row *row)
 {
     for (int32_t i = s->first; i < s->end; i++) {
         const struct image_partition *p = &s->topic->partitions[i];
@@ -260,7 +230,7 @@ static bool concerns(const struct why *w, const struct span *s, const struct cau
     return false;
 }
 
-static void state_tell(struct why *w, const struct span *s)
+static void state_tell(struct why *w, const struct why_span *s)
 {
     size_t before = w->reasons.count;
     offline_tell(w, s);
@@ -280,9 +250,10 @@ static void state_tell(struct why *w, const struct span *s)
         told += why_transaction(w, s->topic, i);
     if (w->settings != NULL)
         minimum_tell(w, s);
-    if (image_topic_is_tiered(w->img, s->topic))
-        tier_tell(w, s);
-    else if (w->settings != NULL)
+    bool told = false;
+    FOR_EACH_HOOK (i, explain_storage)
+        told = SUBSYSTEMS[i]->explain_storage(w, s) || told;
+    if (!told && w->settings != NULL)
         retention_tell(w, s);
 }
 
@@ -296,12 +267,11 @@ enum error_code why_topic(struct why *w, struct slice name, int32_t partition)
         why_cite(w, (struct why_filter){.kinds = "topic"}, 2);
         return ERR_NONE;
     }
-    struct span s = {topic, MAX(partition, 0),
-                     partition < 0 ? topic->partitions_count : partition + 1};
+    struct why_span s = {topic, MAX(partition, 0),
+                         partition < 0 ? topic->partitions_count : partition + 1};
     state_tell(w, &s);
-    if (topic_is_mirrored(topic))
-        why_say(w, WHY_FACT, "It is a mirror's copy (%s), and refuses writes until it is promoted.",
-                mirror_state_name(topic->mirror->state));
+    FOR_EACH_HOOK (i, explain_topic)
+        SUBSYSTEMS[i]->explain_topic(w, &s);
     why_history(w, "These were the last changes of leaders and replicas.",
                 (struct why_filter){.kinds = "leader,isr,move"}, 6);
     why_history(w, "These were the last changes of the topic.",

@@ -59,10 +59,11 @@ def move(cluster, topic, replicas):
 
 
 def test_the_log_lines_that_become_events_exist():
-    rules = ROOT / "broker/observe/events/from_log.c"
     source = "".join(path.read_text() for folder in ("broker", "coord", "proto", "replication")
-                     for path in (ROOT / folder).rglob("*.c") if path != rules)
-    found = re.findall(r'^    \{("[^"]+"),(.*?)\},$', rules.read_text(), re.M | re.S)
+                     for path in (ROOT / folder).rglob("*.c"))
+    rules = re.findall(r"struct log_rule \w+\[\] = \{.*?^\};", source, re.M | re.S)
+    assert len(rules) > 1 and all(table.endswith("{0},\n};") for table in rules)
+    found = re.findall(r'^    \{("[^"]+"),(.*?)\},$', "".join(rules), re.M | re.S)
     assert len(found) > 15
     for words, texts in found:
         reason = "".join(re.findall(r'if_reason = "(\w+)"', texts))

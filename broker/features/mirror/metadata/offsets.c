@@ -51,7 +51,7 @@ bool offsets_have_returned(struct mirror_task *task)
     return false;
 }
 
-bool offsets_are_ours(const struct mirror_control_parts *parts, struct slice group, bool returned)
+bool offsets_are_ours(const struct services *parts, struct slice group, bool returned)
 {
     struct arena arena;
     struct slice state = SLICE_NULL;

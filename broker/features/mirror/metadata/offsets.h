@@ -18,5 +18,5 @@ bool offsets_compare(struct mirror_task *task, bool (*between)(struct mirror_tas
 
 /* Whether the group has had members here, so that the mirror leaves it alone. `returned`: topics of
  * the mirror were this cluster's own before, and so were their groups. */
-bool offsets_are_ours(const struct mirror_control_parts *parts, struct slice group, bool returned);
+bool offsets_are_ours(const struct services *parts, struct slice group, bool returned);
 bool offsets_have_returned(struct mirror_task *task);

@@ -341,7 +341,7 @@ static bool end_note(struct mirrors *ms, const struct fetcher_key *key) ON(NET)
         ms->img ? image_find_topic_by_id(ms->img, key->topic_id) : NULL;
     struct mirror_position end;
     if (topic_mirror_state(topic) != MIRROR_PROMOTED ||
-        topic->partitions[key->index].leader != ms->parts.node_id)
+        topic->partitions[key->index].leader != ms->parts.self->id)
         return true;
     if (copy_step(ms, key, false, end_step, &end) != ERR_NONE)
         return false;

@@ -56,7 +56,7 @@ static struct mirror *mirror_find(const struct mirrors *ms, struct slice name)
 static bool leads_any(const struct mirrors *ms, const struct image_topic *topic)
 {
     FOR_EACH (p, topic->partitions, topic->partitions_count)
-        if (p->leader == ms->parts.node_id)
+        if (p->leader == ms->parts.self->id)
             return true;
     return false;
 }
@@ -66,7 +66,7 @@ static void promoted_note(struct mirrors *ms, const struct image_topic *before,
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct mirror_partition p = topic_mirror_partition(topic, i);
-        if (topic->partitions[i].leader != ms->parts.node_id || p.own_epoch == 0 ||
+        if (topic->partitions[i].leader != ms->parts.self->id || p.own_epoch == 0 ||
             (p.end_offset >= 0 && !topic_is_mirrored(before)))
             continue;
         vec_push(&ms->promoted, ((struct fetcher_key){topic->id, i, 0}));
@@ -97,7 +97,7 @@ static void topic_apply(struct mirrors *ms, const struct image_topic *before,
         if ((size_t)i == t->copies.count)
             vec_push(&t->copies, NULL);
         struct copy **c = &t->copies.items[i];
-        if (topic->partitions[i].leader != ms->parts.node_id) {
+        if (topic->partitions[i].leader != ms->parts.self->id) {
             copy_free(*c);
             *c = NULL;
             continue;
@@ -238,7 +238,7 @@ void mirrors_apply(struct mirrors *ms, const struct image *img)
     net_call(ms->thread, news_run, news);
 }
 
-struct mirrors *mirrors_start(const struct mirrors_parts *parts)
+struct mirrors *mirrors_start(const struct services *parts)
 {
     struct mirrors *ms = mem_zalloc(sizeof(*ms));
     ms->parts = *parts;
@@ -264,14 +264,11 @@ static void stop_run(void *arg)
 
 void mirrors_stop(struct mirrors *ms)
 {
-    if (ms != NULL)
-        net_call_wait(ms->thread, stop_run, ms);
+    net_call_wait(ms->thread, stop_run, ms);
 }
 
 void mirrors_free(struct mirrors *ms)
 {
-    if (ms == NULL)
-        return;
     map_deinit(&ms->topics);
     map_deinit(&ms->copies);
     vec_deinit(&ms->promoted);

@@ -2,23 +2,13 @@
  * nothing. */
 #pragma once
 
-#include "broker/core/config/config.h"
 #include "broker/features/mirror/records/source.h"
-#include "coord/quorum/quorum.h"
-#include "replication/replicas.h"
+#include "broker/subsystem.h"
 
 struct mirrors;
 
-struct mirrors_parts {
-    const struct config *config;
-    int32_t node_id;
-    struct net *net;
-    struct quorum *quorum;
-    struct replicas *replicas;
-};
-
-struct mirrors *mirrors_start(const struct mirrors_parts *parts);
-/* Closes the connections. NULL is allowed in both. Free it after the network threads have ended. */
+struct mirrors *mirrors_start(const struct services *parts);
+/* Closes the connections. Free it after the network threads have ended. */
 void mirrors_stop(struct mirrors *ms);
 void mirrors_free(struct mirrors *ms);
 

@@ -81,7 +81,7 @@ struct mirror {
 };
 
 struct mirrors {
-    struct mirrors_parts parts; /* constant, like the thread */
+    struct services parts; /* constant, like the thread */
     struct net_thread *thread;
     bool posts; /* mirrors_apply() only: the last image had a mirror */
     struct image *img;

@@ -282,7 +282,7 @@ static void build(void *arg)
 
 static void batch_begin(struct letters *l, const struct letters_target *t)
 {
-    const struct queue_states_parts *parts = l->office->routes.parts;
+    const struct services *parts = l->office->routes.parts;
     l->batch = (struct letters_batch){.terms = {.group = l->source.group,
                                                 .topic = buffer_slice(&l->topic),
                                                 .topic_id = l->source.topic_id,
@@ -343,7 +343,7 @@ static void letters_skip(struct letters *l)
 /* A former leader leaves the letters to its successor. */
 static void letters_run(struct letters *l, const struct image *img) ON(NET)
 {
-    const struct queue_states_parts *parts = l->office->routes.parts;
+    const struct services *parts = l->office->routes.parts;
     const struct image_topic *source = image_find_topic_by_id(img, l->source.topic_id);
     struct letters_target t;
     struct buffer command = {0};

@@ -64,7 +64,7 @@ struct claim {
 };
 
 struct queue_states {
-    struct queue_states_parts parts;
+    struct services parts;
     struct net_thread *thread;
     struct inbox_message kick;
 
@@ -595,7 +595,7 @@ void claim_figures(struct claim *c, struct claim_figures *out)
 
 /* --- Start and stop --- */
 
-struct queue_states *queue_states_start(const struct queue_states_parts *parts)
+struct queue_states *queue_states_start(const struct services *parts)
 {
     struct queue_states *h = mem_alloc(sizeof(*h));
     *h = (struct queue_states){

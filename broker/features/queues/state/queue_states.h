@@ -15,28 +15,16 @@
  */
 #pragma once
 
-#include "broker/core/config/config.h"
-#include "broker/core/net/net.h"
-#include "broker/self.h"
-#include "coord/quorum/quorum.h"
+#include "broker/subsystem.h"
 
 struct queue_states;
 struct state_call;
 struct claim;
 struct share_update;
 
-struct queue_states_parts {
-    const struct config *config;
-    struct self *self;
-    struct quorum *quorum;
-    struct replicas *replicas;
-    struct peers *peers;
-    struct net *net;
-};
-
 /* Call these three on the main thread. After queue_states_stop() only closed() is called back, at
  * the latest when the network threads are freed. queue_states_free() comes after that. */
-struct queue_states *queue_states_start(const struct queue_states_parts *parts);
+struct queue_states *queue_states_start(const struct services *parts);
 void queue_states_stop(struct queue_states *h);
 void queue_states_free(struct queue_states *h);
 

@@ -30,7 +30,7 @@ struct hosted {
 };
 
 struct state_host {
-    const struct queue_states_parts *parts;
+    const struct services *parts;
     struct net_thread *thread;
     VEC(struct hosted *) states; /* by index; NULL: not led here */
     struct image *swept;         /* the state partitions have only states with a row in it */
@@ -382,7 +382,7 @@ static void wake(struct waiter *w, enum error_code err)
 static void begin(struct inbox_message *message)
 {
     struct served *s = CONTAINER_OF(message, struct served, message);
-    const struct queue_states_parts *parts = s->host->parts;
+    const struct services *parts = s->host->parts;
     const struct store_shares_request *in = s->call.in;
     struct image *img = s->host->stopped ? NULL : quorum_image(parts->quorum);
     struct replica *r =
@@ -412,7 +412,7 @@ void state_host_serve(struct state_host *host, const struct state_call *call)
         net_post(host->thread, &s->message);
 }
 
-struct state_host *state_host_new(const struct queue_states_parts *parts, struct net_thread *thread)
+struct state_host *state_host_new(const struct services *parts, struct net_thread *thread)
 {
     struct state_host *host = mem_alloc(sizeof(*host));
     *host = (struct state_host){.parts = parts, .thread = thread};

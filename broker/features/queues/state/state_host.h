@@ -12,8 +12,7 @@
 struct state_host;
 
 /* `parts` must outlive the host. */
-struct state_host *state_host_new(const struct queue_states_parts *parts,
-                                  struct net_thread *thread);
+struct state_host *state_host_new(const struct services *parts, struct net_thread *thread);
 /* Ends all waits. Later calls are refused. */
 void state_host_stop(struct state_host *host) ON(NET);
 void state_host_free(struct state_host *host);

@@ -50,7 +50,7 @@ void state_routes_prune(struct state_routes *rs, const struct image *img)
     peers_prune(rs->peers, rs->thread, img);
 }
 
-void state_routes_init(struct state_routes *rs, const struct queue_states_parts *parts,
+void state_routes_init(struct state_routes *rs, const struct services *parts,
                        struct net_thread *thread, struct state_host *host)
 {
     *rs = (struct state_routes){parts, thread, host, peers_start_like(parts->peers)};

@@ -7,13 +7,13 @@
 #include "broker/features/queues/state/state_host.h"
 
 struct state_routes {
-    const struct queue_states_parts *parts;
+    const struct services *parts;
     struct net_thread *thread;
     struct state_host *host;
     struct peers *peers; /* of its own, because answers wait for a disk */
 };
 
-void state_routes_init(struct state_routes *rs, const struct queue_states_parts *parts,
+void state_routes_init(struct state_routes *rs, const struct services *parts,
                        struct net_thread *thread, struct state_host *host);
 /* Call it after state_routes_prune() has given up all calls. */
 void state_routes_deinit(struct state_routes *rs);

@@ -1,0 +1,53 @@
+/* What the events and `why` say about tiered storage. */
+#include "broker/features/tier/tiers_internal.h"
+#include "broker/observe/why/why.h"
+#include "coord/image/image_tier.h"
+
+const struct log_rule TIER_LOG_EVENTS[] = {
+    {"the store fails", "disk", "broker", .details = "it cannot use the store of tiered topics",
+     .reason = "{reason}"},
+    {"the store works again", "disk", "broker",
+     .details = "the store of tiered topics works again"},
+    {"a copy of this cluster uses the same store", "disk", "broker",
+     .details = "a copy of this cluster uses its store, so neither deletes anything there"},
+    {"could not read from the store", "disk", "broker", .details = "it cannot read {key}",
+     .reason = "{reason}"},
+    {"records are neither in the store nor on the leader's disk", "disk", "topic", "{topic}",
+     .details = "partition {partition} has lost the offsets from {offset} to below {end}"},
+    {0},
+};
+
+void tier_replica_facts(void *tiers, struct node_facts_replica *out)
+{
+    struct tiers_partition p;
+    struct tiers_status s;
+    if (!tiers_partition(tiers, out->topic_id, out->partition, &p) || !tiers_status(tiers, &s))
+        return;
+    out->unsent_bytes = p.lag_bytes;
+    out->store_fails = p.failing || s.failing_ms >= 0 || s.reads_failing_ms >= 0;
+}
+
+bool why_tier(struct why *w, const struct why_span *s)
+{
+    if (!image_topic_is_tiered(w->img, s->topic))
+        return false;
+    int64_t stored = 0, unsent = 0;
+    int32_t failing = 0, broker = -1;
+    for (int32_t i = s->first; i < s->end; i++) {
+        const struct image_partition *p = &s->topic->partitions[i];
+        const struct node_facts_replica *r = why_replica(w, s->topic, i, p->leader);
+        stored += p->tier != NULL ? p->tier->bytes : 0;
+        unsent += r != NULL ? r->unsent_bytes : 0;
+        if (r != NULL && r->store_fails && failing++ == 0)
+            broker = p->leader;
+    }
+    why_say(w, WHY_FACT, "It is tiered. The store has %lld bytes, and %lld are not uploaded.",
+            (long long)stored, (long long)unsent);
+    if (failing > 0)
+        why_say(w, WHY_PROBLEM,
+                "The store fails for the leader of %s: see millrace why broker %d. Records stay "
+                "on the disks until they are uploaded, and consumers of older ones may have to "
+                "wait.",
+                why_counted(w, failing, "partition"), broker);
+    return true;
+}
