@@ -391,40 +391,29 @@ static void server_open(struct node *n)
                                                    .broker_lost = on_broker_lost});
 }
 
-static void coordinators_start(struct node *n)
+static void services_start(struct node *n)
 {
     n->scans = work_queue_new("scans", 1);
-    struct coordinator_parts parts = {.config = &n->config,
-                                      .events = n->events,
-                                      .self = &n->self,
-                                      .quorum = n->quorum,
-                                      .peers = n->peers,
-                                      .scans = n->scans,
-                                      .memory = n->memory,
-                                      .thread = net_data_thread(&n->net, 0)};
-    n->groups = groups_start(&parts);
-    n->txns = txns_start(&parts);
-    n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
-}
+    n->services = (struct services){.config = &n->config,
+                                    .self = &n->self,
+                                    .net = &n->net,
+                                    .thread = net_data_thread(&n->net, 0),
+                                    .server = n->server,
+                                    .quorum = n->quorum,
+                                    .replicas = n->replicas,
+                                    .wiring = n->wiring,
+                                    .peers = n->peers,
+                                    .side_peers = peers_start_like(n->peers),
 
-static struct services services_make(struct node *n)
-{
-    return (struct services){.config = &n->config,
-                             .self = &n->self,
-                             .net = &n->net,
-                             .server = n->server,
-                             .quorum = n->quorum,
-                             .replicas = n->replicas,
-                             .wiring = n->wiring,
-                             .peers = n->peers,
-                             .side_peers = peers_start_like(n->peers),
-                             .groups = n->groups,
-                             .scans = n->scans,
-                             .memory = n->memory,
-                             .events = n->events,
-                             .counters = n->metrics,
-                             .telemetry = n->telemetry,
-                             .subsystems = &n->subsystems};
+                                    .scans = n->scans,
+                                    .memory = n->memory,
+                                    .events = n->events,
+                                    .counters = n->metrics,
+                                    .telemetry = n->telemetry,
+                                    .subsystems = &n->subsystems};
+    n->groups = n->services.groups = groups_start(&n->services);
+    n->txns = txns_start(&n->services);
+    n->txn_batches = txn_batches_new(&n->config, &n->self, n->replicas);
 }
 
 static int events_begin(struct node *n)
@@ -478,8 +467,7 @@ int node_start(struct node *n)
         rc = cluster_start(n);
     if (rc < 0)
         return rc;
-    coordinators_start(n);
-    n->services = services_make(n);
+    services_start(n);
     n->inspector = inspector_new(&n->services);
     rc = subsystems_start(&n->services);
     if (rc == 0)

@@ -15,18 +15,19 @@ struct request;
 struct why;
 struct why_span;
 
-/* The parts of the core that features and observers use. It is constant, and may be copied. */
+/* What coordinators, features and observers use of the core. It is constant, and may be copied. */
 struct services {
     const struct config *config;
     struct self *self;
     struct net *net;
+    struct net_thread *thread; /* runs timers, and receives the results of commands */
     struct server *server;
     struct quorum *quorum;
     struct replicas *replicas;
     struct wiring *wiring;
     struct peers *peers;
     struct peers *side_peers; /* for slow questions, which must not delay the work of nodes */
-    struct groups *groups;
+    struct groups *groups;    /* NULL in the copy that the groups have */
     struct work_queue *scans; /* reads of whole tables */
     struct budget *memory;    /* client.memory.max.bytes */
     struct events *events;

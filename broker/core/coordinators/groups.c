@@ -558,7 +558,7 @@ static void timer_free(void *arg)
     gs->timer = NULL;
 }
 
-struct groups *groups_start(const struct coordinator_parts *parts)
+struct groups *groups_start(const struct services *parts)
 {
     struct groups *gs = mem_zalloc(sizeof(*gs));
     gs->parts = *parts;

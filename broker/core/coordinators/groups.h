@@ -18,15 +18,15 @@
  */
 #pragma once
 
-#include "broker/core/coordinators/parts.h"
 #include "broker/core/requests/request.h"
+#include "broker/subsystem.h"
 #include "coord/groups/classic/group_classic.h"
 #include "coord/groups/consumer/group_consumer.h"
 #include "coord/metadata/command.h"
 
 struct groups;
 
-struct groups *groups_start(const struct coordinator_parts *parts);
+struct groups *groups_start(const struct services *parts);
 /* Answers all waiting requests. Commands may still return after this. NULL is allowed. */
 void groups_stop(struct groups *gs);
 /* Call it after the network threads have ended. */

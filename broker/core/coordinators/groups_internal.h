@@ -50,7 +50,7 @@ struct group_slot {
 };
 
 struct groups {
-    struct coordinator_parts parts; /* constant */
+    struct services parts; /* constant */
     struct group_slot slots[COORDINATOR_SLOTS];
     _Atomic int64_t armed_ms;  /* when the timer fires */
     _Atomic bool follow_asked; /* follow() will run soon */

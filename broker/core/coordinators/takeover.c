@@ -21,7 +21,7 @@ struct peer {
 };
 
 struct takeover {
-    struct coordinator_parts parts; /* constant */
+    struct services parts; /* constant */
     void (*heard)(void *arg);
     void *arg;
     struct event *timer;
@@ -176,8 +176,7 @@ int64_t takeover_heard(const struct takeover *t, const struct image *img)
     return heard;
 }
 
-struct takeover *takeover_new(const struct coordinator_parts *parts, void (*heard)(void *),
-                              void *arg)
+struct takeover *takeover_new(const struct services *parts, void (*heard)(void *), void *arg)
 {
     struct takeover *t = mem_zalloc(sizeof(*t));
     *t = (struct takeover){.parts = *parts, .heard = heard, .arg = arg, .wanted = -1};

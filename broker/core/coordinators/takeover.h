@@ -12,14 +12,14 @@
  */
 #pragma once
 
-#include "broker/core/coordinators/parts.h"
+#include "broker/subsystem.h"
 #include "coord/image/image.h"
 
 struct takeover;
 
 /* heard(arg) is called when the result of takeover_heard() may have grown. */
-struct takeover *takeover_new(const struct coordinator_parts *parts, void (*heard)(void *),
-                              void *arg) ON(NET);
+struct takeover *takeover_new(const struct services *parts, void (*heard)(void *), void *arg)
+    ON(NET);
 void takeover_stop(struct takeover *t) ON(NET);
 /* Call it after the network threads have ended. */
 void takeover_free(struct takeover *t);

@@ -67,8 +67,8 @@ struct call {
 };
 
 struct txn_markers {
-    struct coordinator_parts parts; /* constant */
-    struct map endings;             /* transactional id -> struct ending */
+    struct services parts; /* constant */
+    struct map endings;    /* transactional id -> struct ending */
     VEC(struct leader *) leaders;
     struct marker_epochs epochs;
     bool stopped;
@@ -84,7 +84,7 @@ struct completion {
 static void pump(struct txn_markers *ms, struct ending *e, int64_t now_ms) ON(NET);
 static void send_all(struct txn_markers *ms) ON(NET);
 
-struct txn_markers *txn_markers_new(const struct coordinator_parts *parts)
+struct txn_markers *txn_markers_new(const struct services *parts)
 {
     struct txn_markers *ms = mem_zalloc(sizeof(*ms));
     ms->parts = *parts;
@@ -378,7 +378,7 @@ static bool is_stranger_at_home(const struct config *c)
 static bool leader_connect(struct leader *l, const struct image_broker *b)
 {
     thread_assert(&NET);
-    const struct coordinator_parts *parts = &l->ms->parts;
+    const struct services *parts = &l->ms->parts;
     const char *client_id = "millrace-transactions";
     if (l->node_id == parts->self->id && is_stranger_at_home(parts->config))
         return peers_connect_controller(parts->peers, parts->thread, b, client_id, &l->client);

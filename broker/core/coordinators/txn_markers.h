@@ -6,14 +6,14 @@
  */
 #pragma once
 
-#include "broker/core/coordinators/parts.h"
+#include "broker/subsystem.h"
 #include "coord/image/image.h"
 #include "proto/base/slice.h"
 
 struct request;
 struct txn_markers;
 
-struct txn_markers *txn_markers_new(const struct coordinator_parts *parts) ON(NET);
+struct txn_markers *txn_markers_new(const struct services *parts) ON(NET);
 /* Ends all waits. Requests that are under way may still return until txn_markers_free(). */
 void txn_markers_stop(struct txn_markers *ms) ON(NET);
 void txn_markers_free(struct txn_markers *ms);

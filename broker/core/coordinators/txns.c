@@ -21,8 +21,8 @@
 #define BEGIN_ATTEMPTS_MAX 30  /* each attempt takes one round of the metadata log, 1 ms or more */
 
 struct txns {
-    struct coordinator_parts parts; /* constant */
-    struct txn_late *late;          /* constant */
+    struct services parts; /* constant */
+    struct txn_late *late; /* constant */
     /* for `parts.thread` only */
     struct event *timer;
     struct txn_markers *markers;
@@ -401,7 +401,7 @@ static void start_run(void *arg)
     tick_soon(ts, LEASE_RETRY_MS);
 }
 
-struct txns *txns_start(const struct coordinator_parts *parts)
+struct txns *txns_start(const struct services *parts)
 {
     struct txns *ts = mem_zalloc(sizeof(*ts));
     ts->parts = *parts;

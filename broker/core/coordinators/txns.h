@@ -16,14 +16,14 @@
  */
 #pragma once
 
-#include "broker/core/coordinators/parts.h"
 #include "broker/core/coordinators/txn_late.h"
 #include "broker/core/requests/request.h"
+#include "broker/subsystem.h"
 #include "coord/metadata/command.h"
 
 struct txns;
 
-struct txns *txns_start(const struct coordinator_parts *parts);
+struct txns *txns_start(const struct services *parts);
 /* Call it for each image, because slots may have moved here. QUORUM thread. */
 void txns_published(struct txns *ts, const struct image *img);
 /* Ends all waits. NULL is allowed. */

@@ -30,7 +30,7 @@ static const struct {
 
 void task_init(struct mirror_task *task, const struct services *parts)
 {
-    *task = (struct mirror_task){.parts = parts, .thread = net_data_thread(parts->net, 0)};
+    *task = (struct mirror_task){.parts = parts, .thread = parts->thread};
     sem_init(&task->answered, 0, 0);
 }
 

@@ -284,7 +284,7 @@ static int queues_start(const struct services *parts, void **state)
     struct queues *s = *state = mem_zalloc(sizeof(*s));
     s->parts = *parts;
     s->states = queue_states_start(parts);
-    s->thread = net_data_thread(parts->net, 0);
+    s->thread = parts->thread;
     s->sessions = sessions_new((int32_t)config_number(parts->config, CONFIG_SHARE_SESSIONS_MAX));
     s->image_index = -1;
     mutex_init(&s->sync_lock);

@@ -44,7 +44,6 @@ struct connection {
 
 struct patrol {
     struct services parts;
-    struct net_thread *thread;
     int64_t interval_ms;
     _Atomic int64_t compared, different;
 
@@ -163,7 +162,7 @@ static void ask_all(struct patrol *p, const struct image *img) ON(NET)
         if (!r->asked)
             continue;
         if (b == NULL || b->fenced ||
-            !peers_connect_as_node(p->parts.peers, p->thread, b, "millrace-verify",
+            !peers_connect_as_node(p->parts.peers, p->parts.thread, b, "millrace-verify",
                                    &connection->client)) {
             comparison_drop(c, r, VERDICT_DOWN);
             continue;
@@ -239,7 +238,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 static void begin(void *arg)
 {
     struct patrol *p = arg;
-    p->timer = evtimer_new(p->thread->base, on_timer, p);
+    p->timer = evtimer_new(p->parts.thread->base, on_timer, p);
     CHECK(p->timer != NULL);
     wake_in(p, MIN(p->interval_ms, FIRST_MS));
 }
@@ -250,9 +249,8 @@ static int patrol_start(const struct services *parts, void **state)
         return 0;
     struct patrol *p = *state = mem_zalloc(sizeof(*p));
     p->parts = *parts;
-    p->thread = net_data_thread(parts->net, 0);
     p->interval_ms = MIN(config_number(parts->config, CONFIG_SCRUB_INTERVAL_MS), INT64_MAX / 2);
-    net_call(p->thread, begin, p);
+    net_call(p->parts.thread, begin, p);
     return 0;
 }
 
@@ -271,7 +269,7 @@ static void end(void *arg)
 static void patrol_stop(void *state)
 {
     struct patrol *p = state;
-    net_call_wait(p->thread, end, p);
+    net_call_wait(p->parts.thread, end, p);
     MAP_FOR_EACH (entry, &p->doubts)
         free(entry->value);
     map_deinit(&p->doubts);

@@ -84,13 +84,13 @@ static void survey(void *arg)
     thread_assert(&NET);
     struct probes *p = arg;
     reach_survey_own(&(struct reach_question){p->from.self->id, p->from.quorum, p->from.peers,
-                                              net_data_thread(p->from.net, 0), surveyed, p});
+                                              p->from.thread, surveyed, p});
 }
 
 static void survey_start(struct probes *p)
 {
     if (!atomic_exchange(&p->surveying, true))
-        net_call(net_data_thread(p->from.net, 0), survey, p);
+        net_call(p->from.thread, survey, p);
 }
 
 /* Nothing waits here either: a probe starts the survey for the next one. */

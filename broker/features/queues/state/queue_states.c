@@ -598,8 +598,7 @@ void claim_figures(struct claim *c, struct claim_figures *out)
 struct queue_states *queue_states_start(const struct services *parts)
 {
     struct queue_states *h = mem_alloc(sizeof(*h));
-    *h = (struct queue_states){
-        .parts = *parts, .thread = net_data_thread(parts->net, 0), .kick.run = on_kick};
+    *h = (struct queue_states){.parts = *parts, .thread = parts->thread, .kick.run = on_kick};
     mutex_init(&h->lock);
     list_init(&h->claims);
     h->host = state_host_new(&h->parts, h->thread);
