@@ -24,7 +24,6 @@ struct queue *queue_new(struct queues *s, const struct image_share *row, int32_t
                         .row = *row,
                         .payer = slice_of(name, prefix + row->group.size),
                         .image_index = image_index,
-                        .began_ms = clock_monotonic_ms(),
                         .refs = 1,
                         .message = {.run = on_message},
                         .leader_epoch = leader_epoch,
@@ -356,7 +355,6 @@ static void on_loaded(void *arg, const struct share_update *state)
     mutex_lock(&q->lock);
     if (q->phase == QUEUE_LOADING) {
         q->phase = QUEUE_SERVING;
-        q->load_ms = clock_monotonic_ms() - q->began_ms;
         if (state != NULL)
             begin(q, state, false);
         else if (q->row.start_offset != SHARE_START_UNSET)

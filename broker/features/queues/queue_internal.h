@@ -57,7 +57,6 @@ struct queue {
     struct image_share row;
     struct slice payer;  /* "share group G"; row.group is its end */
     int64_t image_index; /* this node leads from this image on, at the latest */
-    int64_t began_ms;
 
     _Atomic int refs;
     _Atomic(enum queue_phase) phase; /* changed under the lock */
@@ -78,9 +77,8 @@ struct queue {
     struct charge charge;
     struct list waits; /* struct queue_wait, in the order of their numbers */
     struct wait_list wait_list;
-    int64_t asked_ms;  /* the first fetch while there was no start; 0: none */
-    int64_t asked_end; /* the log's end then; -1: not known */
-    int64_t load_ms;
+    int64_t asked_ms;          /* the first fetch while there was no start; 0: none */
+    int64_t asked_end;         /* the log's end then; -1: not known */
     int64_t leave_ms;          /* LEAVING ends at this time */
     int64_t timer_ms;          /* when the timer fires; INT64_MAX: it does not */
     int64_t retry_ms;          /* the log is left alone until then; 0: it is not */

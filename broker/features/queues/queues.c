@@ -403,10 +403,8 @@ static void figures_fill(struct queue *q, struct queue_figures *out) HOLDS(q->lo
     out->loaded = q->phase == QUEUE_SERVING && queue_see_log(q) == ERR_NONE;
     out->records = (struct share_figures){.start_offset = -1, .end_offset = -1, .lag = -1};
     out->oldest_ms = -1;
-    if (out->loaded) {
+    if (out->loaded)
         out->records.end_offset = q->high_watermark;
-        out->load_ms = q->load_ms;
-    }
     if (out->loaded && q->started) {
         share_tick(&q->sp, queue_time(q));
         out->records = share_figures(&q->sp, q->high_watermark);
@@ -452,7 +450,6 @@ struct queues_totals queues_totals(struct queues *s)
         struct queue *q = e->value;
         mutex_lock(&q->lock);
         counts_add(&totals.records, &q->sp.counts);
-        totals.queues += q->phase == QUEUE_SERVING;
         mutex_unlock(&q->lock);
     }
     mutex_unlock(&s->lock);

@@ -37,7 +37,6 @@ struct queue_figures {
     /* About the timestamp of the oldest record that is available or held. -1: there is none, or it
      * has to be read from the disk first. */
     int64_t oldest_ms;
-    int64_t load_ms;          /* how long loading took */
     char why[QUEUE_WHY_SIZE]; /* why the load or dead letters wait; "": they do not */
 };
 
@@ -50,7 +49,6 @@ struct queue_figures *queues_figures(struct queues *s, struct slice group, struc
 struct queues_totals {
     struct share_counts records;
     int64_t sessions; /* open now */
-    int64_t queues;   /* loaded now */
 };
 struct queues_totals queues_totals(struct queues *s);
 

@@ -99,16 +99,13 @@ void copy_say(struct copy *c, const char *fmt, ...)
     mutex_unlock(&owner(c)->lock);
 }
 
-void copy_heard(struct copy *c, int64_t start, int64_t stable, int64_t end, size_t bytes)
+void copy_heard(struct copy *c, int64_t end)
 {
     struct mirrors *ms = owner(c);
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&ms->lock);
-    c->source_start_offset = start;
-    c->source_stable_offset = stable;
     c->source_end_offset = end;
     c->heard_ms = now_ms;
-    c->copied_bytes += (int64_t)bytes;
     if (c->behind_ms == 0) {
         c->behind_ms = c->sample_ms = now_ms;
         c->sample_offset = end;

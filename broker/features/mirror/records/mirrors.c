@@ -290,7 +290,6 @@ static enum error_code log_see(void *arg, struct partition *p, struct partition_
     struct mirror_progress *out = arg;
     struct log *log = partition_log(p);
     (void)fx;
-    out->start_offset = log_start_offset(log);
     out->high_watermark = partition_high_watermark(p);
     out->stable_offset = log_last_stable_offset(log, out->high_watermark);
     out->end_offset = log_end_offset(log);
@@ -309,12 +308,9 @@ static void copy_see(const struct copy *c, struct mirror_progress *out)
                            ? MAX(c->session->heard_ms, c->heard_ms)
                            : c->heard_ms;
     snprintf(out->why, sizeof(out->why), "%s", why);
-    out->copied_bytes = c->copied_bytes;
     out->lag_ms = now_ms - c->began_ms;
     if (heard_ms == NOT_HEARD)
         return;
-    out->source_start_offset = c->source_start_offset;
-    out->source_stable_offset = c->source_stable_offset;
     out->source_end_offset = c->source_end_offset;
     out->silent_ms = now_ms - heard_ms;
     out->lag_records = MAX(c->source_end_offset - out->high_watermark, (int64_t)0);
@@ -328,12 +324,8 @@ bool mirrors_progress(struct mirrors *ms, struct uuid topic_id, int32_t partitio
                       struct mirror_progress *out)
 {
     struct fetcher_key key = {topic_id, partition, 0};
-    *out = (struct mirror_progress){.coordinator_epoch = -1,
-                                    .source_start_offset = -1,
-                                    .source_stable_offset = -1,
-                                    .source_end_offset = -1,
-                                    .silent_ms = -1,
-                                    .lag_records = -1};
+    *out = (struct mirror_progress){
+        .coordinator_epoch = -1, .source_end_offset = -1, .silent_ms = -1, .lag_records = -1};
     if (copy_step(ms, &key, false, log_see, out) != ERR_NONE)
         return false;
     mutex_lock(&ms->lock);

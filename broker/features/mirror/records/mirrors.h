@@ -17,17 +17,16 @@ void mirrors_apply(struct mirrors *ms, const struct image *img);
 
 struct mirror_progress {
     /* of the log here */
-    int64_t start_offset, stable_offset, high_watermark, end_offset;
+    int64_t stable_offset, high_watermark, end_offset;
     int32_t last_epoch;        /* of the last record; -1: there is none */
     int32_t coordinator_epoch; /* the highest in the last markers of its producers; -1: none */
     /* What the source said last; -1: this leader has not heard it yet. */
-    int64_t source_start_offset, source_stable_offset, source_end_offset;
+    int64_t source_end_offset;
     int64_t silent_ms;   /* since the source last answered; -1: it never did */
     int64_t lag_records; /* source_end_offset - high_watermark; -1: not known */
     /* Everything that the source had this long ago is committed here. 0: it keeps up. It counts
      * from the beginning of this leader's copy at most. */
     int64_t lag_ms;
-    int64_t copied_bytes;     /* by this leader */
     char why[SOURCE_WHY_MAX]; /* why the copy does not go on; "": it does */
 };
 

@@ -31,10 +31,10 @@ struct copy {
     int64_t sample_offset, sample_ms;
     /* under the lock */
     struct source_session *session; /* NULL: it is not fetched now */
-    int64_t source_start_offset, source_stable_offset, source_end_offset;
+    int64_t source_end_offset;
     int64_t heard_ms;  /* when it left its session */
     int64_t behind_ms; /* all that the source had at this time is committed; 0: it keeps up */
-    int64_t began_ms, copied_bytes;
+    int64_t began_ms;
     char *why; /* NULL: nothing is wrong */
 };
 
@@ -106,7 +106,7 @@ void copy_rest(struct copy *c, int64_t pause_ms) ON(NET);
 /* `fmt` may be NULL: nothing is wrong. */
 void copy_say(struct copy *c, const char *fmt, ...) ON(NET) PRINTF(2, 3);
 /* Notes what the source said of its offsets. */
-void copy_heard(struct copy *c, int64_t start, int64_t stable, int64_t end, size_t bytes) ON(NET);
+void copy_heard(struct copy *c, int64_t end) ON(NET);
 /* Does what the partition needs, except NEED_START. */
 void copy_serve(struct copy *c, const struct mirror_need *need) ON(NET);
 /* The source's log starts there, and it has refused a fetch from c->at. */

@@ -80,8 +80,7 @@ static void partition_take(struct source_session *l, struct copy *c,
     }
     enum error_code err = copy_step(l->mirror->all, &c->key, bytes > 0, take_step, &t);
     if (r->error_code == ERR_NONE && r->high_watermark >= 0)
-        copy_heard(c, r->log_start_offset, r->last_stable_offset, r->high_watermark,
-                   err == ERR_NONE ? bytes : 0);
+        copy_heard(c, r->high_watermark);
     fetcher_taken(l->fetcher, &c->key, bytes > 0 ? FETCHED_MOVED : FETCHED_NEWS,
                   clock_monotonic_ms());
     if (err == ERR_CORRUPT_MESSAGE)

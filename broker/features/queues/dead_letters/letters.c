@@ -40,7 +40,6 @@ struct letters {
     void *arg;
 
     /* guarded by the office's lock */
-    int64_t written, failed;
     char reason[CLAIM_REASON_SIZE];
 
     struct list link; /* in `waiting` */
@@ -64,12 +63,11 @@ static void office_post(struct letters_office *o);
 /* --- What letters wait for --- */
 
 /* "" if they wait for nothing. */
-static void reason_set(struct letters *l, const char *reason, bool failed)
+static void reason_set(struct letters *l, const char *reason)
 {
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&l->office->lock);
     snprintf(l->reason, sizeof(l->reason), "%s", reason);
-    l->failed += failed;
     mutex_unlock(&l->office->lock);
     l->failed_ms = *reason == '\0' ? 0 : l->failed_ms != 0 ? l->failed_ms : now_ms;
     l->pause_ms = *reason == '\0' ? 0 : backoff_next_ms(TICK_MS / 2, RETRY_MS_MAX, l->pause_ms);
@@ -93,7 +91,7 @@ static void large_tell(struct letters *l, const struct letters_target *t)
              ". Raise its max.message.bytes from %d to %lld.",
              (long long)first.range.first_offset, SLICE_ARG(t->topic), t->bytes_max,
              (long long)l->large_bytes);
-    reason_set(l, reason, false);
+    reason_set(l, reason);
 }
 
 /* --- Commands --- */
@@ -210,9 +208,6 @@ static void letters_worked(struct letters *l)
 
 static void batch_stored(struct letters *l)
 {
-    mutex_lock(&l->office->lock);
-    l->written += l->batch.count;
-    mutex_unlock(&l->office->lock);
     l->sequence += l->batch.count;
     FOR_EACH (range, l->batch.ranges.items, l->batch.ranges.count) {
         ranges_erase(&l->todo, range->first_offset, range->end_offset);
@@ -220,7 +215,7 @@ static void batch_stored(struct letters *l)
     }
     batch_drop(l);
     if (l->large.count == 0)
-        reason_set(l, "", false);
+        reason_set(l, "");
     l->retry_ms = 0;
 }
 
@@ -239,7 +234,7 @@ static void answered(void *arg, const struct store_shares_response *out)
         snprintf(reason, sizeof(reason),
                  "Partition %d of the topic for dead letters has not stored them: " SLICE_FMT ".",
                  l->in.partition, SLICE_ARG(cause));
-        reason_set(l, reason, true);
+        reason_set(l, reason);
         if (!error_is_retriable(err))
             batch_give_up(l);
     }
@@ -254,7 +249,7 @@ static void built(void *arg)
     if (l->build_err != ERR_NONE) {
         snprintf(reason, sizeof(reason), "A record cannot be read for its copy: %s.",
                  state_error_text(l->build_err));
-        reason_set(l, reason, true);
+        reason_set(l, reason);
         batch_drop(l);
     } else if (l->batch.too_large) {
         struct span span = {.range = l->batch.ranges.items[0]};
@@ -336,7 +331,7 @@ static void letters_skip(struct letters *l)
         ranges_erase(&l->todo, s.range.first_offset, s.range.end_offset);
         l->archived(l->arg, s.range.first_offset, s.range.end_offset);
     }
-    reason_set(l, "", false);
+    reason_set(l, "");
     list_remove(&l->link);
 }
 
@@ -361,7 +356,7 @@ static void letters_run(struct letters *l, const struct image *img) ON(NET)
     else if (t.way == LETTERS_NONE)
         letters_skip(l);
     else
-        reason_set(l, t.reason, t.way == LETTERS_WAIT);
+        reason_set(l, t.reason);
 }
 
 struct letters *letters_new(struct letters_office *o, const struct state_key *key,
@@ -402,8 +397,6 @@ void letters_take(struct letters *l, struct ranges *archiving)
 void letters_figures(struct letters *l, struct claim_figures *out)
 {
     mutex_lock(&l->office->lock);
-    out->letters_written = l->written;
-    out->letters_failed = l->failed;
     memcpy(out->letters_wait, l->reason, sizeof(out->letters_wait));
     mutex_unlock(&l->office->lock);
 }

@@ -69,8 +69,6 @@ void claim_close(struct claim *c);
 #define CLAIM_REASON_SIZE 400
 
 struct claim_figures {
-    int64_t letters_written; /* under this claim */
-    int64_t letters_failed;  /* tries that failed */
     /* What updates or dead letters wait for, as a sentence; "": nothing has failed. */
     char state_waits[CLAIM_REASON_SIZE];
     char letters_wait[CLAIM_REASON_SIZE];
