@@ -1,4 +1,4 @@
-/* How a feature attaches to a node: it fills a struct subsystem, and has a row in subsystems.def. */
+/* How a feature attaches to a node: by a struct subsystem, and a row in subsystems.def. */
 #pragma once
 
 #include "broker/core/config/config.h"
