@@ -57,7 +57,7 @@ def test_each_log_line_keeps_its_level_component_words_and_keys():
 
 def test_the_name_of_each_metric_is_still_in_the_program():
     """This reaches the metrics that only a feature in use has."""
-    before, today = (set(re.findall(rb"\0((?:millrace|kafka)_[a-z_]+)(?=\0)",
+    before, today = (set(re.findall(rb"((?:millrace|kafka)_[a-z_]+)(?=\0)",
                                     pathlib.Path(program).read_bytes()))
                      for program in (server(LAST), BINARY))
     written = "".join(source for _, source in released_sources()).encode()
