@@ -1,12 +1,7 @@
 /* Decides which brokers get which partitions. */
-#include <errno.h>
-#include <stdio.h>
-
 #include "cli/admin/move.h"
 #include "proto/base/ids.h"
-#include "proto/base/json.h"
-
-#define PLAN_BYTES_MAX (64 << 20)
+#include "proto/text/text_file.h"
 
 static void targets_new(struct cluster *c, struct plan *plan)
 {
@@ -67,24 +62,6 @@ static int spread(struct cluster *c, const struct args *a, struct plan *plan)
 }
 
 /* --- by --plan: the file of kafka-reassign-partitions --- */
-
-static int file_read(struct cluster *c, const char *path, struct slice *out)
-{
-    struct buffer b = {0};
-    FILE *file = fopen(path, "re");
-    size_t size = 1;
-    if (file == NULL)
-        return say(STATUS_USAGE, "cannot read %s: %s", path, strerror(errno));
-    while (size > 0 && b.size <= PLAN_BYTES_MAX) {
-        size = fread(buffer_reserve(&b, BUFSIZ), 1, BUFSIZ, file);
-        b.size += size;
-    }
-    const char *problem = ferror(file) ? strerror(errno) : size > 0 ? "it is too large" : NULL;
-    fclose(file);
-    *out = arena_copy(&c->arena, buffer_slice(&b));
-    buffer_deinit(&b);
-    return problem == NULL ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, problem);
-}
 
 /* Returns -1 unless it is a list whose items are all of this kind. */
 static int32_t count_of(const struct json *list, enum json_kind kind)
@@ -161,12 +138,16 @@ static int entries_take(struct cluster *c, const struct entry *entries, int32_t 
 
 static int from_file(struct cluster *c, const char *path, struct plan *plan)
 {
-    struct slice text = SLICE_NULL;
-    int status = file_read(c, path, &text);
-    if (status != STATUS_DONE)
-        return status;
-    const struct json *all = json_read(&c->arena, text);
-    const struct json *list = all != NULL ? json_get(all, "partitions") : NULL;
+    struct buffer text;
+    const struct json *all = NULL;
+    const char *error = text_file_read(path, &text);
+    if (error == NULL)
+        error = text_json(&c->arena, arena_copy(&c->arena, buffer_slice(&text)), &all);
+    buffer_deinit(&text);
+    if (error != NULL)
+        return say_unread(path, error);
+    const struct json *list = json_get(all, "partitions");
+    int status = STATUS_DONE;
     int32_t count = count_of(list, JSON_MAP), i = 0;
     if (count < 1)
         return say(STATUS_USAGE,

@@ -6,10 +6,10 @@
 #include <stdio.h>
 
 #include "broker/core/access/sasl/jaas_file.h"
-#include "broker/core/config/properties.h"
 #include "broker/core/config/providers.h"
 #include "cli/output/say.h"
 #include "proto/client/aliases.h"
+#include "proto/text/properties.h"
 
 /* Settings whose value is one of some words, in any letter case. Their readers take any other
  * word for the safest one. */
@@ -212,33 +212,13 @@ static bool is_of_librdkafka(const char *key)
     return strcmp(key, "sasl.username") == 0 || strcmp(key, "sasl.password") == 0;
 }
 
-static int parse(struct settings *s, const char *path, struct slice bytes)
-{
-    struct properties file;
-    struct property p;
-    int rc = 0;
-    const char *error = properties_open(&file, bytes);
-    file.may_be_literal = is_of_librdkafka;
-    while (error == NULL && (rc = properties_next(&file, &p)) > 0) {
-        settings_put(s, p.key, p.value);
-        free(p.key);
-        free(p.value);
-    }
-    properties_close(&file);
-    if (error != NULL)
-        return say(STATUS_USAGE, "%s: %s", path, error);
-    if (rc < 0)
-        return say(STATUS_USAGE, "%s, line %d: \\u needs four hexadecimal digits", path, p.line);
-    return STATUS_DONE;
-}
-
 int settings_read(struct settings *s, const char *path)
 {
-    struct buffer bytes;
-    const char *error = config_file_read(path, &bytes);
-    int status = error != NULL ? say(STATUS_USAGE, "cannot read %s: %s", path, error)
-                               : parse(s, path, buffer_slice(&bytes));
-    buffer_deinit(&bytes);
+    struct properties file = {.may_be_literal = is_of_librdkafka};
+    int status = say_unread(path, properties_read(&file, path));
+    FOR_EACH (it, file.list.items, file.list.count)
+        settings_put(s, it->key, it->value);
+    properties_deinit(&file);
     return status;
 }
 

@@ -2,10 +2,10 @@
  * partition. */
 #include <ctype.h>
 
-#include "broker/core/config/properties.h"
 #include "cli/kafka_tools/groups.h"
 #include "cli/kafka_tools/print.h"
 #include "proto/base/clock.h"
+#include "proto/text/text_file.h"
 
 #define WAYS "to-earliest to-latest to-current to-offset to-datetime by-duration shift-by from-file"
 
@@ -49,18 +49,6 @@ static bool duration_read(const char *text, int64_t *ms)
     return any && *text == '\0';
 }
 
-static int file_read(const char *path, struct buffer *out)
-{
-    struct buffer bytes;
-    const char *error = config_file_read(path, &bytes);
-    if (error == NULL)
-        error = text_decode(buffer_slice(&bytes), out);
-    for (size_t i = 0; i + 1 < out->size; i++) /* a CR alone ends a line, too */
-        out->data[i] = out->data[i] == '\r' && out->data[i + 1] != '\n' ? '\n' : out->data[i];
-    buffer_deinit(&bytes);
-    return error == NULL ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, error);
-}
-
 static int way_read(struct reset *r)
 {
     struct call *t = r->call;
@@ -96,7 +84,8 @@ static int way_read(struct reset *r)
                    date);
     if (date != NULL)
         r->position = range.from;
-    return call_has(t, "from-file") ? file_read(call_value(t, "from-file"), &r->file) : STATUS_DONE;
+    const char *path = call_value(t, "from-file");
+    return path != NULL ? say_unread(path, text_file_read(path, &r->file)) : STATUS_DONE;
 }
 
 /* --- the plan --- */
@@ -113,7 +102,7 @@ static int lines_take(const struct reset *r, struct group *plan)
 {
     struct slice rest = buffer_slice(&r->file), line;
     int columns = 0;
-    for (int number = 1; slice_next(&rest, '\n', &line); number++) {
+    for (int number = 1; text_next_line(&rest, &line); number++) {
         struct slice cells[5];
         int64_t partition, offset;
         int count = 0;

@@ -2,8 +2,8 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "broker/core/config/properties.h"
 #include "cli/kafka_tools/tool.h"
+#include "proto/text/properties.h"
 
 static const struct tool_option EVERYWHERE[] = {
     {"bootstrap-server broker-list", ONE, NULL},
@@ -246,23 +246,12 @@ bool pairs_is_true(const struct pairs *p, const char *key, bool absent)
 
 int pairs_read(struct call *t, struct pairs *p, const char *path)
 {
-    struct buffer bytes;
     struct properties file = {0};
-    struct property next;
-    int rc = 0;
-    const char *error = config_file_read(path, &bytes);
-    if (error == NULL)
-        error = properties_open(&file, buffer_slice(&bytes));
-    while (error == NULL && (rc = properties_next(&file, &next)) > 0) {
-        pairs_put(t, p, slice_from_text(next.key), slice_from_text(next.value));
-        free(next.key);
-        free(next.value);
-    }
-    properties_close(&file);
-    buffer_deinit(&bytes);
-    if (rc < 0)
-        error = "\\u needs four hexadecimal digits";
-    return error == NULL ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, error);
+    int status = say_unread(path, properties_read(&file, path));
+    FOR_EACH (it, file.list.items, file.list.count)
+        pairs_put(t, p, slice_from_text(it->key), slice_from_text(it->value));
+    properties_deinit(&file);
+    return status;
 }
 
 int pairs_gather(struct call *t, struct pairs *p, const char *file_option, const char *option,

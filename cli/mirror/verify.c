@@ -1,11 +1,11 @@
 /* millrace mirror verify: reads both clusters as a client, and compares them. */
-#include <errno.h>
 
 #include "cli/commands.h"
 #include "cli/mirror/compare.h"
 #include "cli/output/table.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
+#include "proto/text/text_file.h"
 
 #define CATCH_UP_MS 10000
 
@@ -23,26 +23,22 @@ static struct slice earlier_key(struct arena *arena, struct slice topic, struct 
 static int earlier_read(struct verifying *v, const char *path)
 {
     struct arena *arena = &v->sides.here->arena;
-    FILE *file = fopen(path, "re");
-    char *text = NULL;
-    size_t capacity = 0;
-    int status = STATUS_DONE;
-    if (file == NULL)
-        return say(STATUS_USAGE, "cannot read %s: %s", path, strerror(errno));
-    while (status == STATUS_DONE && getline(&text, &capacity, file) > 0) {
-        const struct json *line = json_read(arena, slice_from_text(text));
+    struct buffer file;
+    const char *error = text_file_read(path, &file);
+    struct slice rest = buffer_slice(&file), text;
+    for (int number = 1; error == NULL && text_next_line(&rest, &text); number++) {
+        const struct json *line = json_read(arena, text);
         const struct json *topic = line != NULL ? json_get(line, "topic") : NULL;
         const struct json *partition = topic != NULL ? json_get(line, "partition") : NULL;
         const struct json *to = partition != NULL ? json_get(line, "equal_to") : NULL;
-        if (line == NULL)
-            status = say(STATUS_USAGE, "%s is not the output of mirror verify --json", path);
+        if (line == NULL && !slice_is_blank(text))
+            error = text_problem_at(number, "it is not the output of mirror verify --json");
         else if (to != NULL && to->kind == JSON_NUMBER && to->text.data[0] != '-')
             map_put(&v->earlier, earlier_key(arena, topic->text, partition->text),
                     (void *)(uintptr_t)(strtoll((const char *)to->text.data, NULL, 10) + 1ULL));
     }
-    free(text);
-    fclose(file);
-    return status;
+    buffer_deinit(&file);
+    return say_unread(path, error);
 }
 
 static void report(struct verifying *v, const struct comparing *w)

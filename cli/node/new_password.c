@@ -10,9 +10,9 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "broker/core/config/properties.h"
 #include "coord/image/image_access.h"
 #include "proto/base/rng.h"
+#include "proto/text/text_file.h"
 
 #define PASSWORD_MAX 1024
 
@@ -36,8 +36,7 @@ static bool read_line(char line[PASSWORD_MAX])
     snprintf(line, PASSWORD_MAX, SLICE_FMT, SLICE_ARG(text));
     line[strcspn(line, "\r\n")] = '\0';
     OPENSSL_cleanse(bytes, size);
-    OPENSSL_cleanse(decoded.data, decoded.size);
-    buffer_deinit(&decoded);
+    text_wipe(&decoded);
     return size > 0 && strlen(line) <= PASSWORD_MAX - 2;
 }
 

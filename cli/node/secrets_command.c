@@ -16,13 +16,13 @@
 #include <unistd.h>
 
 #include "broker/core/access/users/scram_keys.h"
-#include "broker/core/config/properties.h"
 #include "cli/commands.h"
 #include "cli/node/certificate.h"
 #include "coord/image/image_access.h"
 #include "proto/base/base64.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
+#include "proto/text/properties.h"
 #include "replication/log/files/fs.h"
 
 #define PASSWORD_BYTES_MAX 1024

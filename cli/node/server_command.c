@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "broker/core/access/oauth/token_source.h"
-#include "broker/core/config/properties.h"
 #include "broker/core/requests/descriptors.h"
 #include "broker/handlers/records/read_replica.h"
 #include "broker/node.h"
@@ -19,6 +18,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log_format.h"
 #include "proto/base/log_levels.h"
+#include "proto/text/properties.h"
 
 /* It is static, so that LeakSanitizer accepts memory that is kept until the end. */
 static struct node node;

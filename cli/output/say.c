@@ -36,6 +36,11 @@ int say(enum status status, const char *fmt, ...)
     return (int)status;
 }
 
+int say_unread(const char *path, const char *error)
+{
+    return error == NULL ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, error);
+}
+
 static enum status status_of(int16_t error_code)
 {
     switch (error_code) {

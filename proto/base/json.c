@@ -241,12 +241,19 @@ static struct json *read_value(struct reader *r, int depth)
     return out;
 }
 
-struct json *json_read(struct arena *arena, struct slice text)
+struct json *json_read_until(struct arena *arena, struct slice text, size_t *stop)
 {
     struct reader r = {.arena = arena, .at = text.data, .end = text.data + text.size};
     struct json *out = read_value(&r, 0);
-    skip_blanks(&r);
+    if (out != NULL)
+        skip_blanks(&r);
+    *stop = (size_t)(r.at - text.data);
     return r.at == r.end ? out : NULL;
+}
+
+struct json *json_read(struct arena *arena, struct slice text)
+{
+    return json_read_until(arena, text, &(size_t){0});
 }
 
 const struct json *json_get(const struct json *map, const char *key)

@@ -34,5 +34,7 @@ struct json {
 /* Reads one value and nothing behind it. The result is in the arena, or points into `text`. Returns
  * NULL if it is no JSON, if it is nested deeper than 32, or if the arena's limit is reached. */
 struct json *json_read(struct arena *arena, struct slice text);
+/* The same. *stop is the position of the byte at which it gave up. */
+struct json *json_read_until(struct arena *arena, struct slice text, size_t *stop);
 /* The value of a key, or NULL. */
 const struct json *json_get(const struct json *map, const char *key);

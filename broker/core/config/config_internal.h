@@ -2,7 +2,6 @@
 #pragma once
 
 #include "broker/core/config/config.h"
-#include "broker/core/config/properties.h"
 #include "broker/core/config/providers.h"
 
 /* One name of a setting. */

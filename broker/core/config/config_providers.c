@@ -14,8 +14,9 @@
 #include <stdlib.h>
 
 #include "broker/core/config/config_internal.h"
-#include "broker/core/config/properties.h"
 #include "proto/base/logging.h"
+#include "proto/text/properties.h"
+#include "proto/text/text_file.h"
 
 static const char PREFIX[] = "config.providers";
 
@@ -46,44 +47,26 @@ static const char *from_environment(const struct variable *v, struct buffer *out
 static const char *from_file(const struct variable *v, struct buffer *out)
 {
     char *path = slice_to_text(v->path);
-    struct buffer bytes;
-    struct properties p;
-    struct property next;
-    const char *error = path != NULL ? config_file_read(path, &bytes) : "it names no file";
+    struct properties p = {0};
+    const char *error = path != NULL ? properties_read(&p, path) : "it names no file";
+    struct slice value = SLICE_NULL;
+    FOR_EACH (it, p.list.items, p.list.count)
+        if (slice_equals_text(v->key, it->key))
+            value = slice_from_text(it->value);
+    buffer_append_slice(out, value);
+    error = !slice_is_null(value) ? NULL : error != NULL ? error : "the file has no such key";
+    properties_deinit(&p);
     free(path);
-    if (error == NULL) {
-        error = properties_open(&p, buffer_slice(&bytes));
-        buffer_deinit(&bytes);
-    }
-    if (error != NULL)
-        return error;
-    error = "the file has no such key";
-    while (properties_next(&p, &next) > 0) {
-        if (slice_equals_text(v->key, next.key)) {
-            buffer_clear(out);
-            buffer_append_slice(out, slice_from_text(next.value));
-            error = NULL;
-        }
-        free(next.key);
-        free(next.value);
-    }
-    properties_close(&p);
     return error;
 }
 
 static const char *from_folder(const struct variable *v, struct buffer *out)
 {
     char path[4096];
-    struct buffer bytes;
     if (slice_is_null(v->path) || memchr(v->key.data, '/', v->key.size) != NULL)
         return "it has to be a folder, a colon and the name of a file there";
     snprintf(path, sizeof(path), SLICE_FMT "/" SLICE_FMT, SLICE_ARG(v->path), SLICE_ARG(v->key));
-    const char *error = config_file_read(path, &bytes);
-    if (error == NULL) {
-        error = text_decode(buffer_slice(&bytes), out);
-        buffer_deinit(&bytes);
-    }
-    return error;
+    return text_file_read(path, out);
 }
 
 /* --- Providers --- */

@@ -6,10 +6,9 @@
 
 #include "broker/core/config/config_foreign.h"
 #include "broker/core/config/config_internal.h"
-#include "broker/core/config/properties.h"
 #include "proto/base/logging.h"
-
-#define FILE_BYTES_MAX (4 << 20) /* certificates may be in it */
+#include "proto/text/properties.h"
+#include "proto/text/text_file.h"
 
 /* Text that is copied from a web page has no-break spaces, which look like blanks. */
 static void breaks_allow(struct buffer *text)
@@ -62,56 +61,24 @@ int config_set(struct config *c, const char *assignment)
 
 /* --- Files --- */
 
-const char *config_file_read(const char *path, struct buffer *out)
-{
-    *out = (struct buffer){0};
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return strerror(errno);
-    size_t size = fread(buffer_reserve(out, FILE_BYTES_MAX), 1, FILE_BYTES_MAX, file);
-    const char *error = ferror(file) ? strerror(errno) : NULL;
-    out->size = size;
-    if (error == NULL && size == FILE_BYTES_MAX)
-        error = "it is larger than 4 MiB";
-    fclose(file);
-    if (error != NULL)
-        buffer_deinit(out);
-    return error;
-}
-
-static int refuse_file(const char *path, const char *error)
-{
-    LOG_ERROR("cannot read the configuration", "file=%s error=\"%s\"", path, error);
-    return -EINVAL;
-}
-
 int config_read_file(struct config *c, const char *path)
 {
-    struct buffer bytes;
-    struct properties p;
-    struct property next;
-    const char *error = config_file_read(path, &bytes);
-    if (error != NULL)
-        return refuse_file(path, error);
-    error = properties_open(&p, buffer_slice(&bytes));
-    buffer_deinit(&bytes);
-    if (error != NULL)
-        return refuse_file(path, error);
-    int rc;
-    while ((rc = properties_next(&p, &next)) > 0) {
-        char where[300];
-        snprintf(where, sizeof(where), "%.250s:%d", path, next.line);
-        give(c, next.key, next.value, where);
-        free(next.key);
-        free(next.value);
-    }
-    properties_close(&p);
-    if (rc < 0)
+    struct properties p = {0};
+    const char *error = properties_read(&p, path);
+    if (p.wrong_line > 0)
         LOG_ERROR("bad setting",
                   "where=%s:%d right=\"four hexadecimal digits after \\u, or "
                   "\\\\ for a backslash\"",
-                  path, next.line);
-    return rc;
+                  path, p.wrong_line);
+    else if (error != NULL)
+        LOG_ERROR("cannot read the configuration", "file=%s error=\"%s\"", path, error);
+    FOR_EACH (it, p.list.items, p.list.count) {
+        char where[300];
+        snprintf(where, sizeof(where), "%.250s:%d", path, it->line);
+        give(c, it->key, it->value, where);
+    }
+    properties_deinit(&p);
+    return error == NULL ? 0 : -EINVAL;
 }
 
 /* --- Environment --- */

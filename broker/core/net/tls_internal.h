@@ -60,6 +60,8 @@ struct tls_stamps tls_stamps_read(const struct tls *t);
 void tls_renew_start(struct tls *t);
 void tls_renew_stop(struct tls *t);
 
+/* Makes a file's bytes PEM as OpenSSL wants it. Returns NULL, or what is wrong. */
+const char *tls_pem_decode(struct slice bytes, struct buffer *out) MUST_CHECK;
 /* From now on `trusted` refuses the certificates that the file lists. Returns NULL, or what is
  * wrong with the file. */
 const char *tls_revoked_read(X509_STORE *trusted, const char *path) MUST_CHECK;

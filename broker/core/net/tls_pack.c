@@ -1,17 +1,13 @@
 /* Reads certificates and keys from PEM and PKCS12. */
-#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <openssl/x509v3.h>
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/core/config/properties.h"
 #include "broker/core/net/tls_internal.h"
-
-#define FILE_BYTES_MAX (4 << 20)
+#include "proto/text/text_file.h"
 
 static const char JKS_START[] = "\xfe\xed\xfe\xed", JCEKS_START[] = "\xce\xce\xce\xce";
 static const char KEY_END[] = "PRIVATE KEY-----";
@@ -210,35 +206,22 @@ static const char *pack_read(struct tls_pack *p, struct slice bytes, const char 
         return "it is a JKS store: convert it with keytool -importkeystore -deststoretype pkcs12";
     if (bytes.size > 0 && bytes.data[0] == 0x30) /* DER, so it is PKCS12 */
         return store_read(p, bytes, store_password);
-    /* Editors may add a byte order mark, which PEM does not allow. */
-    struct buffer text, lines = {0};
-    const char *error = text_decode(bytes, &text);
-    if (error == NULL) {
-        buffer_reserve(&lines, 2 * text.size + 1); /* no copy of the key is left behind */
-        pem_lines(buffer_slice(&text), &lines);
+    struct buffer lines;
+    const char *error = tls_pem_decode(bytes, &lines);
+    if (error == NULL)
         error = pem_read(p, buffer_slice(&lines), key_password);
-    }
-    OPENSSL_cleanse(text.data, text.size);
-    OPENSSL_cleanse(lines.data, lines.size);
-    buffer_deinit(&text);
-    buffer_deinit(&lines);
+    text_wipe(&lines);
     return error;
 }
 
 const char *tls_pack_from_file(struct tls_pack *p, const char *path, const char *store_password,
                                const char *key_password)
 {
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return strerror(errno);
-    uint8_t *bytes = mem_alloc(FILE_BYTES_MAX);
-    size_t size = fread(bytes, 1, FILE_BYTES_MAX, file);
-    const char *error = ferror(file) ? strerror(errno) : NULL;
-    fclose(file);
+    struct buffer bytes;
+    const char *error = text_file_bytes(path, &bytes);
     if (error == NULL)
-        error = pack_read(p, slice_of(bytes, size), store_password, key_password);
-    OPENSSL_cleanse(bytes, size);
-    free(bytes);
+        error = pack_read(p, buffer_slice(&bytes), store_password, key_password);
+    text_wipe(&bytes);
     return error;
 }
 
@@ -247,7 +230,7 @@ const char *tls_pack_from_file(struct tls_pack *p, const char *path, const char 
 static char *lines_of(const char *text)
 {
     char *out = mem_strdup(text), *to = out;
-    bool in_mark = false, has_lines = strchr(text, '\n') != NULL || strstr(text, "\\n") != NULL;
+    bool in_mark = false, has_lines = strpbrk(text, "\r\n") != NULL || strstr(text, "\\n") != NULL;
     for (const char *from = text; *from != '\0'; from++) {
         bool end = from[0] == '\\' && from[1] == 'n';
         if (strncmp(from, "-----", 5) == 0) {
@@ -261,6 +244,22 @@ static char *lines_of(const char *text)
     }
     *to = '\0';
     return out;
+}
+
+const char *tls_pem_decode(struct slice bytes, struct buffer *out)
+{
+    struct buffer text;
+    const char *error = text_decode(bytes, &text);
+    *out = (struct buffer){0};
+    if (error != NULL)
+        return error;
+    char *lines = lines_of((const char *)text.data);
+    buffer_reserve(out, 2 * text.size + 1); /* no copy of the key is left behind */
+    pem_lines(slice_from_text(lines), out);
+    OPENSSL_cleanse(lines, strlen(lines));
+    free(lines);
+    text_wipe(&text);
+    return NULL;
 }
 
 const char *tls_pack_from_text(struct tls_pack *p, const char *certificates, const char *key,

@@ -9,6 +9,7 @@
 #include <openssl/pem.h>
 
 #include "broker/core/net/tls_internal.h"
+#include "proto/text/text_file.h"
 
 static bool is_revoked(X509_STORE_CTX *check, X509 *certificate)
 {
@@ -88,9 +89,17 @@ static const char *lists_read(X509_STORE *trusted, BIO *in)
 
 const char *tls_revoked_read(X509_STORE *trusted, const char *path)
 {
-    BIO *in = BIO_new_file(path, "rb");
-    const char *error = in != NULL ? lists_read(trusted, in) : "it cannot be opened";
+    struct buffer bytes, pem;
+    const char *error = text_file_bytes(path, &bytes);
+    if (error != NULL)
+        return error;
+    bool is_text = tls_pem_decode(buffer_slice(&bytes), &pem) == NULL; /* DER has zeros */
+    struct slice lists = buffer_slice(is_text ? &pem : &bytes);
+    BIO *in = BIO_new_mem_buf(lists.data, (int)lists.size);
+    error = lists_read(trusted, in);
     BIO_free(in);
+    buffer_deinit(&pem);
+    buffer_deinit(&bytes);
     X509_STORE_set_check_revocation(trusted, chain_check);
     return error;
 }

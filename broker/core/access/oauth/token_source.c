@@ -4,12 +4,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "broker/core/config/config_internal.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
-#include "proto/base/json.h"
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
+#include "proto/text/text_file.h"
 
 #define FETCH_EVERY_MS 10000 /* tokens with unknown keys cause at most one fetch in this time */
 #define RETRY_MS_MIN   100
@@ -38,9 +37,9 @@ static struct token_keys *keys_read(struct slice bytes, const char **error)
     struct token_keys *keys = *error == NULL ? token_keys_read(buffer_slice(&text)) : NULL;
     arena_init(&arena, 0);
     if (keys == NULL && *error == NULL)
-        *error = json_read(&arena, buffer_slice(&text)) == NULL
-                     ? "it is not valid JSON"
-                     : "there is no key for signatures in it";
+        *error = text_json(&arena, buffer_slice(&text), &(const struct json *){NULL});
+    if (keys == NULL && *error == NULL)
+        *error = "there is no key for signatures in it";
     arena_deinit(&arena);
     buffer_deinit(&text);
     return keys;
@@ -73,7 +72,7 @@ static void file_read(struct token_source *s) HOLDS(s->lock)
         now.st_mtim.tv_sec == s->changed.tv_sec && now.st_mtim.tv_nsec == s->changed.tv_nsec;
     if (s->keys != NULL && (!there || same))
         return;
-    const char *error = config_file_read(s->path, &text);
+    const char *error = text_file_bytes(s->path, &text);
     s->changed = now.st_mtim; /* a file that makes no sense is read once */
     (void)keys_take(s, buffer_slice(&text), error);
     buffer_deinit(&text);

@@ -1,9 +1,9 @@
 /* Finds and reads the JAAS file of a JVM. */
 #include "broker/core/access/sasl/jaas_file.h"
 
-#include <openssl/crypto.h>
+#include <stdlib.h>
 
-#include "broker/core/config/properties.h"
+#include "proto/text/text_file.h"
 
 char *jaas_file_path(void)
 {
@@ -26,18 +26,11 @@ char *jaas_file_path(void)
 const char *jaas_file_read(struct jaas *j, const char *path, const char *section,
                            const char *module)
 {
-    struct buffer bytes, text = {0};
+    struct buffer text;
     *j = (struct jaas){0};
-    const char *error = config_file_read(path, &bytes);
+    const char *error = text_file_read(path, &text);
     if (error == NULL)
-        error = text_decode(buffer_slice(&bytes), &text);
-    if (error == NULL) {
-        buffer_append(&text, "", 1);
         error = jaas_read_section(j, (const char *)text.data, section, module);
-        OPENSSL_cleanse(bytes.data, bytes.size);
-        OPENSSL_cleanse(text.data, text.size);
-    }
-    buffer_deinit(&bytes);
-    buffer_deinit(&text);
+    text_wipe(&text);
     return error;
 }

@@ -8,14 +8,11 @@
 #include <unistd.h>
 
 #include "broker/core/access/sasl/jaas.h"
-#include "broker/core/config/properties.h"
 #include "broker/core/config/providers.h"
 #include "broker/core/net/tls.h"
 #include "proto/client/aliases.h"
-
-struct file {
-    VEC(struct property) list;
-};
+#include "proto/text/properties.h"
+#include "proto/text/text_file.h"
 
 static const enum config_key SSL_KEYS[] = {
     CONFIG_SSL_KEYSTORE, CONFIG_SSL_KEYSTORE_PASSWORD,   CONFIG_SSL_CHAIN,
@@ -27,14 +24,14 @@ static const enum config_key SSL_KEYS[] = {
 /* The last value counts. NULL: there is none. */
 static const char *file_find(const void *file, const char *key)
 {
-    const struct file *f = file;
+    const struct properties *f = file;
     for (size_t i = f->list.count; i > 0; i--)
         if (strcmp(aliases_java_name(f->list.items[i - 1].key), key) == 0)
             return f->list.items[i - 1].value;
     return NULL;
 }
 
-static char *file_copy(const struct file *f, const char *key)
+static char *file_copy(const struct properties *f, const char *key)
 {
     const char *value = file_find(f, key);
     return value != NULL && *value != '\0' ? mem_strdup(value) : NULL;
@@ -45,7 +42,7 @@ static bool is_of_librdkafka(const char *key)
     return strcmp(key, "sasl.username") == 0 || strcmp(key, "sasl.password") == 0;
 }
 
-static const char *file_fill_in(struct file *f)
+static const char *file_fill_in(struct properties *f)
 {
     const char *error = NULL;
     for (size_t i = 0; error == NULL && i < f->list.count; i++) {
@@ -65,36 +62,24 @@ static const char *file_fill_in(struct file *f)
     return error;
 }
 
-static const char *file_read(struct file *f, const char *path)
+static const char *file_read(struct properties *f, const char *path)
 {
-    struct buffer bytes = {0};
-    struct properties text = {0};
-    struct property p;
-    int rc = 0;
-    const char *error = config_file_read(path, &bytes);
-    if (error == NULL)
-        error = properties_open(&text, buffer_slice(&bytes));
-    text.may_be_literal = is_of_librdkafka;
-    while (error == NULL && (rc = properties_next(&text, &p)) > 0)
-        vec_push(&f->list, p);
-    properties_close(&text);
-    buffer_deinit(&bytes);
-    if (rc < 0)
-        return "\\u needs four hexadecimal digits";
+    f->may_be_literal = is_of_librdkafka;
+    const char *error = properties_read(f, path);
     return error != NULL ? error : file_fill_in(f);
 }
 
 static char *text_of_file(const char *path, const char **error)
 {
     struct buffer bytes = {0};
-    const char *why = config_file_read(path, &bytes);
+    const char *why = text_file_read(path, &bytes);
     char *text = slice_to_text(buffer_slice(&bytes));
     buffer_deinit(&bytes);
     *error = why != NULL ? why : *error;
     return text;
 }
 
-static bool tls_read(struct source_login *l, const struct file *f, struct buffer *why)
+static bool tls_read(struct source_login *l, const struct properties *f, struct buffer *why)
 {
     char **texts = l->ssl.texts;
     const char *key_path = file_find(f, "ssl.key.location"), *error = NULL;
@@ -128,7 +113,7 @@ static const char *jaas_take(struct source_login *l, const char *line)
     return error;
 }
 
-static bool sasl_read(struct source_login *l, const struct file *f, struct buffer *why)
+static bool sasl_read(struct source_login *l, const struct properties *f, struct buffer *why)
 {
     const char *line = file_find(f, "sasl.jaas.config"), *error = NULL;
     const char *mechanism = file_find(f, "sasl.mechanism");
@@ -156,7 +141,7 @@ static bool has_address(const char *list, struct slice address)
     return false;
 }
 
-static bool take(struct source_login *l, const struct file *f, const char *addresses,
+static bool take(struct source_login *l, const struct properties *f, const char *addresses,
                  struct buffer *why)
 {
     const char *protocol = file_find(f, "security.protocol");
@@ -191,7 +176,7 @@ struct source_login *source_login_read(const char *dir, const char *name, const 
                                        struct buffer *why)
 {
     struct buffer path = {0};
-    struct file f = {0};
+    struct properties f = {0};
     if (!is_file_name(name)) {
         buffer_printf(why, "a mirror's name may have letters, digits, '.', '_' and '-'");
         return NULL;

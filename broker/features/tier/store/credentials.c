@@ -1,6 +1,7 @@
 /* Finds keys, and renews them. */
 #include "broker/features/tier/store/credentials.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
 #include <time.h>
@@ -12,6 +13,7 @@
 #include "proto/base/json.h"
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
+#include "proto/text/text_file.h"
 
 #define EARLY_MS   (15 * 60000) /* keys are renewed this long before they expire */
 #define REREAD_MS  (5 * 60000)  /* keys that name no end */
@@ -83,10 +85,12 @@ static bool ask(struct credentials *k, struct web_request request, struct buffer
 
 static bool token_read(struct credentials *k, const char *path, struct buffer *out)
 {
-    int err = profile_read_file(path, out);
-    if (err != 0)
-        snprintf(k->failure, sizeof(k->failure), "%.100s: %s", path, strerror(-err));
-    return err == 0;
+    const char *error = text_file_read(path, out);
+    if (error != NULL)
+        snprintf(k->failure, sizeof(k->failure), "%.100s: %s", path, error);
+    while (out->size > 0 && isspace(out->data[out->size - 1]))
+        out->data[--out->size] = '\0';
+    return error == NULL;
 }
 
 static bool from_web_identity(struct credentials *k, struct aws_keys *out)

@@ -1,12 +1,10 @@
 /* Reads AWS's files. */
 #include "broker/features/tier/store/profile.h"
 
-#include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define FILE_BYTES_MAX (1 << 20)
+#include "proto/text/text_file.h"
 
 const char *profile_variable(const char *name)
 {
@@ -14,35 +12,18 @@ const char *profile_variable(const char *name)
     return value != NULL && *value != '\0' ? value : NULL;
 }
 
-int profile_read_file(const char *path, struct buffer *out)
-{
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return -errno;
-    size_t got;
-    while (out->size < FILE_BYTES_MAX &&
-           (got = fread(buffer_reserve(out, 4096), 1, 4096, file)) > 0)
-        out->size += got;
-    int err = ferror(file) ? -errno : out->size >= FILE_BYTES_MAX ? -EFBIG : 0;
-    fclose(file);
-    while (out->size > 0 && isspace(out->data[out->size - 1]))
-        out->size--;
-    *buffer_reserve(out, 1) = '\0';
-    return err;
-}
-
 static struct slice find_in(struct slice text, const char *section, const char *key)
 {
     struct slice line, name, found = SLICE_NULL;
     bool inside = false;
-    while (slice_next(&text, '\n', &line)) {
-        while (line.size > 0 && isspace(line.data[line.size - 1]))
-            line.size--;
+    while (text_next_line(&text, &line)) {
+        line = slice_trim(line);
         if (line.size > 0 && line.data[0] == '[') {
             line = slice_of(line.data + 1, line.size - 1);
             inside = slice_next(&line, ']', &name) && slice_equals_text(name, section);
-        } else if (inside && slice_next(&line, '=', &name) && slice_equals_text(name, key)) {
-            slice_next(&line, '\n', &found);
+        } else if (inside && slice_next(&line, '=', &name) &&
+                   slice_equals_text(slice_trim(name), key)) {
+            found = slice_trim(line);
         }
     }
     return found;
@@ -62,9 +43,9 @@ bool profile_get(const char *key, char *out, size_t size)
         snprintf(usual, sizeof(usual), "%s/.aws/%s", home != NULL ? home : "", FILES[i]);
         snprintf(section, sizeof(section), "%s%s",
                  i == 1 && strcmp(name, "default") != 0 ? "profile " : "", name);
-        if (profile_read_file(path != NULL ? path : usual, &text) == 0)
+        if (text_file_read(path != NULL ? path : usual, &text) == NULL)
             snprintf(out, size, SLICE_FMT, SLICE_ARG(find_in(buffer_slice(&text), section, key)));
-        buffer_deinit(&text);
+        text_wipe(&text);
     }
     return out[0] != '\0';
 }

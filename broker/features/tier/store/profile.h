@@ -8,5 +8,3 @@ const char *profile_variable(const char *name);
 /* Reads the files, and writes the value that the profile AWS_PROFILE has for this key. Returns
  * false and writes "" if there is none. */
 bool profile_get(const char *key, char *out, size_t size);
-/* Reads a small file, without the white space at its end, and adds a NUL. 0 or -errno. */
-int profile_read_file(const char *path, struct buffer *out) MUST_CHECK;

@@ -8,27 +8,25 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "broker/core/config/properties.h"
 #include "proto/base/check.h"
+#include "proto/text/properties.h"
+#include "proto/text/text_file.h"
 
 /* Returns "line key=value|line key=value|", or the reason why the bytes are not text. */
 static char *read_all(const void *bytes, size_t size)
 {
-    struct buffer out = {0};
-    struct properties p;
-    struct property next;
-    const char *error = properties_open(&p, slice_of(bytes, size));
+    struct buffer out = {0}, decoded;
+    struct properties p = {0};
+    const char *error = text_decode(slice_of(bytes, size), &decoded);
     if (error != NULL)
         return slice_to_text(slice_from_text(error));
-    int rc;
-    while ((rc = properties_next(&p, &next)) > 0) {
-        buffer_printf(&out, "%d %s=%s|", next.line, next.key, next.value);
-        free(next.key);
-        free(next.value);
-    }
-    if (rc < 0)
-        buffer_printf(&out, "%d is wrong", next.line);
-    properties_close(&p);
+    error = properties_parse(&p, buffer_slice(&decoded));
+    FOR_EACH (it, p.list.items, p.list.count)
+        buffer_printf(&out, "%d %s=%s|", it->line, it->key, it->value);
+    if (error != NULL)
+        buffer_printf(&out, "%d is wrong", p.wrong_line);
+    properties_deinit(&p);
+    buffer_deinit(&decoded);
     char *text = slice_to_text(buffer_slice(&out));
     buffer_deinit(&out);
     return text;

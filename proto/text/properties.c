@@ -1,47 +1,17 @@
 /* Cuts a properties file into settings, by the rules of java.util.Properties. */
-#include "broker/core/config/properties.h"
+#include "proto/text/properties.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 #include "proto/base/utf8.h"
+#include "proto/text/text_file.h"
 
 static const char ESCAPES[] = "tnrf\\", ESCAPED[] = "\t\n\r\f\\";
 
 static bool is_blank(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\f';
-}
-
-const char *properties_open(struct properties *p, struct slice bytes)
-{
-    *p = (struct properties){.line = 1};
-    return text_decode(bytes, &p->text);
-}
-
-void properties_close(struct properties *p)
-{
-    buffer_deinit(&p->text);
-}
-
-/* Takes one line of the file, without blanks in front. Lines end with \n, \r or both. Returns false
- * at the end of the file. */
-static bool line_next(struct properties *p, struct slice *line)
-{
-    const uint8_t *data = p->text.data;
-    size_t size = p->text.size, at = p->at;
-    if (at >= size)
-        return false;
-    while (at < size && is_blank(data[at]))
-        at++;
-    size_t start = at;
-    while (at < size && data[at] != '\n' && data[at] != '\r')
-        at++;
-    *line = slice_of(data + start, at - start);
-    bool both = at + 1 < size && data[at] == '\r' && data[at + 1] == '\n';
-    p->at = at + 1 + both;
-    p->line++;
-    return true;
 }
 
 /* An odd number of backslashes: the last one is not escaped itself. */
@@ -146,10 +116,9 @@ static int split(const struct properties *p, struct slice line, struct property 
                    has_lone_backslash(written);
     out->value = literal ? slice_to_text(written) : unescape(written);
     if (out->key != NULL && out->value != NULL)
-        return 1;
+        return 0;
     free(out->key);
     free(out->value);
-    out->key = out->value = NULL;
     return -EINVAL;
 }
 
@@ -164,25 +133,50 @@ void properties_escape(struct buffer *out, const char *value)
     }
 }
 
-int properties_next(struct properties *p, struct property *out)
+/* Takes a line without the blanks in front, and counts it. At the end, it is empty. */
+static struct slice line_next(struct slice *rest, int *number)
 {
-    struct buffer whole = {0};
-    struct slice line;
-    *out = (struct property){.line = p->line};
-    bool more = line_next(p, &line);
-    while (more && (line.size == 0 || line.data[0] == '#' || line.data[0] == '!')) {
-        out->line = p->line;
-        more = line_next(p, &line);
-    }
-    if (!more)
-        return 0;
-    while (more && goes_on(line)) {
-        buffer_append(&whole, line.data, line.size - 1);
-        more = line_next(p, &line);
-    }
-    if (more)
+    struct slice line = SLICE("");
+    *number += text_next_line(rest, &line);
+    size_t start = blanks(line, 0);
+    return slice_of(line.data + start, line.size - start);
+}
+
+const char *properties_parse(struct properties *p, struct slice text)
+{
+    for (int number = 0; text.size > 0;) {
+        struct buffer whole = {0};
+        struct slice line = line_next(&text, &number);
+        struct property next = {.line = number};
+        if (line.size == 0 || line.data[0] == '#' || line.data[0] == '!')
+            continue;
+        for (; goes_on(line); line = line_next(&text, &number))
+            buffer_append(&whole, line.data, line.size - 1);
         buffer_append_slice(&whole, line);
-    int rc = split(p, buffer_slice(&whole), out);
-    buffer_deinit(&whole);
-    return rc;
+        p->wrong_line = split(p, buffer_slice(&whole), &next) < 0 ? next.line : 0;
+        text_wipe(&whole);
+        if (p->wrong_line > 0)
+            return text_problem_at(next.line, "\\u needs four hexadecimal digits");
+        vec_push(&p->list, next);
+    }
+    return NULL;
+}
+
+const char *properties_read(struct properties *p, const char *path)
+{
+    struct buffer text;
+    const char *error = text_file_read(path, &text);
+    if (error == NULL)
+        error = properties_parse(p, buffer_slice(&text));
+    text_wipe(&text);
+    return error;
+}
+
+void properties_deinit(struct properties *p)
+{
+    FOR_EACH (it, p->list.items, p->list.count) {
+        free(it->key);
+        free(it->value);
+    }
+    vec_deinit(&p->list);
 }
