@@ -192,8 +192,8 @@ static const struct option WHY_TOPIC[] = {{'p', "partition", "NUMBER", "only thi
 static const struct option MIRROR_CREATE[] = {
     {0, "cluster-id", "ID", "refuse a source that has another cluster id"},
     {0, "source", "HOST:PORT,...", "brokers of the cluster that is copied"},
-    {0, "topics", "REGEX", "only topics whose whole name matches"},
-    {0, "groups", "REGEX", "only groups whose whole name matches"},
+    {0, "topics", "REGEX,...", "only topics whose whole name matches"},
+    {0, "groups", "REGEX,...", "only groups whose whole name matches"},
     {0, "without", "WHAT,...", "do not follow groups, settings, acls or quotas"},
     {'r', "replicas", "COUNT", "of new topics (default: as at the source)"},
     {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
@@ -204,8 +204,8 @@ static const struct option MIRROR_CREATE[] = {
 static const struct option MIRROR_REVERSE[] = {
     {0, "timeout", "MS", "take writes again after this time (default: 30000)"},
     {0, "source", "HOST:PORT,...", "brokers of the other cluster"},
-    {0, "topics", "REGEX", "only topics whose whole name matches"},
-    {0, "groups", "REGEX", "only groups whose whole name matches"},
+    {0, "topics", "REGEX,...", "only topics whose whole name matches"},
+    {0, "groups", "REGEX,...", "only groups whose whole name matches"},
     {0, "consistent", NULL, "keep a point for failover --consistent"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "proto/base/clock.h"
+#include "proto/text/names.h"
 
 #define BODY_COPIES     4 /* the text, its strings, a Kafka request and its frame */
 #define PUBLIC_BODY_MAX 16384
@@ -133,20 +134,10 @@ int32_t argument_number(struct call *c, const char *name, int32_t min, int32_t m
     return (int32_t)argument_whole(c, argument(c, name), min, max);
 }
 
-static int word_find(const char *words, struct slice text)
-{
-    struct slice rest = slice_from_text(words), word;
-    for (int i = 0; slice_next(&rest, ',', &word); i++)
-        if (word.size == text.size &&
-            strncasecmp((const char *)word.data, (const char *)text.data, word.size) == 0)
-            return i;
-    return -1;
-}
-
 int argument_choice(struct call *c, const char *name, const char *words)
 {
     struct slice text = argument_text(c, name);
-    int found = word_find(words, text);
+    int found = names_find_word(words, text);
     if (found < 0 && !slice_is_null(text))
         call_invalid(c, "\"%s\" has to be one of: %s.", name, words);
     return found;
@@ -189,9 +180,9 @@ struct position argument_position(struct call *c, const char *name, bool shifts)
     int64_t number;
     if (text == NULL)
         return (struct position){POSITION_NONE, 0};
-    if (word_find("oldest, earliest, beginning", given) >= 0)
+    if (names_find_word("oldest, earliest, beginning", given) >= 0)
         return (struct position){POSITION_BEGINNING, 0};
-    if (word_find("newest, latest, end", given) >= 0)
+    if (names_find_word("newest, latest, end", given) >= 0)
         return (struct position){POSITION_BEFORE_END, 0};
     if (strncasecmp(text, "time:", 5) == 0)
         return (struct position){POSITION_TIME, time_read(c, name, text + 5)};

@@ -6,11 +6,12 @@
 #include <strings.h>
 
 #include "proto/base/slice.h"
+#include "proto/text/names.h"
 
 static bool is_among(struct slice name, const char *names)
 {
     struct slice rest = slice_from_text(names), one;
-    while (slice_next(&rest, ',', &one)) {
+    while (names_next(&rest, &one)) {
         const uint8_t *port = memchr(one.data, ':', one.size);
         bool any = one.size > 2 && memcmp(one.data, "*.", 2) == 0;
         size_t size = (port != NULL ? (size_t)(port - one.data) : one.size) - any;

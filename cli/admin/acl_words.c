@@ -5,6 +5,7 @@
 
 #include "cli/output/table.h"
 #include "proto/base/json.h"
+#include "proto/text/names.h"
 
 /* Takes DescribeConfigs, describe-configs and DESCRIBE_CONFIGS alike. */
 static bool is_named(struct slice word, const char *name)
@@ -23,8 +24,7 @@ static int operations_add(const struct args *a, struct acl acl, struct acls *out
         vec_push(&out->list, acl);
         return STATUS_DONE;
     }
-    for (struct slice rest = slice_from_text(a->words.items[1]), word;
-         slice_next(&rest, ',', &word);) {
+    for (struct slice rest = slice_from_text(a->words.items[1]), word; names_next(&rest, &word);) {
         for (acl.operation = ACL_ALL; !is_named(word, acl_operation_name(acl.operation));
              acl.operation++)
             if (acl.operation == ACL_TWO_PHASE_COMMIT)

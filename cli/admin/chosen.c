@@ -3,6 +3,7 @@
 
 #include "cli/args.h"
 #include "proto/base/json.h"
+#include "proto/text/names.h"
 
 int numbers_read(struct cluster *c, const char *text, const char *what, int32_t **out,
                  int32_t *count)
@@ -10,13 +11,10 @@ int numbers_read(struct cluster *c, const char *text, const char *what, int32_t 
     int status = STATUS_DONE;
     *out = arena_need(&c->arena, sizeof(**out) * (strlen(text) + 1));
     *count = 0;
-    for (const char *at = text; status == STATUS_DONE; at++) {
-        int size = (int)strcspn(at, ",");
-        struct slice word = arena_printf(&c->arena, "%.*s", size, at);
+    struct slice rest = slice_from_text(text), entry;
+    while (status == STATUS_DONE && names_next(&rest, &entry)) {
+        struct slice word = arena_printf(&c->arena, SLICE_FMT, SLICE_ARG(entry));
         status = word_number((const char *)word.data, INT32_MAX, what, &(*out)[(*count)++]);
-        at += size;
-        if (*at == '\0')
-            break;
     }
     return status;
 }

@@ -2,6 +2,7 @@
 #include "cli/kafka_tools/configs.h"
 
 #include "cli/kafka_tools/print.h"
+#include "proto/text/names.h"
 
 enum { OPERATION_SET, OPERATION_DELETE };
 
@@ -279,7 +280,7 @@ static int changes_read(struct call *t, struct changes *c)
         return STATUS_USAGE;
     for (size_t at = 0; (text = call_next(t, "delete-config", &at)) != NULL;) {
         struct slice rest = slice_from_text(text), key;
-        while (slice_next(&rest, ',', &key))
+        while (names_next(&rest, &key))
             pairs_put(t, &c->deleted, key, SLICE(""));
     }
     return STATUS_DONE;

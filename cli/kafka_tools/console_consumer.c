@@ -11,6 +11,7 @@
 #include "cli/kafka_tools/pattern.h"
 #include "cli/records/member.h"
 #include "proto/base/clock.h"
+#include "proto/text/names.h"
 
 #define WAIT_MS       1000
 #define LOOK_EVERY_MS 5000 /* for new partitions */
@@ -71,7 +72,7 @@ static int partitions_read(struct call *t, struct consumer *c)
 {
     struct slice rest = slice_from_text(call_value(t, "partition")), entry;
     int64_t partition;
-    while (slice_next(&rest, ',', &entry)) {
+    while (names_next(&rest, &entry)) {
         if (!slice_to_number(entry, 0, INT32_MAX, &partition))
             return say(STATUS_USAGE, "there is no partition \"" SLICE_FMT "\"", SLICE_ARG(entry));
         vec_push(&c->partitions, (int32_t)partition);

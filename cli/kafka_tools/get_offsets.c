@@ -3,6 +3,7 @@
 #include "cli/kafka_tools/pattern.h"
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/tool.h"
+#include "proto/text/names.h"
 
 #define SETTLE_MS 10000
 
@@ -60,9 +61,7 @@ static int rules_read(const struct call *t, struct rules *r)
     if (call_one_of(t, "topic-partitions topic", 0) ||
         call_one_of(t, "topic-partitions partitions", 0))
         return STATUS_USAGE;
-    while (slice_next(&rest, ',', &entry)) {
-        if (entry.size == 0 && r->list.count > 0)
-            continue;
+    while (names_next(&rest, &entry)) {
         if (both != NULL)
             slice_next(&entry, ':', &topics);
         if (rule_add(r, topics, entry, both != NULL))

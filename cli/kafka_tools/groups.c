@@ -8,19 +8,10 @@
 
 #include "cli/kafka_tools/print.h"
 #include "proto/base/clock.h"
+#include "proto/text/names.h"
 
 #define STATES "PreparingRebalance,CompletingRebalance,Stable,Dead,Empty,Assigning,Reconciling"
 #define TYPES  "Classic,Consumer"
-
-static bool list_has(const char *list, struct slice wanted)
-{
-    struct slice rest = slice_from_text(list), word;
-    while (slice_next(&rest, ',', &word))
-        if (word.size == wanted.size && word.size > 0 &&
-            strncasecmp((const char *)word.data, (const char *)wanted.data, word.size) == 0)
-            return true;
-    return false;
-}
 
 /* Groups of Kafka Connect, share groups and streams groups are not consumer groups. */
 static bool is_of_consumers(const struct list_groups_group *g)
@@ -73,8 +64,8 @@ static int filter_check(const struct call *t, const char *option, const char *kn
 {
     const char *text = call_value(t, option);
     struct slice rest = text != NULL && *text != '\0' ? slice_from_text(text) : SLICE_NULL, word;
-    while (slice_next(&rest, ',', &word))
-        if (!list_has(known, word))
+    while (names_next(&rest, &word))
+        if (names_find_word(known, word) < 0)
             return say(STATUS_USAGE, "--%s takes some of %s", option, known);
     return STATUS_DONE;
 }
@@ -82,7 +73,7 @@ static int filter_check(const struct call *t, const char *option, const char *kn
 static bool filter_has(const struct call *t, const char *option, struct slice value)
 {
     const char *text = call_value(t, option);
-    return text == NULL || *text == '\0' || list_has(text, value);
+    return text == NULL || *text == '\0' || names_find_word(text, value) >= 0;
 }
 
 static int list(struct call *t)
@@ -110,7 +101,8 @@ static int list(struct call *t)
         else
             print(SLICE_FMT "\n", SLICE_ARG(g->group_id));
         if (types)
-            columns_add(&table, "%s", list_has("consumer", g->group_type) ? "Consumer" : "Classic");
+            columns_add(&table, "%s",
+                        names_find_word("consumer", g->group_type) >= 0 ? "Consumer" : "Classic");
         if (states)
             columns_add_text(&table, g->group_state);
     }

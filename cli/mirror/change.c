@@ -3,6 +3,7 @@
 #include "cli/mirror/sides.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
+#include "proto/text/names.h"
 
 #define PROMOTE_MS 30000
 #define POLL_MS    25
@@ -69,7 +70,7 @@ int run_mirror_create(struct cluster *c, const struct args *a)
 static int skips_read(struct cluster *c, struct slice rest, struct alter_mirror_request *in)
 {
     in->settings = alter_mirror_setting_array(&c->arena, (int32_t)rest.size + 1);
-    for (struct slice entry, partition; slice_next(&rest, ',', &entry);) {
+    for (struct slice entry, partition; names_next(&rest, &entry);) {
         if (!slice_next(&entry, ':', &partition) || entry.size == 0)
             return say(STATUS_USAGE, "write --from as PARTITION:OFFSET,...");
         in->settings[in->settings_count++] = (struct alter_mirror_setting){partition, entry};

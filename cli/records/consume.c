@@ -5,6 +5,7 @@
 #include "cli/records/member.h"
 #include "cli/records/printer.h"
 #include "proto/base/clock.h"
+#include "proto/text/names.h"
 
 #define WAIT_MS 1000
 
@@ -50,11 +51,10 @@ static int partitions_choose(const struct args *a, struct place *places, size_t 
     size_t kept = 0;
     if (slice_is_null(rest))
         return STATUS_DONE;
-    while (slice_next(&rest, ',', &entry)) {
-        char *digits = slice_to_text(entry), *end;
-        long number = strtol(digits, &end, 10);
-        bool found = false;
-        for (size_t i = kept; i < *count && end != digits && *end == '\0'; i++) {
+    while (names_next(&rest, &entry)) {
+        int64_t number;
+        bool found = false, valid = slice_to_number(entry, 0, INT32_MAX, &number);
+        for (size_t i = kept; valid && i < *count; i++) {
             if (places[i].partition != number)
                 continue;
             struct place chosen = places[i];
@@ -62,7 +62,6 @@ static int partitions_choose(const struct args *a, struct place *places, size_t 
             places[kept++] = chosen;
             found = true;
         }
-        free(digits);
         if (!found)
             return say(STATUS_USAGE, "there is no partition \"" SLICE_FMT "\"", SLICE_ARG(entry));
     }

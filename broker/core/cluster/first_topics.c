@@ -6,17 +6,14 @@
 #include "coord/metadata/metadata.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/text/names.h"
 
 #define COMMAND_MS  5000
 #define PATIENCE_MS 3000 /* for brokers that start a little later than the first ones */
 
 static bool is_known(const struct image *img, struct slice name)
 {
-    struct slice made = image_cluster_config(img, FIRST_TOPICS_MADE), entry;
-    while (slice_next(&made, ',', &entry))
-        if (slice_equal(entry, name))
-            return true;
-    return false;
+    return names_have(image_cluster_config(img, FIRST_TOPICS_MADE), name);
 }
 
 enum first_topic_step first_topic_decide(const struct config *c, const struct image *img,

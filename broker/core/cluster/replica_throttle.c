@@ -10,6 +10,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/thread.h"
+#include "proto/text/names.h"
 
 /* A partition may be this far ahead of its rate, because the size of a fetch is not known in
  * advance. */
@@ -119,18 +120,8 @@ void replica_throttle_published(struct replica_throttle *t, struct image *img)
 static bool list_names(struct slice list, int32_t partition, int32_t replica)
 {
     char wanted[32];
-    if (slice_equals_text(list, "*"))
-        return true;
-    size_t size = (size_t)snprintf(wanted, sizeof(wanted), "%d:%d", partition, replica);
-    while (list.size > 0) {
-        const uint8_t *comma = memchr(list.data, ',', list.size);
-        size_t word = comma != NULL ? (size_t)(comma - list.data) : list.size;
-        if (word == size && memcmp(list.data, wanted, size) == 0)
-            return true;
-        size_t used = MIN(word + 1, list.size);
-        list = slice_of(list.data + used, list.size - used);
-    }
-    return false;
+    snprintf(wanted, sizeof(wanted), "%d:%d", partition, replica);
+    return slice_equals_text(slice_trim(list), "*") || names_have(list, slice_from_text(wanted));
 }
 
 static bool is_named(const struct image_topic *topic, const char *setting, int32_t partition,

@@ -4,34 +4,28 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "proto/base/check.h"
+#include "proto/text/names.h"
 
 /* Reads the next "address:count" of the list. The address is written in the same form as a
  * connection's. Returns 1, 0 at the end of the list, or -EINVAL. */
 static int next_override(struct slice *rest, char address[INET6_ADDRSTRLEN], int64_t *count)
 {
-    if (rest->size == 0)
-        return 0;
-    const uint8_t *comma = memchr(rest->data, ',', rest->size);
-    size_t size = comma != NULL ? (size_t)(comma - rest->data) : rest->size;
+    struct slice entry;
     char text[INET6_ADDRSTRLEN + 16];
-    if (size >= sizeof(text))
+    if (rest->size == 0 || !names_next(rest, &entry))
+        return 0;
+    if (snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(entry)) >= (int)sizeof(text))
         return -EINVAL;
-    snprintf(text, sizeof(text), "%.*s", (int)size, (const char *)rest->data);
-    *rest = slice_of(rest->data + size + (comma != NULL), rest->size - size - (comma != NULL));
-    char *first = text + strspn(text, " ");
-    char *colon = strrchr(first, ':');
+    char *colon = strrchr(text, ':');
     if (colon == NULL)
         return -EINVAL;
     *colon = '\0';
-    char *end;
-    *count = strtoll(colon + 1, &end, 10);
     struct in6_addr binary;
-    int family = strchr(first, ':') != NULL ? AF_INET6 : AF_INET;
-    if (end == colon + 1 || end[strspn(end, " ")] != '\0' || *count < 0 || *count > INT32_MAX ||
-        inet_pton(family, first, &binary) != 1)
+    int family = strchr(text, ':') != NULL ? AF_INET6 : AF_INET;
+    if (!slice_to_number(slice_from_text(colon + 1), 0, INT32_MAX, count) ||
+        inet_pton(family, text, &binary) != 1)
         return -EINVAL;
     CHECK(inet_ntop(family, &binary, address, INET6_ADDRSTRLEN) != NULL);
     return 1;

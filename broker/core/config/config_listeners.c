@@ -11,6 +11,7 @@
 #include "broker/core/config/first_topics.h"
 #include "coord/image/image.h"
 #include "proto/base/logging.h"
+#include "proto/text/names.h"
 
 static const char *const PROTOCOLS[] = {
     [SECURITY_PLAINTEXT] = "PLAINTEXT",
@@ -19,26 +20,17 @@ static const char *const PROTOCOLS[] = {
     [SECURITY_SASL_SSL] = "SASL_SSL",
 };
 
-static bool equals_any_case(struct slice a, const char *b)
-{
-    return strlen(b) == a.size && strncasecmp((const char *)a.data, b, a.size) == 0;
-}
-
 static int protocol_parse(struct slice name)
 {
     for (int i = 0; i < (int)ARRAY_COUNT(PROTOCOLS); i++)
-        if (equals_any_case(name, PROTOCOLS[i]))
+        if (slice_equal_any_case(name, slice_from_text(PROTOCOLS[i])))
             return i;
     return -1;
 }
 
 static bool is_in_list(const struct config *c, enum config_key key, const char *name)
 {
-    struct slice rest = slice_from_text(config_text(c, key)), entry;
-    while (slice_next(&rest, ',', &entry))
-        if (equals_any_case(entry, name))
-            return true;
-    return false;
+    return names_find_word(config_text(c, key), slice_from_text(name)) >= 0;
 }
 
 /* --- Protocols --- */
@@ -47,7 +39,7 @@ static bool is_in_list(const struct config *c, enum config_key key, const char *
 static int mapping_next(struct slice *rest, struct slice *name, int *protocol)
 {
     struct slice entry, word;
-    if (!slice_next(rest, ',', &entry))
+    if (!names_next(rest, &entry))
         return 0;
     slice_next(&entry, ':', name);
     *protocol = slice_next(&entry, ':', &word) && slice_is_null(entry) ? protocol_parse(word) : -1;
@@ -73,7 +65,7 @@ static int protocol_of(const struct config *c, const char *listener)
     struct slice rest = slice_from_text(config_text(c, CONFIG_PROTOCOL_MAP)), name;
     int protocol;
     while (mapping_next(&rest, &name, &protocol) > 0)
-        if (equals_any_case(name, listener))
+        if (slice_equal_any_case(name, slice_from_text(listener)))
             return protocol;
     protocol = protocol_parse(slice_from_text(listener));
     if (protocol < 0 && is_in_list(c, CONFIG_CONTROLLER_LISTENERS, listener))
@@ -110,7 +102,7 @@ static int list_parse(const struct config *c, enum config_key key, struct listen
 {
     struct slice rest = slice_from_text(config_text(c, key)), entry;
     int count = 0;
-    while (rest.size > 0 && slice_next(&rest, ',', &entry)) {
+    while (rest.size > 0 && names_next(&rest, &entry)) {
         if (count == LISTENERS_MAX)
             return config_refuse(c, key, "at most 16 listeners");
         if (!config_address_parse(entry, &out[count++]))
@@ -212,7 +204,7 @@ static int count_of(const struct config *c, enum config_key key)
 {
     struct slice rest = slice_from_text(config_text(c, key)), entry;
     int count = 0;
-    while (slice_next(&rest, ',', &entry))
+    while (names_next(&rest, &entry))
         count += entry.size > 0;
     return count;
 }
@@ -295,7 +287,7 @@ static bool is_https_port(const struct config *c, const char *name)
 static int servers_check(const struct config *c, enum config_key key, bool with_id)
 {
     struct slice rest = slice_from_text(config_text(c, key)), entry;
-    while (slice_next(&rest, ',', &entry))
+    while (names_next(&rest, &entry))
         if (!config_server_parse(entry, with_id))
             return config_refuse(c, key,
                                  with_id ? "id@host:port for each voter, with commas between them"

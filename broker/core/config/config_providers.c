@@ -15,6 +15,7 @@
 
 #include "broker/core/config/config_internal.h"
 #include "proto/base/logging.h"
+#include "proto/text/names.h"
 #include "proto/text/properties.h"
 #include "proto/text/text_file.h"
 
@@ -80,11 +81,7 @@ static const char *option(const struct providers *p, struct slice provider, cons
 
 static bool is_declared(const struct providers *p, struct slice provider)
 {
-    struct slice rest = slice_from_text(p->find(p->settings, PREFIX)), name;
-    while (slice_next(&rest, ',', &name))
-        if (slice_equal(name, provider))
-            return true;
-    return false;
+    return names_have(slice_from_text(p->find(p->settings, PREFIX)), provider);
 }
 
 static bool matches(const char *pattern, struct slice text)
@@ -107,7 +104,7 @@ static bool is_below(const char *folders, struct slice path)
     struct slice rest = slice_from_text(folders), folder;
     if (memmem(path.data, path.size, "..", 2) != NULL)
         return false;
-    while (slice_next(&rest, ',', &folder)) {
+    while (names_next(&rest, &folder)) {
         while (folder.size > 1 && folder.data[folder.size - 1] == '/')
             folder.size--;
         if (folder.size > 0 && path.size >= folder.size &&

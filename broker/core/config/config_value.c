@@ -5,6 +5,7 @@
 
 #include "broker/core/config/config_internal.h"
 #include "proto/base/buffer.h"
+#include "proto/text/names.h"
 
 /* Returns the allowed word that differs in letter case only, or else the value itself. */
 static struct slice word_of(const char *words, struct slice value)
@@ -21,10 +22,9 @@ static char *list_usual(const char *words, const char *value)
 {
     struct slice rest = slice_from_text(value), entry;
     struct buffer out = {0};
-    while (slice_next(&rest, ',', &entry)) {
-        entry = word_of(words, slice_trim(entry));
-        if (entry.size > 0)
-            buffer_printf(&out, "%s" SLICE_FMT, out.size > 0 ? "," : "", SLICE_ARG(entry));
+    while (names_next(&rest, &entry)) {
+        entry = word_of(words, entry);
+        buffer_printf(&out, "%s" SLICE_FMT, out.size > 0 ? "," : "", SLICE_ARG(entry));
     }
     char *text = slice_to_text(buffer_slice(&out));
     buffer_deinit(&out);

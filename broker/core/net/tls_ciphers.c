@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/buffer.h"
+#include "proto/text/names.h"
 
 /* OpenSSL has names of its own for the suites of TLS 1.2, and a second list for those of 1.3. */
 bool tls_ciphers_set(SSL_CTX *context, const char *suites)
@@ -11,7 +12,7 @@ bool tls_ciphers_set(SSL_CTX *context, const char *suites)
     struct slice rest = slice_from_text(suites), suite;
     struct buffer older = {0}, newer = {0};
     bool known = true;
-    while (known && slice_next(&rest, ',', &suite)) {
+    while (known && names_next(&rest, &suite)) {
         char *name = slice_to_text(suite);
         const char *own = OPENSSL_cipher_name(name);
         bool is_newer = strncmp(name, "TLS_", 4) == 0 && strstr(name, "_WITH_") == NULL;

@@ -11,6 +11,7 @@
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/order.h"
+#include "proto/text/names.h"
 
 #define VALUE_MAX    4000
 #define LIMIT_MS_MAX 3600000
@@ -37,9 +38,8 @@ static int64_t number_of(struct slice text, int64_t max)
 
 static bool without_is_valid(struct slice rest)
 {
-    for (struct slice word; slice_next(&rest, ',', &word);)
-        if (!slice_equals_text(word, "groups") && !slice_equals_text(word, "settings") &&
-            !slice_equals_text(word, "acls") && !slice_equals_text(word, "quotas"))
+    for (struct slice word; names_next(&rest, &word);)
+        if (!names_have(SLICE("groups,settings,acls,quotas"), word))
             return false;
     return true;
 }
@@ -65,6 +65,28 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
     if (slice_equals_text(s->name, MIRROR_WITHOUT))
         return without_is_valid(s->value) ? NULL : "some of groups, settings, acls and quotas";
     return "left out: it is unknown";
+}
+
+/* A list is stored in the form that older nodes read, so several patterns become one. A group's
+ * name may have commas and blanks, so there the whole text counts, too. */
+static struct slice setting_stored(struct arena *arena, const struct alter_mirror_setting *s)
+{
+    bool groups = slice_equals_text(s->name, MIRROR_GROUPS);
+    bool patterns = groups || slice_equals_text(s->name, MIRROR_TOPICS);
+    struct buffer b = {0};
+    if (s->value.size == 0 || (!patterns && !slice_equals_text(s->name, MIRROR_WITHOUT)))
+        return s->value;
+    for (struct slice rest = s->value, entry; names_next_pattern(&rest, &entry);)
+        buffer_printf(&b, "%s" SLICE_FMT,
+                      b.size == 0 ? ""
+                      : patterns  ? "|"
+                                  : ",",
+                      SLICE_ARG(entry));
+    if (groups && !slice_equal(buffer_slice(&b), s->value))
+        buffer_printf(&b, "|(?:" SLICE_FMT ")", SLICE_ARG(s->value));
+    struct slice stored = arena_copy(arena, buffer_slice(&b));
+    buffer_deinit(&b);
+    return stored;
 }
 
 ORDER_BY(by_name, struct image_config, name)
@@ -101,7 +123,7 @@ static struct image_resource *suppose(struct action *a)
                          wrong);
             return NULL;
         }
-        setting_put(r, s->name, s->value);
+        setting_put(r, s->name, setting_stored(&task->arena, s));
     }
     if (in->source.size > 0 && in->source.size <= VALUE_MAX) {
         setting_put(r, SLICE(MIRROR_SOURCE), in->source);
@@ -177,7 +199,8 @@ static bool set(struct action *a)
         return false;
     FOR_EACH (s, in->settings, in->settings_count)
         ops[count++] = (struct command_config_op){
-            s->name, slice_is_null(s->value) ? CONFIG_DELETE : CONFIG_SET, s->value};
+            s->name, slice_is_null(s->value) ? CONFIG_DELETE : CONFIG_SET,
+            setting_stored(&task->arena, s)};
     if (!slice_is_null(in->source))
         ops[count++] = (struct command_config_op){SLICE(MIRROR_SOURCE), CONFIG_SET, in->source};
     return settings_submit(task, ops, count);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "coord/quorum/pending.h"
+#include "proto/text/names.h"
 
 #define SOURCE_MS      8000
 #define PEER_MS        3000
@@ -139,11 +140,7 @@ bool task_copies(const struct mirror_task *task, const char *what)
 
 bool mirror_copies(const struct image_resource *mirror, const char *what)
 {
-    struct slice rest = mirror_setting(mirror, MIRROR_WITHOUT), entry;
-    while (slice_next(&rest, ',', &entry))
-        if (slice_equals_text(entry, what))
-            return false;
-    return true;
+    return !names_have(mirror_setting(mirror, MIRROR_WITHOUT), slice_from_text(what));
 }
 
 bool task_is_paused(const struct mirror_task *task)

@@ -1,6 +1,7 @@
 /* ListEvents: a page of the cluster's events. NodeFacts: this node's share of it. */
 #include "broker/node.h"
 #include "broker/observe/why/gather.h"
+#include "proto/text/names.h"
 
 #define LIMIT_DEFAULT 100
 
@@ -15,22 +16,14 @@ static void fill(struct gathering *g)
     out->newer = merge_newer(&g->merge, g->question.limit, &g->req->arena);
 }
 
-static bool list_has(struct slice list, struct slice word)
-{
-    for (struct slice entry; slice_next(&list, ',', &entry);)
-        if (slice_equal(entry, word))
-            return true;
-    return false;
-}
-
 /* Returns the kinds without blanks and repeats, or null if one of them is unknown. */
 static struct slice kinds_read(struct arena *arena, struct slice given)
 {
     struct slice kinds = SLICE("");
-    for (struct slice kind; slice_next(&given, ',', &kind);) {
-        if (list_has(kinds, kind))
+    for (struct slice kind; names_next(&given, &kind);) {
+        if (names_have(kinds, kind))
             continue;
-        if (!list_has(SLICE(EVENTS_KINDS), kind))
+        if (!names_have(SLICE(EVENTS_KINDS), kind))
             return SLICE_NULL;
         kinds = arena_printf(arena, SLICE_FMT "," SLICE_FMT, SLICE_ARG(kinds), SLICE_ARG(kind));
     }

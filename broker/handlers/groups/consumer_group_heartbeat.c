@@ -8,6 +8,7 @@
 #include "coord/groups/consumer/assignor.h"
 #include "coord/groups/heartbeat_ids.h"
 #include "proto/base/rng.h"
+#include "proto/text/names.h"
 
 #define VERSION_OWN_ID 1 /* the member creates its own id */
 
@@ -79,15 +80,7 @@ static const char *check(const struct request *req,
 static bool assignor_allowed(const struct request *req, struct slice name)
 {
     const char *list = config_text(&req->node->config, CONFIG_CONSUMER_ASSIGNORS);
-    if (slice_is_null(name))
-        return true;
-    for (; *list != '\0'; list += strspn(list, ",")) {
-        size_t size = strcspn(list, ",");
-        if (slice_equal(slice_of(list, size), name))
-            return true;
-        list += size;
-    }
-    return false;
+    return slice_is_null(name) || names_have(slice_from_text(list), name);
 }
 
 static void owned_fill(const struct consumer_group_heartbeat_request *in,

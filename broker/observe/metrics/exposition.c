@@ -1,15 +1,15 @@
 /* The text format of metrics. */
 #include "broker/observe/metrics/exposition.h"
 
+#include "proto/text/names.h"
+
 /* Returns true if `name` begins with an entry of the list. With `longer`, an entry that begins with
  * `name` matches, too. */
 static bool is_wanted(const char *collect, const char *name, bool longer)
 {
-    for (const char *at = collect; at != NULL; at = strchr(at, ',')) {
-        at += at != collect;
-        size_t size = strcspn(at, ",");
-        size_t compared = longer ? MIN(size, strlen(name)) : size;
-        if (size > 0 && strncmp(name, at, compared) == 0)
+    for (struct slice rest = slice_from_text(collect), entry; names_next(&rest, &entry);) {
+        size_t compared = longer ? MIN(entry.size, strlen(name)) : entry.size;
+        if (entry.size > 0 && strncmp(name, (const char *)entry.data, compared) == 0)
             return true;
     }
     return collect == NULL;

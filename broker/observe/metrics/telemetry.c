@@ -13,6 +13,7 @@
 #include "proto/base/map.h"
 #include "proto/base/thread.h"
 #include "proto/codec.h"
+#include "proto/text/names.h"
 
 #define INSTANCES_MAX     16384       /* as in Apache Kafka */
 #define KEPT_BYTES_MAX    32768       /* of one client's metrics */
@@ -79,24 +80,6 @@ void telemetry_free(struct telemetry *t)
 
 /* --- Subscriptions --- */
 
-/* Takes the next item of a list that is separated by commas, without the spaces around it. Returns
- * false at the end. */
-static bool list_next(struct slice *list, struct slice *item)
-{
-    if (list->size == 0)
-        return false;
-    const uint8_t *comma = memchr(list->data, ',', list->size);
-    size_t size = comma != NULL ? (size_t)(comma - list->data) : list->size;
-    size_t used = MIN(size + 1, list->size);
-    *item = slice_of(list->data, size);
-    *list = slice_of(list->data + used, list->size - used);
-    while (item->size > 0 && item->data[0] == ' ')
-        *item = slice_of(item->data + 1, item->size - 1);
-    while (item->size > 0 && item->data[item->size - 1] == ' ')
-        item->size--;
-    return true;
-}
-
 static struct slice property(const struct telemetry_client *client, struct slice name,
                              char id[UUID_TEXT_SIZE])
 {
@@ -145,12 +128,8 @@ static struct slice setting(const struct image_resource *r, const char *name)
 static void metrics_add(struct instance *i, struct slice wanted)
 {
     struct slice item;
-    while (list_next(&wanted, &item)) {
-        struct slice there, before = buffer_slice(&i->metrics);
-        bool known = item.size == 0;
-        while (!known && list_next(&before, &there))
-            known = slice_equal(there, item);
-        if (known)
+    while (names_next(&wanted, &item)) {
+        if (item.size == 0 || names_have(buffer_slice(&i->metrics), item))
             continue;
         if (i->metrics.size > 0)
             buffer_append(&i->metrics, ",", 1);
@@ -178,10 +157,9 @@ static void subscription_make(struct instance *i, const struct image_resources *
         const struct image_resource *r = &rs->items[k];
         if (r->kind != RESOURCE_CLIENT_METRICS || !is_meant(setting(r, "match"), client))
             continue;
-        struct slice wanted = setting(r, "metrics"), item;
+        struct slice wanted = setting(r, "metrics");
         metrics_add(i, wanted);
-        while (list_next(&wanted, &item))
-            all = all || slice_equals_text(item, "*");
+        all = all || names_have(wanted, SLICE("*"));
         i->interval_ms = MIN(i->interval_ms, setting_interval(r));
     }
     if (all) {
@@ -280,7 +258,7 @@ static enum error_code subscribe(struct instance *i, int64_t now_ms,
         (struct telemetry_subscription){.number = i->subscription,
                                         .interval_ms = i->interval_ms,
                                         .metrics = arena_need(arena, sizeof(*out->metrics) * most)};
-    while (list_next(&rest, &item))
+    while (rest.size > 0 && names_next(&rest, &item))
         out->metrics[out->metrics_count++] = item;
     i->asked_ms = now_ms;
     i->asks_again = i->terminating = false;

@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "proto/text/names.h"
+
 #define CITED_MAX 10
 
 struct replica_key {
@@ -99,10 +101,7 @@ const char *why_duration(struct why *w, int64_t ms)
 
 static bool fits(const struct why *w, const struct events_row *row, struct why_filter f)
 {
-    struct slice rest = slice_from_text(f.kinds), kind;
-    bool named = f.kinds == NULL;
-    while (!named && slice_next(&rest, ',', &kind))
-        named = slice_equal(kind, row->kind);
+    bool named = f.kinds == NULL || names_have(slice_from_text(f.kinds), row->kind);
     return named && (f.old_value == NULL || slice_equals_text(row->old_value, f.old_value)) &&
            (f.new_value == NULL || slice_equals_text(row->new_value, f.new_value)) &&
            (!f.recent || row->time_ms >= w->now_ms - WHY_RECENT_MS);

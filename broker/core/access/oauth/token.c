@@ -6,6 +6,7 @@
 
 #include "proto/base/base64.h"
 #include "proto/base/json.h"
+#include "proto/text/names.h"
 
 #define TIME_MAX_S 1e12
 
@@ -68,22 +69,13 @@ static int64_t time_claim(const struct json *map, const char *name)
     return seconds >= 0 && seconds < TIME_MAX_S ? (int64_t)floor(seconds) : -1;
 }
 
-static bool is_expected(const char *list, struct slice value)
-{
-    struct slice rest = slice_from_text(list), entry;
-    while (!slice_is_null(value) && slice_next(&rest, ',', &entry))
-        if (slice_equal(entry, value))
-            return true;
-    return false;
-}
-
 static bool is_for_us(const struct json *body, const char *name, const char *audience)
 {
     const struct json *claim = claim_find(body, name);
     if (claim == NULL || claim->kind != JSON_LIST)
-        return is_expected(audience, text_claim(body, name));
+        return names_have(slice_from_text(audience), text_claim(body, name));
     for (const struct json *item = claim->first; item != NULL; item = item->next)
-        if (item->kind == JSON_STRING && is_expected(audience, item->text))
+        if (item->kind == JSON_STRING && names_have(slice_from_text(audience), item->text))
             return true;
     return false;
 }

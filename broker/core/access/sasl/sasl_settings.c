@@ -18,6 +18,7 @@
 #include "broker/core/config/config_internal.h"
 #include "coord/image/image.h"
 #include "proto/base/logging.h"
+#include "proto/text/names.h"
 
 static const struct mechanism *const MECHANISMS[] = {&sasl_plain, &sasl_scram_256, &sasl_scram_512,
                                                      &sasl_oauthbearer, &sasl_gssapi};
@@ -373,7 +374,7 @@ static int read_all(struct reading *r)
         "one or more of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI";
     const char *list = config_listener_text(r->config, r->listener->name, CONFIG_SASL_MECHANISMS);
     struct slice rest = slice_from_text(list), name;
-    while (slice_next(&rest, ',', &name)) {
+    while (names_next(&rest, &name)) {
         r->mechanism = mechanism_find(name);
         if (r->mechanism == NULL)
             return refuse(r, CONFIG_SASL_MECHANISMS, "there is no such mechanism", RIGHT);
