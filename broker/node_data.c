@@ -16,6 +16,7 @@
 #include "coord/metadata/voters.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 
 #define ROLE_WAIT_MS 500
 #define LOG_DIRS_MAX 32
@@ -150,16 +151,10 @@ static int voters_parse(const char *list, struct quorum_voter *out, int max, int
  */
 static bool begins_alone(const struct config *c, const struct quorum_voter *voters, int count)
 {
-    char host[256], port[16];
-    const char *colon = count == 1 ? strrchr(voters[0].address, ':') : NULL;
-    snprintf(port, sizeof(port), "%d", c->controller.port);
-    if (config_text(c, CONFIG_QUORUM_VOTERS) != NULL || !c->is_controller || colon == NULL ||
-        colon == voters[0].address || strcmp(colon + 1, port) != 0)
-        return false;
-    bool brackets = voters[0].address[0] == '[' && colon[-1] == ']';
-    const char *start = voters[0].address + brackets;
-    snprintf(host, sizeof(host), "%.*s", (int)(colon - brackets - start), start);
-    return addresses_is_own(host);
+    struct address a;
+    return count == 1 && config_text(c, CONFIG_QUORUM_VOTERS) == NULL && c->is_controller &&
+           address_split(voters[0].address, &a) && a.port == c->controller.port &&
+           addresses_is_own(a.host);
 }
 
 /* The state machine elects leaders, and it cannot read a node's file. So the node that forms the

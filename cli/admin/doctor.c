@@ -293,7 +293,7 @@ int run_doctor(struct cluster *c, const struct args *a)
 {
     struct doctor d = {.cluster = c};
     struct metadata_response m = {0};
-    int status = login_rules_read(&c->rules, &c->settings);
+    int status = cluster_prepare(c);
     arena_init(&c->arena, 0);
     if (status == STATUS_DONE)
         status = doctor_nodes(&d, &m);

@@ -29,22 +29,6 @@ static bool is_of_cluster(const struct visit *one, const struct visit *best)
 
 /* --- Bootstrap addresses --- */
 
-static int bootstrap_read(struct cluster *c, struct visits *v)
-{
-    const char *servers = setting(&c->settings, "bootstrap.servers");
-    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
-    while (slice_next(&rest, ',', &entry)) {
-        char *host = NULL;
-        int32_t port;
-        if (address_read(entry, &host, &port) < 0)
-            return say(STATUS_USAGE, "\"" SLICE_FMT "\" is not an address: write it as host:port",
-                       SLICE_ARG(entry));
-        visits_add(v, -1, slice_from_text(host), port);
-        free(host);
-    }
-    return STATUS_DONE;
-}
-
 /* Tries each address that clients may begin with. */
 static int bootstrap_check(struct doctor *d, struct visits *v)
 {
@@ -264,9 +248,9 @@ static int brokers_check(struct doctor *d, struct visits *v, struct metadata_res
 int doctor_nodes(struct doctor *d, struct metadata_response *m)
 {
     struct visits v = {0};
-    int status = bootstrap_read(d->cluster, &v);
-    if (status == STATUS_DONE)
-        status = bootstrap_check(d, &v);
+    FOR_EACH (a, d->cluster->servers.items, d->cluster->servers.count)
+        visits_add(&v, -1, slice_from_text(a->host), a->port);
+    int status = bootstrap_check(d, &v);
     if (status == STATUS_DONE)
         status = brokers_check(d, &v, m);
     visits_deinit(&v);

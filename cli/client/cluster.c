@@ -5,7 +5,6 @@
 
 #include "proto/base/clock.h"
 
-#define PORT               9092
 #define REQUEST_TIMEOUT_MS 30000
 #define COORDINATOR_MS     20000
 #define AGAIN_MS           50
@@ -18,67 +17,33 @@ static const struct {
     int16_t api_key, version;
 } NEEDED[] = {{API_FIND_COORDINATOR, 4}, {API_OFFSET_FETCH, 8}};
 
-int address_read(struct slice text, char **host, int32_t *port)
+/* A wrong address behind a good one only gives a warning, because it may never be needed. */
+int cluster_prepare(struct cluster *c)
 {
-    const uint8_t *name_end = memmem(text.data, text.size, "://", 3);
-    if (name_end != NULL)
-        text = slice_of(name_end + 3, text.size - (size_t)(name_end + 3 - text.data));
-    const uint8_t *end = text.data + text.size, *colon = memrchr(text.data, ':', text.size);
-    const uint8_t *bracket = memrchr(text.data, ']', text.size);
-    const uint8_t *first = memchr(text.data, ':', text.size);
-    if (colon != NULL && (bracket != NULL ? colon < bracket : colon != first))
-        colon = NULL; /* it belongs to an IPv6 address */
-    *port = PORT;
-    if (colon != NULL) {
-        char *digits = slice_to_text(slice_of(colon + 1, (size_t)(end - colon - 1))), *last;
-        long number = strtol(digits, &last, 10);
-        bool good = last != digits && *last == '\0' && number > 0 && number < 65536;
-        free(digits);
-        if (!good)
-            return -EINVAL;
-        *port = (int32_t)number;
-        end = colon;
+    int status = login_rules_read(&c->rules, &c->settings);
+    const char *servers = setting(&c->settings, "bootstrap.servers");
+    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
+    c->servers.count = 0;
+    while (status == STATUS_DONE && address_next(&rest, &entry)) {
+        struct address a;
+        bool valid = address_of_broker(entry, ADDRESS_KAFKA_PORT, &a);
+        if (valid && (c->rules.tls != NULL || !address_asks_for_tls(&a)))
+            vec_push(&c->servers, a);
+        else
+            status = say(c->servers.count > 0 ? STATUS_DONE : STATUS_USAGE, "\"" SLICE_FMT "\" %s",
+                         SLICE_ARG(entry),
+                         valid ? "asks for TLS, but security.protocol does not"
+                               : "is not an address: write it as host:port");
     }
-    if (colon == text.data) { /* as in Java */
-        *host = mem_strdup("localhost");
-        return 0;
-    }
-    size_t skip = bracket != NULL && text.data[0] == '[' ? 1 : 0;
-    if (end <= text.data + 2 * skip)
-        return -EINVAL;
-    *host = slice_to_text(slice_of(text.data + skip, (size_t)(end - text.data) - 2 * skip));
-    return 0;
-}
-
-/* Java ignores the name before "://". But nobody who writes SSL there means to go without it. */
-static bool asks_for_tls(struct slice address)
-{
-    const char *text = (const char *)address.data;
-    return (address.size > 6 && strncasecmp(text, "SSL://", 6) == 0) ||
-           (address.size > 11 && strncasecmp(text, "SASL_SSL://", 11) == 0);
+    return status;
 }
 
 /* Tries each address once. Returns an exit status, with the reasons in `why`. */
 static int first_open(struct cluster *c, struct buffer *why)
 {
-    const char *servers = setting(&c->settings, "bootstrap.servers");
-    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
-    while (slice_next(&rest, ',', &entry)) {
-        char *host;
-        int32_t port;
-        bool open = c->rules.tls == NULL && asks_for_tls(entry);
-        if (entry.size == 0 && why->size > 0)
-            continue;
-        if (open || address_read(entry, &host, &port) < 0) {
-            buffer_clear(why);
-            buffer_printf(why, "\"" SLICE_FMT "\" %s", SLICE_ARG(entry),
-                          open ? "asks for TLS, but security.protocol does not"
-                               : "is not an address: write it as host:port");
-            return STATUS_USAGE;
-        }
-        buffer_printf(why, "%s%s:%d: ", why->size > 0 ? "; " : "", host, port);
-        int rc = channel_open(&c->rules, host, port, &c->first, why);
-        free(host);
+    FOR_EACH (a, c->servers.items, c->servers.count) {
+        buffer_printf(why, "%s%s:%d: ", why->size > 0 ? "; " : "", a->host, a->port);
+        int rc = channel_open(&c->rules, a->host, a->port, &c->first, why);
         if (rc == 0 || rc == -EACCES)
             return rc == 0 ? STATUS_DONE : STATUS_DENIED;
     }
@@ -87,7 +52,7 @@ static int first_open(struct cluster *c, struct buffer *why)
 
 int cluster_start(struct cluster *c)
 {
-    int status = login_rules_read(&c->rules, &c->settings);
+    int status = cluster_prepare(c);
     int64_t deadline_ms = clock_monotonic_ms() + c->wait_ms;
     struct buffer why = {0};
     arena_init(&c->arena, 0);
@@ -103,9 +68,7 @@ int cluster_start(struct cluster *c)
     }
     if (status != STATUS_DONE)
         say(STATUS_DONE, "%s" SLICE_FMT,
-            status == STATUS_DENIED      ? "the login failed: "
-            : status == STATUS_UNREACHED ? "no broker answers: "
-                                         : "",
+            status == STATUS_DENIED ? "the login failed: " : "no broker answers: ",
             SLICE_ARG(buffer_slice(&why)));
     buffer_deinit(&why);
     return status;
@@ -119,6 +82,7 @@ void cluster_stop(struct cluster *c)
         free(node->host);
     }
     vec_deinit(&c->nodes);
+    vec_deinit(&c->servers);
     channel_close(c->first);
     c->first = NULL;
     SSL_CTX_free(c->rules.tls);

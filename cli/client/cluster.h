@@ -11,6 +11,7 @@
 #include "cli/output/say.h"
 #include "proto/errors.h"
 #include "proto/messages.h"
+#include "proto/text/address.h"
 
 struct cluster_node {
     int32_t id;
@@ -23,7 +24,8 @@ struct cluster_node {
 struct cluster {
     struct settings settings;
     struct login_rules rules;
-    struct arena arena; /* answers live until the command's end */
+    VEC(struct address) servers; /* of bootstrap.servers */
+    struct arena arena;          /* answers live until the command's end */
     struct channel *first;
     VEC(struct cluster_node) nodes;
     bool json;
@@ -33,9 +35,8 @@ struct cluster {
 /* Connects to the first of bootstrap.servers that answers. */
 int cluster_start(struct cluster *c) MUST_CHECK;
 void cluster_stop(struct cluster *c);
-/* Reads "host", "host:port" or "[address]:port", also after a listener's "NAME://". 0 or -EINVAL.
- * The caller frees the host. */
-int address_read(struct slice text, char **host, int32_t *port) MUST_CHECK;
+/* Reads `rules` and `servers` from the settings. cluster_start() begins with it. */
+int cluster_prepare(struct cluster *c) MUST_CHECK;
 
 /* The newest version that both sides know, and at most version_max. -1 after saying that the broker
  * is too old. */

@@ -22,6 +22,8 @@
 #include "proto/base/base64.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
+#include "proto/text/address.h"
+#include "proto/text/names.h"
 #include "proto/text/properties.h"
 #include "replication/log/files/fs.h"
 
@@ -53,20 +55,8 @@ static int PRINTF(1, 2) refuse(const char *format, ...)
 
 /* --- Arguments --- */
 
-/* Takes the port off, so that the value of controller.quorum.voters can be given as it is. */
-static char *host_of(char *text)
-{
-    char *colon = strchr(text, ':'), *bracket = strchr(text, ']');
-    if (text[0] == '[' && bracket != NULL) {
-        *bracket = '\0';
-        return text + 1;
-    }
-    if (colon != NULL && colon[1 + strspn(colon + 1, "0123456789")] == '\0')
-        *colon = '\0';
-    return text;
-}
-
-/* Reads ID@HOST, or a further host of the node before it. */
+/* Reads ID@HOST, or a further host of the node before it. A port is ignored, so that the value of
+ * controller.quorum.voters can be given as it is. */
 static bool entry_read(struct secrets *s, char *entry)
 {
     char *at = strchr(entry, '@'), *end;
@@ -82,17 +72,19 @@ static bool entry_read(struct secrets *s, char *entry)
               certificate_add_host(&node.hosts, "127.0.0.1"));
         vec_push(&s->nodes, node);
     }
-    return s->nodes.count > 0 && certificate_add_host(&s->nodes.items[s->nodes.count - 1].hosts,
-                                                      host_of(at != NULL ? at + 1 : entry));
+    struct address a;
+    return s->nodes.count > 0 &&
+           address_parse(slice_from_text(at != NULL ? at + 1 : entry), 0, &a) &&
+           certificate_add_host(&s->nodes.items[s->nodes.count - 1].hosts, a.host);
 }
 
 static int nodes_read(struct secrets *s, const char *word)
 {
     struct slice rest = slice_from_text(word), entry;
-    bool good = isdigit((unsigned char)word[0]) && word[strspn(word, "0123456789")] == '@';
-    while (good && slice_next(&rest, ',', &entry)) {
+    bool good = word[strcspn(word, ",@")] == '@';
+    while (good && names_next(&rest, &entry)) {
         char *text = slice_to_text(entry);
-        good = entry.size == 0 || entry_read(s, text);
+        good = entry_read(s, text);
         free(text);
     }
     return good

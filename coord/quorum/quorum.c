@@ -16,6 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/text/address.h"
 
 #define VOTER_REPLACE_MS 300000
 #define TRANSFER_MS_MAX  1000 /* how long a stopping node waits for another Raft leader */
@@ -75,14 +76,13 @@ int64_t quorum_unclean_elections(const struct quorum *q)
     return atomic_load(&q->unclean_elections);
 }
 
-bool quorum_address_split(const char *address, char host[QUORUM_ADDRESS_SIZE], int32_t *port)
+static bool host_and_port(const char *address, char host[QUORUM_ADDRESS_SIZE], int32_t *port)
 {
-    char digits[8];
-    _Static_assert(QUORUM_ADDRESS_SIZE == TRANSPORT_TEXT_SIZE, "one size for all");
-    if (!transport_split(address, host, digits))
-        return false;
-    *port = (int32_t)strtol(digits, NULL, 10);
-    return true;
+    struct address a;
+    bool good = address_split(address, &a);
+    memcpy(host, a.host, sizeof(a.host));
+    *port = a.port;
+    return good;
 }
 
 bool quorum_address(struct quorum *q, int32_t node_id, char host[QUORUM_ADDRESS_SIZE],
@@ -92,7 +92,7 @@ bool quorum_address(struct quorum *q, int32_t node_id, char host[QUORUM_ADDRESS_
     mutex_lock(&q->lock);
     FOR_EACH (m, q->listed.items, q->listed.count)
         if (m->node_id == node_id)
-            found = quorum_address_split(m->address, host, port);
+            found = host_and_port(m->address, host, port);
     mutex_unlock(&q->lock);
     return found;
 }

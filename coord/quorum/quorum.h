@@ -143,8 +143,6 @@ int quorum_members(struct quorum *q, struct quorum_member *out, int max);
  * thread. */
 bool quorum_address(struct quorum *q, int32_t node_id, char host[QUORUM_ADDRESS_SIZE],
                     int32_t *port);
-/* Splits host:port. An IPv6 address loses its brackets. Returns false if it is malformed. */
-bool quorum_address_split(const char *address, char host[QUORUM_ADDRESS_SIZE], int32_t *port);
 /* True when this node certainly leads. quorum_status() only says what the node believes, and a
  * process that was paused may be wrong. Use this before granting a lease. Any thread. */
 bool quorum_leads_surely(const struct quorum *q);

@@ -12,6 +12,7 @@
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 
 #define WANTED_TIMEOUT_MS 5000
 #define COMPLAIN_MS       10000
@@ -137,11 +138,11 @@ static enum join_status take_in(struct quorum *q, raft_id id, const char *addres
 
 enum join_status members_asked(struct quorum *q, const struct transport_hello *hello)
 {
-    char host[TRANSPORT_TEXT_SIZE], port[8];
+    struct address a;
     if (!q->ready || q->stopping)
         return STATUS_NOT_LEADER;
     if (hello->from == 0 || raft_id_node(hello->from) != hello->node_id || hello->node_id < 0 ||
-        !transport_split(hello->address, host, port) ||
+        !address_split(hello->address, &a) ||
         strcmp(hello->cluster_id, q->marker.cluster_id) != 0 ||
         hello->restored != q->marker.restored)
         return STATUS_REFUSED;

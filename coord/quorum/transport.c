@@ -2,6 +2,7 @@
 #include "coord/quorum/transport.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include "coord/quorum/transport_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 
 #define SWEEP_MS    100
 #define COMPLAIN_MS 10000
@@ -120,10 +122,13 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
                    const struct transport_callbacks *callbacks, struct transport **out)
 {
     *out = NULL;
-    char host[TRANSPORT_TEXT_SIZE], port[8];
+    struct address a;
+    char port[12];
     int fd, err = -EADDRNOTAVAIL;
-    if (transport_split(bind_address, host, port))
-        err = addresses_listen(host, port, 128, &fd);
+    if (address_split(bind_address, &a)) {
+        snprintf(port, sizeof(port), "%d", a.port);
+        err = addresses_listen(a.host, port, 128, &fd);
+    }
     if (err != 0) {
         LOG_ERROR("cannot listen for the quorum", "address=%s error=\"%s\"", bind_address,
                   strerror(-err));

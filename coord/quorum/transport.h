@@ -101,6 +101,3 @@ typedef void transport_ask_done(void *arg, const struct transport_answer *answer
 const char *transport_ask_error(const struct transport *t);
 void transport_ask(struct transport *t, const char *address, const struct transport_hello *hello,
                    transport_ask_done *done, void *arg);
-
-/* Accepts "host:port", "[::1]:port" and ":port". Returns false when the address is malformed. */
-bool transport_split(const char *address, char host[TRANSPORT_TEXT_SIZE], char port[8]);

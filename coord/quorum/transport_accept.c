@@ -11,6 +11,7 @@
 #include "coord/quorum/transport_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 #include "proto/wire.h"
 
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
@@ -119,12 +120,12 @@ static void incoming_end(struct incoming *in, enum incoming_fate fate)
 static void address_complete(struct incoming *in)
 {
     const char *peer = in->peer;
-    char host[TRANSPORT_TEXT_SIZE], port[8];
+    struct address a;
     struct transport_hello *hello = &in->hello;
-    if (transport_split(hello->address, host, port) && peer[0] != '\0' &&
-        (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0))
-        snprintf(hello->address, sizeof(hello->address), strchr(peer, ':') ? "[%s]:%s" : "%s:%s",
-                 peer, port);
+    if (address_split(hello->address, &a) && peer[0] != '\0' &&
+        (a.host[0] == '\0' || strcmp(a.host, "0.0.0.0") == 0 || strcmp(a.host, "::") == 0))
+        snprintf(hello->address, sizeof(hello->address), strchr(peer, ':') ? "[%s]:%d" : "%s:%d",
+                 peer, a.port);
 }
 
 static void peer_text(int fd, char host[NI_MAXHOST])

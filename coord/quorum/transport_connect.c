@@ -14,6 +14,7 @@
 #include "coord/quorum/transport_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 #include "proto/wire.h"
 
 /*
@@ -336,12 +337,11 @@ static void resolving_start(struct outgoing *out)
 static int outgoing_start(struct outgoing *out, const char *address)
 {
     struct transport *t = out->t;
-    char port[8];
-    if (!transport_split(address, out->host, port) || port[strspn(port, "0123456789")] != '\0')
+    struct address a;
+    if (!address_of_broker(slice_from_text(address), ADDRESS_NEEDS_PORT, &a))
         return RAFT_NOCONNECTION;
-    if (out->host[0] == '\0')
-        snprintf(out->host, sizeof(out->host), "localhost");
-    out->port = (int32_t)strtol(port, NULL, 10);
+    snprintf(out->host, sizeof(out->host), "%s", a.host);
+    out->port = a.port;
     out->address = mem_strdup(address);
     out->deadline_ms = clock_monotonic_ms() + t->timeout_ms;
     resolving_start(out);

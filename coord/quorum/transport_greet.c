@@ -15,6 +15,7 @@
 #include "coord/quorum/transport_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 
 #define TICK_MS  1000 /* a greeting that failed is repeated at the next tick */
 #define GREET_MS 5000
@@ -23,8 +24,7 @@ struct greeted {
     struct transport *t;
     raft_id id;
     char address[TRANSPORT_TEXT_SIZE];
-    char host[TRANSPORT_TEXT_SIZE];
-    char port[8];
+    struct address at;
     char heard[TRANSPORT_IP_SIZE]; /* where its last hello came from, or "" */
     char tried[TRANSPORT_IP_SIZE]; /* where it is greeted in place of its name */
     bool listed;                   /* it is still a member */
@@ -83,12 +83,12 @@ static void answered_elsewhere(void *arg, const struct transport_answer *answer)
     if (g->t->closing)
         return;
     bool there = answer_error(g, answer) == NULL;
-    hosts_learn(g->t->hosts, g->host, there ? g->tried : NULL);
+    hosts_learn(g->t->hosts, g->at.host, there ? g->tried : NULL);
     if (!there)
         return;
     trouble_clear(g);
     LOG_INFO("a node did not answer under its name, using the address of its hello",
-             "node_id=%d host=%s address=%s", raft_id_node(g->id), g->host, g->tried);
+             "node_id=%d host=%s address=%s", raft_id_node(g->id), g->at.host, g->tried);
 }
 
 /* A name that several members share, such as a load balancer's, must not lead to one of them. */
@@ -96,9 +96,9 @@ static bool has_own_name(const struct greeted *g)
 {
     struct addresses numeric;
     FOR_EACH (other, g->t->greeted.items, g->t->greeted.count)
-        if (*other != g && strcmp((*other)->host, g->host) == 0)
+        if (*other != g && strcmp((*other)->at.host, g->at.host) == 0)
             return false;
-    return !hosts_numeric(g->host, 0, &numeric);
+    return !hosts_numeric(g->at.host, 0, &numeric);
 }
 
 static void answered(void *arg, const struct transport_answer *answer)
@@ -121,7 +121,7 @@ static void answered(void *arg, const struct transport_answer *answer)
         return;
     char address[TRANSPORT_TEXT_SIZE];
     memcpy(g->tried, g->heard, sizeof(g->tried));
-    snprintf(address, sizeof(address), "[%s]:%s", g->tried, g->port);
+    snprintf(address, sizeof(address), "[%s]:%d", g->tried, g->at.port);
     ask(g, address, answered_elsewhere);
 }
 
@@ -146,7 +146,7 @@ static void member_take(struct transport *t, const struct transport_member *m)
         g->due_ms = 0;
     snprintf(g->address, sizeof(g->address), "%s", m->address);
     g->needed = m->needed;
-    g->listed = transport_split(g->address, g->host, g->port);
+    g->listed = address_split(g->address, &g->at);
 }
 
 static void members_take(struct transport *t)
@@ -161,7 +161,7 @@ static void members_take(struct transport *t)
         struct greeted *g = t->greeted.items[i];
         if (g->listed || g->asking)
             continue;
-        hosts_learn(t->hosts, g->host, NULL);
+        hosts_learn(t->hosts, g->at.host, NULL);
         trouble_clear(g);
         vec_remove(&t->greeted, i);
         free(g);

@@ -90,21 +90,3 @@ int answer_decode(struct slice body, struct transport_answer *out)
     out->restored = get_restored(&r);
     return r.err;
 }
-
-bool transport_split(const char *address, char host[TRANSPORT_TEXT_SIZE], char port[8])
-{
-    const char *colon = strrchr(address, ':');
-    if (colon == NULL || strlen(colon + 1) == 0 || strlen(colon + 1) >= 8)
-        return false;
-    snprintf(port, 8, "%s", colon + 1);
-    size_t size = (size_t)(colon - address);
-    if (size >= 2 && address[0] == '[' && address[size - 1] == ']') {
-        address++;
-        size -= 2;
-    }
-    if (size >= TRANSPORT_TEXT_SIZE)
-        return false;
-    memcpy(host, address, size);
-    host[size] = '\0';
-    return true;
-}

@@ -16,6 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
+#include "proto/text/address.h"
 
 #define KEY_SUBMIT_COMMANDS 20000
 #define KEY_BROKER_HELLO    20001
@@ -104,14 +105,14 @@ static bool point_to_leader(struct link *l)
     troubles_clear(l->parts.self->troubles, TROUBLE_HELLO, l->controller_id, l->address);
     l->controller_id = status.leader_id;
     snprintf(l->address, sizeof(l->address), "%s", status.leader_address);
-    char host[QUORUM_ADDRESS_SIZE];
-    int32_t port;
-    if (!quorum_address_split(l->address, host, &port))
+    struct address a;
+    if (!address_split(l->address, &a))
         return false;
     struct client *old_hello = l->hello_client, *old_forward = l->forward_client;
-    l->hello_client = client_new(l->parts.thread, host, port, l->parts.tls, "millrace-hello");
+    l->hello_client = client_new(l->parts.thread, a.host, a.port, l->parts.tls, "millrace-hello");
     client_on_lost(l->hello_client, hello_now, l);
-    l->forward_client = client_new(l->parts.thread, host, port, l->parts.tls, "millrace-forward");
+    l->forward_client =
+        client_new(l->parts.thread, a.host, a.port, l->parts.tls, "millrace-forward");
     client_free(old_hello);
     client_free(old_forward);
     return true;

@@ -50,11 +50,6 @@ const struct config_given *config_given_for(const struct config *c, enum config_
 /* The same as config_refuse(), for one that was given. A secret's value is not shown. */
 int config_refuse_given(const struct config_given *g, bool secret, const char *right) MUST_CHECK;
 
-/* Reads NAME://host:port. The host may be empty, or an IPv6 address in brackets. */
-bool config_address_parse(struct slice text, struct listener_address *out) MUST_CHECK;
-/* Checks host:port, or id@host:port. */
-bool config_server_parse(struct slice text, bool with_id) MUST_CHECK;
-
 /* Replaces ${env:HOST} and the like in all settings. Returns 0, or -EINVAL after logging why a
  * value is missing. */
 int config_fill_in(struct config *c) MUST_CHECK;

@@ -1,4 +1,5 @@
 /* Checks listeners, advertised listeners, and values that depend on each other. */
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <strings.h>
@@ -11,6 +12,7 @@
 #include "broker/core/config/first_topics.h"
 #include "coord/image/image.h"
 #include "proto/base/logging.h"
+#include "proto/text/address.h"
 #include "proto/text/names.h"
 
 static const char *const PROTOCOLS[] = {
@@ -97,6 +99,24 @@ static int protocol_check(const struct config *c, struct listener_address *l)
 
 /* --- Listeners --- */
 
+/* Kafka allows the same characters. The % is for the zone of an IPv6 address. */
+static bool is_host(const char *host)
+{
+    while (isalnum((uint8_t)*host) || (*host != '\0' && strchr("-_.:%", *host) != NULL))
+        host++;
+    return *host == '\0';
+}
+
+static bool listener_parse(struct slice text, struct listener_address *out)
+{
+    struct address a;
+    bool good = address_parse(text, ADDRESS_NEEDS_PORT, &a) && a.name[0] != '\0' && is_host(a.host);
+    *out = (struct listener_address){.port = a.port};
+    memcpy(out->name, a.name, sizeof(out->name));
+    memcpy(out->host, a.host, sizeof(out->host));
+    return good;
+}
+
 /* Returns the number of addresses, or -EINVAL. */
 static int list_parse(const struct config *c, enum config_key key, struct listener_address *out)
 {
@@ -105,7 +125,7 @@ static int list_parse(const struct config *c, enum config_key key, struct listen
     while (rest.size > 0 && names_next(&rest, &entry)) {
         if (count == LISTENERS_MAX)
             return config_refuse(c, key, "at most 16 listeners");
-        if (!config_address_parse(entry, &out[count++]))
+        if (!listener_parse(entry, &out[count++]))
             return config_refuse(c, key, "NAME://host:port, several separated by commas");
     }
     return count;
@@ -258,7 +278,7 @@ static int url_check(const struct config *c, enum config_key key, struct listene
 {
     const char *text = config_text(c, key);
     if (text == NULL ||
-        (config_address_parse(slice_from_text(text), out) &&
+        (listener_parse(slice_from_text(text), out) &&
          (strcasecmp(out->name, "http") == 0 || strcasecmp(out->name, "https") == 0)))
         return 0;
     return config_refuse(c, key, "http://host:port, or https://host:port");
@@ -284,11 +304,22 @@ static bool is_https_port(const struct config *c, const char *name)
            (strcasecmp(c->http.name, name) == 0 || strcasecmp(c->metrics.name, name) == 0);
 }
 
+static bool is_server(struct slice text, bool with_id)
+{
+    struct slice id;
+    struct address a;
+    if (with_id &&
+        !(slice_next(&text, '@', &id) && slice_to_number(id, 0, INT32_MAX, &(int64_t){0})))
+        return false;
+    return address_parse(text, ADDRESS_NEEDS_PORT, &a) && a.name[0] == '\0' && a.host[0] != '\0' &&
+           is_host(a.host) && a.port > 0;
+}
+
 static int servers_check(const struct config *c, enum config_key key, bool with_id)
 {
     struct slice rest = slice_from_text(config_text(c, key)), entry;
     while (names_next(&rest, &entry))
-        if (!config_server_parse(entry, with_id))
+        if (!is_server(entry, with_id))
             return config_refuse(c, key,
                                  with_id ? "id@host:port for each voter, with commas between them"
                                          : "host:port for each server, with commas between them");

@@ -179,11 +179,6 @@ void transport_free(struct transport *t)
     free(t);
 }
 
-bool transport_split(const char *address, char host[TRANSPORT_TEXT_SIZE], char port[8])
-{
-    return sscanf(address, "%279[^:]:%7s", host, port) == 2;
-}
-
 static void answered(struct event *e, bool canceled)
 {
     struct question *q = CONTAINER_OF(e, struct question, event);

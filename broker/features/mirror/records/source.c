@@ -20,6 +20,7 @@
 #include "proto/base/rng.h"
 #include "proto/client/sasl_client.h"
 #include "proto/client/versions.h"
+#include "proto/text/address.h"
 
 #define GREETING_MS      5000 /* for each request before a connection is up */
 #define METADATA_VERSION 12
@@ -134,32 +135,14 @@ static void places_learn(struct source *s, int16_t api_key, const void *response
     }
 }
 
-/* Reads host:port. An IPv6 address stands in brackets. */
-static bool address_read(struct source *s, struct slice text)
-{
-    const uint8_t *colon = text.size > 0 ? memrchr(text.data, ':', text.size) : NULL;
-    size_t before = s->places.count;
-    int32_t port = 0;
-    if (colon == NULL || memchr(text.data, '/', text.size) != NULL)
-        return false;
-    struct slice host = slice_of(text.data, (size_t)(colon - text.data));
-    for (const uint8_t *c = colon + 1; c < text.data + text.size; c++) {
-        if (*c < '0' || *c > '9' || port > UINT16_MAX)
-            return false;
-        port = 10 * port + *c - '0';
-    }
-    if (host.size >= 2 && host.data[0] == '[' && colon[-1] == ']')
-        host = slice_of(host.data + 1, host.size - 2);
-    place_note(s, SOURCE_ANY, host, port);
-    return s->places.count > before;
-}
-
 static bool addresses_read(struct source *s)
 {
-    struct slice rest = slice_from_text(s->addresses), item;
-    while (slice_next(&rest, ',', &item))
-        if (!address_read(s, item))
+    struct address a;
+    for (struct slice rest = slice_from_text(s->addresses), item; address_next(&rest, &item);) {
+        if (!address_of_broker(item, ADDRESS_NEEDS_PORT, &a))
             return false;
+        place_note(s, SOURCE_ANY, slice_from_text(a.host), a.port);
+    }
     return true;
 }
 
