@@ -64,15 +64,10 @@ static const char *const SHORT_FORMS[][2] = {{"bootstrap-server", "bootstrap.ser
 
 static void protocol_choose(struct settings *s, const struct args *a)
 {
-    bool sasl = arg(a, "user") != NULL, tls = false;
+    bool sasl = arg(a, "user") != NULL || settings_want_sasl(s), tls = settings_want_tls(s);
     static const char *const FOR_TLS[] = {"tls", "ca", "cert", "key"};
     for (size_t i = 0; i < ARRAY_COUNT(FOR_TLS); i++)
         tls = tls || arg(a, FOR_TLS[i]) != NULL;
-    const char *given = setting(s, "security.protocol");
-    if (given != NULL) {
-        tls = tls || strcasecmp(given, "SSL") == 0 || strcasecmp(given, "SASL_SSL") == 0;
-        sasl = sasl || strncasecmp(given, "SASL_", 5) == 0;
-    }
     if (tls || sasl)
         settings_put(s, "security.protocol",
                      tls && sasl ? "SASL_SSL"

@@ -201,7 +201,8 @@ static int encrypt(const struct login_rules *r, struct channel *c, int64_t deadl
                    struct buffer *why)
 {
     int n, rc = 0;
-    c->ssl = r->ssl_new != NULL ? r->ssl_new(r->ssl_arg, c->fd) : login_tls(r, c);
+    c->ssl = tls_connect_ssl(r->tls, c->fd, c->host);
+    SSL_set_cert_cb(c->ssl, r->certificate_wanted, r->arg);
     while (rc == 0 && (n = SSL_connect(c->ssl)) != 1) {
         rc = tls_result(c, n);
         if (rc == 0)
@@ -265,7 +266,7 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
     *c = (struct channel){.host = mem_strdup(host), .port = port, .fd = -1};
     arena_init(&c->versions_arena, 0);
     int rc = connect_any(c, deadline_ms, why);
-    if (rc == 0 && (r->tls != NULL || r->ssl_new != NULL))
+    if (rc == 0 && r->tls != NULL)
         rc = encrypt(r, c, deadline_ms, why);
     if (rc == 0)
         rc = versions_ask(r, c, why);

@@ -27,14 +27,13 @@ struct channel {
 
 /* What all connections of a command share. */
 struct login_rules {
-    const struct settings *settings;
-    SSL_CTX *tls;     /* NULL: no TLS */
+    struct tls *tls;  /* NULL: no TLS */
     const char *sasl; /* the mechanism; NULL: none */
     const char *user, *password;
     int64_t connect_ms; /* how long connecting may take */
-    /* Makes the TLS of a connection instead of `tls`, as a node does it. May be NULL. */
-    SSL *(*ssl_new)(void *arg, int fd);
-    void *ssl_arg;
+    /* Called when the broker asks for a certificate, as by SSL_set_cert_cb(). May be NULL. */
+    int (*certificate_wanted)(SSL *ssl, void *arg);
+    void *arg;
 };
 
 /* Prepares the rules from the settings. Returns an exit status after saying what is wrong. */

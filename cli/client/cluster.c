@@ -85,7 +85,7 @@ void cluster_stop(struct cluster *c)
     vec_deinit(&c->servers);
     channel_close(c->first);
     c->first = NULL;
-    SSL_CTX_free(c->rules.tls);
+    tls_context_free(c->rules.tls);
     arena_deinit(&c->arena);
 }
 

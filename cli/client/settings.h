@@ -1,24 +1,8 @@
-/*
- * The settings of a client, as Java's and librdkafka's properties files name them. Names of
- * librdkafka are kept under Java's name, so `sasl.mechanisms` is found as `sasl.mechanism`.
- */
+/* A client's settings on the command line: where they come from, and what is said about them. */
 #pragma once
 
-#include "proto/base/slice.h"
-#include "proto/base/vec.h"
+#include "broker/core/access/client_settings.h"
 
-struct setting {
-    char *key, *value;
-};
-
-struct settings {
-    VEC(struct setting) list;
-};
-
-/* Later values replace earlier ones. Blanks around a value are dropped, except in passwords. */
-void settings_put(struct settings *s, const char *key, const char *value);
-/* Drops the blanks around the passwords of keys and stores, too. Returns whether there were any. */
-bool settings_trim_ssl(struct settings *s);
 /* Reads "key=value". Returns an exit status. */
 int settings_put_pair(struct settings *s, const char *pair) MUST_CHECK;
 /* Whether this program looks at a setting. The others are for Java or librdkafka. */
@@ -32,12 +16,5 @@ int settings_read_profile(struct settings *s, const char *name) MUST_CHECK;
 int settings_check(struct settings *s) MUST_CHECK;
 /* Refuses a word that is not understood, for a command that depends on it. */
 int setting_require_known(const struct settings *s, const char *key) MUST_CHECK;
-/* Sets sasl.username and sasl.password from sasl.jaas.config, or from the section KafkaClient of
- * the JAAS file in KAFKA_OPTS, unless a user is set. Returns an exit status. */
-int settings_read_jaas(struct settings *s) MUST_CHECK;
-
-/* Returns NULL if there is no such setting, or if it is empty. */
-const char *setting(const struct settings *s, const char *key);
-bool setting_is(const struct settings *s, const char *key, const char *value);
-/* Returns `absent` if there is no such setting, or no whole number in it. */
-int64_t setting_number(const struct settings *s, const char *key, int64_t absent);
+/* Prints and frees the `why` of a function of client_settings.h. Returns an exit status. */
+int settings_say(int rc, struct buffer *why) MUST_CHECK;

@@ -117,7 +117,7 @@ static int lines_read(struct lines *l)
     return status;
 }
 
-static int properties_read(struct call *t, struct lines *l)
+static int reader_prepare(struct call *t, struct lines *l)
 {
     struct pairs p = {0};
     if (pairs_gather(t, &p, "reader-config", "reader-property", PROPERTIES))
@@ -171,7 +171,7 @@ static int settings_take(struct call *t)
 static int run(struct call *t)
 {
     static struct lines l;
-    if (call_one_of(t, "topic", 1) || properties_read(t, &l) || settings_take(t) ||
+    if (call_one_of(t, "topic", 1) || reader_prepare(t, &l) || settings_take(t) ||
         call_connect(t) ||
         producer_start(&l.producer, &t->cluster, slice_from_text(call_value(t, "topic"))))
         return STATUS_REFUSED;

@@ -30,14 +30,6 @@ static const struct listener_address *listener_to_ask(const struct config *c)
     return &c->controller;
 }
 
-static SSL *ssl_of_node(void *tls, int fd)
-{
-    struct tls_conn *conn = tls_connect(tls, fd, NULL);
-    SSL *ssl = tls_conn_share(conn);
-    tls_conn_free(conn);
-    return ssl;
-}
-
 static int node_connect(struct operating *o)
 {
     static struct tls *tls; /* kept until the process ends */
@@ -51,11 +43,10 @@ static int node_connect(struct operating *o)
     if (a->security_protocol == SECURITY_SSL && tls == NULL &&
         tls_new_for_nodes(config, true, optional, &tls) < 0)
         return STATUS_DENIED;
-    struct login_rules rules = {
-        .connect_ms = CONNECT_MS, .ssl_new = tls != NULL ? ssl_of_node : NULL, .ssl_arg = tls};
+    struct login_rules rules = {.connect_ms = CONNECT_MS, .tls = tls};
     int rc = channel_open(&rules, host, a->port, &o->cluster->first, &why);
     if (rc < 0 && rc != -ETIMEDOUT && tls != NULL && optional) {
-        rules.ssl_new = NULL; /* the node runs without TLS until it is restarted */
+        rules.tls = NULL; /* the node runs without TLS until it is restarted */
         buffer_clear(&why);
         rc = channel_open(&rules, host, a->port, &o->cluster->first, &why);
     }

@@ -31,23 +31,27 @@ static bool is_other_cluster(struct channel *c, const char *cluster_id)
     return other;
 }
 
+static const char *no_setting(const void *settings, const char *key)
+{
+    (void)settings, (void)key;
+    return NULL;
+}
+
 bool knock_is_answered(const struct point_listener *at, const char *cluster_id)
 {
-    struct settings none = {0};
-    struct login_rules rules = {.settings = &none, .connect_ms = ANSWER_MS};
     struct channel *c = NULL;
     struct buffer why = {0};
     bool answered = false;
+    struct login_rules rules = {
+        .connect_ms = ANSWER_MS, .certificate_wanted = on_certificate_wanted, .arg = &answered};
     signal(SIGPIPE, SIG_IGN);
-    if (at->security_protocol == SECURITY_SSL || at->security_protocol == SECURITY_SASL_SSL) {
-        rules.tls = SSL_CTX_new(TLS_client_method());
-        CHECK(rules.tls != NULL);
-        SSL_CTX_set_cert_cb(rules.tls, on_certificate_wanted, &answered);
-    }
+    if (at->security_protocol == SECURITY_SSL || at->security_protocol == SECURITY_SASL_SSL)
+        CHECK(tls_new_for_client((struct tls_client){.find = no_setting}, &rules.tls, &why) ==
+              NULL);
     if (channel_open(&rules, at->host, at->port, &c, &why) == 0)
         answered = !is_other_cluster(c, cluster_id);
     channel_close(c);
-    SSL_CTX_free(rules.tls);
+    tls_context_free(rules.tls);
     ERR_clear_error();
     buffer_deinit(&why);
     return answered;

@@ -38,8 +38,7 @@ MAY_INCLUDE = {
 ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
 # Single headers that a folder may include as well: the client reads the same kinds of files and
 # ACLs as the server.
-ALSO = {"cli": {"broker/core/config/properties.h", "broker/core/net/tls_pack.h",
-                "broker/core/config/providers.h", "broker/core/access/sasl/jaas_file.h",
+ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl/jaas_file.h",
                 "broker/core/access/users/scram_keys.h", "broker/core/access/acl/authorizer.h",
                 "coord/image/acl.h"}}
 # Subfolders that may include only the listed sibling folders.

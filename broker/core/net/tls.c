@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "broker/core/net/tls_ciphers.h"
 #include "broker/core/net/tls_internal.h"
@@ -10,16 +11,23 @@
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
 
+#define KEY_FILE "ssl.key.location"
+
+static const char *value_of(const struct tls *t, const char *listener, enum config_key key)
+{
+    const char *text = t->config != NULL ? config_listener_text(t->config, listener, key)
+                                         : t->client.find(t->client.settings, config_name(key));
+    return text != NULL && *text != '\0' ? text : NULL;
+}
+
 static const char *text_of(const struct tls *t, enum config_key key)
 {
-    const char *text = config_listener_text(t->config, t->listener, key);
-    return text != NULL && *text != '\0' ? text : NULL;
+    return value_of(t, t->listener, key);
 }
 
 static const char *shown_of(const struct tls *t, enum config_key key)
 {
-    const char *text = config_listener_text(t->config, t->shows, key);
-    return text != NULL && *text != '\0' ? text : NULL;
+    return value_of(t, t->shows, key);
 }
 
 const char *tls_path(const struct tls *t, enum config_key key)
@@ -53,6 +61,21 @@ void tls_renewal_log(const struct tls *t)
     LOG_INFO("new certificates are in force", "listener=%s", name_of(t));
 }
 
+/* librdkafka has a client's key in a file of its own. */
+static const char *key_file_read(const struct tls *t, struct tls_pack *pack, const char *password)
+{
+    const char *path = t->config == NULL ? t->client.find(t->client.settings, KEY_FILE) : NULL;
+    struct tls_pack other = {0};
+    const char *error = path != NULL ? tls_pack_from_file(&other, path, NULL, password) : NULL;
+    if (other.key != NULL) {
+        EVP_PKEY_free(pack->key);
+        pack->key = other.key;
+        other.key = NULL;
+    }
+    tls_pack_deinit(&other);
+    return error;
+}
+
 /* Loads this side's certificate, its chain and its key. */
 static int show(struct tls *t, SSL_CTX *context)
 {
@@ -72,6 +95,8 @@ static int show(struct tls *t, SSL_CTX *context)
     } else {
         error = "it is not set";
     }
+    if (error == NULL && (chain == NULL || pack.key == NULL))
+        t->key_file_failed = (error = key_file_read(t, &pack, password)) != NULL;
     if (error == NULL && (pack.key == NULL || pack.count == 0))
         error = pack.key == NULL ? "it has no key" : "it has no certificate";
     if (error == NULL && (SSL_CTX_use_certificate(context, pack.certificates[0]) != 1 ||
@@ -103,6 +128,10 @@ static int believe(struct tls *t, SSL_CTX *context)
     struct tls_pack pack = {0};
     const char *path = text_of(t, CONFIG_SSL_TRUSTSTORE), *given = text_of(t, CONFIG_SSL_TRUSTED);
     const char *error = NULL;
+    struct stat found;
+    if (t->config == NULL && given == NULL && path != NULL && stat(path, &found) == 0 &&
+        S_ISDIR(found.st_mode) && SSL_CTX_load_verify_dir(context, path) == 1)
+        return 0; /* a client may name a folder, as in librdkafka */
     if (given != NULL)
         error = tls_pack_from_text(&pack, given, NULL, NULL);
     else if (path != NULL)
@@ -189,8 +218,8 @@ static void ask_for_certificates(const struct tls *t, SSL_CTX *context)
 static int allow_versions(struct tls *t, SSL_CTX *context)
 {
     const char *list = text_of(t, CONFIG_SSL_PROTOCOLS);
-    bool two = list == NULL || strstr(list, "TLSv1.2") != NULL;
-    bool three = list == NULL || strstr(list, "TLSv1.3") != NULL;
+    bool two = list == NULL || strstr(list, "1.2") != NULL;
+    bool three = list == NULL || strstr(list, "1.3") != NULL;
     if (!two && !three)
         return tls_refuse(t, CONFIG_SSL_PROTOCOLS, list, "TLSv1.2,TLSv1.3 or one of them");
     SSL_CTX_set_min_proto_version(context, two ? TLS1_2_VERSION : TLS1_3_VERSION);
@@ -204,7 +233,10 @@ static int allow_ciphers(struct tls *t, SSL_CTX *context)
     const char *suites = text_of(t, CONFIG_SSL_CIPHERS);
     if (suites == NULL)
         tls_ciphers_prefer_fast(context);
-    if (suites == NULL || tls_ciphers_set(context, suites))
+    /* librdkafka takes a list in OpenSSL's form, which only limits TLS 1.2. */
+    bool of_openssl = suites != NULL && t->config == NULL && strstr(suites, "TLS_") == NULL;
+    if (suites == NULL || (of_openssl ? SSL_CTX_set_cipher_list(context, suites) == 1
+                                      : tls_ciphers_set(context, suites)))
         return 0;
     return tls_refuse(
         t, CONFIG_SSL_CIPHERS, suites,
@@ -278,6 +310,14 @@ struct tls_conn *tls_connect(struct tls *t, int fd, const char *host)
     return c;
 }
 
+SSL *tls_connect_ssl(struct tls *t, int fd, const char *host)
+{
+    struct tls_conn *conn = tls_connect(t, fd, host);
+    SSL *ssl = tls_conn_share(conn);
+    tls_conn_free(conn);
+    return ssl;
+}
+
 static int start(struct tls *t, struct tls **out)
 {
     mutex_init(&t->lock);
@@ -324,20 +364,26 @@ int tls_new_for_nodes(const struct config *c, bool connects, bool optional, stru
     return start(t, out);
 }
 
-int tls_new_for_client(const struct config *c, struct tls **out, struct buffer *why)
+const char *tls_new_for_client(struct tls_client client, struct tls **out, struct buffer *why)
 {
     struct tls *t = mem_zalloc(sizeof(*t));
-    *t = (struct tls){
-        .config = c, .listener = "", .shows = "", .connects = true, .verify_mode = SSL_VERIFY_PEER};
+    *t = (struct tls){.client = client,
+                      .connects = true,
+                      .check_host = client.checks_host,
+                      .verify_mode = client.verifies ? SSL_VERIFY_PEER : SSL_VERIFY_NONE};
     mutex_init(&t->lock);
-    t->check_host = text_of(t, CONFIG_SSL_HOST_CHECK) != NULL;
     t->context = tls_context_new(t, NULL);
     *out = t->context != NULL ? t : NULL;
     if (*out != NULL)
-        return 0;
-    buffer_printf(why, "%s: %s", config_name(t->fault.key), t->fault.reason);
+        return NULL;
+    const char *key = t->key_file_failed ? KEY_FILE : config_name(t->fault.key);
+    const char *path = strstr(key, ".location") != NULL ? client.find(client.settings, key) : NULL;
+    if (path != NULL)
+        buffer_printf(why, "%s=%s: %s", key, path, t->fault.reason);
+    else
+        buffer_printf(why, "%s: %s. It takes %s", key, t->fault.reason, t->fault.right);
     tls_context_free(t);
-    return -EINVAL;
+    return key;
 }
 
 bool tls_is_optional(const struct tls *t)

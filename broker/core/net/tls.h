@@ -14,7 +14,7 @@
 #include <sys/types.h>
 
 #include "broker/core/config/config.h"
-#include "proto/base/buffer.h"
+#include "broker/core/net/tls_client.h"
 
 #define TLS_NO_NODE                                                                                \
     "its certificate names no node: it needs the subject CN=node-ID, or one of "                   \
@@ -25,7 +25,6 @@
 #define TLS_STATES_MAX (LISTENERS_MAX + 4)
 
 struct ssl_st;
-struct tls;
 struct tls_conn;
 
 /* Reads the settings of a listener, or with NULL those for connections to other brokers. Returns 0,
@@ -40,11 +39,7 @@ int tls_new(const struct config *c, const struct listener_address *listener,
  * warning. A cluster that begins to use TLS must not lose nodes by it. */
 int tls_new_for_nodes(const struct config *c, bool connects, bool optional,
                       struct tls **out) MUST_CHECK;
-/* The same for a client of another cluster. Only the texts of `c` count, and must outlive it. The
- * files are not watched. The reason of -EINVAL is appended to `why`. */
-int tls_new_for_client(const struct config *c, struct tls **out, struct buffer *why) MUST_CHECK;
 bool tls_is_optional(const struct tls *t);
-void tls_context_free(struct tls *t); /* after its connections are closed; NULL is allowed */
 
 struct tls_state {
     const char *listener;

@@ -24,7 +24,8 @@ struct tls_stamps {
 };
 
 struct tls {
-    const struct config *config;
+    const struct config *config; /* NULL: the settings are those of `client` */
+    struct tls_client client;
     const char *listener; /* the listener whose settings apply */
     const char *shows;    /* the listener whose certificate is shown */
     bool connects;        /* for connections to other nodes */
@@ -34,8 +35,9 @@ struct tls {
     bool meets_nodes;     /* nodes connect here, too, and show their certificates */
     int verify_mode;      /* SSL_VERIFY_NONE: the peer's certificate does not say who it is */
     bool check_host;
-    bool watched;      /* the thread below runs */
-    pthread_t watcher; /* looks for renewed files; a disk may hang */
+    bool key_file_failed; /* `fault` is about a client's ssl.key.location */
+    bool watched;         /* the thread below runs */
+    pthread_t watcher;    /* looks for renewed files; a disk may hang */
     struct rest rest;
     struct tls *next; /* in the list of tls_renew.c */
     /* for the watcher, once it runs */

@@ -1,167 +1,64 @@
-/* Reads a client properties file with the keys of Java's clients, or those of librdkafka. */
+/* See source_login.h. */
 #include "broker/features/mirror/records/source_login.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <unistd.h>
 
-#include "broker/core/access/sasl/jaas.h"
-#include "broker/core/config/providers.h"
-#include "broker/core/net/tls.h"
-#include "proto/client/aliases.h"
-#include "proto/text/properties.h"
-#include "proto/text/text_file.h"
+#include "proto/text/address.h"
 
-static const enum config_key SSL_KEYS[] = {
-    CONFIG_SSL_KEYSTORE, CONFIG_SSL_KEYSTORE_PASSWORD,   CONFIG_SSL_CHAIN,
-    CONFIG_SSL_KEY,      CONFIG_SSL_KEY_PASSWORD,        CONFIG_SSL_TRUSTSTORE,
-    CONFIG_SSL_TRUSTED,  CONFIG_SSL_TRUSTSTORE_PASSWORD, CONFIG_SSL_REVOKED,
-    CONFIG_SSL_CIPHERS,  CONFIG_SSL_PROTOCOLS,
-};
-
-/* The last value counts. NULL: there is none. */
-static const char *file_find(const void *file, const char *key)
+static const char *credential(const struct source_login *l, const char *key)
 {
-    const struct properties *f = file;
-    for (size_t i = f->list.count; i > 0; i--)
-        if (strcmp(aliases_java_name(f->list.items[i - 1].key), key) == 0)
-            return f->list.items[i - 1].value;
-    return NULL;
+    return setting(setting(&l->file, key) != NULL ? &l->file : &l->jaas, key);
 }
 
-static char *file_copy(const struct properties *f, const char *key)
+/* The JAAS file in KAFKA_OPTS is the node's own, so it is not read. */
+static bool sasl_read(struct source_login *l, struct buffer *why)
 {
-    const char *value = file_find(f, key);
-    return value != NULL && *value != '\0' ? mem_strdup(value) : NULL;
-}
-
-static bool is_of_librdkafka(const char *key)
-{
-    return strcmp(key, "sasl.username") == 0 || strcmp(key, "sasl.password") == 0;
-}
-
-static const char *file_fill_in(struct properties *f)
-{
-    const char *error = NULL;
-    for (size_t i = 0; error == NULL && i < f->list.count; i++) {
-        struct property *p = &f->list.items[i];
-        struct buffer out = {0};
-        struct slice variable;
-        if (config_is_provider(p->key))
-            continue;
-        error = providers_fill_in(&(struct providers){file_find, f}, p->value, &out, &variable);
-        while (strstr(p->key, "password") == NULL && out.size > 0 &&
-               isspace(out.data[out.size - 1]))
-            out.size--;
-        free(p->value);
-        p->value = slice_to_text(buffer_slice(&out));
-        buffer_deinit(&out);
-    }
-    return error;
-}
-
-static const char *file_read(struct properties *f, const char *path)
-{
-    f->may_be_literal = is_of_librdkafka;
-    const char *error = properties_read(f, path);
-    return error != NULL ? error : file_fill_in(f);
-}
-
-static char *text_of_file(const char *path, const char **error)
-{
-    struct buffer bytes = {0};
-    const char *why = text_file_read(path, &bytes);
-    char *text = slice_to_text(buffer_slice(&bytes));
-    buffer_deinit(&bytes);
-    *error = why != NULL ? why : *error;
-    return text;
-}
-
-static bool tls_read(struct source_login *l, const struct properties *f, struct buffer *why)
-{
-    char **texts = l->ssl.texts;
-    const char *key_path = file_find(f, "ssl.key.location"), *error = NULL;
-    const char *check = file_find(f, config_name(CONFIG_SSL_HOST_CHECK));
-    FOR_EACH (key, SSL_KEYS, ARRAY_COUNT(SSL_KEYS))
-        texts[*key] = file_copy(f, config_name(*key));
-    if (check == NULL || (*check != '\0' && strcasecmp(check, "none") != 0))
-        texts[CONFIG_SSL_HOST_CHECK] = mem_strdup("https");
-    /* librdkafka has the key and the certificate in two files. */
-    if (key_path != NULL && texts[CONFIG_SSL_KEY] == NULL) {
-        texts[CONFIG_SSL_KEY] = text_of_file(key_path, &error);
-        if (texts[CONFIG_SSL_CHAIN] == NULL && texts[CONFIG_SSL_KEYSTORE] != NULL)
-            texts[CONFIG_SSL_CHAIN] = text_of_file(texts[CONFIG_SSL_KEYSTORE], &error);
-    }
-    if (error != NULL)
-        buffer_printf(why, "ssl.key.location or ssl.certificate.location: %s", error);
-    return error == NULL && tls_new_for_client(&l->ssl, &l->tls, why) == 0;
-}
-
-static const char *jaas_take(struct source_login *l, const char *line)
-{
-    struct jaas j = {0};
-    const char *error = jaas_read(&j, line);
-    FOR_EACH (option, j.options.items, error == NULL ? j.options.count : 0) {
-        if (strcmp(option->key, "username") == 0 && l->user == NULL)
-            l->user = mem_strdup(option->value);
-        else if (strcmp(option->key, "password") == 0 && l->password == NULL)
-            l->password = mem_strdup(option->value);
-    }
-    jaas_deinit(&j);
-    return error;
-}
-
-static bool sasl_read(struct source_login *l, const struct properties *f, struct buffer *why)
-{
-    const char *line = file_find(f, "sasl.jaas.config"), *error = NULL;
-    const char *mechanism = file_find(f, "sasl.mechanism");
-    l->mechanism = mem_strdup(mechanism != NULL ? mechanism : "SCRAM-SHA-512");
-    l->user = file_copy(f, "sasl.username");
-    l->password = file_copy(f, "sasl.password");
-    if (strcmp(l->mechanism, "PLAIN") != 0 && strcmp(l->mechanism, "SCRAM-SHA-256") != 0 &&
-        strcmp(l->mechanism, "SCRAM-SHA-512") != 0)
-        buffer_printf(why, "sasl.mechanism must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
-    else if (line != NULL && (error = jaas_take(l, line)) != NULL)
-        buffer_printf(why, "sasl.jaas.config: %s", error);
-    else if (l->user == NULL || l->password == NULL)
-        buffer_printf(why, "it needs sasl.jaas.config, or sasl.username and sasl.password");
-    else
+    size_t said = why->size;
+    if (settings_mechanism(&l->file, &l->mechanism, why) < 0 ||
+        settings_jaas(&l->file, NULL, &l->jaas, why) < 0)
+        return false;
+    why->size = said;
+    l->user = credential(l, "sasl.username");
+    l->password = credential(l, "sasl.password");
+    if (l->user != NULL && l->password != NULL)
         return true;
+    buffer_printf(why, "it needs sasl.jaas.config, or sasl.username and sasl.password");
     return false;
 }
 
-static bool has_address(const char *list, struct slice address)
+/* Returns NULL, or why this address must not be used with these settings. */
+static const char *address_refusal(const struct settings *s, struct slice text)
 {
-    struct slice rest = slice_from_text(list), item;
-    while (slice_next(&rest, ',', &item))
-        if (slice_equal(item, address))
-            return true;
-    return false;
+    struct slice rest = slice_from_text(setting_or_empty(s, "bootstrap.servers")), entry;
+    struct address wanted, a = {0};
+    bool valid = address_of_broker(text, ADDRESS_NEEDS_PORT, &wanted), named = slice_is_null(rest);
+    while (valid && !named && address_next(&rest, &entry))
+        named = (address_of_broker(entry, ADDRESS_NEEDS_PORT, &a) ||
+                 address_of_broker(entry, ADDRESS_KAFKA_PORT, &a)) &&
+                a.port == wanted.port && strcasecmp(a.host, wanted.host) == 0;
+    if (!named)
+        return "its bootstrap.servers does not have";
+    return (address_asks_for_tls(&wanted) || address_asks_for_tls(&a)) && !settings_want_tls(s)
+               ? "its security.protocol does not ask for TLS, unlike the address of"
+               : NULL;
 }
 
-static bool take(struct source_login *l, const struct properties *f, const char *addresses,
-                 struct buffer *why)
+static bool take(struct source_login *l, const char *addresses, struct buffer *why)
 {
-    const char *protocol = file_find(f, "security.protocol");
-    const char *allowed = file_find(f, "bootstrap.servers");
-    struct slice rest = slice_from_text(addresses), address;
-    while (allowed != NULL && slice_next(&rest, ',', &address)) {
-        if (has_address(allowed, address))
+    if (settings_finish(&l->file, setting_is_for_login, why) < 0)
+        return false;
+    for (struct slice rest = slice_from_text(addresses), address; address_next(&rest, &address);) {
+        const char *refusal = address_refusal(&l->file, address);
+        if (refusal == NULL)
             continue;
-        buffer_printf(why, "its bootstrap.servers does not have " SLICE_FMT, SLICE_ARG(address));
+        buffer_printf(why, "%s " SLICE_FMT, refusal, SLICE_ARG(address));
         return false;
     }
-    protocol = protocol != NULL ? protocol : "PLAINTEXT";
-    bool sasl = strncasecmp(protocol, "SASL_", 5) == 0;
-    const char *transport = protocol + (sasl ? 5 : 0);
-    bool secure = strcasecmp(transport, "SSL") == 0;
-    if (!secure && strcasecmp(transport, "PLAINTEXT") != 0) {
-        buffer_printf(why, "security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
-        return false;
-    }
-    return (!secure || tls_read(l, f, why)) && (!sasl || sasl_read(l, f, why));
+    return settings_tls(&l->file, &l->tls, why) == NULL &&
+           (!settings_want_sasl(&l->file) || sasl_read(l, why));
 }
 
 static bool is_file_name(const char *name)
@@ -176,7 +73,6 @@ struct source_login *source_login_read(const char *dir, const char *name, const 
                                        struct buffer *why)
 {
     struct buffer path = {0};
-    struct properties f = {0};
     if (!is_file_name(name)) {
         buffer_printf(why, "a mirror's name may have letters, digits, '.', '_' and '-'");
         return NULL;
@@ -186,19 +82,10 @@ struct source_login *source_login_read(const char *dir, const char *name, const 
     l->refs = 1;
     l->path = slice_to_text(buffer_slice(&path));
     buffer_deinit(&path);
-    if (dir == NULL || *dir == '\0' || (access(l->path, F_OK) != 0 && errno == ENOENT))
-        return l;
-    buffer_printf(why, "cannot use %s: ", l->path);
-    const char *error = file_read(&f, l->path);
-    if (error != NULL)
-        buffer_printf(why, "%s", error);
-    bool good = error == NULL && take(l, &f, addresses, why);
-    FOR_EACH (p, f.list.items, f.list.count) {
-        free(p->key);
-        free(p->value);
-    }
-    vec_deinit(&f.list);
-    if (good)
+    bool absent = dir == NULL || *dir == '\0' || (access(l->path, F_OK) != 0 && errno == ENOENT);
+    const char *error = absent ? NULL : settings_load(&l->file, l->path);
+    buffer_printf(why, "cannot use %s: %s", l->path, error != NULL ? error : "");
+    if (error == NULL && take(l, addresses, why))
         return l;
     source_login_unref(l);
     return NULL;
@@ -209,11 +96,8 @@ void source_login_unref(struct source_login *l)
     if (l == NULL || --l->refs > 0)
         return;
     tls_context_free(l->tls);
-    FOR_EACH (text, l->ssl.texts, CONFIG_COUNT)
-        free(*text);
-    free(l->mechanism);
-    free(l->user);
-    free(l->password);
+    properties_deinit(&l->file.all);
+    properties_deinit(&l->jaas.all);
     free(l->path);
     free(l);
 }

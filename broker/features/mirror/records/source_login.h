@@ -1,16 +1,15 @@
 /* How to log in at a mirror's source, as the file NAME.properties in mirror.config.dir says. */
 #pragma once
 
-#include "broker/core/config/config.h"
-#include "proto/base/buffer.h"
+#include "broker/core/access/client_settings.h"
 
 struct source_login {
     int refs;
-    struct tls *tls;       /* NULL: connections are plain */
-    char *mechanism;       /* NULL: there is no SASL */
-    char *user, *password; /* with a mechanism */
-    char *path;            /* of the file, also if there is none */
-    struct config ssl;     /* the settings of `tls` */
+    struct tls *tls;             /* NULL: connections are plain */
+    const char *mechanism;       /* NULL: there is no SASL */
+    const char *user, *password; /* with a mechanism */
+    char *path;                  /* of the file, also if there is none */
+    struct settings file, jaas;  /* they own these texts */
 };
 
 /* Reads the file, and those that it names. Returns NULL with a sentence in `why`. */
