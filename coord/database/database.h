@@ -35,7 +35,7 @@ struct stored_txn {
     struct slice value;
 };
 
-extern const char database_schema[]; /* database_schema.c */
+extern const char database_schema[]; /* the SQL of coord/image/tables.def */
 
 /* Creates the file again. Returns 0 or -EIO, and logs errors. disk_full(arg) is the callback in
  * struct quorum_callbacks; NULL: none. */

@@ -5,67 +5,25 @@
 
 #include "coord/database/database.h"
 #include "coord/database/page_checks.h"
+#include "coord/image/image_list.h"
 #include "proto/base/map.h"
 
+/* What DATABASE_PUT() and DATABASE_DELETE() cannot do. */
 enum database_statement {
     DATABASE_BEGIN,
     DATABASE_COMMIT,
-    DATABASE_PUT_CLUSTER,
-    DATABASE_PUT_BROKER,
-    DATABASE_DELETE_BROKER,
-    DATABASE_PUT_ENDPOINT,
-    DATABASE_DELETE_ENDPOINTS,
-    DATABASE_PUT_TOPIC,
-    DATABASE_DELETE_TOPIC,
-    DATABASE_PUT_PARTITION,
-    DATABASE_DELETE_PARTITIONS,
-    DATABASE_PUT_TIER,
-    DATABASE_DELETE_TIERS,
-    DATABASE_PUT_REMOVAL,
     DATABASE_TRIM_REMOVALS,
-    DATABASE_PUT_CONFIG,
-    DATABASE_DELETE_CONFIGS,
-    DATABASE_PUT_RESOURCE,
-    DATABASE_DELETE_RESOURCE,
-    DATABASE_PUT_USER,
-    DATABASE_DELETE_USER,
-    DATABASE_PUT_ACL,
-    DATABASE_DELETE_ACL,
-    DATABASE_PUT_TOKEN,
-    DATABASE_DELETE_TOKEN,
-    DATABASE_PUT_SHARE,
-    DATABASE_DELETE_SHARE,
-    DATABASE_PUT_GROUP,
-    DATABASE_DELETE_GROUP,
-    DATABASE_PUT_GROUP_PART,
-    DATABASE_DELETE_GROUP_PART,
-    DATABASE_DELETE_GROUP_PARTS,
-    DATABASE_PUT_OFFSET,
-    DATABASE_DELETE_OFFSET,
-    DATABASE_DELETE_OFFSETS,
     DATABASE_DELETE_TOPIC_OFFSETS,
     DATABASE_OUTDATE_PENDING_OFFSET,
     DATABASE_DELETE_PENDING_OFFSET,
     DATABASE_DELETE_PENDING_OFFSETS,
     DATABASE_DELETE_TOPIC_PENDING_OFFSETS,
-    DATABASE_PUT_TXN,
-    DATABASE_DELETE_TXN,
     DATABASE_PUT_TXN_OFFSET,
     DATABASE_OUTDATE_OLDER_OFFSETS,
     DATABASE_COMMIT_TXN_OFFSETS,
-    DATABASE_DELETE_TXN_OFFSETS,
     DATABASE_GROUPS_OF_PRODUCER,
-    DATABASE_PUT_MIRRORED,
     DATABASE_GET_MIRRORED,
-    DATABASE_DELETE_MIRRORED,
-    DATABASE_PUT_MIRRORED_PARTITION,
-    DATABASE_DELETE_MIRRORED_PARTITIONS,
-    DATABASE_PUT_MIRROR_POINT,
-    DATABASE_DELETE_MIRROR_POINT,
     DATABASE_LOWER_OFFSETS,
-    DATABASE_PUT_SLOT,
-    DATABASE_PUT_STREAM,
-    DATABASE_DELETE_STREAM,
     DATABASE_STATEMENTS
 };
 
@@ -79,11 +37,21 @@ struct database_reader {
     sqlite3_stmt *group, *parts, *groups, *each_group, *txn, *txns, *removals;
 };
 
+#define DATABASE_KEYS_MAX 8
+
+struct database_table {
+    sqlite3_stmt *put;
+    sqlite3_stmt
+        *deletes[DATABASE_KEYS_MAX]; /* by the first column of the key, the first two, ... */
+    int keys_count;
+};
+
 struct database {
     struct page_checks *checks;                    /* constant after open */
     char *path;                                    /* constant after open */
     sqlite3 *db;                                   /* QUORUM only */
     sqlite3_stmt *statements[DATABASE_STATEMENTS]; /* QUORUM only */
+    struct database_table tables[TABLES_COUNT];    /* QUORUM only */
     int64_t changed_index;                         /* QUORUM only */
     void (*disk_full)(void *arg);                  /* constant; NULL: none */
     void *disk_full_arg;
@@ -99,11 +67,47 @@ struct database {
     int readers_count;                                      /* protected by lock */
 };
 
+struct database_value {
+    int type; /* SQLITE_INTEGER, SQLITE_TEXT or SQLITE_BLOB */
+    int64_t number;
+    struct slice bytes; /* null: NULL */
+};
+#define DB_INT(x)  ((struct database_value){SQLITE_INTEGER, .number = (x)})
+#define DB_TEXT(x) ((struct database_value){SQLITE_TEXT, .bytes = (x)})
+#define DB_BLOB(x) ((struct database_value){SQLITE_BLOB, .bytes = (x)})
+#define DB_UUID(x) DB_BLOB(MAP_KEY(x))
+#define DB_VALUES(...)                                                                             \
+    (struct database_value[]){__VA_ARGS__}, ARRAY_COUNT(((struct database_value[]){__VA_ARGS__}))
+
+/* Adds or replaces a row. There is a value for each column. */
+#define DATABASE_PUT(s, table, ...)                                                                \
+    database_run(s, (s)->tables[TABLE_##table].put, DB_VALUES(__VA_ARGS__))
+/* Deletes the rows whose primary key begins with these values. */
+#define DATABASE_DELETE(s, table, ...) database_delete(s, TABLE_##table, DB_VALUES(__VA_ARGS__))
+#define DATABASE_RUN(s, statement, ...)                                                            \
+    database_run(s, (s)->statements[DATABASE_##statement], DB_VALUES(__VA_ARGS__))
+
+/* database_tables.c */
+void database_tables_open(struct database *s);
+void database_tables_close(struct database *s);
+void database_run(struct database *s, sqlite3_stmt *st, const struct database_value *values,
+                  int count);
+void database_delete(struct database *s, enum table_id table, const struct database_value *key,
+                     int count);
+void database_put_row(struct database *s, const struct image *img, enum table_id table,
+                      const void *key);
+void database_load_rows(struct database *s, struct metadata *m, enum table_id table,
+                        struct arena *arena);
+
+/* database_put.c. Writes the changes of the entry at `index`, within the open transaction. */
+void database_put_changes(struct database *s, int64_t index, const struct changes *changes,
+                          const struct image *img);
+
 /* Copies the rows into tables that have the columns of this version (database_adopt.c). Takes the
  * snapshot. */
 sqlite3 *database_adopt(sqlite3 *snapshot);
 
-/* database_tier.c. The first writes one head, or deletes all of a topic that is gone. */
+/* database_tier.c */
 void database_put_tier(struct database *s, const struct image *img, const struct change *c);
 void database_load_tiers(struct database *s, struct metadata *m);
 

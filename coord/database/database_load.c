@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "coord/database/database_internal.h"
-#include "coord/image/image_shares.h"
 
 static struct slice copy_column(sqlite3_stmt *st, int at, struct arena *arena)
 {
@@ -226,92 +225,7 @@ static void load_resources(struct database *s, struct metadata *m, struct arena 
     sqlite3_finalize(st);
 }
 
-static void load_users(struct database *s, struct metadata *m, struct arena *arena)
-{
-    VEC(struct image_user) list = {0};
-    sqlite3_stmt *st =
-        database_prepare(s->db, "SELECT name, mechanism, iterations, salt, stored_key, server_key "
-                                "FROM users ORDER BY name, mechanism");
-    while (database_step(s->db, st)) {
-        struct image_user user = {.name = copy_column(st, 0, arena),
-                                  .mechanism = (int8_t)sqlite3_column_int(st, 1),
-                                  .credential = {.iterations = sqlite3_column_int(st, 2),
-                                                 .salt = copy_column(st, 3, arena),
-                                                 .stored_key = copy_column(st, 4, arena),
-                                                 .server_key = copy_column(st, 5, arena)}};
-        vec_push(&list, user);
-    }
-    sqlite3_finalize(st);
-    if (list.count > 0)
-        metadata_load_users(m, list.items, (int)list.count);
-    vec_deinit(&list);
-}
-
-static void load_tokens(struct database *s, struct metadata *m, struct arena *arena)
-{
-    VEC(struct image_token) list = {0};
-    sqlite3_stmt *st =
-        database_prepare(s->db, "SELECT token_id, owner, requester, renewers, fingerprint, "
-                                "issue_ms, expiry_ms, max_ms FROM delegation_tokens");
-    while (database_step(s->db, st)) {
-        struct image_token token = {.id = copy_column(st, 0, arena),
-                                    .owner = copy_column(st, 1, arena),
-                                    .requester = copy_column(st, 2, arena),
-                                    .renewers = copy_column(st, 3, arena),
-                                    .fingerprint = copy_column(st, 4, arena),
-                                    .issue_ms = sqlite3_column_int64(st, 5),
-                                    .expiry_ms = sqlite3_column_int64(st, 6),
-                                    .max_ms = sqlite3_column_int64(st, 7)};
-        vec_push(&list, token);
-    }
-    sqlite3_finalize(st);
-    if (list.count > 0)
-        metadata_load_tokens(m, list.items, (int)list.count);
-    vec_deinit(&list);
-}
-
-static void load_acls(struct database *s, struct metadata *m, struct arena *arena)
-{
-    VEC(struct acl) list = {0};
-    sqlite3_stmt *st = database_prepare(
-        s->db, "SELECT resource, pattern, name, principal, host, operation, permission FROM acls");
-    while (database_step(s->db, st)) {
-        struct acl acl = {.resource = (uint8_t)sqlite3_column_int(st, 0),
-                          .pattern = (uint8_t)sqlite3_column_int(st, 1),
-                          .name = copy_column(st, 2, arena),
-                          .principal = copy_column(st, 3, arena),
-                          .host = copy_column(st, 4, arena),
-                          .operation = (uint8_t)sqlite3_column_int(st, 5),
-                          .permission = (uint8_t)sqlite3_column_int(st, 6)};
-        vec_push(&list, acl);
-    }
-    sqlite3_finalize(st);
-    if (list.count > 0)
-        metadata_load_acls(m, list.items, (int)list.count);
-    vec_deinit(&list);
-}
-
-static void load_shares(struct database *s, struct metadata *m, struct arena *arena)
-{
-    VEC(struct image_share) list = {0};
-    sqlite3_stmt *st = database_prepare(s->db, "SELECT group_id, topic_id, partition, home, "
-                                               "state_epoch, start_offset FROM share_partitions");
-    while (database_step(s->db, st)) {
-        struct image_share share = {.group = copy_column(st, 0, arena),
-                                    .topic_id = database_column_uuid(st, 1),
-                                    .partition = sqlite3_column_int(st, 2),
-                                    .state_partition = sqlite3_column_int(st, 3),
-                                    .epoch = sqlite3_column_int64(st, 4),
-                                    .start_offset = sqlite3_column_int64(st, 5)};
-        vec_push(&list, share);
-    }
-    sqlite3_finalize(st);
-    if (list.count > 0)
-        metadata_load_shares(m, list.items, (int)list.count);
-    vec_deinit(&list);
-}
-
-static void load_rest(struct database *s, struct metadata *m)
+static void load_slots(struct database *s, struct metadata *m)
 {
     sqlite3_stmt *st =
         database_prepare(s->db, "SELECT slot, node_id, epoch FROM slots ORDER BY slot");
@@ -320,15 +234,22 @@ static void load_rest(struct database *s, struct metadata *m)
         metadata_load_slot(m, sqlite3_column_int(st, 0), &slot);
     }
     sqlite3_finalize(st);
+}
 
-    st = database_prepare(s->db, "SELECT transactional_id, value FROM transactions "
-                                 "ORDER BY transactional_id");
+static void load_txns(struct database *s, struct metadata *m)
+{
+    sqlite3_stmt *st = database_prepare(s->db, "SELECT transactional_id, value FROM transactions "
+                                               "ORDER BY transactional_id");
     while (database_step(s->db, st))
         metadata_load_txn(m, database_column(st, 0), database_column(st, 1));
     sqlite3_finalize(st);
+}
 
-    st = database_prepare(s->db, "SELECT node_id, incarnation, sequence, results FROM streams "
-                                 "ORDER BY node_id");
+static void load_streams(struct database *s, struct metadata *m)
+{
+    sqlite3_stmt *st =
+        database_prepare(s->db, "SELECT node_id, incarnation, sequence, results FROM streams "
+                                "ORDER BY node_id");
     while (database_step(s->db, st))
         metadata_load_stream(m, sqlite3_column_int(st, 0), database_column_uuid(st, 1),
                              sqlite3_column_int64(st, 2), database_column(st, 3));
@@ -338,20 +259,14 @@ static void load_rest(struct database *s, struct metadata *m)
 struct metadata *database_load(struct database *s)
 {
     struct metadata *m = metadata_new();
-    struct arena arena;
-    arena_init(&arena, 0);
-    load_cluster(s, m, &arena);
-    load_brokers(s, m, &arena);
-    load_topics(s, m, &arena);
-    database_load_tiers(s, m);
-    load_resources(s, m, &arena);
-    load_users(s, m, &arena);
-    load_tokens(s, m, &arena);
-    load_acls(s, m, &arena);
-    load_shares(s, m, &arena);
-    load_rest(s, m);
+    struct arena texts, *arena = &texts;
+    arena_init(arena, 0);
+#define TABLE(name, sql, put, load, ...) load
+#define LIST(name, ...)                  database_load_rows(s, m, TABLE_##name, arena);
+#define LOAD(code)                       code;
+#include "coord/image/tables.def"
     metadata_load_done(m);
-    arena_deinit(&arena);
+    arena_deinit(arena);
     return m;
 }
 

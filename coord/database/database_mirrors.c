@@ -7,58 +7,33 @@
 
 #include "coord/image/image_mirrors.h"
 
-static void run(struct database *s, enum database_statement which)
-{
-    CHECK(!database_step(s->db, s->statements[which]));
-}
-
 void database_put_mirrored_partition(struct database *s, const struct image_topic *t, int32_t index)
 {
     if (t->mirror == NULL)
         return;
     struct mirror_partition p = topic_mirror_partition(t, index);
-    sqlite3_stmt *st = s->statements[DATABASE_PUT_MIRRORED_PARTITION];
-    database_bind_blob(st, 1, MAP_KEY(t->id));
-    sqlite3_bind_int(st, 2, index);
-    sqlite3_bind_int64(st, 3, p.end_offset);
-    sqlite3_bind_int(st, 4, p.end_epoch);
-    sqlite3_bind_int(st, 5, p.own_epoch);
-    sqlite3_bind_int(st, 6, p.cuts);
-    sqlite3_bind_int64(st, 7, p.lost_offset);
-    sqlite3_bind_int64(st, 8, p.lost_end_offset);
-    sqlite3_bind_int64(st, 9, p.held_offset);
-    database_bind_blob(st, 10, p.commits);
-    run(s, DATABASE_PUT_MIRRORED_PARTITION);
+    DATABASE_PUT(s, mirrored_partitions, DB_UUID(t->id), DB_INT(index), DB_INT(p.end_offset),
+                 DB_INT(p.end_epoch), DB_INT(p.own_epoch), DB_INT(p.cuts), DB_INT(p.lost_offset),
+                 DB_INT(p.lost_end_offset), DB_INT(p.held_offset), DB_BLOB(p.commits));
 }
 
 void database_put_mirrored(struct database *s, struct uuid id, const struct image_topic *t)
 {
-    database_bind_blob(s->statements[DATABASE_DELETE_MIRRORED], 1, MAP_KEY(id));
-    run(s, DATABASE_DELETE_MIRRORED);
-    database_bind_blob(s->statements[DATABASE_DELETE_MIRRORED_PARTITIONS], 1, MAP_KEY(id));
-    run(s, DATABASE_DELETE_MIRRORED_PARTITIONS);
-    if (t == NULL || t->mirror == NULL)
-        return;
-    sqlite3_stmt *st = s->statements[DATABASE_PUT_MIRRORED];
-    database_bind_blob(st, 1, MAP_KEY(id));
-    database_bind_text(st, 2, t->mirror->name);
-    database_bind_blob(st, 3, MAP_KEY(t->mirror->source_id));
-    sqlite3_bind_int(st, 4, t->mirror->state);
-    database_bind_text(st, 5, t->mirror->reason);
-    sqlite3_bind_int64(st, 6, t->mirror->changed_ms);
-    sqlite3_bind_int64(st, 7, t->mirror->attempt);
-    sqlite3_bind_int64(st, 8, t->mirror->limit_ms);
-    run(s, DATABASE_PUT_MIRRORED);
+    const struct topic_mirror *m = t != NULL ? t->mirror : NULL;
+    DATABASE_DELETE(s, mirrored_topics, DB_UUID(id));
+    DATABASE_DELETE(s, mirrored_partitions, DB_UUID(id));
+    if (m != NULL)
+        DATABASE_PUT(s, mirrored_topics, DB_UUID(id), DB_TEXT(m->name), DB_UUID(m->source_id),
+                     DB_INT(m->state), DB_TEXT(m->reason), DB_INT(m->changed_ms),
+                     DB_INT(m->attempt), DB_INT(m->limit_ms));
 }
 
 void database_put_mirror_point(struct database *s, const struct change *c)
 {
-    enum database_statement which =
-        slice_is_null(c->value) ? DATABASE_DELETE_MIRROR_POINT : DATABASE_PUT_MIRROR_POINT;
-    database_bind_text(s->statements[which], 1, c->key);
-    if (which == DATABASE_PUT_MIRROR_POINT)
-        database_bind_blob(s->statements[which], 2, c->value);
-    run(s, which);
+    if (slice_is_null(c->value))
+        DATABASE_DELETE(s, mirror_points, DB_TEXT(c->key));
+    else
+        DATABASE_PUT(s, mirror_points, DB_TEXT(c->key), DB_BLOB(c->value));
 }
 
 /* Each statement reads all offsets, and a failover lowers those of every partition. So changes that
@@ -71,8 +46,7 @@ const struct change *database_lower_offsets(struct database *s, const struct cha
         buffer_printf(&ends, "%c[\"" SLICE_FMT "\",%d,%lld]", ends.size == 0 ? '[' : ',',
                       SLICE_ARG(c->topic), c->partition, (long long)c->offset);
     buffer_printf(&ends, "]");
-    database_bind_text(s->statements[DATABASE_LOWER_OFFSETS], 1, buffer_slice(&ends));
-    run(s, DATABASE_LOWER_OFFSETS);
+    DATABASE_RUN(s, LOWER_OFFSETS, DB_TEXT(buffer_slice(&ends)));
     buffer_deinit(&ends);
     return c;
 }

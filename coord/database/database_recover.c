@@ -10,15 +10,12 @@
  * Other nodes may have seen a newer state than this one. So all epochs and producer ids are raised
  * beyond any that can have been given out. Brokers are unfenced again by their next hello.
  */
-static const char TAKE_OVER[] =
-    "BEGIN;"
-    "UPDATE brokers SET fenced=1, shutting_down=0;"
-    "UPDATE partitions SET leader=-1, last_known_leader=-1, leader_epoch=leader_epoch+10000,"
-    " partition_epoch=partition_epoch+10000;"
-    "DELETE FROM removals WHERE node_id>=0;" /* the replica may have moved back since */
-    "UPDATE slots SET node_id=-1, epoch=epoch+10000;"
-    "INSERT OR IGNORE INTO cluster VALUES('next_producer_id', 0);"
-    "UPDATE cluster SET value=value+1000000000 WHERE key='next_producer_id';";
+#define TABLE(name, sql, put, load, digest, grows, deleted, restored, state) restored
+#define ON_RESTORE(sql)                                                      sql ";"
+#define FROM_STORE(sql)
+static const char TAKE_OVER[] = "BEGIN;"
+#include "coord/image/tables.def"
+    ;
 
 void database_take_over(struct database *s, int32_t node_id, bool own_log)
 {
@@ -31,8 +28,6 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                   " strftime('%%s', 'now')) ON CONFLICT DO UPDATE"
                   " SET value=max(value+1, excluded.value+0);",
                   RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
-    /* A queue may have lost its state. It must not begin at the end then, and skip its jobs. */
-    buffer_printf(&sql, "UPDATE share_partitions SET start_offset=max(start_offset, 0);");
     if (own_log)
         /* If this node is in sync or eligible, it has everything that was committed. So it need not
          * wait for replicas that are gone. Replicas that still exist follow it. */

@@ -88,32 +88,27 @@ static bool offsets_grow(struct database *s, const struct commit_offsets *c, str
     return false;
 }
 
-static bool is_there(int err, struct slice blob)
+static bool group_is_new(struct database *s, const struct put_group *c, struct arena *arena)
 {
-    return err == 0 && !slice_is_null(blob);
+    struct slice blob = SLICE_NULL;
+    return !slice_is_null(c->value) &&
+           (database_read_group(s, c->group, arena, &blob) != 0 || slice_is_null(blob));
+}
+
+static bool txn_is_new(struct database *s, struct slice id, struct arena *arena)
+{
+    struct slice blob = SLICE_NULL;
+    return database_read_txn(s, id, arena, &blob) != 0 || slice_is_null(blob);
 }
 
 static bool grows(struct database *s, const struct command *c, struct arena *arena)
 {
-    struct slice blob = SLICE_NULL;
-    int err;
     switch (c->kind) {
-    case COMMAND_CREATE_TOPIC:
-    case COMMAND_CREATE_PARTITIONS:
-    case COMMAND_CREATE_TOKEN:
-    case COMMAND_CREATE_MIRROR:
-    case COMMAND_MIRROR_TOPIC:
-        return true;
-    case COMMAND_COMMIT_OFFSETS:
-        return offsets_grow(s, &c->commit_offsets, arena);
-    case COMMAND_COMMIT_TXN_OFFSETS:
-        return offsets_grow(s, &c->commit_txn_offsets.commit, arena);
-    case COMMAND_PUT_GROUP:
-        err = database_read_group(s, c->put_group.group, arena, &blob);
-        return !slice_is_null(c->put_group.value) && !is_there(err, blob);
-    case COMMAND_INIT_TXN_PRODUCER:
-        err = database_read_txn(s, c->init_txn_producer.transactional_id, arena, &blob);
-        return !is_there(err, blob);
+#define TABLE(name, sql, put, load, digest, grows, ...) grows
+#define GROWS(kind, test)                                                                          \
+    case COMMAND_##kind:                                                                           \
+        return test;
+#include "coord/image/tables.def"
     default:
         return false;
     }

@@ -5,18 +5,13 @@
 void database_put_tier(struct database *s, const struct image *img, const struct change *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
-    sqlite3_stmt *st = s->statements[topic != NULL ? DATABASE_PUT_TIER : DATABASE_DELETE_TIERS];
-    database_bind_blob(st, 1, MAP_KEY(c->topic_id));
-    if (topic != NULL) {
-        const struct image_tier *head = topic->partitions[c->partition].tier;
-        const int64_t numbers[] = {c->partition,       head->version,    head->life,
-                                   head->start_offset, head->end_offset, head->last_epoch,
-                                   head->bytes,        head->objects};
-        for (int i = 0; i < (int)ARRAY_COUNT(numbers); i++)
-            sqlite3_bind_int64(st, 2 + i, numbers[i]);
-        database_bind_blob(st, 2 + (int)ARRAY_COUNT(numbers), head->index);
-    }
-    CHECK(!database_step(s->db, st));
+    if (topic == NULL) /* it was deleted later in the same entry */
+        return;
+    const struct image_tier *head = topic->partitions[c->partition].tier;
+    DATABASE_PUT(s, tiers, DB_UUID(c->topic_id), DB_INT(c->partition), DB_INT(head->version),
+                 DB_INT(head->life), DB_INT(head->start_offset), DB_INT(head->end_offset),
+                 DB_INT(head->last_epoch), DB_INT(head->bytes), DB_INT(head->objects),
+                 DB_BLOB(head->index));
 }
 
 void database_load_tiers(struct database *s, struct metadata *m)

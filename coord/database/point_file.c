@@ -20,35 +20,15 @@ static const char LOGS[] =
     " FROM partitions JOIN topics USING(topic_id) LEFT JOIN tiers USING(topic_id, partition)"
     " ORDER BY topics.name, partition";
 
-/* The table `ends` has a row for each partition. ?1 is the node. */
-#define END_OF(table, topic)                                                                       \
-    "(SELECT log_end FROM ends e WHERE " topic " AND e.partition=" table ".partition)"
-#define CLAMP(table)                                                                               \
-    "UPDATE " table " SET leader_epoch=-1, committed_offset=" END_OF(                              \
-        table, "e.name=topic") " WHERE committed_offset>" END_OF(table, "e.name=topic")
-#define QUEUE_END END_OF("share_partitions", "e.topic_id=share_partitions.topic_id")
-#define QUEUE_START                                                                                \
-    "(SELECT log_start FROM ends e WHERE e.topic_id=share_partitions.topic_id AND "                \
-    "e.partition=share_partitions.partition)"
-#define OWN_START                                                                                  \
-    "(SELECT log_start FROM ends e WHERE e.topic_id=tiers.topic_id AND "                           \
-    "e.partition=tiers.partition)"
-
-static const char *const SETTLE[] = {
-    CLAMP("group_offsets"), CLAMP("txn_offsets"),
-    /* The queues' state is lost. Records that were deleted before must not count as skipped. */
-    "UPDATE share_partitions SET start_offset=max(start_offset, coalesce(" QUEUE_START ", 0))",
-    "UPDATE share_partitions SET start_offset=min(start_offset, coalesce(" QUEUE_END ", 0))",
-    "UPDATE tiers SET start_offset=max(start_offset, coalesce(" OWN_START ", 0))",
-    "UPDATE tiers SET end_offset=start_offset, last_epoch=-1, bytes=0, objects=0, entries=x''"
-    " WHERE start_offset>=end_offset",
-    /* A move under way goes on from this node to the same target. */
-    "UPDATE partitions SET replicas=replicas||','||?1, removing=ltrim(removing||','||?1, ','),"
-    " adding=(SELECT group_concat(value) FROM json_each('['||replicas||']')"
-    "  WHERE ','||removing||',' NOT LIKE '%,'||value||',%')"
-    " WHERE ','||replicas||',' NOT LIKE '%,'||?1||',%'",
-    "UPDATE partitions SET isr=''||?1, elr='', offline='', unsure='', reports='',"
-    " adding=trim(replace(','||adding||',', ','||?1||',', ','), ',')"};
+/* For FROM_STORE() in tables.def. The table `ends` has a row for each partition. ?1 is the node. */
+#define ENDS(column, table, topic)                                                                 \
+    "(SELECT " column " FROM ends e WHERE " topic " AND e.partition=" table ".partition)"
+#define LOG_START(table)   "coalesce(" ENDS("log_start", table, "e.topic_id=" table ".topic_id") ",0)"
+#define LOG_END(table)     "coalesce(" ENDS("log_end", table, "e.topic_id=" table ".topic_id") ",0)"
+#define END_BY_NAME(table) ENDS("log_end", table, "e.name=topic")
+#define LOWER_TO_LOG_END(table)                                                                    \
+    "UPDATE " table " SET leader_epoch=-1, committed_offset=" END_BY_NAME(                         \
+        table) " WHERE committed_offset>" END_BY_NAME(table)
 
 static int end(sqlite3 *db, bool ok, char reason[POINT_REASON_SIZE])
 {
@@ -224,13 +204,25 @@ static bool fence_producers(sqlite3 *db)
     return sqlite3_finalize(row) == SQLITE_OK && ok;
 }
 
+/* Older versions wrote fewer tables. */
+static bool lacks_table(sqlite3 *db, const char *name)
+{
+    return sqlite3_table_column_metadata(db, "main", name, NULL, NULL, NULL, NULL, NULL, NULL) ==
+           SQLITE_ERROR;
+}
+
 int point_file_settle(const char *path, struct point_file *file, int32_t node_id)
 {
     sqlite3 *db = NULL;
     bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
               run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) && fill_ends(db, file);
-    FOR_EACH (sql, SETTLE, ARRAY_COUNT(SETTLE))
-        ok = ok && run(db, *sql, node_id);
+#define TABLE(name, sql, put, load, digest, grows, deleted, restored, state)                       \
+    if (!lacks_table(db, #name)) {                                                                 \
+        restored                                                                                   \
+    }
+#define ON_RESTORE(sql)
+#define FROM_STORE(sql) ok = ok && run(db, sql, node_id);
+#include "coord/image/tables.def"
     ok = ok && fence_producers(db) && set(db, TIER_GENERATION, file->generation) &&
          run(db, "COMMIT", 0);
     return end(db, ok, file->reason);

@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-#include "coord/image/image_access.h"
 #include "coord/image/image_internal.h"
+#include "coord/image/image_list.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
@@ -325,10 +325,8 @@ struct image *image_copy(const struct image *img)
         refs_take(&(*topic)->refs);
     copy->broker_configs = configs_copy(img->broker_configs, img->broker_configs_count);
     copy->resources = image_resources_ref(img->resources);
-    copy->users = image_list_ref(img->users);
-    copy->tokens = image_list_ref(img->tokens);
-    copy->acls = image_list_ref(img->acls);
-    copy->shares = image_list_ref(img->shares);
+    FOR_EACH (list, copy->lists, TABLES_COUNT)
+        image_list_ref(*list);
     return copy;
 }
 
@@ -360,10 +358,8 @@ void image_unref(struct image *img)
     free(img->topics_by_id);
     configs_free(img->broker_configs, img->broker_configs_count);
     image_resources_unref(img->resources);
-    image_list_unref(img->users);
-    image_list_unref(img->tokens);
-    image_list_unref(img->acls);
-    image_list_unref(img->shares);
+    FOR_EACH (list, img->lists, TABLES_COUNT)
+        image_list_unref(*list);
     slice_free(img->cluster_id);
     free(img);
 }

@@ -109,6 +109,12 @@ struct image_slot {
     int32_t epoch;   /* commands of an older epoch are refused when applied */
 };
 
+enum table_id {
+#define TABLE(name, ...) TABLE_##name,
+#include "coord/image/tables.def"
+    TABLES_COUNT
+};
+
 struct image {
     atomic_int refs;
     int64_t index;           /* index in the metadata log of the last change to this image */
@@ -121,10 +127,8 @@ struct image {
     struct image_slot slots[COORDINATOR_SLOTS];
     struct image_config *broker_configs; /* cluster-wide dynamic settings of brokers */
     int broker_configs_count;
-    struct image_resources *resources; /* all other settings (image_resources.h); NULL: none */
-    struct image_list *users, *acls;   /* credentials and ACLs (image_access.h); NULL: none */
-    struct image_list *tokens;         /* delegation tokens, likewise */
-    struct image_list *shares;         /* share-partitions (image_shares.h); NULL: none */
+    struct image_resources *resources;      /* all other settings (image_resources.h); NULL: none */
+    struct image_list *lists[TABLES_COUNT]; /* the rows of each LIST (image_list.h); NULL: none */
 };
 
 struct image *image_ref(struct image *img);

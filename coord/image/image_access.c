@@ -13,41 +13,32 @@ ORDER_BY_TWO(compare_users, struct image_user, name, mechanism)
 
 ORDER_BY(compare_tokens, struct image_token, id)
 
-static const struct row_kind ACLS = {sizeof(struct acl), offsetof(struct acl, name), 3,
-                                     compare_acls};
-static const struct row_kind USERS = {sizeof(struct image_user), 0, 4, compare_users};
-static const struct row_kind TOKENS = {sizeof(struct image_token), 0, 5, compare_tokens};
-_Static_assert(offsetof(struct image_token, fingerprint) == 4 * sizeof(struct slice),
-               "the slices of a token follow each other");
-_Static_assert(offsetof(struct acl, host) == offsetof(struct acl, name) + 2 * sizeof(struct slice),
-               "the slices of an ACL follow each other");
-_Static_assert(offsetof(struct image_user, credential.server_key) == 3 * sizeof(struct slice),
-               "the slices of a user follow each other");
+ROWS(acls, acl, compare_acls, ROW_FIELD(acl, resource), ROW_FIELD(acl, pattern),
+     ROW_FIELD(acl, name), ROW_FIELD(acl, principal), ROW_FIELD(acl, host),
+     ROW_FIELD(acl, operation), ROW_FIELD(acl, permission));
+ROWS(users, image_user, compare_users, ROW_FIELD(image_user, name),
+     ROW_FIELD(image_user, mechanism), ROW_FIELD(image_user, credential.iterations),
+     ROW_BLOB(image_user, credential.salt), ROW_BLOB(image_user, credential.stored_key),
+     ROW_BLOB(image_user, credential.server_key));
+ROWS(delegation_tokens, image_token, compare_tokens, ROW_FIELD(image_token, id),
+     ROW_FIELD(image_token, owner), ROW_FIELD(image_token, requester),
+     ROW_BLOB(image_token, renewers), ROW_BLOB(image_token, fingerprint),
+     ROW_FIELD(image_token, issue_ms), ROW_FIELD(image_token, expiry_ms),
+     ROW_FIELD(image_token, max_ms));
 
 const struct acl *image_acls(const struct image *img, int *count)
 {
-    *count = img->acls != NULL ? img->acls->count : 0;
-    return img->acls != NULL ? (const struct acl *)(void *)img->acls->rows : NULL;
+    return image_rows(img, TABLE_acls, count);
 }
 
 int64_t image_acls_version(const struct image *img)
 {
-    return img->acls != NULL ? img->acls->version : 0;
+    return img->lists[TABLE_acls] != NULL ? img->lists[TABLE_acls]->version : 0;
 }
 
 bool image_has_acl(const struct image *img, const struct acl *acl)
 {
-    return image_list_find(img->acls, acl) != NULL;
-}
-
-void image_add_acls(struct image *img, const struct acl *acls, int count)
-{
-    image_list_edit(img, &img->acls, &ACLS, acls, count, false);
-}
-
-void image_remove_acls(struct image *img, const struct acl *acls, int count)
-{
-    image_list_edit(img, &img->acls, &ACLS, acls, count, true);
+    return image_find_row(img, TABLE_acls, acl) != NULL;
 }
 
 struct slice image_scram_secret(const struct image *img)
@@ -58,59 +49,38 @@ struct slice image_scram_secret(const struct image *img)
 
 const struct image_user *image_users(const struct image *img, int *count)
 {
-    *count = 0;
-    if (img->users == NULL)
-        return NULL;
-    int first = slice_is_null(image_scram_secret(img)) ? 0 : 1; /* it is sorted before all users */
-    *count = img->users->count - first;
-    return (const struct image_user *)(void *)img->users->rows + first;
+    const struct image_user *users = image_rows(img, TABLE_users, count);
+    if (slice_is_null(image_scram_secret(img)))
+        return users;
+    (*count)--; /* the secret is sorted before all users */
+    return users + 1;
 }
 
 bool image_scram_credential(const struct image *img, struct slice user, int mechanism,
                             struct scram_credential *out)
 {
     struct image_user key = {.name = user, .mechanism = (int8_t)mechanism};
-    const struct image_user *found = image_list_find(img->users, &key);
+    const struct image_user *found = image_find_row(img, TABLE_users, &key);
     *out = found != NULL ? found->credential : (struct scram_credential){0};
     return found != NULL;
 }
 
 void image_put_users(struct image *img, const struct image_user *users, int count)
 {
-    image_list_edit(img, &img->users, &USERS, users, count, false);
+    image_edit_rows(img, TABLE_users, users, count, false);
 }
 
 void image_put_scram_secret(struct image *img, struct slice secret)
 {
-    struct image_user row = {
-        .name = SLICE(""),
-        .credential = {.salt = SLICE(""), .stored_key = secret, .server_key = SLICE("")}};
-    image_put_users(img, &row, 1);
-}
-
-void image_remove_user(struct image *img, struct slice name, int8_t mechanism)
-{
-    struct image_user key = {.name = name, .mechanism = mechanism};
-    image_list_edit(img, &img->users, &USERS, &key, 1, true);
+    image_put_users(img, &(struct image_user){SLICE(""), .credential.stored_key = secret}, 1);
 }
 
 const struct image_token *image_tokens(const struct image *img, int *count)
 {
-    *count = img->tokens != NULL ? img->tokens->count : 0;
-    return img->tokens != NULL ? (const struct image_token *)(void *)img->tokens->rows : NULL;
+    return image_rows(img, TABLE_delegation_tokens, count);
 }
 
 const struct image_token *image_find_token(const struct image *img, struct slice id)
 {
-    return image_list_find(img->tokens, &(struct image_token){.id = id});
-}
-
-void image_put_tokens(struct image *img, const struct image_token *tokens, int count)
-{
-    image_list_edit(img, &img->tokens, &TOKENS, tokens, count, false);
-}
-
-void image_remove_tokens(struct image *img, const struct image_token *tokens, int count)
-{
-    image_list_edit(img, &img->tokens, &TOKENS, tokens, count, true);
+    return image_find_row(img, TABLE_delegation_tokens, &(struct image_token){.id = id});
 }

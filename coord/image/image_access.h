@@ -56,17 +56,6 @@ const struct acl *image_acls(const struct image *img, int *count);
 int64_t image_acls_version(const struct image *img);
 bool image_has_acl(const struct image *img, const struct acl *acl);
 
-/* For the state machine only, on an image with refs == 1. They copy their arguments. ACLs that are
- * there already, or are not there to be removed, are no error. */
-void image_add_acls(struct image *img, const struct acl *acls, int count);
-void image_remove_acls(struct image *img, const struct acl *acls, int count);
-/* Replace what the same user has for the same mechanism. */
+/* For an image that is not from the state machine, with refs == 1. They copy their arguments. */
 void image_put_users(struct image *img, const struct image_user *users, int count);
-/* The row of the secret has no name. */
-void image_put_scram_secret(struct image *img, struct slice secret);
-void image_remove_user(struct image *img, struct slice name, int8_t mechanism);
-void image_put_tokens(struct image *img, const struct image_token *tokens, int count);
-void image_remove_tokens(struct image *img, const struct image_token *tokens, int count);
-
-struct image_list *image_list_ref(struct image_list *list); /* NULL stays NULL */
-void image_list_unref(struct image_list *list);
+void image_put_scram_secret(struct image *img, struct slice secret); /* a row without a name */

@@ -3,9 +3,18 @@
 
 #include <stdlib.h>
 
-#include "coord/image/image_access.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
+
+#define TABLE(...)
+#define LIST(name, ...) extern const struct row_kind name##_rows;
+#include "coord/image/tables.def"
+
+const struct row_kind *const ROW_KINDS[TABLES_COUNT] = {
+#define TABLE(...)
+#define LIST(name, ...) [TABLE_##name] = &name##_rows,
+#include "coord/image/tables.def"
+};
 
 /* The texts of one row, in one piece of memory. The row's first slice points to its beginning. */
 struct texts {
@@ -13,21 +22,19 @@ struct texts {
     uint8_t bytes[];
 };
 
-static struct slice *slices_of(const struct row_kind *kind, void *row)
-{
-    return (struct slice *)(void *)((char *)row + kind->slices_at);
-}
-
+/* NULL for a row without slices. */
 static struct texts *texts_of(const struct row_kind *kind, void *row)
 {
-    return CONTAINER_OF(slices_of(kind, row)->data, struct texts, bytes);
+    FOR_EACH (f, kind->fields, kind->fields_count)
+        if (f->type >= FIELD_TEXT)
+            return CONTAINER_OF(ROW_VALUE(struct slice, row, f).data, struct texts, bytes);
+    return NULL;
 }
 
-struct image_list *image_list_ref(struct image_list *list)
+void image_list_ref(struct image_list *list)
 {
     if (list != NULL)
         atomic_fetch_add_explicit(&list->refs, 1, memory_order_relaxed);
-    return list;
 }
 
 void image_list_unref(struct image_list *list)
@@ -36,7 +43,7 @@ void image_list_unref(struct image_list *list)
         return;
     for (int i = 0; i < list->count; i++) {
         struct texts *texts = texts_of(list->kind, list->rows + (size_t)i * list->kind->size);
-        if (atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
+        if (texts != NULL && atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
             free(texts);
     }
     free(list->rows);
@@ -46,7 +53,9 @@ void image_list_unref(struct image_list *list)
 /* Appends a row that shares its texts with `row`. */
 static void push_shared(struct image_list *list, void *row)
 {
-    atomic_fetch_add_explicit(&texts_of(list->kind, row)->refs, 1, memory_order_relaxed);
+    struct texts *texts = texts_of(list->kind, row);
+    if (texts != NULL)
+        atomic_fetch_add_explicit(&texts->refs, 1, memory_order_relaxed);
     memcpy(list->rows + (size_t)list->count++ * list->kind->size, row, list->kind->size);
 }
 
@@ -56,18 +65,23 @@ static void push_copy(struct image_list *list, const void *row)
     const struct row_kind *kind = list->kind;
     char *to = list->rows + (size_t)list->count++ * kind->size;
     memcpy(to, row, kind->size);
-    struct slice *slices = slices_of(kind, to);
     size_t size = 0;
-    for (int i = 0; i < kind->slices; i++)
-        size += slices[i].size;
-    struct texts *texts = mem_alloc(sizeof(*texts) + size);
-    atomic_init(&texts->refs, 1);
-    uint8_t *at = texts->bytes;
-    for (int i = 0; i < kind->slices; i++) {
-        if (slices[i].size > 0)
-            memcpy(at, slices[i].data, slices[i].size);
-        slices[i].data = at;
-        at += slices[i].size;
+    FOR_EACH (f, kind->fields, kind->fields_count)
+        size += f->type >= FIELD_TEXT ? ROW_VALUE(struct slice, to, f).size : 0;
+    uint8_t *at = NULL;
+    FOR_EACH (f, kind->fields, kind->fields_count) {
+        if (f->type < FIELD_TEXT)
+            continue;
+        if (at == NULL) {
+            struct texts *texts = mem_alloc(sizeof(*texts) + size);
+            atomic_init(&texts->refs, 1);
+            at = texts->bytes;
+        }
+        struct slice *text = &ROW_VALUE(struct slice, to, f);
+        if (text->size > 0)
+            memcpy(at, text->data, text->size);
+        text->data = at;
+        at += text->size;
     }
 }
 
@@ -95,15 +109,16 @@ static void merge(struct image_list *next, const struct image_list *old, const c
     }
 }
 
-void image_list_edit(struct image *img, struct image_list **list, const struct row_kind *kind,
-                     const void *changes, int count, bool removed)
+void image_edit_rows(struct image *img, enum table_id table, const void *rows, int count,
+                     bool removed)
 {
-    struct image_list *old = *list;
+    const struct row_kind *kind = ROW_KINDS[table];
+    struct image_list *old = img->lists[table];
     struct image_list *next = mem_zalloc(sizeof(*next));
     size_t room = (size_t)(old != NULL ? old->count : 0) + (size_t)(removed ? 0 : count);
     char *sorted = mem_alloc((size_t)count * kind->size);
     if (count > 0)
-        memcpy(sorted, changes, (size_t)count * kind->size);
+        memcpy(sorted, rows, (size_t)count * kind->size);
     qsort(sorted, (size_t)count, kind->size, kind->compare);
     atomic_init(&next->refs, 1);
     next->kind = kind;
@@ -112,12 +127,20 @@ void image_list_edit(struct image *img, struct image_list **list, const struct r
     merge(next, old, sorted, count, removed);
     free(sorted);
     image_list_unref(old);
-    *list = next;
+    img->lists[table] = next;
 }
 
-void *image_list_find(const struct image_list *list, const void *row)
+const void *image_rows(const struct image *img, enum table_id table, int *count)
 {
+    const struct image_list *list = img->lists[table];
+    *count = list != NULL ? list->count : 0;
+    return list != NULL ? list->rows : NULL;
+}
+
+const void *image_find_row(const struct image *img, enum table_id table, const void *key)
+{
+    const struct image_list *list = img->lists[table];
     if (list == NULL || list->count == 0)
         return NULL;
-    return bsearch(row, list->rows, (size_t)list->count, list->kind->size, list->kind->compare);
+    return bsearch(key, list->rows, (size_t)list->count, list->kind->size, list->kind->compare);
 }

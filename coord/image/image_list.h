@@ -1,19 +1,46 @@
 /*
  * Sorted lists of rows in an image. A list never changes: an edit makes the next one, which shares
  * the texts of the rows that stay. So an edit costs one pass over the list, also when it adds
- * thousands of rows. For the files of this folder.
+ * thousands of rows. Each LIST of tables.def has one.
  */
 #pragma once
 
 #include "coord/image/image.h"
+#include "proto/base/check.h"
 
-/* What the lists differ in. */
+/* The types from FIELD_TEXT on are slices. */
+enum field_type { FIELD_U8, FIELD_I8, FIELD_I32, FIELD_I64, FIELD_UUID, FIELD_TEXT, FIELD_BLOB };
+
+struct row_field {
+    enum field_type type;
+    size_t at;
+};
+
+/* A member of a row's struct. A slice is TEXT, unless it is a ROW_BLOB(). Null becomes empty. */
+/* clang-format off */
+#define ROW_FIELD(row, member)                                                                     \
+    {_Generic(((struct row *)0)->member, bool: FIELD_U8, uint8_t: FIELD_U8, int8_t: FIELD_I8,      \
+              int32_t: FIELD_I32, int64_t: FIELD_I64, struct uuid: FIELD_UUID,                     \
+              struct slice: FIELD_TEXT), offsetof(struct row, member)}
+#define ROW_BLOB(row, member) {FIELD_BLOB, offsetof(struct row, member)}
+/* clang-format on */
+#define ROW_VALUE(type, row, field) (*(type *)(void *)((char *)(row) + (field)->at))
+
 struct row_kind {
     size_t size;
-    size_t slices_at; /* where the row has its slices, one after the other */
-    int slices;
     int (*compare)(const void *, const void *);
+    const struct row_field *fields;
+    int fields_count;
 };
+
+/* Describes the rows of a LIST: their struct, a function that compares their primary keys, and a
+ * field for each column of the SQL, in its order. */
+#define ROWS(table, row, compare, ...)                                                             \
+    static const struct row_field table##_fields[] = {__VA_ARGS__};                                \
+    const struct row_kind table##_rows = {sizeof(struct row), compare, table##_fields,             \
+                                          ARRAY_COUNT(table##_fields)}
+
+extern const struct row_kind *const ROW_KINDS[TABLES_COUNT]; /* NULL: the table is no LIST */
 
 struct image_list {
     atomic_int refs;
@@ -23,8 +50,14 @@ struct image_list {
     char *rows;
 };
 
-/* Replaces *list. `changes` are rows that are added or replaced, or else removed. */
-void image_list_edit(struct image *img, struct image_list **list, const struct row_kind *kind,
-                     const void *changes, int count, bool removed);
-/* NULL when the list has no row that compares equal. */
-void *image_list_find(const struct image_list *list, const void *row);
+/* All rows, sorted. They belong to the image. */
+const void *image_rows(const struct image *img, enum table_id table, int *count);
+/* The row with the primary key of `key`, or NULL. */
+const void *image_find_row(const struct image *img, enum table_id table, const void *key);
+
+/* Adds or replaces copies of the rows, or removes them. It needs an image with refs == 1. A command
+ * calls apply_put_rows() or apply_remove_rows() instead. */
+void image_edit_rows(struct image *img, enum table_id table, const void *rows, int count,
+                     bool removed);
+void image_list_ref(struct image_list *list); /* NULL is fine for both */
+void image_list_unref(struct image_list *list);

@@ -12,12 +12,14 @@ static int compare(const void *a, const void *b)
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-static const struct row_kind SHARES = {sizeof(struct image_share), 0, 1, compare};
+ROWS(share_partitions, image_share, compare, ROW_FIELD(image_share, group),
+     ROW_FIELD(image_share, topic_id), ROW_FIELD(image_share, partition),
+     ROW_FIELD(image_share, state_partition), ROW_FIELD(image_share, epoch),
+     ROW_FIELD(image_share, start_offset));
 
 const struct image_share *image_shares(const struct image *img, int *count)
 {
-    *count = img->shares != NULL ? img->shares->count : 0;
-    return img->shares != NULL ? (const struct image_share *)(void *)img->shares->rows : NULL;
+    return image_rows(img, TABLE_share_partitions, count);
 }
 
 /* The first row whose group is after this one, or with `after` 0 not before it. */
@@ -47,15 +49,5 @@ const struct image_share *image_find_share(const struct image *img, struct slice
                                            struct uuid topic_id, int32_t partition)
 {
     struct image_share key = {.group = group, .topic_id = topic_id, .partition = partition};
-    return image_list_find(img->shares, &key);
-}
-
-void image_put_shares(struct image *img, const struct image_share *shares, int count)
-{
-    image_list_edit(img, &img->shares, &SHARES, shares, count, false);
-}
-
-void image_remove_shares(struct image *img, const struct image_share *shares, int count)
-{
-    image_list_edit(img, &img->shares, &SHARES, shares, count, true);
+    return image_find_row(img, TABLE_share_partitions, &key);
 }

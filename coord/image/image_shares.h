@@ -20,14 +20,9 @@ struct image_share {
     int64_t start_offset; /* where the epoch begins, or SHARE_START_UNSET */
 };
 
-/* All rows, sorted by group, topic id and partition. `img->shares` differs between two images if
- * the rows do. */
+/* All rows, sorted by group, topic id and partition. */
 const struct image_share *image_shares(const struct image *img, int *count);
 /* The rows of one group. */
 const struct image_share *image_shares_of(const struct image *img, struct slice group, int *count);
 const struct image_share *image_find_share(const struct image *img, struct slice group,
                                            struct uuid topic_id, int32_t partition);
-
-/* For the state machine only, on an image with refs == 1. They copy their arguments. */
-void image_put_shares(struct image *img, const struct image_share *shares, int count);
-void image_remove_shares(struct image *img, const struct image_share *shares, int count);

@@ -17,7 +17,6 @@
 #include "proto/base/vec.h"
 
 struct metadata;
-struct image_share;
 
 enum change_kind {
     CHANGE_CLUSTER,      /* cluster id */
@@ -41,10 +40,7 @@ enum change_kind {
     CHANGE_TXN,             /* transactional id in `key`, its state in `value` (null: deleted) */
     CHANGE_TXN_OFFSET,      /* as CHANGE_OFFSET, pending until producer `number` ends its txn */
     CHANGE_TXN_OFFSETS_END, /* pending offsets of producer `number`: see enum txn_offsets_end */
-    CHANGE_USER,            /* credential of user `key` for mechanism `number` */
-    CHANGE_SHARE,           /* the share-partition of group `key`, topic_id and `partition` */
-    CHANGE_TOKEN,           /* the delegation token with the id in `key` */
-    CHANGE_ACL              /* `acl`, which the image has or has no more */
+    CHANGE_ROW              /* `row` of the LIST `number`, which the image has or has no more */
 };
 
 /* Values of struct change.offset for CHANGE_TXN_OFFSETS_END. */
@@ -74,7 +70,7 @@ struct change {
     bool in_order; /* CHANGE_TXN_OFFSET: its time is raised above those of other producers */
     int64_t expire_time_ms;          /* -1: by offsets.retention.minutes */
     const struct command_part *part; /* in the arena of the apply */
-    const struct acl *acl;           /* in the arena of the apply */
+    const void *row;                 /* in the arena of the apply */
 };
 
 /* A CHANGE_STREAM value has this many opaque bytes, then the encoded results. Null: deleted. */
@@ -117,10 +113,7 @@ void metadata_load_resource(struct metadata *m, int8_t kind, struct slice name,
                             struct image_config config);
 void metadata_load_stream(struct metadata *m, int32_t node_id, struct uuid incarnation,
                           int64_t sequence, struct slice results);
-void metadata_load_users(struct metadata *m, const struct image_user *users, int count);
-void metadata_load_tokens(struct metadata *m, const struct image_token *tokens, int count);
-void metadata_load_shares(struct metadata *m, const struct image_share *shares, int count);
-void metadata_load_acls(struct metadata *m, const struct acl *acls, int count);
+void metadata_load_rows(struct metadata *m, enum table_id table, const void *rows, int count);
 /* Loads one transactional id (txn.h). Bytes that do not decode are a broken invariant. */
 void metadata_load_txn(struct metadata *m, struct slice id, struct slice value);
 void metadata_load_done(struct metadata *m);

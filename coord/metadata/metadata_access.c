@@ -34,17 +34,14 @@ enum error_code apply_alter_users(struct apply *a, const struct alter_users *c)
     enum error_code err = check_users(a, c);
     if (err != ERR_NONE)
         return err;
-    if (c->secret.size > 0 && slice_is_null(image_scram_secret(a->m->img))) {
-        image_put_scram_secret(apply_image(a), c->secret);
-        apply_changed(a, (struct change){.kind = CHANGE_USER, .key = SLICE("")});
-    }
+    struct image_user secret = {.name = SLICE(""), .credential.stored_key = c->secret};
+    if (c->secret.size > 0 && slice_is_null(image_scram_secret(a->m->img)))
+        apply_put_rows(a, TABLE_users, &secret, 1);
     FOR_EACH (user, c->users, c->users_count) {
         if (user->credential.iterations != 0)
-            image_put_users(apply_image(a), user, 1);
+            apply_put_rows(a, TABLE_users, user, 1);
         else
-            image_remove_user(apply_image(a), user->name, user->mechanism);
-        apply_changed(
-            a, (struct change){.kind = CHANGE_USER, .number = user->mechanism, .key = user->name});
+            apply_remove_rows(a, TABLE_users, user, 1);
     }
     return ERR_NONE;
 }
@@ -61,12 +58,6 @@ static struct change_acls those_that_are(struct apply *a, const struct change_ac
     return found;
 }
 
-static void acls_changed(struct apply *a, const struct change_acls *c)
-{
-    FOR_EACH (acl, c->acls, c->acls_count)
-        apply_changed(a, (struct change){.kind = CHANGE_ACL, .acl = acl});
-}
-
 enum error_code apply_create_acls(struct apply *a, const struct change_acls *c)
 {
     int count;
@@ -74,18 +65,14 @@ enum error_code apply_create_acls(struct apply *a, const struct change_acls *c)
     struct change_acls new = those_that_are(a, c, false);
     if (count + new.acls_count > ACLS_MAX)
         return refuse(a->reason, ERR_POLICY_VIOLATION, "More than %d ACLs", ACLS_MAX);
-    if (new.acls_count > 0)
-        image_add_acls(apply_image(a), new.acls, new.acls_count);
-    acls_changed(a, &new);
+    apply_put_rows(a, TABLE_acls, new.acls, (size_t) new.acls_count);
     return ERR_NONE;
 }
 
 enum error_code apply_delete_acls(struct apply *a, const struct change_acls *c)
 {
     struct change_acls old = those_that_are(a, c, true);
-    if (old.acls_count > 0)
-        image_remove_acls(apply_image(a), old.acls, old.acls_count);
-    acls_changed(a, &old);
+    apply_remove_rows(a, TABLE_acls, old.acls, (size_t)old.acls_count);
     return ERR_NONE;
 }
 
@@ -110,10 +97,8 @@ static void tokens_forget(struct apply *a, int count, int64_t now_ms)
     struct image_token *old = arena_need(a->arena, (size_t)count * sizeof(*old));
     FOR_EACH (token, all, all_count)
         if (is_forgotten(token, now_ms))
-            old[found++] = (struct image_token){.id = arena_copy(a->arena, token->id)};
-    image_remove_tokens(apply_image(a), old, count);
-    FOR_EACH (token, old, count)
-        apply_changed(a, (struct change){.kind = CHANGE_TOKEN, .key = token->id});
+            old[found++] = *token;
+    apply_remove_rows(a, TABLE_delegation_tokens, old, (size_t)count);
 }
 
 enum error_code apply_create_token(struct apply *a, const struct create_token *c)
@@ -131,8 +116,7 @@ enum error_code apply_create_token(struct apply *a, const struct create_token *c
                       TOKENS_MAX, TOKENS_OF_USER_MAX);
     if (forgotten > 0)
         tokens_forget(a, forgotten, c->token.issue_ms);
-    image_put_tokens(apply_image(a), &c->token, 1);
-    apply_changed(a, (struct change){.kind = CHANGE_TOKEN, .key = c->token.id});
+    apply_put_rows(a, TABLE_delegation_tokens, &c->token, 1);
     return ERR_NONE;
 }
 
@@ -146,29 +130,8 @@ enum error_code apply_expire_token(struct apply *a, const struct expire_token *c
     struct image_token token = *found; /* its texts live until the list is replaced */
     token.expiry_ms = c->expiry_ms;
     if (c->expiry_ms < 0)
-        image_remove_tokens(apply_image(a), &token, 1);
+        apply_remove_rows(a, TABLE_delegation_tokens, &token, 1);
     else
-        image_put_tokens(apply_image(a), &token, 1);
-    apply_changed(a, (struct change){.kind = CHANGE_TOKEN, .key = c->id});
+        apply_put_rows(a, TABLE_delegation_tokens, &token, 1);
     return ERR_NONE;
-}
-
-/* Loading */
-
-void metadata_load_tokens(struct metadata *m, const struct image_token *tokens, int count)
-{
-    m->img = image_own(m->img);
-    image_put_tokens(m->img, tokens, count);
-}
-
-void metadata_load_users(struct metadata *m, const struct image_user *users, int count)
-{
-    m->img = image_own(m->img);
-    image_put_users(m->img, users, count);
-}
-
-void metadata_load_acls(struct metadata *m, const struct acl *acls, int count)
-{
-    m->img = image_own(m->img);
-    image_add_acls(m->img, acls, count);
 }

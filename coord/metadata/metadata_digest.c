@@ -2,10 +2,12 @@
 #include "coord/metadata/metadata.h"
 
 #include "coord/image/image_resources.h"
-#include "coord/image/image_shares.h"
 #include "coord/image/image_tier.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
+
+#define PLACE_OF_LISTS 6
+#define PLACES_MAX     64
 
 static void digest_configs(struct wire_writer *w, const struct image_config *configs, int count)
 {
@@ -95,76 +97,73 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
     topic_mirror_digest(topic, w);
 }
 
-static void digest_access(struct wire_writer *w, const struct image *img)
+static void digest_field(struct wire_writer *w, const void *row, const struct row_field *f)
 {
-    int users_count, tokens_count, acls_count;
-    const struct image_token *tokens = image_tokens(img, &tokens_count);
-    const struct image_user *users = image_users(img, &users_count);
-    const struct acl *acls = image_acls(img, &acls_count);
-    wire_put_bytes(w, true, true, image_scram_secret(img));
-    FOR_EACH (user, users, users_count) {
-        wire_put_bytes(w, true, true, user->name);
-        wire_put_i8(w, user->mechanism);
-        wire_put_i32(w, user->credential.iterations);
-        wire_put_bytes(w, true, true, user->credential.salt);
-        wire_put_bytes(w, true, true, user->credential.stored_key);
-        wire_put_bytes(w, true, true, user->credential.server_key);
-    }
-    FOR_EACH (token, tokens, tokens_count) {
-        wire_put_bytes(w, true, true, token->id);
-        wire_put_bytes(w, true, true, token->owner);
-        wire_put_bytes(w, true, true, token->requester);
-        wire_put_bytes(w, true, true, token->renewers);
-        wire_put_bytes(w, true, true, token->fingerprint);
-        wire_put_i64(w, token->issue_ms);
-        wire_put_i64(w, token->expiry_ms);
-        wire_put_i64(w, token->max_ms);
-    }
-    FOR_EACH (acl, acls, acls_count) {
-        wire_put_i8(w, (int8_t)acl->resource);
-        wire_put_i8(w, (int8_t)acl->pattern);
-        wire_put_i8(w, (int8_t)acl->operation);
-        wire_put_i8(w, (int8_t)acl->permission);
-        wire_put_bytes(w, true, true, acl->name);
-        wire_put_bytes(w, true, true, acl->principal);
-        wire_put_bytes(w, true, true, acl->host);
-    }
+    if (f->type >= FIELD_TEXT)
+        wire_put_bytes(w, true, true, ROW_VALUE(struct slice, row, f));
+    else if (f->type == FIELD_UUID)
+        wire_put_uuid(w, ROW_VALUE(struct uuid, row, f));
+    else if (f->type == FIELD_I64)
+        wire_put_i64(w, ROW_VALUE(int64_t, row, f));
+    else if (f->type == FIELD_I32)
+        wire_put_i32(w, ROW_VALUE(int32_t, row, f));
+    else
+        wire_put_i8(w, ROW_VALUE(int8_t, row, f));
 }
 
-static void digest_shares(struct wire_writer *w, const struct image *img)
+/* Users and ACLs keep the form that they have in the digest of released versions. */
+static void digest_list(struct wire_writer *w, const struct image *img, enum table_id table)
 {
+    static const int ACL_ORDER[] = {0, 1, 5, 6, 2, 3, 4};
+    const struct row_kind *kind = ROW_KINDS[table];
     int count;
-    const struct image_share *shares = image_shares(img, &count);
-    FOR_EACH (share, shares, count) {
-        wire_put_bytes(w, true, true, share->group);
-        wire_put_uuid(w, share->topic_id);
-        wire_put_i32(w, share->partition);
-        wire_put_i32(w, share->state_partition);
-        wire_put_i64(w, share->epoch);
-        wire_put_i64(w, share->start_offset);
+    const char *row = image_rows(img, table, &count);
+    if (table == TABLE_users) {
+        wire_put_bytes(w, true, true, image_scram_secret(img));
+        row = (const char *)image_users(img, &count);
     }
+    for (int i = 0; i < count; i++, row += kind->size)
+        for (int k = 0; k < kind->fields_count; k++)
+            digest_field(w, row, &kind->fields[table == TABLE_acls ? ACL_ORDER[k] : k]);
 }
 
-static void digest_image(struct wire_writer *w, const struct image *img)
+static void digest_slots(struct wire_writer *w, const struct image *img)
 {
-    wire_put_bytes(w, true, true, img->cluster_id);
-    FOR_EACH (b, img->brokers, img->brokers_count)
-        digest_broker(w, *b);
-    FOR_EACH (topic, img->topics, img->topics_count)
-        digest_topic(w, *topic);
     FOR_EACH (slot, img->slots, COORDINATOR_SLOTS) {
         wire_put_i32(w, slot->node_id);
         wire_put_i32(w, slot->epoch);
     }
-    digest_configs(w, img->broker_configs, img->broker_configs_count);
-    const struct image_resources *rs = img->resources;
+}
+
+static void digest_resources(struct wire_writer *w, const struct image_resources *rs)
+{
     for (int i = 0; rs != NULL && i < rs->count; i++) {
         wire_put_i8(w, rs->items[i].kind);
         wire_put_bytes(w, true, true, rs->items[i].name);
         digest_configs(w, rs->items[i].configs, rs->items[i].configs_count);
     }
-    digest_access(w, img);
-    digest_shares(w, img);
+}
+
+static void digest_streams(struct wire_writer *w, const struct metadata *m)
+{
+    FOR_EACH (stream, m->streams.items, m->streams.count) {
+        wire_put_i32(w, stream->node_id);
+        wire_put_uuid(w, stream->incarnation);
+        wire_put_i64(w, stream->used_index);
+        wire_put_i64(w, stream->sequence);
+        wire_put_bytes(w, true, true, stream->results);
+    }
+}
+
+static void digest_place(struct wire_writer *w, const struct metadata *m, int place)
+{
+    const struct image *img = m->img;
+#define TABLE(name, sql, put, load, digest, ...) digest
+#define LIST(name, ...)                          DIGEST(PLACE_OF_LISTS, digest_list(w, img, TABLE_##name))
+#define DIGEST(at, code)                                                                           \
+    if (place == (at))                                                                             \
+        code;
+#include "coord/image/tables.def"
 }
 
 uint64_t metadata_digest(const struct metadata *m)
@@ -172,16 +171,8 @@ uint64_t metadata_digest(const struct metadata *m)
     struct buffer bytes = {0};
     struct wire_writer w;
     wire_writer_init(&w, &bytes);
-    digest_image(&w, m->img);
-    wire_put_i64(&w, m->next_producer_id);
-    FOR_EACH (stream, m->streams.items, m->streams.count) {
-        wire_put_i32(&w, stream->node_id);
-        wire_put_uuid(&w, stream->incarnation);
-        wire_put_i64(&w, stream->used_index);
-        wire_put_i64(&w, stream->sequence);
-        wire_put_bytes(&w, true, true, stream->results);
-    }
-    metadata_txns_digest(m, &w);
+    for (int place = 0; place < PLACES_MAX; place++)
+        digest_place(&w, m, place);
     wire_writer_deinit(&w);
     uint64_t hash = 0xcbf29ce484222325u;
     for (size_t i = 0; i < bytes.size; i++)

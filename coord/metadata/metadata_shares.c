@@ -9,28 +9,6 @@ struct rows {
     VEC(struct image_share) list;
 };
 
-static void note(struct apply *a, const struct rows *rows)
-{
-    struct slice group = SLICE_NULL;
-    FOR_EACH (row, rows->list.items, rows->list.count) {
-        if (slice_is_null(group) || !slice_equal(group, row->group))
-            group = arena_copy(a->arena, row->group);
-        apply_changed(a, (struct change){.kind = CHANGE_SHARE,
-                                         .key = group,
-                                         .topic_id = row->topic_id,
-                                         .partition = row->partition});
-    }
-}
-
-/* Takes the list, whose names point into the image. */
-static void rows_remove(struct apply *a, struct rows *rows)
-{
-    note(a, rows);
-    if (rows->list.count > 0)
-        image_remove_shares(apply_image(a), rows->list.items, (int)rows->list.count);
-    vec_deinit(&rows->list);
-}
-
 static bool has_room(const struct image *img, struct slice group, size_t more)
 {
     int count;
@@ -50,8 +28,7 @@ static void rows_put(struct apply *a, struct rows *rows)
     a->m->next_producer_id += PRODUCER_ID_BLOCK;
     apply_changed(a,
                   (struct change){.kind = CHANGE_PRODUCER_IDS, .number = a->m->next_producer_id});
-    note(a, rows);
-    image_put_shares(apply_image(a), rows->list.items, (int)rows->list.count);
+    apply_put_rows(a, TABLE_share_partitions, rows->list.items, rows->list.count);
 }
 
 enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
@@ -98,33 +75,14 @@ enum error_code apply_delete_shares(struct apply *a, const struct delete_shares 
         if (map_find(&named, MAP_KEY(row->topic_id)) != NULL)
             vec_push(&rows.list, *row);
     map_deinit(&named);
-    rows_remove(a, &rows);
+    apply_remove_rows(a, TABLE_share_partitions, rows.list.items, rows.list.count);
+    vec_deinit(&rows.list);
     return ERR_NONE;
-}
-
-void shares_forget_topic(struct apply *a, struct uuid topic_id)
-{
-    int count;
-    const struct image_share *all = image_shares(a->m->img, &count);
-    struct rows rows = {0};
-    FOR_EACH (row, all, count)
-        if (uuid_equal(row->topic_id, topic_id))
-            vec_push(&rows.list, *row);
-    rows_remove(a, &rows);
 }
 
 void shares_forget_group(struct apply *a, struct slice group)
 {
     int count;
     const struct image_share *own = image_shares_of(a->m->img, group, &count);
-    struct rows rows = {0};
-    FOR_EACH (row, own, count)
-        vec_push(&rows.list, *row);
-    rows_remove(a, &rows);
-}
-
-void metadata_load_shares(struct metadata *m, const struct image_share *shares, int count)
-{
-    m->img = image_own(m->img);
-    image_put_shares(m->img, shares, count);
+    apply_remove_rows(a, TABLE_share_partitions, own, (size_t)count);
 }

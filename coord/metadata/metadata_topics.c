@@ -231,6 +231,15 @@ void removal_note(struct apply *a, struct uuid topic_id, int32_t partition, int3
                                          .node_id = node_id});
 }
 
+/* Otherwise groups would begin at these offsets in a new topic of the same name. */
+static void delete_topic_offsets(struct apply *a, struct slice name)
+{
+    apply_changed(a, (struct change){.kind = CHANGE_OFFSET_GONE,
+                                     .key = SLICE_NULL,
+                                     .topic = name,
+                                     .number = level_of(a->m->img) >= LEVEL_OFFSETS_OF_TOPICS});
+}
+
 enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
@@ -238,16 +247,11 @@ enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c
         return refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     struct slice name = arena_copy(a->arena, topic->name);
     placement_count(&a->m->placed, topic->partitions, topic->partitions_count, -1);
-    image_remove_topic(apply_image(a), c->topic_id);
-    topic_changed(a, c->topic_id);
-    removal_note(a, c->topic_id, -1, -1);
-    shares_forget_topic(a, c->topic_id);
-    /* Delete the committed offsets. Otherwise groups would begin at them in a new topic of the same
-     * name. */
-    apply_changed(a, (struct change){.kind = CHANGE_OFFSET_GONE,
-                                     .key = SLICE_NULL,
-                                     .topic = name,
-                                     .number = level_of(a->m->img) >= LEVEL_OFFSETS_OF_TOPICS});
+    struct uuid id = c->topic_id;
+    image_remove_topic(apply_image(a), id);
+#define TABLE(table, sql, put, load, digest, grows, deleted, ...) deleted
+#define ON_DELETE(code)                                           code;
+#include "coord/image/tables.def"
     return ERR_NONE;
 }
 

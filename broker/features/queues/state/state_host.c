@@ -170,7 +170,8 @@ static struct hosted *hosted_find(struct state_host *host, const struct image_to
 void state_host_applied(struct state_host *host, struct image *img)
 {
     const struct image_topic *t = state_topic_find(img);
-    bool same_rows = host->swept != NULL && host->swept->shares == img->shares;
+    bool same_rows = host->swept != NULL && host->swept->lists[TABLE_share_partitions] ==
+                                                img->lists[TABLE_share_partitions];
     for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
         struct hosted *h = hosted_find(host, t, i);
         if (h != NULL && !h->loading && !same_rows)

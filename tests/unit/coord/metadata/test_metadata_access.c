@@ -99,7 +99,8 @@ static void acls_are_a_sorted_set(void **state)
     struct acl acls[] = {kit_acl("t", "User:b"), kit_acl("s", "User:c"), kit_acl("t", "User:a"),
                          kit_acl("t", "User:b")};
     assert_int_equal(KIT_RUN(&k, create_acls, &(struct change_acls){acls, 4}), ERR_NONE);
-    assert_int_equal(k.changes.list.items[0].kind, CHANGE_ACL);
+    assert_int_equal(k.changes.list.items[0].kind, CHANGE_ROW);
+    assert_int_equal(k.changes.list.items[0].number, TABLE_acls);
     const struct acl *all = image_acls(kit_image(&k), &count);
     assert_int_equal(count, 3);
     for (int i = 0; i + 1 < count; i++)
@@ -170,7 +171,7 @@ static void one_user_cannot_use_up_the_tokens_of_all(void **state)
         snprintf(ids[i], sizeof(ids[i]), "%d", i);
         many[i] = kit_token(ids[i], "a", 0).token;
     }
-    metadata_load_tokens(k.m, many, (int)ARRAY_COUNT(many));
+    metadata_load_rows(k.m, TABLE_delegation_tokens, many, (int)ARRAY_COUNT(many));
     assert_int_equal(KIT_RUN(&k, create_token, &more), ERR_POLICY_VIOLATION);
     assert_int_equal(KIT_RUN(&k, create_token, &other), ERR_NONE);
     assert_int_equal(KIT_RUN(&k, create_token, &later), ERR_NONE);

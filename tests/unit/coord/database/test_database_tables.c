@@ -1,0 +1,138 @@
+/* What follows from tables.def, with rows in the tables. */
+#include "coord/database/database_internal.h"
+#include "coord/image/image_mirrors.h"
+#include "coord/image/image_tier.h"
+#include "stored_kit.h"
+
+#define OK(...) assert_int_equal(RUN(n, __VA_ARGS__), ERR_NONE)
+
+static const struct uuid TIERED = {"tiered-topic-id."}, COPY = {"copied-topic-id."};
+
+static void fill_topics(struct node *n)
+{
+    struct command_config_op store = {SLICE(TIER_STORES), CONFIG_APPEND, SLICE("id")};
+    struct command_config_op all = {SLICE("num.partitions"), CONFIG_SET, SLICE("2")};
+    struct image_config tier = {TIER_ENABLE, SLICE("true")};
+    struct image_config source = {SLICE(MIRROR_CLUSTER_ID), SLICE("source")};
+    OK(alter_resource, RESOURCE_TIER, TIER_RESOURCE, false, &store, 1);
+    OK(alter_configs, SLICE_NULL, false, &all, 1);
+    OK(create_topic, .name = SLICE("tiered"), .topic_id = TIERED, .partitions = 2,
+       .replication_factor = 1, .configs = &tier, .configs_count = 1);
+    OK(tier_commit, TIERED, 1, 0, 0, 3, 10, 0, 1000, 2, SLICE("index"));
+    OK(create_mirror, SLICE("old"), &source, 1);
+    OK(mirror_topic, SLICE("old"), {{9}}, 7, 1,
+       {.name = SLICE("copied"), .topic_id = COPY, .partitions = 1, .replication_factor = 1});
+    OK(put_mirror_point, SLICE("old"), SLICE("point"));
+}
+
+static void fill_groups(struct node *n)
+{
+    int32_t slot = image_slot_of(SLICE("g")), epoch = kit_image(&n->k)->slots[slot].epoch;
+    struct command_offset offset = {SLICE("tiered"), 1, 5, 6, SLICE("note"), 7, -1};
+    struct command_share shares[] = {{TIERED, 0, 2, 4}, {TIERED, 1, 2, -1}, {COPY, 0, 3, 8}};
+    OK(put_group, slot, epoch, SLICE("g"), SLICE("state"));
+    OK(commit_offsets, slot, epoch, SLICE("g"), &offset, 1);
+    OK(put_shares, slot, epoch, SLICE("g"), false, shares, 3);
+    OK(init_txn_producer, SLICE("g"), 1000, -1, -1, 9, epoch);
+    struct command_txn_value producer = command_value_txn(kit_value(&n->k));
+    OK(commit_txn_offsets, .producer = {SLICE("g"), producer.producer_id, producer.epoch},
+       .commit = {slot, epoch, SLICE("g"), &offset, 1}, .add = true, .now_ms = 10);
+}
+
+static int set_up(void **state)
+{
+    struct node *n = *state = node_new();
+    struct image_user user = {SLICE("u"), {SLICE("salt"), SLICE("k1"), SLICE("k2"), 4096}, 2};
+    struct acl acl = {ACL_TOPIC,  ACL_PREFIXED,    ACL_ALTER, ACL_ALLOW,
+                      SLICE("t"), SLICE("User:u"), SLICE("*")};
+    fill_topics(n);
+    fill_groups(n);
+    OK(alter_users, &user, 1, SLICE("secret"));
+    assert_int_equal(stored(n, KIT_RUN(&n->k, create_acls, &(struct change_acls){&acl, 1})), 0);
+    OK(create_token, {SLICE("id"), SLICE("o"), SLICE("r"), SLICE(""), SLICE("f"), 1, 2, 3});
+    return 0;
+}
+
+/* The SQL and the rows of each table that has rows and matches. Each value is behind its type. */
+static struct buffer content(struct node *n, const char *names)
+{
+    struct buffer all = {0};
+    sqlite3 *db = n->database->db;
+    char sql[160];
+    snprintf(sql, sizeof(sql), "SELECT name, sql FROM sqlite_schema WHERE type='table' AND %s",
+             names);
+    sqlite3_stmt *tables = database_prepare(db, sql);
+    while (database_step(db, tables)) {
+        snprintf(sql, sizeof(sql), "SELECT * FROM \"%s\"", sqlite3_column_text(tables, 0));
+        sqlite3_stmt *rows = database_prepare(db, sql);
+        while (database_step(db, rows)) {
+            buffer_append_slice(&all, database_column(tables, 1));
+            for (int i = 0; i < sqlite3_column_count(rows); i++) {
+                buffer_printf(&all, "|%d:", sqlite3_column_type(rows, i));
+                if (sqlite3_column_bytes(rows, i) > 0)
+                    buffer_append_slice(&all, database_column(rows, i));
+            }
+        }
+        sqlite3_finalize(rows);
+    }
+    sqlite3_finalize(tables);
+    return all;
+}
+
+static bool mentions(struct node *n, const char *names, const char *text)
+{
+    struct buffer all = content(n, names);
+    bool found = all.size > 0 && memmem(all.data, all.size, text, strlen(text)) != NULL;
+    buffer_deinit(&all);
+    return found;
+}
+
+/* A new table changes neither number. A new column or level does: read coord/image/level.h. */
+static void rows_and_digest_keep_their_form(void **state)
+{
+    struct node *n = *state;
+    struct buffer all = content(n, "true");
+    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x1605c336u);
+    assert_int_equal(metadata_digest(n->k.m), 0xfd65a4ee62551121u);
+    buffer_deinit(&all);
+}
+
+static void only_its_removal_is_left_of_a_deleted_topic(void **state)
+{
+    struct node *n = *state;
+    OK(delete_topic, TIERED);
+    assert_true(mentions(n, "name='removals'", "tiered"));
+    assert_false(mentions(n, "name<>'removals'", "tiered"));
+    assert_true(mentions(n, "name='share_partitions'", "copied"));
+    OK(delete_topic, COPY);
+    assert_false(mentions(n, "name<>'removals'", "copied"));
+}
+
+static void topics_that_are_deleted_together_read_the_offsets_once(void **state)
+{
+    struct node *n = *state;
+    struct buffer first = {0}, second = {0};
+    command_encode_delete_topic(&first, &(struct delete_topic){COPY});
+    command_encode_delete_topic(&second, &(struct delete_topic){TIERED});
+    struct slice both[] = {buffer_slice(&first), buffer_slice(&second)};
+    kit_batch(&n->k, &(struct command_batch){
+                         .node_id = 7, .sequence = 1, .commands = both, .commands_count = 2});
+    stored(n, ERR_NONE);
+    assert_false(mentions(n, "name<>'removals'", "tiered"));
+    sqlite3_stmt *st = n->database->statements[DATABASE_DELETE_TOPIC_OFFSETS];
+    assert_int_equal(sqlite3_stmt_status(st, SQLITE_STMTSTATUS_RUN, 0), 1);
+    buffer_deinit(&first);
+    buffer_deinit(&second);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(rows_and_digest_keep_their_form, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_its_removal_is_left_of_a_deleted_topic, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(topics_that_are_deleted_together_read_the_offsets_once,
+                                        set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
