@@ -123,6 +123,9 @@
 /* A preferred election, and a move that removes the leader, begin with a handover. */
 #define LEVEL_HANDOVERS 5
 
+/* If CHANGE_MIRRORED is not valid, its refusal names the values. */
+#define LEVEL_MIRROR_REFUSALS 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -15,7 +15,8 @@
 #define OFFSETS_TOPIC_ID         "offsets:"
 #define OFFSETS_TOPIC_PARTITIONS 50 /* as in Kafka, since scripts compute a group's partition */
 
-/* Returns true for these topics and for Kafka's internal ones. */
+/* Returns true for these topics and for Kafka's internal ones: what clients are shown as internal.
+ * To decide what a topic allows, use topic_rules.h. */
 bool topic_name_is_internal(struct slice name);
 /* Returns true if this is the queues' topic, and no client has created it. `t` may be NULL. */
 bool topic_holds_queues(const struct image_topic *t);

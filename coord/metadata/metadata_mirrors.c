@@ -1,6 +1,7 @@
 /* Mirrors, the states of their topics, and the numbers that two clusters must not share. */
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 #include "proto/wire.h"
@@ -327,8 +328,15 @@ static void topic_change(struct apply *a, const struct change_mirrored *c,
 
 enum error_code apply_change_mirrored(struct apply *a, const struct change_mirrored *c)
 {
-    if (c->state <= MIRROR_NONE || c->state >= MIRROR_STATES || c->reason.size > MIRROR_REASON_MAX)
+    bool valid =
+        c->state > MIRROR_NONE && c->state < MIRROR_STATES && c->reason.size <= MIRROR_REASON_MAX;
+    if (!valid && level_of(a->m->img) < LEVEL_MIRROR_REFUSALS)
         return refuse(a->reason, ERR_INVALID_REQUEST, "The state or its reason is not valid");
+    if (!valid)
+        return refuse(
+            a->reason, ERR_INVALID_REQUEST,
+            "The state is %d (allowed: 1 to %d), and its reason has %zu bytes (at most %d)",
+            c->state, MIRROR_STATES - 1, c->reason.size, MIRROR_REASON_MAX);
     /* Topics whose mirror was deleted can still be promoted. */
     enum error_code err = c->state == MIRROR_PROMOTED ? ERR_NONE : check_mirror(a, c->mirror);
     for (int32_t i = 0; err == ERR_NONE && i < c->topics_count; i++)

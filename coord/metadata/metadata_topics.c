@@ -1,9 +1,8 @@
 /* Topics: creation, more partitions, deletion. */
-#include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_config_set.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/placement.h"
 
@@ -288,9 +287,10 @@ enum error_code metadata_check_create_partitions(const struct image *img,
                                                  char reason[200])
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
-    if (topic_is_mirrored(topic) || topic_mirror_state(topic) == MIRROR_SEALED)
-        return refuse(reason, ERR_POLICY_VIOLATION,
-                      "This topic is a mirror's copy. Add the partitions at its source");
+    struct slice rule = SLICE("");
+    enum error_code err = topic_allows(topic_kind_of(topic), TOPIC_ADD_PARTITIONS, &rule);
+    if (err != ERR_NONE)
+        return refuse(reason, err, SLICE_FMT, SLICE_ARG(rule));
     return check_more(img, c, reason);
 }
 

@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/marker_epochs.h"
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/txn.h"
@@ -141,7 +141,7 @@ static void verify(struct apply *a, const struct txn *t, const struct add_to_txn
 
 static bool is_sealed(const struct apply *a, struct uuid topic_id)
 {
-    return topic_mirror_state(image_find_topic_by_id(a->m->img, topic_id)) == MIRROR_SEALED;
+    return topic_kind_of(image_find_topic_by_id(a->m->img, topic_id)) == TOPIC_SEALED;
 }
 
 /* A transaction that has a sealed topic may go on, so that it can end. Others have to wait. */
@@ -169,11 +169,9 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, p->topic_id);
         if (topic == NULL || image_find_partition(topic, p->partition) == NULL)
             return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-        enum mirror_state state = topic_mirror_state(topic);
-        if (state == MIRROR_CLOSING || (state == MIRROR_SEALED && !may_add_sealed(a, t)))
-            return ERR_CONCURRENT_TRANSACTIONS; /* clients try again */
-        if (topic_is_mirrored(topic))           /* no marker could be written there */
-            return ERR_POLICY_VIOLATION;
+        err = topic_allows(topic_kind_of(topic), TOPIC_ADD_TO_TXN, NULL);
+        if (err != ERR_NONE && !(is_sealed(a, topic->id) && may_add_sealed(a, t)))
+            return err;
     }
     bool changed = t->state != TXN_ONGOING;
     begin(a, t, c->now_ms);

@@ -4,6 +4,7 @@
 #include "broker/console/routes/sizes.h"
 #include "broker/core/config/topic_settings.h"
 #include "broker/core/requests/config_change.h"
+#include "coord/image/topic_name.h"
 
 #define SETTINGS_MAX 256
 #define SORTS                                                                                      \
@@ -39,7 +40,7 @@ static void topic_put(struct call *c, const struct topic_sizes *t)
     }
     json_open(b, '{');
     json_key_text(b, "name", topic->name);
-    put_bool(b, "internal", topic->name.size > 2 && memcmp(topic->name.data, "__", 2) == 0);
+    put_bool(b, "internal", topic_name_is_internal(topic->name));
     json_key_number(b, "partitions", topic->partitions_count);
     json_key_number(b, "replication_factor", replicas);
     put_word(b, "state", health_name(worst));

@@ -10,7 +10,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/topic_config.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "proto/frame.h"
 
 #define QUEUES_SEGMENT_BYTES (64 << 20)
@@ -124,16 +124,20 @@ static void log_settings(const struct config *c, const struct image *img,
     out->compact_enabled = contains(policy, "compact");
 }
 
-/* A mirrored topic may be cut below its high watermark, so it uploads nothing. */
+static bool uploads(const struct image_topic *topic)
+{
+    return topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, NULL) == ERR_NONE;
+}
+
+/* A topic that may not upload still reads the objects that it has. */
 static bool uses_tier(const struct image *img, const struct image_topic *topic)
 {
-    if (topic == NULL || img == NULL || !image_topic_is_tiered(img, topic) ||
-        topic_name_is_internal(topic->name))
+    if (topic == NULL || img == NULL || !image_topic_is_tiered(img, topic))
         return false;
-    for (int32_t i = 0; topic_is_mirrored(topic) && i < topic->partitions_count; i++)
+    for (int32_t i = 0; !uploads(topic) && i < topic->partitions_count; i++)
         if (topic->partitions[i].tier != NULL && topic->partitions[i].tier->objects > 0)
             return true;
-    return !topic_is_mirrored(topic);
+    return uploads(topic);
 }
 
 static void tier_settings(const struct config *c, const struct image *img,
@@ -147,7 +151,7 @@ static void tier_settings(const struct config *c, const struct image *img,
     tier->enabled = true;
     tier->copy_disabled =
         topic_config_is_true(image_topic_config(topic, SLICE("remote.log.copy.disable"))) ||
-        topic_is_mirrored(topic);
+        !uploads(topic);
     tier->local_ms = local_ms == -2 ? out->retention_ms : local_ms;
     tier->local_bytes = local_bytes == -2 ? out->retention_bytes : local_bytes;
     tier->lag_ms = lag_ms == -1 ? tier->local_ms : lag_ms;

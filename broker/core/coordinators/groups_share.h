@@ -7,9 +7,6 @@
 
 struct submissions;
 
-/* Why QUEUES_TOPIC is refused: each acknowledgement would add a record to deliver. */
-#define NO_QUEUE_OF_QUEUES SLICE("A share group cannot read the topic that stores the queues.")
-
 extern const struct group_kind SHARE_KIND;
 
 /* The caller has refused requests with invalid fields. */

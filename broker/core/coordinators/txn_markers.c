@@ -6,8 +6,8 @@
 
 #include "broker/core/cluster/peers.h"
 #include "broker/core/requests/request.h"
-#include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/marker_epochs.h"
 #include "coord/metadata/txn.h"
@@ -423,7 +423,7 @@ static void marker_pump(struct txn_markers *ms, struct ending *e, size_t i, cons
     struct marker *m = &e->markers.items[i];
     const struct image_topic *topic = image_find_topic_by_id(img, m->at.topic_id);
     const struct image_partition *p = topic ? image_find_partition(topic, m->at.partition) : NULL;
-    if (p == NULL || topic_is_mirrored(topic)) { /* it was deleted, or has the source's markers */
+    if (p == NULL || topic_allows(topic_kind_of(topic), TOPIC_WRITE_MARKER, NULL) != ERR_NONE) {
         m->state = MARKER_WRITTEN;
         e->open--;
         return;

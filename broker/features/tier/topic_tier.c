@@ -6,7 +6,7 @@
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 
 struct check {
     const struct config *config;
@@ -67,9 +67,11 @@ static enum error_code check_switching_on(const struct check *k)
     }
     if (slice_is_null(image_tier_store(k->img)))
         return refuse(k, "No broker has reached the store yet: `millrace events` names the cause");
-    if (topic_name_is_internal(k->topic->name))
-        return refuse(k, "An internal topic cannot use tiered storage");
-    return ERR_NONE;
+    struct slice rule = SLICE("");
+    enum error_code err =
+        topic_allows(topic_kind_of_name(k->topic->name), TOPIC_ENABLE_TIER, &rule);
+    snprintf(k->reason, 200, SLICE_FMT, SLICE_ARG(rule));
+    return err;
 }
 
 static enum error_code check_switching_off(const struct check *k)

@@ -4,7 +4,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 #include "coord/groups/heartbeat_ids.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 
 #define MEMBER_ID_MAX 36 /* a UUID as text */
 
@@ -75,10 +75,9 @@ HANDLER(share_group_heartbeat)
         refusal.beat.message = slice_from_text(check(in));
     }
     FOR_EACH (name, in->subscribed_topic_names, in->subscribed_topic_names_count)
-        if (refusal.err == ERR_NONE && slice_equal(*name, QUEUES_TOPIC)) {
-            refusal.err = ERR_INVALID_TOPIC_EXCEPTION;
-            refusal.beat.message = NO_QUEUE_OF_QUEUES;
-        }
+        if (refusal.err == ERR_NONE)
+            refusal.err =
+                topic_allows(topic_kind_of_name(*name), TOPIC_READ_AS_QUEUE, &refusal.beat.message);
     if (refusal.err != ERR_NONE) {
         replied(req, &refusal);
         return;

@@ -6,7 +6,7 @@
 #include "broker/core/requests/catch_up.h"
 #include "broker/node.h"
 #include "coord/image/image_shares.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 
 #define NO_PARTITION SLICE("There is no such topic or partition.")
 
@@ -70,10 +70,9 @@ static void topic_alter(struct request *req, const struct alter_share_group_offs
             o->error_code = ERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (o->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION)
             o->error_message = NO_PARTITION;
-        if (o->error_code == ERR_NONE && topic_holds_queues(topic)) {
-            o->error_code = ERR_INVALID_TOPIC_EXCEPTION;
-            o->error_message = NO_QUEUE_OF_QUEUES;
-        }
+        if (o->error_code == ERR_NONE)
+            o->error_code =
+                (int16_t)topic_allows(topic_kind_of(topic), TOPIC_READ_AS_QUEUE, &o->error_message);
         if (o->error_code == ERR_NONE && p->start_offset < SHARE_START_UNSET) {
             o->error_code = ERR_INVALID_REQUEST;
             o->error_message = SLICE("The start offset must not be below -1.");

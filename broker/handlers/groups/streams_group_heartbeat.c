@@ -12,7 +12,7 @@
 #include "broker/features/mirror/control.h"
 #include "broker/node.h"
 #include "broker/observe/audit/audit.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
 
@@ -156,7 +156,7 @@ struct names {
 static void name_check(struct request *req, struct slice name, struct names *names)
 {
     thread_assert(&NET);
-    if (topic_name_is_internal(name))
+    if (topic_allows(topic_kind_of_name(name), TOPIC_USE_IN_STREAMS, NULL) != ERR_NONE)
         list_add(&names->internal, ",", name);
     else if (!topic_name_valid(name))
         list_add(&names->invalid, ",", names->invalid.size + name.size > 0 ? name : SLICE("\"\""));

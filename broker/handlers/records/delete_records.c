@@ -6,7 +6,7 @@
 #include "broker/features/tier/tiers.h"
 #include "broker/node.h"
 #include "coord/image/image_mirrors.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 
 #define TIMEOUT_MS_MIN 1000 /* time for the disk: clients that do not wait for replicas send 0 */
 
@@ -15,10 +15,9 @@ static enum error_code check_topic(struct request *req, const struct image_topic
     struct config_node node = topic_config_node(&req->node->config);
     if (topic == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (topic_name_is_internal(topic->name))
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    if (topic_is_mirrored(topic)) /* the source decides */
-        return ERR_POLICY_VIOLATION;
+    enum error_code err = topic_allows(topic_kind_of(topic), TOPIC_DELETE_RECORDS, NULL);
+    if (err != ERR_NONE)
+        return err;
     /* Deleting is allowed for a topic with an empty cleanup.policy. */
     if (topic_config_list_has(req->image, topic, "cleanup.policy", "compact", &node) &&
         !topic_config_list_has(req->image, topic, "cleanup.policy", "delete", &node))

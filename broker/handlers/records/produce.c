@@ -9,8 +9,7 @@
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/handlers/records/leader_hint.h"
 #include "broker/node.h"
-#include "coord/image/image_mirrors.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
 
@@ -261,9 +260,11 @@ static enum error_code topic_check(struct request *req, const struct produce_top
         return ERR_UNKNOWN_TOPIC_ID;
     enum error_code err =
         access_check(req, ACL_TOPIC, topic != NULL ? topic->name : in->name, ACL_WRITE);
-    if (err == ERR_NONE && (offsets_topic_is(topic) || topic_holds_queues(topic)))
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    return err == ERR_NONE && topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
+    if (err != ERR_NONE || topic == NULL)
+        return err != ERR_NONE ? err : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    /* A policy can end while the request waits. So the replica enforces it, under its lock. */
+    err = topic_allows(topic_kind_of(topic), TOPIC_PRODUCE, NULL);
+    return err == ERR_POLICY_VIOLATION ? ERR_NONE : err;
 }
 
 static void topic_produce(struct request *req, const struct produce_topic *topic_in,
@@ -296,9 +297,9 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
             sequence_gaps_refused(&req->conn->gaps, &h,
                                   place_of(req, topic_in->name, topic_in->topic_id, p->index), err,
                                   clock_monotonic_ms());
-        if (err == ERR_POLICY_VIOLATION && topic_is_mirrored(topic))
-            p->error_message = SLICE("This topic is a mirror's copy. Write to its source, or "
-                                     "promote it: millrace mirror promote");
+        struct slice rule = p->error_message;
+        if (err == topic_allows(topic_kind_of(topic), TOPIC_PRODUCE, &rule))
+            p->error_message = rule;
     }
 }
 
@@ -398,7 +399,7 @@ static bool has_to_wait(const struct request *req, const struct image_topic *top
 static bool all_closing(const struct request *req, const struct produce_request *in)
 {
     for (int i = 0; req->image != NULL && i < in->topic_data_count; i++)
-        if (topic_mirror_state(topic_of(req, &in->topic_data[i])) != MIRROR_CLOSING)
+        if (topic_kind_of(topic_of(req, &in->topic_data[i])) != TOPIC_CLOSING)
             return false;
     return true;
 }

@@ -11,7 +11,7 @@
 #include "broker/core/requests/submissions.h"
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/node.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/order.h"
@@ -123,11 +123,10 @@ static bool settle_early(struct request *req, const struct map *named, const str
         o->error_message = SLICE("the topic is named twice in the request");
         return true;
     }
-    if (slice_equal(c->name, QUEUES_TOPIC)) {
-        o->error_code = ERR_INVALID_TOPIC_EXCEPTION;
-        o->error_message = SLICE("the brokers create this topic for the first share group");
+    o->error_code =
+        (int16_t)topic_allows(topic_kind_of_name(c->name), TOPIC_CREATE, &o->error_message);
+    if (o->error_code != ERR_NONE)
         return true;
-    }
     char reason[200] = "";
     o->error_code = (int16_t)metadata_check_create_topic(req->image, c, reason);
     if (o->error_code == ERR_NONE)

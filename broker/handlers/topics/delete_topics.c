@@ -6,7 +6,7 @@
 #include "broker/core/requests/request_quota.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
 
 #define VERSION_BY_ID  6
@@ -82,10 +82,9 @@ static void delete_one(struct request *req, struct submissions *all, const struc
         o->error_code =
             (int16_t)(named_twice(named, key_of(req, t)) ? ERR_INVALID_REQUEST
                                                          : find(req, t->name, t->id, &topic));
-    if (o->error_code == ERR_NONE && topic_holds_queues(topic)) {
-        o->error_code = ERR_INVALID_TOPIC_EXCEPTION;
-        o->error_message = SLICE("the topic holds the state of all share groups");
-    }
+    if (o->error_code == ERR_NONE)
+        o->error_code =
+            (int16_t)topic_allows(topic_kind_of(topic), TOPIC_DELETE, &o->error_message);
     if (o->error_code == ERR_NONE)
         o->error_code =
             (int16_t)request_count_partitions(req, STRICT_VERSION, topic->partitions_count);

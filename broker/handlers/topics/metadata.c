@@ -8,7 +8,7 @@
 #include "broker/handlers/topics/topic_create.h"
 #include "broker/node.h"
 #include "broker/observe/audit/audit.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 
@@ -254,13 +254,13 @@ static void created(struct request *req, void *arg, enum error_code err, struct 
         audit_topic_created(req->node->events, req, *(const struct slice *)arg);
 }
 
-/* Kafka always has __consumer_offsets, so whoever may see it gets it. Other internal topics are not
- * created: a tool that reads one then gets an error, and does not wait for records. */
+/* Kafka always has __consumer_offsets, so whoever may see it gets it. */
 static bool is_created(struct request *req, const struct metadata_topic *t)
 {
     thread_assert(&NET);
     bool always = offsets_topic_is_meant(req->image, t->name);
-    if (is_by_id(t) || (!always && (!creates(req, req->in) || topic_name_is_internal(t->name))))
+    bool allowed = topic_allows(topic_kind_of_name(t->name), TOPIC_AUTO_CREATE, NULL) == ERR_NONE;
+    if (is_by_id(t) || !(always || (allowed && creates(req, req->in))))
         return false;
     return topic_name_valid(t->name) && image_find_topic(req->image, t->name) == NULL &&
            access_check(req, ACL_TOPIC, t->name, ACL_DESCRIBE) == ERR_NONE &&

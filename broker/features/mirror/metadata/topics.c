@@ -1,7 +1,7 @@
 /* Finds the source's topics, and creates them here with the same ids. */
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
 
@@ -23,7 +23,8 @@ const struct metadata_response *topics_ask(struct mirror_task *task,
 
 bool topics_choose(const struct mirror_task *task, struct slice name)
 {
-    return topic_name_valid(name) && !topic_name_is_internal(name) &&
+    return topic_name_valid(name) &&
+           topic_allows(topic_kind_of_name(name), TOPIC_COPY_BY_MIRROR, NULL) == ERR_NONE &&
            !slice_equals_text(name, "__remote_log_metadata") &&
            (task->topics == NULL || topic_regex_matches(task->topics, name));
 }

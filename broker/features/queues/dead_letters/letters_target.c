@@ -5,7 +5,7 @@
 
 #include "broker/core/config/share_settings.h"
 #include "broker/core/config/topic_settings.h"
-#include "coord/image/image_mirrors.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata.h"
 
 #define PREFIX "errors.deadletterqueue.topic.name.prefix"
@@ -56,13 +56,14 @@ static void existing(const struct config *c, const struct image *img, const stru
                      int32_t source_partition, struct letters_target *out)
 {
     struct partition_config config;
+    struct slice rule = SLICE("");
     out->topic_id = t->id;
     out->partition = source_partition % t->partitions_count;
     out->leader = image_find_broker(img, t->partitions[out->partition].leader);
     if (topic_config_number(img, t, ENABLE, NULL) == 0) {
         WAIT(out, "takes no dead letters. Set %s=true on it", ENABLE);
-    } else if (topic_is_mirrored(t)) {
-        WAIT(out, "is %s", "a mirror's copy, so it takes no letters until it is promoted");
+    } else if (topic_allows(topic_kind_of(t), TOPIC_TAKE_DEAD_LETTERS, &rule) != ERR_NONE) {
+        WAIT(out, SLICE_FMT, SLICE_ARG(rule));
     } else if (out->leader == NULL) {
         WAIT(out, "has no leader for its partition %d", out->partition);
     } else {

@@ -3,7 +3,7 @@
 
 #include "broker/features/queues/state/state_topic.h"
 #include "coord/image/image_shares.h"
-#include "coord/image/topic_name.h"
+#include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/queues/state_partition.h"
@@ -331,8 +331,10 @@ static enum error_code store(struct served *s, const struct image *img, struct r
     const struct image_topic *t = image_find_topic_by_id(img, r->topic_id);
     if (t == NULL || image_find_partition(t, r->index) == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (s->call.in->letters.size > 0)
-        return topic_name_is_internal(t->name) ? ERR_INVALID_TOPIC_EXCEPTION : letters_append(s, r);
+    if (s->call.in->letters.size > 0) {
+        enum error_code err = topic_allows(topic_kind_of(t), TOPIC_TAKE_DEAD_LETTERS, NULL);
+        return err != ERR_NONE ? err : letters_append(s, r);
+    }
     if (!topic_holds_queues(t))
         return ERR_INVALID_TOPIC_EXCEPTION;
     struct hosted *h = hosted_find(s->host, t, r->index);
