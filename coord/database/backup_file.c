@@ -228,14 +228,6 @@ static const char *read_rows(sqlite3 *db, const char *sql, row_reader *read,
     return sqlite3_finalize(row) == SQLITE_OK ? wrong : sqlite3_errmsg(db);
 }
 
-/* Older versions wrote fewer tables. */
-static bool has_table(sqlite3 *db, const char *name)
-{
-    char sql[80];
-    snprintf(sql, sizeof(sql), "SELECT 1 FROM %s LIMIT 0", name);
-    return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
-}
-
 int backup_file_read(const char *path, struct backup_file *out)
 {
     sqlite3 *db = NULL;
@@ -245,11 +237,12 @@ int backup_file_read(const char *path, struct backup_file *out)
                             : strerror(sqlite3_system_errno(db));
     if (wrong == NULL)
         wrong = read_rows(db, HEAD, read_head, out);
-    if (wrong == NULL && has_table(db, "mirrored_partitions"))
+    if (wrong == NULL && !database_lacks_table(db, "mirrored_partitions"))
         wrong = read_rows(db, MIRRORED, read_mirrored, out);
     if (wrong == NULL)
-        wrong = read_rows(db, has_table(db, "backup_ends") ? LOGS_WITH_ENDS : LOGS_WITHOUT_ENDS,
-                          read_log, out);
+        wrong = read_rows(
+            db, database_lacks_table(db, "backup_ends") ? LOGS_WITHOUT_ENDS : LOGS_WITH_ENDS,
+            read_log, out);
     if (wrong == NULL)
         wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
     if (wrong != NULL)

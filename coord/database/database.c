@@ -44,6 +44,11 @@ static const char *const statements[DATABASE_STATEMENTS] = {
         " leader_epoch, metadata, commit_time_ms, expire_time_ms FROM txn_offsets"
         " WHERE producer_id=? AND commit_time_ms>=0 ORDER BY group_id, topic, partition",
     [DATABASE_GROUPS_OF_PRODUCER] = "SELECT DISTINCT group_id FROM txn_offsets WHERE producer_id=?",
+    [DATABASE_GET_PARTITIONS] =
+        "SELECT leader, leader_epoch, partition_epoch, replicas, isr, elr, adding, removing,"
+        " last_known_leader, offline, awaits_leader, unsure, reports, successor"
+        " FROM partitions WHERE topic_id=? ORDER BY partition",
+    [DATABASE_GET_CONFIGS] = "SELECT name, value FROM configs WHERE topic_id=? ORDER BY name",
     [DATABASE_GET_MIRRORED] = "SELECT mirror, source_id, state, reason, changed_ms, attempt,"
                               " limit_ms FROM mirrored_topics WHERE topic_id=?",
     /* LIMIT makes SQLite read the JSON once. */
@@ -165,11 +170,8 @@ void database_close(struct database *s)
 {
     if (s == NULL)
         return;
-    for (int i = 0; i < DATABASE_STATEMENTS; i++)
-        sqlite3_finalize(s->statements[i]);
-    database_tables_close(s);
     database_readers_free(s);
-    if (sqlite3_close(s->db) == SQLITE_OK) /* or the connection still uses the checks */
+    if (database_disconnect(s->db) == SQLITE_OK) /* or the connection still uses the checks */
         page_checks_free(s->checks);
     mutex_deinit(&s->lock);
     free(s->path);

@@ -22,6 +22,8 @@ enum database_statement {
     DATABASE_OUTDATE_OLDER_OFFSETS,
     DATABASE_COMMIT_TXN_OFFSETS,
     DATABASE_GROUPS_OF_PRODUCER,
+    DATABASE_GET_PARTITIONS,
+    DATABASE_GET_CONFIGS,
     DATABASE_GET_MIRRORED,
     DATABASE_LOWER_OFFSETS,
     DATABASE_STATEMENTS
@@ -89,7 +91,6 @@ struct database_value {
 
 /* database_tables.c */
 void database_tables_open(struct database *s);
-void database_tables_close(struct database *s);
 void database_run(struct database *s, sqlite3_stmt *st, const struct database_value *values,
                   int count);
 void database_delete(struct database *s, enum table_id table, const struct database_value *key,
@@ -145,4 +146,13 @@ struct slice database_column(sqlite3_stmt *statement, int at);
 struct uuid database_column_uuid(sqlite3_stmt *st, int at);
 /* A read-only connection, or NULL after logging an error. */
 sqlite3 *database_connect(struct database *s);
+/* Closes a connection with all its statements, and returns SQLite's result. NULL is fine. */
+int database_disconnect(sqlite3 *db);
+/* Older versions wrote fewer tables. It returns false if it cannot look. */
+bool database_lacks_table(sqlite3 *db, const char *name);
+/* Moves the items of a VEC to the arena, and returns them; NULL if there are none. */
+#define DATABASE_KEEP(list, arena, kept_count)                                                     \
+    (*(kept_count) = (int)(list).count,                                                            \
+     database_keep((list).items, (list).count * sizeof(*(list).items), arena))
+void *database_keep(void *items, size_t size, struct arena *arena);
 void database_readers_free(struct database *s);

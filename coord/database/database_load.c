@@ -44,45 +44,6 @@ static void column_reports(sqlite3_stmt *st, int at, struct arena *arena, struct
     }
 }
 
-/* Statements that are prepared once for all topics, because there may be as many topics as
- * partitions. */
-struct of_topics {
-    sqlite3 *db;
-    sqlite3_stmt *partitions_count, *partitions, *configs_count, *configs;
-};
-
-static void of_topics_init(struct of_topics *of, sqlite3 *db)
-{
-    *of = (struct of_topics){
-        .db = db,
-        .partitions_count =
-            database_prepare(db, "SELECT count(*) FROM partitions WHERE topic_id=?"),
-        .partitions =
-            database_prepare(db, "SELECT leader, leader_epoch, partition_epoch, replicas, "
-                                 "isr, elr, adding, removing, last_known_leader, offline, "
-                                 "awaits_leader, unsure, reports, successor "
-                                 "FROM partitions WHERE topic_id=? ORDER BY partition"),
-        .configs_count = database_prepare(db, "SELECT count(*) FROM configs WHERE topic_id=?"),
-        .configs = database_prepare(db, "SELECT name, value FROM configs WHERE topic_id=? "
-                                        "ORDER BY name")};
-}
-
-static void of_topics_deinit(struct of_topics *of)
-{
-    sqlite3_finalize(of->partitions_count);
-    sqlite3_finalize(of->partitions);
-    sqlite3_finalize(of->configs_count);
-    sqlite3_finalize(of->configs);
-}
-
-static int count_rows(sqlite3 *db, sqlite3_stmt *st, struct slice key)
-{
-    database_bind_blob(st, 1, key);
-    int count = database_step(db, st) ? sqlite3_column_int(st, 0) : 0;
-    sqlite3_reset(st);
-    return count;
-}
-
 static void load_cluster(struct database *s, struct metadata *m, struct arena *arena)
 {
     struct slice cluster_id = SLICE_NULL;
@@ -117,11 +78,7 @@ static void load_endpoints(struct database *s, struct image_broker *b, struct ar
         vec_push(&list, e);
     }
     sqlite3_finalize(st);
-    b->endpoints_count = (int)list.count;
-    b->endpoints = arena_need(arena, (list.count + 1) * sizeof(*list.items));
-    if (list.count > 0)
-        memcpy(b->endpoints, list.items, list.count * sizeof(*list.items));
-    vec_deinit(&list);
+    b->endpoints = DATABASE_KEEP(list, arena, &b->endpoints_count);
 }
 
 static void load_brokers(struct database *s, struct metadata *m, struct arena *arena)
@@ -149,30 +106,27 @@ static void load_brokers(struct database *s, struct metadata *m, struct arena *a
     sqlite3_finalize(st);
 }
 
-static struct image_config *load_configs(const struct of_topics *of, struct slice owner,
+static struct image_config *load_configs(struct database *s, struct slice owner,
                                          struct arena *arena, int *count)
 {
-    *count = count_rows(of->db, of->configs_count, owner);
-    struct image_config *configs = arena_need(arena, ((size_t)*count + 1) * sizeof(*configs));
-    sqlite3_stmt *st = of->configs;
+    VEC(struct image_config) list = {0};
+    sqlite3_stmt *st = s->statements[DATABASE_GET_CONFIGS];
     database_bind_blob(st, 1, owner);
-    for (int i = 0; database_step(of->db, st); i++) {
-        CHECK(i < *count);
-        configs[i].name = copy_column(st, 0, arena);
-        configs[i].value = copy_column(st, 1, arena);
+    while (database_step(s->db, st)) {
+        struct image_config config = {copy_column(st, 0, arena), copy_column(st, 1, arena)};
+        vec_push(&list, config);
     }
-    return configs;
+    return DATABASE_KEEP(list, arena, count);
 }
 
-static void load_partitions(const struct of_topics *of, struct image_topic *t, struct arena *arena)
+static void load_partitions(struct database *s, struct image_topic *t, struct arena *arena)
 {
-    t->partitions_count = count_rows(of->db, of->partitions_count, MAP_KEY(t->id));
-    t->partitions = arena_need(arena, ((size_t)t->partitions_count + 1) * sizeof(*t->partitions));
-    sqlite3_stmt *st = of->partitions;
+    VEC(struct image_partition) list = {0};
+    sqlite3_stmt *st = s->statements[DATABASE_GET_PARTITIONS];
     database_bind_blob(st, 1, MAP_KEY(t->id));
-    for (int i = 0; database_step(of->db, st); i++) {
-        CHECK(i < t->partitions_count);
-        struct image_partition *p = &t->partitions[i];
+    while (database_step(s->db, st)) {
+        vec_push(&list, (struct image_partition){0});
+        struct image_partition *p = &list.items[list.count - 1];
         p->leader = sqlite3_column_int(st, 0);
         p->leader_epoch = sqlite3_column_int(st, 1);
         p->partition_epoch = sqlite3_column_int(st, 2);
@@ -188,28 +142,26 @@ static void load_partitions(const struct of_topics *of, struct image_topic *t, s
         column_reports(st, 12, arena, p);
         p->successor = p->leader >= 0 ? sqlite3_column_int(st, 13) : -1; /* after a restore */
     }
+    t->partitions = DATABASE_KEEP(list, arena, &t->partitions_count);
 }
 
 static void load_topics(struct database *s, struct metadata *m, struct arena *arena)
 {
-    struct of_topics of;
     int count;
-    of_topics_init(&of, s->db);
     sqlite3_stmt *st =
         database_prepare(s->db, "SELECT topic_id, name FROM topics ORDER BY topic_id");
     while (database_step(s->db, st)) {
         struct image_topic t = {.id = database_column_uuid(st, 0),
                                 .name = copy_column(st, 1, arena)};
-        load_partitions(&of, &t, arena);
-        t.configs = load_configs(&of, MAP_KEY(t.id), arena, &t.configs_count);
+        load_partitions(s, &t, arena);
+        t.configs = load_configs(s, MAP_KEY(t.id), arena, &t.configs_count);
         database_load_mirrored(s, &t, arena);
         metadata_load_topic(m, &t);
     }
     sqlite3_finalize(st);
-    struct image_config *configs = load_configs(&of, SLICE(""), arena, &count);
+    struct image_config *configs = load_configs(s, SLICE(""), arena, &count);
     for (int i = 0; i < count; i++)
         metadata_load_broker_config(m, configs[i].name, configs[i].value);
-    of_topics_deinit(&of);
 }
 
 static void load_resources(struct database *s, struct metadata *m, struct arena *arena)

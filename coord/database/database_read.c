@@ -34,20 +34,29 @@ sqlite3 *database_connect(struct database *s)
     return db;
 }
 
+int database_disconnect(sqlite3 *db)
+{
+    for (sqlite3_stmt *st; db != NULL && (st = sqlite3_next_stmt(db, NULL)) != NULL;)
+        sqlite3_finalize(st);
+    return sqlite3_close(db);
+}
+
+bool database_lacks_table(sqlite3 *db, const char *name)
+{
+    return sqlite3_table_column_metadata(db, "main", name, NULL, NULL, NULL, NULL, NULL, NULL) ==
+           SQLITE_ERROR;
+}
+
+void *database_keep(void *items, size_t size, struct arena *arena)
+{
+    void *kept = size > 0 ? memcpy(arena_need(arena, size), items, size) : NULL;
+    free(items);
+    return kept;
+}
+
 static void reader_free(struct database_reader *r)
 {
-    sqlite3_finalize(r->offset);
-    sqlite3_finalize(r->offsets);
-    sqlite3_finalize(r->each_offset);
-    sqlite3_finalize(r->group);
-    sqlite3_finalize(r->parts);
-    sqlite3_finalize(r->groups);
-    sqlite3_finalize(r->each_group);
-    sqlite3_finalize(r->txn);
-    sqlite3_finalize(r->txns);
-    sqlite3_finalize(r->pending);
-    sqlite3_finalize(r->removals);
-    sqlite3_close(r->db);
+    database_disconnect(r->db);
     free(r);
 }
 
@@ -164,12 +173,7 @@ static int read_offsets(struct database *s, struct database_reader *r, sqlite3_s
     int rc;
     while ((rc = sqlite3_step(st)) == SQLITE_ROW)
         vec_push(&list, offset_row(st, arena));
-    if (list.count > 0) {
-        *out = arena_need(arena, list.count * sizeof(*list.items));
-        memcpy(*out, list.items, list.count * sizeof(*list.items));
-    }
-    *count = (int)list.count;
-    vec_deinit(&list);
+    *out = DATABASE_KEEP(list, arena, count);
     return reader_return(s, r, st, rc);
 }
 
@@ -237,12 +241,7 @@ int database_list_txns(struct database *s, int state_min, int state_max, struct 
                                  arena_copy(arena, database_column(r->txns, 1))};
         vec_push(&list, txn);
     }
-    if (list.count > 0) {
-        *out = arena_need(arena, list.count * sizeof(*list.items));
-        memcpy(*out, list.items, list.count * sizeof(*list.items));
-    }
-    *count = (int)list.count;
-    vec_deinit(&list);
+    *out = DATABASE_KEEP(list, arena, count);
     return reader_return(s, r, r->txns, rc);
 }
 
@@ -290,12 +289,7 @@ int database_list_groups(struct database *s, struct arena *arena, struct slice *
     int rc;
     while ((rc = sqlite3_step(r->groups)) == SQLITE_ROW)
         vec_push(&list, arena_copy(arena, database_column(r->groups, 0)));
-    if (list.count > 0) {
-        *ids = arena_need(arena, list.count * sizeof(*list.items));
-        memcpy(*ids, list.items, list.count * sizeof(*list.items));
-    }
-    *count = (int)list.count;
-    vec_deinit(&list);
+    *ids = DATABASE_KEEP(list, arena, count);
     return reader_return(s, r, r->groups, rc);
 }
 

@@ -45,15 +45,6 @@ void database_tables_open(struct database *s)
     sqlite3_finalize(columns);
 }
 
-void database_tables_close(struct database *s)
-{
-    FOR_EACH (t, s->tables, TABLES_COUNT) {
-        sqlite3_finalize(t->put);
-        FOR_EACH (st, t->deletes, t->keys_count)
-            sqlite3_finalize(*st);
-    }
-}
-
 static void bind_value(sqlite3_stmt *st, int at, struct database_value value)
 {
     if (value.type == SQLITE_INTEGER)

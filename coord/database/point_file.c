@@ -204,20 +204,13 @@ static bool fence_producers(sqlite3 *db)
     return sqlite3_finalize(row) == SQLITE_OK && ok;
 }
 
-/* Older versions wrote fewer tables. */
-static bool lacks_table(sqlite3 *db, const char *name)
-{
-    return sqlite3_table_column_metadata(db, "main", name, NULL, NULL, NULL, NULL, NULL, NULL) ==
-           SQLITE_ERROR;
-}
-
 int point_file_settle(const char *path, struct point_file *file, int32_t node_id)
 {
     sqlite3 *db = NULL;
     bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
               run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) && fill_ends(db, file);
 #define TABLE(name, sql, put, load, digest, grows, deleted, restored, state)                       \
-    if (!lacks_table(db, #name)) {                                                                 \
+    if (!database_lacks_table(db, #name)) {                                                        \
         restored                                                                                   \
     }
 #define ON_RESTORE(sql)

@@ -70,11 +70,6 @@ void image_put_users(struct image *img, const struct image_user *users, int coun
     image_edit_rows(img, TABLE_users, users, count, false);
 }
 
-void image_put_scram_secret(struct image *img, struct slice secret)
-{
-    image_put_users(img, &(struct image_user){SLICE(""), .credential.stored_key = secret}, 1);
-}
-
 const struct image_token *image_tokens(const struct image *img, int *count)
 {
     return image_rows(img, TABLE_delegation_tokens, count);

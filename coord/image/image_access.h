@@ -31,7 +31,7 @@ const struct image_user *image_users(const struct image *img, int *count);
 #define SCRAM_SECRET_SIZE 32
 /* Random bytes that are the same on all nodes and never change. With them, the server invents a
  * salt for a user who does not exist, so that the answer does not reveal this. A null slice: no
- * credential was ever stored. */
+ * credential was ever stored. It is the stored key of a user without a name. */
 struct slice image_scram_secret(const struct image *img);
 
 /* A delegation token (KIP-48). Its password is not stored: each broker makes it from the id and
@@ -56,6 +56,5 @@ const struct acl *image_acls(const struct image *img, int *count);
 int64_t image_acls_version(const struct image *img);
 bool image_has_acl(const struct image *img, const struct acl *acl);
 
-/* For an image that is not from the state machine, with refs == 1. They copy their arguments. */
+/* For an image that is not from the state machine, with refs == 1. It copies the users. */
 void image_put_users(struct image *img, const struct image_user *users, int count);
-void image_put_scram_secret(struct image *img, struct slice secret); /* a row without a name */

@@ -74,13 +74,15 @@ static void *codec_array(const struct codec *k, void *items, int32_t *count, str
     return items;
 }
 
-#define CODEC_ARRAY(k, items, count, wire_size_min)                                                \
-    ((items) = codec_array(k, items, count, (struct wire_item){wire_size_min, sizeof(*(items))}))
+/* Codes an array. The loop's body codes one item, which has at least `size_min` bytes. These are two
+ * statements. */
+#define CODEC_FOR_EACH(k, item, items, count, size_min)                                            \
+    (items) = codec_array(k, items, &(count), (struct wire_item){size_min, sizeof(*(items))});     \
+    FOR_EACH (item, items, count)
 
 static void codec_configs(const struct codec *k, struct image_config **configs, int32_t *count)
 {
-    CODEC_ARRAY(k, *configs, count, 2);
-    FOR_EACH (config, *configs, *count) {
+    CODEC_FOR_EACH (k, config, *configs, *count, 2) {
         codec_slice(k, &config->name);
         codec_nullable(k, &config->value);
     }
@@ -89,11 +91,9 @@ static void codec_configs(const struct codec *k, struct image_config **configs, 
 static void codec_assignments(const struct codec *k, struct command_assignment **assignments,
                               int32_t *count)
 {
-    CODEC_ARRAY(k, *assignments, count, 5);
-    FOR_EACH (assignment, *assignments, *count) {
+    CODEC_FOR_EACH (k, assignment, *assignments, *count, 5) {
         codec_i32(k, &assignment->partition_index);
-        CODEC_ARRAY(k, assignment->broker_ids, &assignment->broker_ids_count, 4);
-        FOR_EACH (id, assignment->broker_ids, assignment->broker_ids_count)
+        CODEC_FOR_EACH (k, id, assignment->broker_ids, assignment->broker_ids_count, 4)
             codec_i32(k, id);
     }
 }
@@ -101,8 +101,7 @@ static void codec_assignments(const struct codec *k, struct command_assignment *
 static void codec_partitions(const struct codec *k, struct command_partition **partitions,
                              int32_t *count)
 {
-    CODEC_ARRAY(k, *partitions, count, 5);
-    FOR_EACH (partition, *partitions, *count) {
+    CODEC_FOR_EACH (k, partition, *partitions, *count, 5) {
         codec_repeated(k, &partition->topic);
         codec_i32(k, &partition->partition);
     }
@@ -121,8 +120,7 @@ static void fields_register_broker(const struct codec *k, struct register_broker
     codec_uuid(k, &c->incarnation);
     codec_i64(k, &c->clean_epoch);
     codec_nullable(k, &c->rack);
-    CODEC_ARRAY(k, c->endpoints, &c->endpoints_count, 8);
-    FOR_EACH (endpoint, c->endpoints, c->endpoints_count) {
+    CODEC_FOR_EACH (k, endpoint, c->endpoints, c->endpoints_count, 8) {
         codec_slice(k, &endpoint->listener);
         codec_slice(k, &endpoint->host);
         codec_i32(k, &endpoint->port);
@@ -138,8 +136,7 @@ static void fields_broker_change(const struct codec *k, struct broker_change *c)
 
 static void fields_fence_brokers(const struct codec *k, struct fence_brokers *c)
 {
-    CODEC_ARRAY(k, c->brokers, &c->brokers_count, 12);
-    FOR_EACH (broker, c->brokers, c->brokers_count)
+    CODEC_FOR_EACH (k, broker, c->brokers, c->brokers_count, 12)
         fields_broker_change(k, broker);
 }
 
@@ -176,8 +173,7 @@ static void fields_create_partitions(const struct codec *k, struct create_partit
 
 static void codec_config_ops(const struct codec *k, struct command_config_op **ops, int32_t *count)
 {
-    CODEC_ARRAY(k, *ops, count, 3);
-    FOR_EACH (op, *ops, *count) {
+    CODEC_FOR_EACH (k, op, *ops, *count, 3) {
         codec_slice(k, &op->name);
         codec_i8(k, &op->operation);
         codec_nullable(k, &op->value);
@@ -203,8 +199,7 @@ static void fields_alter_reassignment(const struct codec *k, struct alter_reassi
 {
     codec_slice(k, &c->topic);
     codec_i32(k, &c->partition);
-    CODEC_ARRAY(k, c->replicas, &c->replicas_count, 4);
-    FOR_EACH (id, c->replicas, c->replicas_count)
+    CODEC_FOR_EACH (k, id, c->replicas, c->replicas_count, 4)
         codec_i32(k, id);
     codec_bool(k, &c->allow_factor_change);
 }
@@ -239,8 +234,7 @@ static void fields_report_logs(const struct codec *k, struct report_logs *c)
 {
     codec_i32(k, &c->node_id);
     codec_i64(k, &c->broker_epoch);
-    CODEC_ARRAY(k, c->logs, &c->logs_count, 45);
-    FOR_EACH (log, c->logs, c->logs_count) {
+    CODEC_FOR_EACH (k, log, c->logs, c->logs_count, 45) {
         codec_uuid(k, &log->topic_id);
         codec_i32(k, &log->partition);
         codec_i32(k, &log->leader_epoch);
@@ -258,8 +252,7 @@ static void fields_alter_partition(const struct codec *k, struct alter_partition
     codec_i32(k, &c->partition);
     codec_i32(k, &c->leader_epoch);
     codec_i32(k, &c->partition_epoch);
-    CODEC_ARRAY(k, c->isr, &c->isr_count, 12);
-    FOR_EACH (member, c->isr, c->isr_count) {
+    CODEC_FOR_EACH (k, member, c->isr, c->isr_count, 12) {
         codec_i32(k, &member->node_id);
         codec_i64(k, &member->broker_epoch);
     }
@@ -305,8 +298,7 @@ static void fields_put_group_parts(const struct codec *k, struct put_group_parts
     codec_slice(k, &c->group);
     codec_slice(k, &c->head);
     codec_bool(k, &c->whole);
-    CODEC_ARRAY(k, c->parts, &c->parts_count, 2);
-    FOR_EACH (part, c->parts, c->parts_count) {
+    CODEC_FOR_EACH (k, part, c->parts, c->parts_count, 2) {
         codec_slice(k, &part->key);
         codec_nullable(k, &part->value);
     }
@@ -317,8 +309,7 @@ static void fields_commit_offsets(const struct codec *k, struct commit_offsets *
     codec_i32(k, &c->slot);
     codec_i32(k, &c->slot_epoch);
     codec_slice(k, &c->group);
-    CODEC_ARRAY(k, c->offsets, &c->offsets_count, 34);
-    FOR_EACH (offset, c->offsets, c->offsets_count) {
+    CODEC_FOR_EACH (k, offset, c->offsets, c->offsets_count, 34) {
         codec_repeated(k, &offset->topic);
         codec_i32(k, &offset->partition);
         codec_i64(k, &offset->offset);
@@ -343,8 +334,7 @@ static void fields_put_shares(const struct codec *k, struct put_shares *c)
     codec_i32(k, &c->slot_epoch);
     codec_slice(k, &c->group);
     codec_bool(k, &c->reset);
-    CODEC_ARRAY(k, c->shares, &c->shares_count, 32);
-    FOR_EACH (share, c->shares, c->shares_count) {
+    CODEC_FOR_EACH (k, share, c->shares, c->shares_count, 32) {
         codec_uuid(k, &share->topic_id);
         codec_i32(k, &share->partition);
         codec_i32(k, &share->state_partition);
@@ -357,8 +347,7 @@ static void fields_delete_shares(const struct codec *k, struct delete_shares *c)
     codec_i32(k, &c->slot);
     codec_i32(k, &c->slot_epoch);
     codec_slice(k, &c->group);
-    CODEC_ARRAY(k, c->topic_ids, &c->topic_ids_count, 16);
-    FOR_EACH (id, c->topic_ids, c->topic_ids_count)
+    CODEC_FOR_EACH (k, id, c->topic_ids, c->topic_ids_count, 16)
         codec_uuid(k, id);
 }
 
@@ -383,8 +372,7 @@ static void fields_add_to_txn(const struct codec *k, struct add_to_txn *c)
     codec_txn_producer(k, &c->producer);
     codec_bool(k, &c->verify_only);
     codec_nullable(k, &c->group);
-    CODEC_ARRAY(k, c->partitions, &c->partitions_count, 20);
-    FOR_EACH (partition, c->partitions, c->partitions_count) {
+    CODEC_FOR_EACH (k, partition, c->partitions, c->partitions_count, 20) {
         codec_uuid(k, &partition->topic_id);
         codec_i32(k, &partition->partition);
     }
@@ -428,8 +416,7 @@ static void fields_forget_txn(const struct codec *k, struct forget_txn *c)
 
 static void fields_alter_users(const struct codec *k, struct alter_users *c)
 {
-    CODEC_ARRAY(k, c->users, &c->users_count, 9);
-    FOR_EACH (user, c->users, c->users_count) {
+    CODEC_FOR_EACH (k, user, c->users, c->users_count, 9) {
         codec_slice(k, &user->name);
         codec_i8(k, &user->mechanism);
         codec_i32(k, &user->credential.iterations);
@@ -442,8 +429,7 @@ static void fields_alter_users(const struct codec *k, struct alter_users *c)
 
 static void fields_change_acls(const struct codec *k, struct change_acls *c)
 {
-    CODEC_ARRAY(k, c->acls, &c->acls_count, 7);
-    FOR_EACH (acl, c->acls, c->acls_count) {
+    CODEC_FOR_EACH (k, acl, c->acls, c->acls_count, 7) {
         codec_u8(k, &acl->resource);
         codec_u8(k, &acl->pattern);
         codec_u8(k, &acl->operation);
@@ -511,12 +497,10 @@ static void fields_change_mirrored(const struct codec *k, struct change_mirrored
     codec_i64(k, &c->attempt);
     codec_i64(k, &c->limit_ms);
     codec_bool(k, &c->cuts);
-    CODEC_ARRAY(k, c->topics, &c->topics_count, 33);
-    FOR_EACH (topic, c->topics, c->topics_count) {
+    CODEC_FOR_EACH (k, topic, c->topics, c->topics_count, 33) {
         codec_uuid(k, &topic->topic_id);
         codec_uuid(k, &topic->source_id);
-        CODEC_ARRAY(k, topic->ends, &topic->ends_count, 17);
-        FOR_EACH (end, topic->ends, topic->ends_count) {
+        CODEC_FOR_EACH (k, end, topic->ends, topic->ends_count, 17) {
             codec_i64(k, &end->offset);
             codec_i32(k, &end->epoch);
             codec_i32(k, &end->own_epoch);
@@ -527,8 +511,7 @@ static void fields_change_mirrored(const struct codec *k, struct change_mirrored
 
 static void fields_note_mirrored(const struct codec *k, struct note_mirrored *c)
 {
-    CODEC_ARRAY(k, c->notes, &c->notes_count, 45);
-    FOR_EACH (note, c->notes, c->notes_count) {
+    CODEC_FOR_EACH (k, note, c->notes, c->notes_count, 45) {
         codec_i8(k, &note->kind);
         codec_uuid(k, &note->topic_id);
         codec_i32(k, &note->partition);
@@ -544,8 +527,7 @@ static void fields_import_txns(const struct codec *k, struct import_txns *c)
     codec_i64(k, &c->time_ms);
     codec_i32(k, &c->coordinator_epoch);
     codec_bool(k, &c->replaces);
-    CODEC_ARRAY(k, c->txns, &c->txns_count, 15);
-    FOR_EACH (txn, c->txns, c->txns_count) {
+    CODEC_FOR_EACH (k, txn, c->txns, c->txns_count, 15) {
         codec_txn_producer(k, &txn->producer);
         codec_i32(k, &txn->timeout_ms);
     }
@@ -715,8 +697,7 @@ static void fields_batch(const struct codec *k, struct command_batch *batch)
     codec_i32(k, &batch->node_id);
     codec_uuid(k, &batch->incarnation);
     codec_i64(k, &batch->sequence);
-    CODEC_ARRAY(k, batch->commands, &batch->commands_count, 1);
-    FOR_EACH (command, batch->commands, batch->commands_count)
+    CODEC_FOR_EACH (k, command, batch->commands, batch->commands_count, 1)
         codec_slice(k, command);
 }
 

@@ -200,7 +200,9 @@ static void made_up_salts_look_like_those_of_kafka(void **state)
 {
     struct kit *k = *state;
     int shorter = 0;
-    image_put_scram_secret(k->img, SLICE("the cluster's secret"));
+    image_put_users(
+        k->img,
+        &(struct image_user){SLICE(""), .credential.stored_key = SLICE("the cluster's secret")}, 1);
     for (int i = 0; i < 200; i++) {
         char first[64];
         struct buffer salt = {0};
@@ -222,7 +224,9 @@ static void an_unknown_user_looks_like_a_known_one(void **state)
 {
     struct kit *k = *state;
     struct buffer first = {0};
-    image_put_scram_secret(k->img, SLICE("the cluster's secret"));
+    image_put_users(
+        k->img,
+        &(struct image_user){SLICE(""), .credential.stored_key = SLICE("the cluster's secret")}, 1);
     begin(k, SCRAM_SHA_256, "n,,n=nobody,r=" CLIENT);
     buffer_append_slice(&first, buffer_slice(&k->out));
     begin(k, SCRAM_SHA_256, "n,,n=nobody,r=" CLIENT);
