@@ -75,7 +75,7 @@ int help_overview(FILE *out)
     return STATUS_DONE;
 }
 
-static void line_print(FILE *out, const struct cli_command *c)
+static void row_print(FILE *out, const struct cli_command *c)
 {
     indent(out, usage_print(out, "  ", c), COLUMN + 6);
     fprintf(out, "%.*s\n", summary_size(c), c->help);
@@ -85,7 +85,7 @@ int help_noun(FILE *out, const char *noun)
 {
     for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++)
         if (strcmp(it->noun, noun) == 0)
-            line_print(out, it);
+            row_print(out, it);
     fputs("\nAdd --help to a command for its options.\n", out);
     return STATUS_DONE;
 }
@@ -132,7 +132,7 @@ int help_command(const struct cli_command *c)
         if (first)
             puts("\nSee also:");
         first = false;
-        line_print(stdout, it);
+        row_print(stdout, it);
     }
     return STATUS_DONE;
 }

@@ -30,8 +30,7 @@ static int find_one(struct cluster *c, const struct acl *f, struct acls *found)
     return STATUS_DONE;
 }
 
-/* Finds what fits any of the filters: sorted, and each ACL once. */
-static int find(struct cluster *c, const struct acl *filters, size_t count, struct acls *found)
+int acls_find(struct cluster *c, const struct acl *filters, size_t count, struct acls *found)
 {
     int status = STATUS_DONE;
     size_t kept = 0;
@@ -51,18 +50,37 @@ static int list(struct cluster *c, struct acls *given, struct acls *found)
     FOR_EACH (acl, given->list.items, given->list.count)
         if (acl->pattern == ACL_LITERAL)
             acl->pattern = ACL_MATCH; /* also prefixes of the name, and "*" */
-    int status = find(c, given->list.items, given->list.count, found);
+    int status = acls_find(c, given->list.items, given->list.count, found);
     acls_print(c, found);
     if (status == STATUS_DONE && found->list.count == 0 && !c->json)
         puts("There is no such ACL. millrace acl allow creates one.");
     return status;
 }
 
-static int create(struct cluster *c, struct acls *given, enum acl_permission permission)
+int acls_create(struct cluster *c, struct acls *given)
 {
     struct create_acls_request in = {
         .creations = create_acls_creation_array(&c->arena, (int32_t)given->list.count)};
     struct create_acls_response out;
+    FOR_EACH (acl, given->list.items, given->list.count)
+        in.creations[in.creations_count++] = (struct create_acls_creation){
+            acl->resource, acl->name,      acl->pattern,   acl->principal,
+            acl->host,     acl->operation, acl->permission};
+    int status = cluster_ask(c, NULL, API_CREATE_ACLS, INT16_MAX, &in, &out);
+    given->list.count = 0;
+    if (status != STATUS_DONE)
+        return status;
+    for (int i = 0; i < MIN(out.results_count, in.creations_count); i++) {
+        if (out.results[i].error_code == ERR_NONE)
+            given->list.items[given->list.count++] = given->list.items[i];
+        else if (status == STATUS_DONE)
+            status = say_refused(out.results[i].error_code, out.results[i].error_message, "ACL");
+    }
+    return status;
+}
+
+static int create(struct cluster *c, struct acls *given, enum acl_permission permission)
+{
     FOR_EACH (acl, given->list.items, given->list.count) {
         if (acl->resource == ACL_ANY_RESOURCE)
             return say(STATUS_USAGE, NO_RESOURCE);
@@ -74,52 +92,37 @@ static int create(struct cluster *c, struct acls *given, enum acl_permission per
         acl->permission = (uint8_t)permission;
         acl->host = slice_is_null(acl->host) ? SLICE("*") : acl->host;
         acl->pattern = slice_equal(acl->name, ACL_ALL_NAMES) ? ACL_LITERAL : acl->pattern;
-        in.creations[in.creations_count++] = (struct create_acls_creation){
-            acl->resource, acl->name,      acl->pattern,   acl->principal,
-            acl->host,     acl->operation, acl->permission};
     }
-    int status = cluster_ask(c, NULL, API_CREATE_ACLS, INT16_MAX, &in, &out);
-    if (status != STATUS_DONE)
-        return status;
-    given->list.count = 0; /* from here on, it has the created ACLs only */
-    for (int i = 0; i < MIN(out.results_count, in.creations_count); i++) {
-        if (out.results[i].error_code == ERR_NONE)
-            given->list.items[given->list.count++] = given->list.items[i];
-        else if (status == STATUS_DONE)
-            status = say_refused(out.results[i].error_code, out.results[i].error_message, "ACL");
-    }
+    int status = acls_create(c, given);
     acls_print(c, given);
     return status;
 }
 
-/* Deletes exactly the ACLs that were shown. */
-static int remove_found(struct cluster *c, const struct acls *found)
+int acls_delete(struct cluster *c, const struct acls *filters)
 {
     struct delete_acls_request in = {
-        .filters = delete_acls_filter_array(&c->arena, (int32_t)found->list.count)};
+        .filters = delete_acls_filter_array(&c->arena, (int32_t)filters->list.count)};
     struct delete_acls_response out;
-    FOR_EACH (acl, found->list.items, found->list.count)
+    FOR_EACH (acl, filters->list.items, filters->list.count)
         in.filters[in.filters_count++] = (struct delete_acls_filter){
             acl->resource, acl->name,      acl->pattern,   acl->principal,
             acl->host,     acl->operation, acl->permission};
     int status = cluster_ask(c, NULL, API_DELETE_ACLS, INT16_MAX, &in, &out);
     for (int i = 0; status == STATUS_DONE && i < out.filter_results_count; i++) {
         const struct delete_acls_filter_result *r = &out.filter_results[i];
-        int16_t err = r->error_code == ERR_NONE && r->matching_acls_count > 0
-                          ? r->matching_acls->error_code
-                          : r->error_code;
-        if (err != ERR_NONE)
-            return say_refused(err, r->error_message, "ACL");
+        if (r->error_code != ERR_NONE)
+            return say_refused(r->error_code, r->error_message, "ACL");
+        FOR_EACH (it, r->matching_acls, r->matching_acls_count)
+            if (it->error_code != ERR_NONE)
+                return say_refused(it->error_code, it->error_message, "ACL");
     }
-    if (status == STATUS_DONE && !c->json)
-        puts("removed");
     return status;
 }
 
 static int remove_asked(struct cluster *c, const struct args *a, const struct acls *given,
                         struct acls *found)
 {
-    int status = find(c, given->list.items, given->list.count, found);
+    int status = acls_find(c, given->list.items, given->list.count, found);
     if (status != STATUS_DONE)
         return status;
     if (found->list.count == 0)
@@ -127,7 +130,10 @@ static int remove_asked(struct cluster *c, const struct args *a, const struct ac
     acls_print(c, found);
     if (arg(a, "yes") == NULL && !say_confirmed("Remove these?"))
         return say(STATUS_USAGE, "nothing was removed. Without a terminal, add --yes");
-    return remove_found(c, found);
+    status = acls_delete(c, found); /* exactly those that were shown */
+    if (status == STATUS_DONE && !c->json)
+        puts("removed");
+    return status;
 }
 
 /* --- test --- */
@@ -171,7 +177,7 @@ static int test_one(struct cluster *c, const struct acl *asked, struct acls *fou
     const char *resource = acl_resource_name(asked->resource);
     struct buffer b = {0};
     vec_clear(&found->list);
-    int status = find(c, &filter, 1, found);
+    int status = acls_find(c, &filter, 1, found);
     if (status != STATUS_DONE)
         return status;
     *allowed = decide(found->list.items, found->list.count, asked);

@@ -7,8 +7,7 @@
 #include "proto/base/json.h"
 #include "proto/text/names.h"
 
-/* Takes DescribeConfigs, describe-configs and DESCRIBE_CONFIGS alike. */
-static bool is_named(struct slice word, const char *name)
+bool acl_word_is(struct slice word, const char *name)
 {
     FOR_EACH (letter, word.data, word.size) {
         name += *name == '_';
@@ -25,7 +24,7 @@ static int operations_add(const struct args *a, struct acl acl, struct acls *out
         return STATUS_DONE;
     }
     for (struct slice rest = slice_from_text(a->words.items[1]), word; names_next(&rest, &word);) {
-        for (acl.operation = ACL_ALL; !is_named(word, acl_operation_name(acl.operation));
+        for (acl.operation = ACL_ALL; !acl_word_is(word, acl_operation_name(acl.operation));
              acl.operation++)
             if (acl.operation == ACL_TWO_PHASE_COMMIT)
                 return say(STATUS_USAGE,

@@ -35,6 +35,9 @@ int group_read(struct cluster *c, struct slice id, struct group *out) MUST_CHECK
 int group_look(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
 /* Adds the other partitions of the group's topics, and finds the first offsets. */
 int group_add_others(struct cluster *c, struct group *g) MUST_CHECK;
+/* The caller reports the error in `result`. */
+int group_ask_to_delete(struct cluster *c, struct slice id,
+                        struct delete_groups_result *result) MUST_CHECK;
 /* Commits offsets for a group without members. The places of a topic stand together. */
 int group_commit(struct cluster *c, struct slice group, const struct place *places,
                  size_t count) MUST_CHECK;

@@ -21,14 +21,6 @@ static void list_json(const struct list_groups_group *it, int32_t node)
     buffer_deinit(&b);
 }
 
-static void name_print(struct slice name)
-{
-    struct buffer b = {0};
-    text_show(&b, name, false);
-    printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&b)));
-    buffer_deinit(&b);
-}
-
 /* `t` is NULL when only names are wanted. */
 static int list_node(struct cluster *c, int32_t node, const char *text, struct table *t)
 {
@@ -46,7 +38,7 @@ static int list_node(struct cluster *c, int32_t node, const char *text, struct t
         if (memmem(it->group_id.data, it->group_id.size, text, strlen(text)) == NULL)
             continue;
         if (t == NULL)
-            name_print(it->group_id);
+            line_print(it->group_id);
         else if (c->json)
             list_json(it, node);
         if (t == NULL || c->json)
@@ -92,15 +84,6 @@ static int64_t unread_of(const struct group_part *p)
     return p->committed >= 0 ? 0 : p->end < 0 || p->first < 0 ? -1 : MAX(p->end - p->first, 0);
 }
 
-static void number_or_null(struct buffer *b, const char *key, int64_t value)
-{
-    json_key(b, key);
-    if (value >= 0)
-        json_number(b, value);
-    else
-        json_text(b, SLICE_NULL);
-}
-
 static void describe_json(const struct group *g)
 {
     struct buffer b = {0};
@@ -126,10 +109,10 @@ static void describe_json(const struct group *g)
         json_open(&b, '{');
         json_key_text(&b, "topic", p->topic);
         json_key_number(&b, "partition", p->partition);
-        number_or_null(&b, "committed", p->committed);
-        number_or_null(&b, "end", p->end);
-        number_or_null(&b, "lag", lag_of(p));
-        number_or_null(&b, "records_without_commit", unread_of(p));
+        json_key_known(&b, "committed", p->committed);
+        json_key_known(&b, "end", p->end);
+        json_key_known(&b, "lag", lag_of(p));
+        json_key_known(&b, "records_without_commit", unread_of(p));
         json_key_text(&b, "member", p->member != NULL ? p->member->id : SLICE_NULL);
         json_close(&b, '}');
     }
@@ -137,14 +120,6 @@ static void describe_json(const struct group *g)
     json_close(&b, '}');
     json_print(&b);
     buffer_deinit(&b);
-}
-
-static void number_or_dash(struct table *t, int64_t value)
-{
-    if (value >= 0)
-        table_add_number(t, value);
-    else
-        table_add(t, "-");
 }
 
 static void describe_text(const struct group *g)
@@ -169,9 +144,9 @@ static void describe_text(const struct group *g)
     FOR_EACH (p, g->parts.items, g->parts.count) {
         table_add_text(&t, p->topic);
         table_add_number(&t, p->partition);
-        number_or_dash(&t, p->committed);
-        number_or_dash(&t, p->end);
-        number_or_dash(&t, lag_of(p));
+        table_add_known(&t, p->committed);
+        table_add_known(&t, p->end);
+        table_add_known(&t, lag_of(p));
         table_add_text(&t, p->member != NULL ? p->member->client : SLICE("-"));
         table_add_text(&t, p->member != NULL ? p->member->host : SLICE("-"));
     }
@@ -203,6 +178,25 @@ int run_group_describe(struct cluster *c, const struct args *a)
 
 /* --- delete --- */
 
+int group_ask_to_delete(struct cluster *c, struct slice id, struct delete_groups_result *result)
+{
+    struct delete_groups_request in = {.groups_names = &id, .groups_names_count = 1};
+    struct delete_groups_response out;
+    struct channel *channel;
+    int64_t deadline_ms = clock_monotonic_ms() + c->wait_ms;
+    *result = (struct delete_groups_result){.error_code = ERR_INVALID_REQUEST};
+    do {
+        int status = cluster_coordinator(c, id, &channel);
+        if (status == STATUS_DONE)
+            status = cluster_ask(c, channel, API_DELETE_GROUPS, INT16_MAX, &in, &out);
+        if (status != STATUS_DONE)
+            return status;
+        if (out.results_count == 1)
+            *result = out.results[0];
+    } while (cluster_again(result->error_code, deadline_ms));
+    return STATUS_DONE;
+}
+
 int run_group_delete(struct cluster *c, const struct args *a)
 {
     int status = STATUS_DONE;
@@ -212,19 +206,12 @@ int run_group_delete(struct cluster *c, const struct args *a)
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
     for (size_t i = 0; i < a->words.count && status == STATUS_DONE; i++) {
         struct slice id = slice_from_text(a->words.items[i]);
-        struct delete_groups_request in = {.groups_names = &id, .groups_names_count = 1};
-        struct delete_groups_response out;
-        struct channel *channel;
-        status = cluster_coordinator(c, id, &channel);
-        if (status == STATUS_DONE)
-            status = cluster_ask(c, channel, API_DELETE_GROUPS, INT16_MAX, &in, &out);
-        if (status != STATUS_DONE)
+        struct delete_groups_result result;
+        if ((status = group_ask_to_delete(c, id, &result)) != STATUS_DONE)
             return status;
-        if (out.results_count != 1 || out.results->error_code != ERR_NONE)
-            return say_refused(out.results_count == 1 ? out.results->error_code
-                                                      : ERR_GROUP_ID_NOT_FOUND,
-                               out.results_count == 1 ? out.results->error_message : SLICE_NULL,
-                               "group " SLICE_FMT, SLICE_ARG(id));
+        if (result.error_code != ERR_NONE)
+            return say_refused(result.error_code, result.error_message, "group " SLICE_FMT,
+                               SLICE_ARG(id));
         if (!c->json)
             puts("deleted");
     }

@@ -165,11 +165,8 @@ static int reset(struct cluster *c, const struct args *a, const struct group *ol
     size_t count = chosen->parts.count;
     struct place *places = arena_need(&c->arena, sizeof(*places) * (count + 1));
     int status = plan(c, a, old, chosen, places);
-    for (size_t i = 0; i < count && status == STATUS_DONE; i++)
-        if (places[i].error_code != ERR_NONE)
-            status =
-                say_refused(places[i].error_code, SLICE_NULL, "topic " SLICE_FMT ", partition %d",
-                            SLICE_ARG(places[i].topic), places[i].partition);
+    if (status == STATUS_DONE)
+        status = places_say_errors(places, count);
     if (status != STATUS_DONE)
         return status;
     show(c, old, chosen, places);

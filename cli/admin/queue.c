@@ -38,24 +38,15 @@ int queue_check(struct cluster *c, struct slice group)
 
 /* --- JSON --- */
 
-static void number_json(struct buffer *b, const char *key, int64_t value)
-{
-    json_key(b, key);
-    if (value >= 0)
-        json_number(b, value);
-    else
-        json_text(b, SLICE_NULL);
-}
-
 static void figures_json(struct buffer *b, const struct queue_row *rows, int32_t count)
 {
     struct queue_row sum = queue_sums(rows, count);
-    number_json(b, "lag", sum.lag);
-    number_json(b, "available", sum.available);
-    number_json(b, "held", sum.held);
-    number_json(b, "delayed", sum.delayed);
-    number_json(b, "archiving", sum.archiving);
-    number_json(b, "oldest_age_ms", queue_age_ms(&sum, clock_wall_ms()));
+    json_key_known(b, "lag", sum.lag);
+    json_key_known(b, "available", sum.available);
+    json_key_known(b, "held", sum.held);
+    json_key_known(b, "delayed", sum.delayed);
+    json_key_known(b, "archiving", sum.archiving);
+    json_key_known(b, "oldest_age_ms", queue_age_ms(&sum, clock_wall_ms()));
 }
 
 static void details_json(struct buffer *b, const struct describe_queues_queue *q,
@@ -79,8 +70,8 @@ static void details_json(struct buffer *b, const struct describe_queues_queue *q
         json_open(b, '{');
         json_key_text(b, "topic", row->topic);
         json_key_number(b, "partition", row->partition);
-        number_json(b, "start", row->start_offset);
-        number_json(b, "end", row->end_offset);
+        json_key_known(b, "start", row->start_offset);
+        json_key_known(b, "end", row->end_offset);
         figures_json(b, row, 1);
         json_key_text(b, "waits_for", row->why.size > 0 ? row->why : SLICE_NULL);
         json_close(b, '}');
@@ -108,35 +99,19 @@ static void queue_json(const struct describe_queues_queue *q, const struct queue
 
 #define FIGURES ">AVAILABLE|>HELD|>DELAYED|>ARCHIVING|>OLDEST"
 
-static void number_add(struct table *t, int64_t value)
-{
-    if (value >= 0)
-        table_add_number(t, value);
-    else
-        table_add(t, "-");
-}
-
 static void figures_add(struct table *t, const struct queue_row *rows, int32_t count)
 {
     struct queue_row sum = queue_sums(rows, count);
     struct buffer age = {0};
-    number_add(t, sum.available);
-    number_add(t, sum.held);
-    number_add(t, sum.delayed);
-    number_add(t, sum.archiving);
+    table_add_known(t, sum.available);
+    table_add_known(t, sum.held);
+    table_add_known(t, sum.delayed);
+    table_add_known(t, sum.archiving);
     int64_t age_ms = queue_age_ms(&sum, clock_wall_ms());
     if (age_ms > 0)
         events_duration(&age, age_ms);
     table_add_text(t, age_ms > 0 ? buffer_slice(&age) : SLICE("-"));
     buffer_deinit(&age);
-}
-
-static void line_print(struct slice text)
-{
-    struct buffer b = {0};
-    text_show(&b, text, false);
-    printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&b)));
-    buffer_deinit(&b);
 }
 
 static void queue_print(struct cluster *c, const struct describe_queues_queue *q,
@@ -152,8 +127,8 @@ static void queue_print(struct cluster *c, const struct describe_queues_queue *q
     FOR_EACH (row, rows, q->rows_count) {
         table_add_text(&t, row->topic);
         table_add_number(&t, row->partition);
-        number_add(&t, row->start_offset);
-        number_add(&t, row->end_offset);
+        table_add_known(&t, row->start_offset);
+        table_add_known(&t, row->end_offset);
         figures_add(&t, row, 1);
     }
     if (q->rows_count > 0)

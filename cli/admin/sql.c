@@ -3,7 +3,7 @@
 #include "cli/commands.h"
 #include "proto/base/json.h"
 
-static void line_print(const struct json *cells, struct buffer *b)
+static void row_print(const struct json *cells, struct buffer *b)
 {
     for (const struct json *cell = cells->first; cell != NULL; cell = cell->next) {
         text_show(b, cell->text, true);
@@ -40,12 +40,12 @@ static int result_print(struct cluster *c, struct slice text)
     if (columns == NULL || rows == NULL)
         return say(STATUS_REFUSED, "cannot read the broker's answer");
     if (!c->json)
-        line_print(columns, &b);
+        row_print(columns, &b);
     for (const struct json *row = rows->first; row != NULL; row = row->next, count++) {
         if (c->json)
             object_print(columns, row, &b);
         else
-            line_print(row, &b);
+            row_print(row, &b);
     }
     buffer_deinit(&b);
     const struct json *cut = json_get(result, "cut");

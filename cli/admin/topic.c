@@ -1,4 +1,5 @@
 /* Shows topics. */
+#include "cli/admin/chosen.h"
 #include "cli/client/offsets.h"
 #include "cli/commands.h"
 #include "cli/output/table.h"
@@ -112,22 +113,9 @@ static int ends_ask(struct cluster *c, const struct metadata_response *m, struct
     return status == STATUS_DONE ? offsets_ask(c, out->end, out->count, 0, 0) : status;
 }
 
-static void numbers_json(struct buffer *b, const char *key, const int32_t *items, int32_t count)
-{
-    json_key(b, key);
-    json_open(b, '[');
-    FOR_EACH (it, items, count)
-        json_number(b, *it);
-    json_close(b, ']');
-}
-
 static void offset_json(struct buffer *b, const char *key, const struct place *place)
 {
-    json_key(b, key);
-    if (place->error_code == ERR_NONE)
-        json_number(b, place->offset);
-    else
-        json_text(b, SLICE_NULL);
+    json_key_known(b, key, place->error_code == ERR_NONE ? place->offset : -1);
 }
 
 static void describe_json(const struct metadata_topic_result *topic, const struct ends *e,
@@ -157,15 +145,6 @@ static void describe_json(const struct metadata_topic_result *topic, const struc
     buffer_deinit(&b);
 }
 
-static void numbers_add(struct table *t, const int32_t *items, int32_t count)
-{
-    struct buffer text = {0};
-    FOR_EACH (it, items, count)
-        buffer_printf(&text, "%s%d", text.size > 0 ? "," : "", *it);
-    table_add_text(t, buffer_slice(&text));
-    buffer_deinit(&text);
-}
-
 static void offset_add(struct table *t, const struct place *place)
 {
     if (place->error_code == ERR_NONE)
@@ -188,8 +167,8 @@ static int describe_text(struct cluster *c, const struct metadata_topic_result *
         const struct place *first = &e->first[at], *end = &e->end[at++];
         table_add_number(&t, p->partition_index);
         table_add(&t, p->leader_id < 0 ? "none" : "%d", p->leader_id);
-        numbers_add(&t, p->replica_nodes, p->replica_nodes_count);
-        numbers_add(&t, p->isr_nodes, p->isr_nodes_count);
+        table_add_text(&t, numbers_text(c, p->replica_nodes, p->replica_nodes_count));
+        table_add_text(&t, numbers_text(c, p->isr_nodes, p->isr_nodes_count));
         offset_add(&t, first);
         offset_add(&t, end);
         if (first->error_code == ERR_NONE && end->error_code == ERR_NONE)

@@ -1,9 +1,7 @@
 /* kafka-acls: adds, removes and lists ACLs. */
-#include <ctype.h>
-
+#include "cli/admin/acl_words.h"
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/tool.h"
-#include "coord/image/acl.h"
 
 #define BIT(operation) (1u << ACL_##operation)
 #define SETTINGS       (BIT(DESCRIBE_CONFIGS) | BIT(ALTER_CONFIGS))
@@ -32,22 +30,7 @@ static const char *const PATTERNS[] = {"UNKNOWN", "ANY", "MATCH", "LITERAL", "PR
 /* What to do with one resource. `acl` has its type, pattern and name. */
 typedef int resource_act(struct call *t, struct acl acl, unsigned operations);
 
-struct entries {
-    VEC(struct acl) list;
-};
-
 /* --- the command line --- */
-
-/* DescribeConfigs, describeconfigs and DESCRIBE_CONFIGS are the same. */
-static bool is_name(const char *given, const char *name)
-{
-    for (;; given++, name++) {
-        given += *given == '_';
-        name += *name == '_';
-        if (toupper((uint8_t)*given) != *name || *name == '\0')
-            return *given == '\0' && *name == '\0';
-    }
-}
 
 static int operations_read(const struct call *t, unsigned *out)
 {
@@ -55,7 +38,8 @@ static int operations_read(const struct call *t, unsigned *out)
     *out = call_has(t, "operation") ? 0 : BIT(ALL);
     for (size_t at = 0; (text = call_next(t, "operation", &at)) != NULL;) {
         enum acl_operation it = ACL_ALL;
-        while (it <= ACL_TWO_PHASE_COMMIT && !is_name(text, acl_operation_name(it)))
+        while (it <= ACL_TWO_PHASE_COMMIT &&
+               !acl_word_is(slice_from_text(text), acl_operation_name(it)))
             it++;
         if (it > ACL_TWO_PHASE_COMMIT)
             return say(STATUS_USAGE, "\"%s\" is not an operation", text);
@@ -92,7 +76,7 @@ static int resources_each(struct call *t, resource_act *act)
     struct acl acl = {.pattern = text == NULL ? ACL_LITERAL : 0};
     unsigned named;
     for (uint8_t i = ACL_ANY_PATTERN; text != NULL && i <= ACL_PREFIXED; i++)
-        acl.pattern = is_name(text, PATTERNS[i]) ? i : acl.pattern;
+        acl.pattern = acl_word_is(slice_from_text(text), PATTERNS[i]) ? i : acl.pattern;
     if (error == NULL && acl.pattern == 0)
         error = "--resource-pattern-type takes literal, prefixed, match or any";
     if (error == NULL && acl.pattern < ACL_LITERAL && strcmp(t->action->name, "add") == 0)
@@ -126,10 +110,11 @@ static bool has_resource(const struct call *t)
 {
     const char *pattern = call_value(t, "resource-pattern-type");
     return call_count(t, "topic group transactional-id delegation-token user-principal") > 0 ||
-           (call_has(t, "cluster") && (pattern == NULL || is_name(pattern, "LITERAL")));
+           (call_has(t, "cluster") &&
+            (pattern == NULL || acl_word_is(slice_from_text(pattern), "LITERAL")));
 }
 
-static void entry_add(struct entries *e, struct acl acl)
+static void entry_add(struct acls *e, struct acl acl)
 {
     FOR_EACH (it, e->list.items, e->list.count)
         if (acl_compare(it, &acl) == 0)
@@ -138,9 +123,9 @@ static void entry_add(struct entries *e, struct acl acl)
 }
 
 /* Makes an ACL for each principal, host and operation. */
-static struct entries entries_make(const struct call *t, struct acl acl, unsigned operations)
+static struct acls entries_make(const struct call *t, struct acl acl, unsigned operations)
 {
-    struct entries e = {0};
+    struct acls e = {0};
     FOR_EACH (given, t->given.items, t->given.count) {
         bool allows = call_is(given, "allow-principal");
         if (!allows && !call_is(given, "deny-principal"))
@@ -178,67 +163,30 @@ static struct slice entry_text(struct call *t, const struct acl *acl)
         acl->permission == ACL_ALLOW ? "ALLOW" : "DENY");
 }
 
-/* Adds the ACLs that the filter's resource, pattern, name and principal match. */
-static int acls_find(struct call *t, struct acl filter, struct entries *found)
+/* Adds the ACLs that the filter's resource, pattern and name match. */
+static int resource_find(struct call *t, struct acl filter, struct acls *found)
 {
-    struct describe_acls_request in = {.resource_type_filter = (int8_t)filter.resource,
-                                       .resource_name_filter = filter.name,
-                                       .pattern_type_filter = (int8_t)filter.pattern,
-                                       .principal_filter = filter.principal,
-                                       .operation = ACL_ANY_OPERATION,
-                                       .permission_type = ACL_ANY_PERMISSION};
-    struct describe_acls_response out;
-    if (call_ask(t, API_DESCRIBE_ACLS, &in, &out))
-        return STATUS_REFUSED;
-    if (out.error_code != ERR_NONE)
-        return say_refused(out.error_code, out.error_message, "ACLs");
-    FOR_EACH (resource, out.resources, out.resources_count)
-        FOR_EACH (it, resource->acls, resource->acls_count) {
-            struct acl acl = {(uint8_t)resource->resource_type,
-                              (uint8_t)resource->pattern_type,
-                              (uint8_t)it->operation,
-                              (uint8_t)it->permission_type,
-                              resource->resource_name,
-                              it->principal,
-                              it->host};
-            vec_push(&found->list, acl);
-        }
-    return STATUS_DONE;
+    filter.operation = ACL_ANY_OPERATION;
+    filter.permission = ACL_ANY_PERMISSION;
+    return acls_find(&t->cluster, &filter, 1, found);
 }
 
 /* --- add --- */
 
-static int create(struct call *t, const struct entries *e)
+static int create(struct call *t, struct acls *e)
 {
-    struct create_acls_request in = {
-        .creations = create_acls_creation_array(&t->arena, (int32_t)e->list.count)};
-    struct create_acls_response out;
     print("Adding ACLs for resource `" SLICE_FMT "`: \n ",
           SLICE_ARG(resource_text(t, e->list.items)));
-    FOR_EACH (acl, e->list.items, e->list.count) {
+    FOR_EACH (acl, e->list.items, e->list.count)
         print("\t" SLICE_FMT "\n", SLICE_ARG(entry_text(t, acl)));
-        in.creations[in.creations_count++] =
-            (struct create_acls_creation){.resource_type = (int8_t)acl->resource,
-                                          .resource_name = acl->name,
-                                          .resource_pattern_type = (int8_t)acl->pattern,
-                                          .principal = acl->principal,
-                                          .host = acl->host,
-                                          .operation = (int8_t)acl->operation,
-                                          .permission_type = (int8_t)acl->permission};
-    }
     print("\n");
-    if (call_ask(t, API_CREATE_ACLS, &in, &out))
-        return STATUS_REFUSED;
-    FOR_EACH (it, out.results, out.results_count)
-        if (it->error_code != ERR_NONE)
-            return say_refused(it->error_code, it->error_message, "an ACL");
-    return STATUS_DONE;
+    return acls_create(&t->cluster, e);
 }
 
 static int resource_add(struct call *t, struct acl resource, unsigned operations)
 {
-    struct entries wanted = entries_make(t, resource, operations), old = {0};
-    int status = acls_find(t, resource, &old);
+    struct acls wanted = entries_make(t, resource, operations), old = {0};
+    int status = resource_find(t, resource, &old);
     FOR_EACH (acl, old.list.items, old.list.count)
         for (size_t i = 0; i < wanted.list.count; i++)
             if (acl_compare(acl, &wanted.list.items[i]) == 0) {
@@ -271,40 +219,20 @@ static int add(struct call *t)
 
 static int resource_remove(struct call *t, struct acl resource, unsigned operations)
 {
-    struct entries e = entries_make(t, resource, operations);
-    struct delete_acls_response out;
+    struct acls e = entries_make(t, resource, operations);
     bool all = e.list.count == 0;
     resource.operation = ACL_ANY_OPERATION;
     resource.permission = ACL_ANY_PERMISSION;
     if (all)
         vec_push(&e.list, resource);
-    struct delete_acls_request in = {
-        .filters = delete_acls_filter_array(&t->arena, (int32_t)e.list.count)};
-    FOR_EACH (acl, e.list.items, e.list.count)
-        in.filters[in.filters_count++] =
-            (struct delete_acls_filter){.resource_type_filter = (int8_t)acl->resource,
-                                        .resource_name_filter = acl->name,
-                                        .pattern_type_filter = (int8_t)acl->pattern,
-                                        .principal_filter = acl->principal,
-                                        .host_filter = acl->host,
-                                        .operation = (int8_t)acl->operation,
-                                        .permission_type = (int8_t)acl->permission};
+    bool wanted = call_has(t, "force") ||
+                  say_confirmed("Remove %s ACLs of " SLICE_FMT "?", all ? "all" : "these",
+                                SLICE_ARG(resource_text(t, &resource)));
+    int status = wanted ? acls_delete(&t->cluster, &e)
+                        : say(STATUS_REFUSED,
+                              "these ACLs were not removed. --force does it without a question");
     vec_deinit(&e.list);
-    if (!call_has(t, "force") &&
-        !say_confirmed("Remove %s ACLs of " SLICE_FMT "?", all ? "all" : "these",
-                       SLICE_ARG(resource_text(t, &resource))))
-        return say(STATUS_REFUSED,
-                   "these ACLs were not removed. --force does it without a question");
-    if (call_ask(t, API_DELETE_ACLS, &in, &out))
-        return STATUS_REFUSED;
-    FOR_EACH (result, out.filter_results, out.filter_results_count) {
-        if (result->error_code != ERR_NONE)
-            return say_refused(result->error_code, result->error_message, "ACLs");
-        FOR_EACH (it, result->matching_acls, result->matching_acls_count)
-            if (it->error_code != ERR_NONE)
-                return say_refused(it->error_code, it->error_message, "an ACL");
-    }
-    return STATUS_DONE;
+    return status;
 }
 
 static int remove_acls(struct call *t)
@@ -318,17 +246,12 @@ static int remove_acls(struct call *t)
 
 /* --- list --- */
 
-static struct entries listed; /* what the resources of --list have matched so far */
+static struct acls listed; /* what the resources of --list have matched so far */
 
 static int resource_list(struct call *t, struct acl resource, unsigned operations)
 {
     (void)operations;
-    return acls_find(t, resource, &listed);
-}
-
-static int acl_order(const void *a, const void *b)
-{
-    return acl_compare(a, b);
+    return resource_find(t, resource, &listed);
 }
 
 /* `principal` is null for all. */
@@ -336,8 +259,7 @@ static void listed_print(struct call *t, struct slice principal)
 {
     const struct acl *last = NULL;
     FOR_EACH (acl, listed.list.items, listed.list.count) {
-        if ((!slice_is_null(principal) && !slice_equal(acl->principal, principal)) ||
-            (last != NULL && acl_compare(last, acl) == 0))
+        if (!slice_is_null(principal) && !slice_equal(acl->principal, principal))
             continue;
         if (last == NULL || last->resource != acl->resource || last->pattern != acl->pattern ||
             !slice_equal(last->name, acl->name))
@@ -354,10 +276,8 @@ static int list(struct call *t)
     const struct acl any = {.resource = ACL_ANY_RESOURCE, .pattern = ACL_ANY_PATTERN};
     const char *principal;
     if (resources_each(t, NULL) || call_connect(t) ||
-        (has_resource(t) ? resources_each(t, resource_list) : acls_find(t, any, &listed)))
+        (has_resource(t) ? resources_each(t, resource_list) : resource_find(t, any, &listed)))
         return STATUS_REFUSED;
-    if (listed.list.count > 0)
-        qsort(listed.list.items, listed.list.count, sizeof(struct acl), acl_order);
     if (!call_has(t, "principal"))
         listed_print(t, SLICE_NULL);
     for (size_t at = 0; (principal = call_next(t, "principal", &at)) != NULL;) {

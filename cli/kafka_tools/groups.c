@@ -112,21 +112,6 @@ static int list(struct call *t)
 
 /* --- delete --- */
 
-static int group_delete(struct call *t, struct slice id, int16_t *error)
-{
-    struct delete_groups_request in = {.groups_names = &id, .groups_names_count = 1};
-    struct delete_groups_response out;
-    struct channel *channel;
-    int64_t deadline_ms = clock_monotonic_ms() + t->cluster.wait_ms;
-    do {
-        if (cluster_coordinator(&t->cluster, id, &channel) ||
-            cluster_ask(&t->cluster, channel, API_DELETE_GROUPS, INT16_MAX, &in, &out))
-            return STATUS_REFUSED;
-        *error = out.results_count == 1 ? out.results->error_code : ERR_INVALID_REQUEST;
-    } while (cluster_again(*error, deadline_ms));
-    return STATUS_DONE;
-}
-
 static int delete_groups(struct call *t)
 {
     struct pairs groups = {0};
@@ -135,11 +120,12 @@ static int delete_groups(struct call *t)
     if (groups_chosen(t, &groups))
         return STATUS_REFUSED;
     FOR_EACH (it, groups.items, groups.count) {
-        int16_t error;
-        if (group_delete(t, it->key, &error)) {
+        struct delete_groups_result result;
+        if (group_ask_to_delete(&t->cluster, it->key, &result)) {
             status = STATUS_REFUSED;
             continue;
         }
+        int16_t error = result.error_code;
         if (error == ERR_NONE) {
             buffer_printf(&gone, "%s'" SLICE_FMT "'", gone.size > 0 ? ", " : "",
                           SLICE_ARG(it->key));

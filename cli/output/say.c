@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "proto/base/json.h"
 #include "proto/base/utf8.h"
 #include "proto/errors.h"
 #include "proto/text/progress.h"
@@ -111,4 +112,20 @@ void json_print(struct buffer *b)
     fwrite(shown.data, 1, shown.size, stdout);
     buffer_deinit(&shown);
     buffer_clear(b);
+}
+
+void json_key_known(struct buffer *b, const char *key, int64_t value)
+{
+    if (value >= 0)
+        json_key_number(b, key, value);
+    else
+        json_key_text(b, key, SLICE_NULL);
+}
+
+void line_print(struct slice text)
+{
+    struct buffer b = {0};
+    text_show(&b, text, false);
+    printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&b)));
+    buffer_deinit(&b);
 }

@@ -27,3 +27,7 @@ bool say_confirmed(const char *fmt, ...) PRINTF(1, 2);
 
 /* Ends the line, prints it, and empties the buffer. */
 void json_print(struct buffer *b);
+/* A negative number is not known, and becomes null. */
+void json_key_known(struct buffer *b, const char *key, int64_t value);
+/* Prints untrusted text as one line. */
+void line_print(struct slice text);

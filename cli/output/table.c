@@ -26,6 +26,11 @@ void table_add(struct table *t, const char *fmt, ...)
     table_add_text(t, slice_from_text(text));
 }
 
+void table_add_known(struct table *t, int64_t value)
+{
+    table_add(t, value < 0 ? "-" : "%lld", (long long)value);
+}
+
 void table_add_number(struct table *t, int64_t value)
 {
     table_add(t, "%lld", (long long)value);
@@ -40,7 +45,7 @@ static int width_of(struct slice text)
     return width;
 }
 
-static void line_print(const struct slice *cells, const bool *right, const int *widths, int count)
+static void row_print(const struct slice *cells, const bool *right, const int *widths, int count)
 {
     struct buffer line = {0};
     for (int i = 0; i < count; i++) {
@@ -69,11 +74,11 @@ void table_print(struct table *t)
     for (size_t i = 0; i < t->cells.count; i++)
         widths[i % (size_t)count] =
             MAX(widths[i % (size_t)count], width_of(slice_from_text(t->cells.items[i])));
-    line_print(heads, right, widths, count);
+    row_print(heads, right, widths, count);
     for (size_t i = 0; i + (size_t)count <= t->cells.count; i += (size_t)count) {
         for (int k = 0; k < count; k++)
             row[k] = slice_from_text(t->cells.items[i + (size_t)k]);
-        line_print(row, right, widths, count);
+        row_print(row, right, widths, count);
     }
     FOR_EACH (cell, t->cells.items, t->cells.count)
         free(*cell);

@@ -15,6 +15,8 @@ struct table {
 void table_add(struct table *t, const char *fmt, ...) PRINTF(2, 3);
 void table_add_text(struct table *t, struct slice text);
 void table_add_number(struct table *t, int64_t value);
+/* A negative number is not known, and becomes a dash. */
+void table_add_known(struct table *t, int64_t value);
 /* Prints the table, and frees it. */
 void table_print(struct table *t);
 
