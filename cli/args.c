@@ -14,8 +14,8 @@ const struct option GLOBAL_OPTIONS[] = {
     {0, "profile", "NAME",
      "read client settings from ~/.config/millrace/NAME.properties\n"
      "(default: the variable MILLRACE_PROFILE)"},
-    {'F', "command-config", "FILE", "read client settings from this file"},
-    {'X', "command-property", "KEY=VALUE", "one client setting, by its Java or librdkafka name"},
+    {'F', "command-config", "FILE", "read client settings from this file; repeatable"},
+    {'X', "command-property", "KEY=VALUE", "a setting of Java or librdkafka clients; repeatable"},
     {0, "tls", NULL, "use TLS, and trust the system's certificates"},
     {0, "ca", "FILE", "use TLS, and trust these certificates (PEM or PKCS12)"},
     {0, "cert", "FILE", "the client certificate"},

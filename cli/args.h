@@ -17,7 +17,7 @@ struct option {
     char letter;       /* 0: it has none */
     const char *name;  /* without "--"; unique in its command */
     const char *value; /* what the value is called in the help; NULL: a switch */
-    const char *help;
+    const char *help;  /* unless it says "repeatable", only the last value counts */
 };
 
 enum cli_kind {

@@ -7,6 +7,7 @@
 
 #include "cli/commands.h"
 #include "cli/help.h"
+#include "cli/no_effect.h"
 
 /* --- finding a command --- */
 
@@ -105,6 +106,20 @@ static bool is_help(const char *word)
     return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
+static void options_warn(const struct args *a)
+{
+    struct buffer given = {0};
+    buffer_append_slice(&given, slice_from_text(a->command->verb));
+    FOR_EACH (it, a->given.items, a->given.count) {
+        const struct option *o = it->option;
+        buffer_printf(&given, " %s", o->name);
+        if (strstr(o->help, "repeatable") == NULL && strcmp(it->value, arg(a, o->name)) != 0)
+            say(STATUS_DONE, "--%s is given again, so its earlier value has no effect", o->name);
+    }
+    no_effect_warn(a->command->noun, buffer_slice(&given));
+    buffer_deinit(&given);
+}
+
 static int client_prepare(struct cluster *c, const struct args *a)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -122,6 +137,8 @@ int cli_command(const struct cli_command *command, int count, char **words)
     int status = args_parse(&args, command, words, count);
     if (status == STATUS_DONE && arg(&args, "help") != NULL)
         return help_command(command);
+    if (status == STATUS_DONE)
+        options_warn(&args);
     cluster.json = arg(&args, "json") != NULL;
     if (status == STATUS_DONE && command->kind != ON_NODE)
         status = client_prepare(&cluster, &args);

@@ -87,7 +87,7 @@ static const struct option PRODUCE[] = {
 static const struct option CONSUME[] = {
     {'o', "offset", "WHERE",
      "beginning (the default), end, OFFSET, -COUNT (before the end),\n"
-     "@TIME or @TIME:TIME, as in @2026-02-14:1h and @-1h:end"},
+     "@TIME or @TIME:TIME, as in @2026-02-14:1h and @-1h:end; repeatable"},
     {'e', "exit", NULL, "stop at the end of the partitions"},
     {'c', "count", "COUNT", "stop after COUNT records"},
     {0, "timeout", "MS", "stop when no record arrives for this time"},
@@ -125,8 +125,8 @@ static const struct option ACL[] = {
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0, "prefix", NULL, "the names are prefixes"},
     {'t', "topic", "TOPIC", "on this topic, or '*' for all; repeatable"},
-    {'g', "group", "GROUP", "on this group"},
-    {0, "transactional-id", "ID", "on this transactional id"},
+    {'g', "group", "GROUP", "on this group; repeatable"},
+    {0, "transactional-id", "ID", "on this transactional id; repeatable"},
     {0, "cluster", NULL, "on the cluster"},
     {0, "host", "ADDRESS", "for clients at this address"},
     {0}};
@@ -179,7 +179,7 @@ static const struct option EVENTS[] = {
     {'t', "topic", "TOPIC", "only events of this topic"},
     {'g', "group", "GROUP", "only events of this group"},
     {0, "broker", "BROKER", "only events of the broker with this id"},
-    {'k', "kind", "EVENT,...", "only these kinds, such as leader,isr or config"},
+    {'k', "kind", "EVENT,...", "only these kinds, such as leader,isr or config; repeatable"},
     {0, "since", "TIME", "all events since this time, as in 2h or 2026-02-14T10:30"},
     {'n', "count", "COUNT", "the newest COUNT events (default without --since: 50)"},
     {0}};

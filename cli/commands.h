@@ -58,6 +58,11 @@ int run_config_set(struct cluster *c, const struct args *a);
 int run_config_unset(struct cluster *c, const struct args *a);
 /* Prints the settings of a topic that are not defaults. */
 int config_print_own(struct cluster *c, struct slice topic);
+/* Returns false if the broker does not tell. Otherwise *found is NULL for an unknown key. */
+bool config_peek(struct cluster *c, int8_t type, struct slice name, struct slice key,
+                 const struct describe_configs_config **found);
+/* Brokers accept the removal of a misspelled setting. This names it. */
+void config_warn_of_unknown(struct cluster *c, const struct incremental_alter_configs_resource *r);
 /* group_commands.c, group_reset.c */
 int run_group_list(struct cluster *c, const struct args *a);
 int run_group_describe(struct cluster *c, const struct args *a);

@@ -30,18 +30,23 @@ static int find_one(struct cluster *c, const struct acl *f, struct acls *found)
     return STATUS_DONE;
 }
 
-int acls_find(struct cluster *c, const struct acl *filters, size_t count, struct acls *found)
+static void sort_unique(struct acls *found)
 {
-    int status = STATUS_DONE;
     size_t kept = 0;
-    for (size_t i = 0; i < count && status == STATUS_DONE; i++)
-        status = find_one(c, &filters[i], found);
     if (found->list.count > 0)
         qsort(found->list.items, found->list.count, sizeof(struct acl), by_acl);
     FOR_EACH (acl, found->list.items, found->list.count)
         if (kept == 0 || acl_compare(acl, &found->list.items[kept - 1]) != 0)
             found->list.items[kept++] = *acl;
     found->list.count = kept;
+}
+
+int acls_find(struct cluster *c, const struct acl *filters, size_t count, struct acls *found)
+{
+    int status = STATUS_DONE;
+    for (size_t i = 0; i < count && status == STATUS_DONE; i++)
+        status = find_one(c, &filters[i], found);
+    sort_unique(found);
     return status;
 }
 
@@ -98,6 +103,13 @@ static int create(struct cluster *c, struct acls *given, enum acl_permission per
     return status;
 }
 
+static void unmatched_warn(const struct acl *filter)
+{
+    say(STATUS_DONE, "no ACL matches " SLICE_FMT " %s on %s " SLICE_FMT,
+        SLICE_ARG(filter->principal), acl_operation_name(filter->operation),
+        acl_resource_name(filter->resource), SLICE_ARG(filter->name));
+}
+
 int acls_delete(struct cluster *c, const struct acls *filters)
 {
     struct delete_acls_request in = {
@@ -112,6 +124,8 @@ int acls_delete(struct cluster *c, const struct acls *filters)
         const struct delete_acls_filter_result *r = &out.filter_results[i];
         if (r->error_code != ERR_NONE)
             return say_refused(r->error_code, r->error_message, "ACL");
+        if (r->matching_acls_count == 0 && i < in.filters_count)
+            unmatched_warn(&filters->list.items[i]);
         FOR_EACH (it, r->matching_acls, r->matching_acls_count)
             if (it->error_code != ERR_NONE)
                 return say_refused(it->error_code, it->error_message, "ACL");
@@ -122,9 +136,15 @@ int acls_delete(struct cluster *c, const struct acls *filters)
 static int remove_asked(struct cluster *c, const struct args *a, const struct acls *given,
                         struct acls *found)
 {
-    int status = acls_find(c, given->list.items, given->list.count, found);
-    if (status != STATUS_DONE)
-        return status;
+    int status;
+    FOR_EACH (filter, given->list.items, given->list.count) {
+        size_t before = found->list.count;
+        if ((status = find_one(c, filter, found)) != STATUS_DONE)
+            return status;
+        if (found->list.count == before)
+            unmatched_warn(filter);
+    }
+    sort_unique(found);
     if (found->list.count == 0)
         return say(STATUS_REFUSED, "there is no such ACL. millrace acl lists them");
     acls_print(c, found);

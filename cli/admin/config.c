@@ -172,7 +172,28 @@ int run_config_get(struct cluster *c, const struct args *a)
     return STATUS_DONE;
 }
 
+bool config_peek(struct cluster *c, int8_t type, struct slice name, struct slice key,
+                 const struct describe_configs_config **found)
+{
+    struct describe_configs_resource resource = {type, name, &key, 1};
+    struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
+    struct describe_configs_response out;
+    bool told = cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out) == STATUS_DONE &&
+                out.results_count == 1 && out.results->error_code == ERR_NONE;
+    *found = told && out.results->configs_count > 0 ? out.results->configs : NULL;
+    return told;
+}
+
 /* --- set, unset --- */
+
+void config_warn_of_unknown(struct cluster *c, const struct incremental_alter_configs_resource *r)
+{
+    const struct describe_configs_config *found;
+    FOR_EACH (it, r->configs, r->configs_count)
+        if (it->config_operation == OPERATION_DELETE &&
+            config_peek(c, r->resource_type, r->resource_name, it->name, &found) && found == NULL)
+            say(STATUS_DONE, "there is no setting " SLICE_FMT " to remove", SLICE_ARG(it->name));
+}
 
 static int alter(struct cluster *c, const struct args *a, const struct resource *r,
                  struct incremental_alter_configs_config *configs, int32_t count)
@@ -184,6 +205,7 @@ static int alter(struct cluster *c, const struct args *a, const struct resource 
     struct incremental_alter_configs_request in = {
         .resources = &resource, .resources_count = 1, .validate_only = arg(a, "dry-run") != NULL};
     struct incremental_alter_configs_response out;
+    config_warn_of_unknown(c, &resource);
     int status = cluster_ask(c, r->channel, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.responses_count == 1 && out.responses->error_code != ERR_NONE)
         return say_refused(out.responses->error_code, out.responses->error_message, SLICE_FMT,

@@ -151,6 +151,11 @@ int offsets_resolve(struct cluster *c, struct place *places, size_t count, struc
         if (places[i].error_code == ERR_NONE)
             places[i].error_code =
                 first[i].error_code != ERR_NONE ? first[i].error_code : end[i].error_code;
+        if (places[i].error_code == ERR_NONE && position.kind == POSITION_OFFSET &&
+            places[i].offset != offset)
+            say(STATUS_DONE, SLICE_FMT "-%d has no offset %lld, so its %s is used: %lld",
+                SLICE_ARG(places[i].topic), places[i].partition, (long long)offset,
+                offset < places[i].offset ? "beginning" : "end", (long long)places[i].offset);
     }
     return status;
 }

@@ -29,7 +29,7 @@ int offsets_ask(struct cluster *c, struct place *places, size_t count, int8_t is
                 int64_t wait_ms) MUST_CHECK;
 
 /* Turns a position into an offset for each place. A time that no record has reached gives the end.
- * Offsets outside the partition become its first offset or its end. The places' errors remain as
- * offsets_ask() leaves them. */
+ * Offsets outside the partition become its first offset or its end, with a warning. The places'
+ * errors remain as offsets_ask() leaves them. */
 int offsets_resolve(struct cluster *c, struct place *places, size_t count, struct position position,
                     int8_t isolation) MUST_CHECK;

@@ -1,6 +1,7 @@
 /* kafka-configs: reads its command line, and handles all but users, clients and addresses. */
 #include "cli/kafka_tools/configs.h"
 
+#include "cli/commands.h"
 #include "cli/kafka_tools/print.h"
 #include "proto/text/names.h"
 
@@ -301,6 +302,7 @@ static int resource_alter(struct call *t, const struct entity *e, const struct c
     FOR_EACH (it, c->added.items, c->added.count)
         one.configs[one.configs_count++] = (struct incremental_alter_configs_config){
             .name = it->key, .config_operation = OPERATION_SET, .value = it->value};
+    config_warn_of_unknown(&t->cluster, &one);
     if (ask_about(t, e->type->resource, e->name, API_INCREMENTAL_ALTER_CONFIGS, &in, &out))
         return STATUS_REFUSED;
     FOR_EACH (it, out.responses, out.responses_count)

@@ -130,6 +130,8 @@ static int reader_prepare(struct call *t, struct lines *l)
                         .header_end = pairs_get(&p, "headers.separator", ","),
                         .name_end = pairs_get(&p, "headers.key.separator", ":"),
                         .null = pairs_get(&p, "null.marker", NULL)};
+    if (!l->keys && !slice_is_null(pairs_get(&p, "key.separator", NULL)))
+        say(STATUS_DONE, "key.separator has no effect without parse.key=true");
     /* Kafka reads this separator as a regular expression, so people write \| for |. */
     if (l->header_end.size == 2 && l->header_end.data[0] == '\\')
         l->header_end = slice_of(l->header_end.data + 1, 1);

@@ -160,6 +160,8 @@ static int offsets_set(const struct reset *r, struct group *plan)
                                    .partition = plan->parts.items[i].partition};
     for (size_t i = 0; i < count; i += step) {
         struct position wanted = {POSITION_OFFSET, plan->parts.items[i].committed};
+        if (wanted.value == INT64_MAX) /* --to-current without a committed offset */
+            wanted = (struct position){POSITION_BEFORE_END, 0};
         if (offsets_resolve(&r->call->cluster, places + i, step, own ? wanted : r->position, 0))
             return STATUS_REFUSED;
     }

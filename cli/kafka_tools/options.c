@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cli/kafka_tools/tool.h"
+#include "cli/no_effect.h"
 #include "proto/text/properties.h"
 
 static const struct tool_option EVERYWHERE[] = {
@@ -124,11 +125,17 @@ int call_parse(struct call *t, int count, char **words)
         return say(STATUS_USAGE, "say what to do, such as %s%s", t->tool->by_word ? "" : "--",
                    t->tool->actions->name);
     }
+    struct buffer names = {0};
     FOR_EACH (given, t->given.items, t->given.count)
         if (given->option->actions != NULL &&
             !has_word(given->option->actions, slice_from_text(t->action->name)))
             return say(STATUS_USAGE, "--" SLICE_FMT " cannot be used with %s",
                        SLICE_ARG(first_name(given->option)), t->action->name);
+    buffer_printf(&names, "%s", t->action->name);
+    FOR_EACH (given, t->given.items, t->given.count)
+        buffer_printf(&names, " %s", given->option->names);
+    no_effect_warn(t->tool->name, buffer_slice(&names));
+    buffer_deinit(&names);
     return STATUS_DONE;
 }
 

@@ -83,7 +83,6 @@ static int add_users(const struct format *f, struct arena *arena)
     return EXIT_SUCCESS;
 }
 
-/* Kafka's other options have no effect. */
 static int run_format(int argc, char **argv)
 {
     struct format f = {0};
@@ -99,6 +98,12 @@ static int run_format(int argc, char **argv)
             buffer_printf(&f.users, "%s%s", f.users.size > 0 ? "," : "", optarg);
         else if (option == '?' && optopt == 'S')
             status = refuse(EXIT_USAGE, "--add-scram needs ", "a value");
+        else if (option == '?' && optopt == 0) /* what stands behind "=" may be a password */
+            fprintf(stderr, "kafka-storage: %.*s has no effect here\n",
+                    (int)strcspn(argv[optind - 1], "="), argv[optind - 1]);
+        else
+            fprintf(stderr, "kafka-storage: -%c has no effect here\n",
+                    option == '?' ? optopt : option);
     }
     arena_init(&arena, 0);
     if (status == EXIT_SUCCESS && f.users.size > 0)

@@ -129,8 +129,7 @@ static int group_loop(struct reader *r, struct printer *p, const struct args *a)
         return status;
     member_start(&m, c, r, slice_from_text(arg(a, "group")), names, topics);
     if (range.from.kind != POSITION_NONE && range.from.kind != POSITION_STORED)
-        m.without =
-            range.from.kind == POSITION_BEGINNING ? POSITION_BEGINNING : POSITION_BEFORE_END;
+        m.without = range.from;
     while (status == STATUS_DONE && !r->stopped && p->error == 0 && printer_patience_ms(p, 1) > 0 &&
            (r->parts.count == 0 || !reader_is_done(r)) && (status = interrupts_seen()) == 0) {
         status = member_turn(&m);

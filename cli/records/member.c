@@ -33,7 +33,7 @@ void member_start(struct member *m, struct cluster *c, struct reader *r, struct 
                          .group = group,
                          .topics = topics,
                          .topics_count = topics_count,
-                         .without = reset_position(&c->settings)};
+                         .without.kind = reset_position(&c->settings)};
     m->ids = arena_need(&c->arena, sizeof(*m->ids) * (size_t)topics_count);
     uuid_to_text(rng_system_uuid(), m->id);
 }
@@ -169,15 +169,13 @@ static int begin(struct member *m, struct slice topic, int32_t partition)
         return say_refused(error, SLICE_NULL, "offsets of group " SLICE_FMT, SLICE_ARG(m->group));
     int status = STATUS_DONE;
     bool stored = place.offset >= 0;
-    if (!stored && m->without == POSITION_NONE)
+    if (!stored && m->without.kind == POSITION_NONE)
         return say(STATUS_REFUSED,
                    "the group has no offset in " SLICE_FMT
                    "-%d, and auto.offset.reset is neither earliest nor latest",
                    SLICE_ARG(topic), partition);
-    if (!stored) {
-        struct position position = {m->without, 0};
-        status = offsets_resolve(c, &place, 1, position, m->reader->isolation);
-    }
+    if (!stored)
+        status = offsets_resolve(c, &place, 1, m->without, m->reader->isolation);
     reader_add(m->reader, topic, partition, place.offset);
     FOR_EACH (part, m->reader->parts.items, m->reader->parts.count)
         if (!stored && m->commits == COMMIT_ALL && part->partition == partition &&

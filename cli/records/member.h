@@ -18,8 +18,8 @@ struct member {
     struct slice group;
     const struct slice *topics;
     int32_t topics_count;
-    struct uuid *ids;           /* of the topics, in the same order */
-    enum position_kind without; /* where to begin without a committed offset */
+    struct uuid *ids;        /* of the topics, in the same order */
+    struct position without; /* where to begin without a committed offset */
     enum commits commits;
     char id[UUID_TEXT_SIZE];
     int32_t epoch; /* 0: it is not in the group */

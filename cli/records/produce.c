@@ -208,10 +208,12 @@ static int file_read(struct input *in, int fd)
 static int input_read(struct input *in, const struct args *a)
 {
     bool lines = in->json || arg(a, "lines") != NULL;
+    if (a->words.count > 1 && !lines && (in->key_delimiter.size > 0 || arg(a, "delimiter") != NULL))
+        say(STATUS_DONE, "each file is one record, so a delimiter has no effect without --lines");
     if (a->words.count == 1 && isatty(STDIN_FILENO) && isatty(STDERR_FILENO))
         fputs("Each line is a record. Ctrl-D ends.\n", stderr);
     int status = a->words.count == 1 ? lines_read(in, STDIN_FILENO) : STATUS_DONE;
-    for (size_t i = 1; i < a->words.count && status == STATUS_DONE; i++) {
+    for (size_t i = 1; i < a->words.count && status == STATUS_DONE && in->left != 0; i++) {
         int fd = open(a->words.items[i], O_RDONLY | O_CLOEXEC);
         if (fd < 0)
             return say(STATUS_USAGE, "cannot read %s: %s", a->words.items[i], strerror(errno));
