@@ -89,6 +89,8 @@ static int create(struct cluster *c, struct acls *given, enum acl_permission per
     FOR_EACH (acl, given->list.items, given->list.count) {
         if (acl->resource == ACL_ANY_RESOURCE)
             return say(STATUS_USAGE, NO_RESOURCE);
+        if (acl->name.size == 0)
+            return say(STATUS_REFUSED, "the name of a resource is empty");
         if (acl->name.size > 1 && acl->name.data[acl->name.size - 1] == '*')
             return say(
                 STATUS_USAGE,

@@ -197,22 +197,36 @@ int group_ask_to_delete(struct cluster *c, struct slice id, struct delete_groups
     return STATUS_DONE;
 }
 
+/* A group that does not exist does not keep the others from being deleted. */
+static int deletable_check(struct cluster *c, const char *name)
+{
+    struct group g;
+    int status = group_look(c, slice_from_text(name), &g);
+    int16_t err = g.members_count > 0 ? ERR_NON_EMPTY_GROUP : g.error_code;
+    vec_deinit(&g.parts);
+    if (status != STATUS_DONE || err == ERR_NONE || err == ERR_GROUP_ID_NOT_FOUND)
+        return status;
+    return say_refused(err, SLICE_NULL, "nothing was deleted: group %s", name);
+}
+
 int run_group_delete(struct cluster *c, const struct args *a)
 {
     int status = STATUS_DONE;
+    FOR_EACH (name, a->words.items, a->words.count)
+        if (a->words.count > 1 && (status = deletable_check(c, *name)) != STATUS_DONE)
+            return status;
     if (arg(a, "yes") == NULL &&
         !say_confirmed("Delete %s%s with the committed offsets?", a->words.items[0],
                        a->words.count > 1 ? " and the others" : ""))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
-    for (size_t i = 0; i < a->words.count && status == STATUS_DONE; i++) {
-        struct slice id = slice_from_text(a->words.items[i]);
+    FOR_EACH (name, a->words.items, a->words.count) {
         struct delete_groups_result result;
-        if ((status = group_ask_to_delete(c, id, &result)) != STATUS_DONE)
-            return status;
+        int asked = group_ask_to_delete(c, slice_from_text(*name), &result);
+        if (asked != STATUS_DONE)
+            return asked;
         if (result.error_code != ERR_NONE)
-            return say_refused(result.error_code, result.error_message, "group " SLICE_FMT,
-                               SLICE_ARG(id));
-        if (!c->json)
+            status = say_refused(result.error_code, result.error_message, "group %s", *name);
+        else if (!c->json)
             puts("deleted");
     }
     return status;

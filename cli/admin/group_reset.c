@@ -170,11 +170,13 @@ static int reset(struct cluster *c, const struct args *a, const struct group *ol
     if (status != STATUS_DONE)
         return status;
     show(c, old, chosen, places);
-    if (arg(a, "dry-run") != NULL)
-        return STATUS_DONE;
-    if (old->members_count > 0)
-        return say(STATUS_REFUSED, "nothing was changed: the group has %d members. Stop them first",
+    bool dry = arg(a, "dry-run") != NULL;
+    if (old->members_count > 0) /* people look at the plan before they stop the members */
+        return say(dry ? STATUS_DONE : STATUS_REFUSED,
+                   "nothing was changed: the group has %d members. Stop them first",
                    old->members_count);
+    if (dry)
+        return STATUS_DONE;
     if (arg(a, "yes") == NULL && !say_confirmed("Move the offsets?"))
         return say(STATUS_USAGE, "nothing was changed. Without a terminal, add --yes");
     return group_commit(c, old->id, places, count);

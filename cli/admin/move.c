@@ -267,6 +267,10 @@ int run_move_start(struct cluster *c, const struct args *a)
         status = arg_number(a, "timeout", 0, INT32_MAX, &timeout_ms);
     if (status == STATUS_DONE)
         status = plan_read(c, a, &plan);
+    if (status == STATUS_DONE)
+        status = plan_check(c, &plan);
+    if (status == STATUS_DONE && rate > 0)
+        status = throttle_set(c, &plan, rate, true);
     if (status != STATUS_DONE)
         return status;
     plan_print(c, &plan);
@@ -274,7 +278,7 @@ int run_move_start(struct cluster *c, const struct args *a)
         return STATUS_DONE;
     status = confirm(a, "Move %zu partition%s?", plan.chosen.count, plural(plan.chosen.count));
     if (status == STATUS_DONE && rate > 0)
-        status = throttle_set(c, &plan, rate);
+        status = throttle_set(c, &plan, rate, false);
     if (status != STATUS_DONE)
         return status;
     status = submit(c, &plan, "started");

@@ -17,7 +17,11 @@ struct plan {
 /* move_plan.c: makes the plan from the words and --to, or from the file of --plan. */
 int plan_read(struct cluster *c, const struct args *a, struct plan *out) MUST_CHECK;
 
+/* move_check.c: refuses a plan of which the cluster would refuse a part. */
+int plan_check(struct cluster *c, const struct plan *plan) MUST_CHECK;
+
 /* move_throttle.c: sets Kafka's throttle (KIP-73) for the plan's replicas and brokers. */
-int throttle_set(struct cluster *c, const struct plan *plan, int64_t bytes_per_s) MUST_CHECK;
+int throttle_set(struct cluster *c, const struct plan *plan, int64_t bytes_per_s,
+                 bool dry) MUST_CHECK;
 /* Removes the throttles of moves. A topic's throttle on all replicas, "*", stays. */
 int throttle_remove(struct cluster *c) MUST_CHECK;

@@ -12,12 +12,13 @@ static const char *const RATES[] = {"leader.replication.throttled.rate",
 
 /* Changes the leaders' and the followers' setting. An empty value leaves its setting alone. */
 static int change(struct cluster *c, int8_t kind, struct slice name, int8_t operation,
-                  const struct slice values[2], struct channel *channel)
+                  const struct slice values[2], struct channel *channel, bool dry)
 {
     struct incremental_alter_configs_config configs[2];
     struct incremental_alter_configs_resource resource = {
         .resource_type = kind, .resource_name = name, .configs = configs};
-    struct incremental_alter_configs_request in = {.resources = &resource, .resources_count = 1};
+    struct incremental_alter_configs_request in = {
+        .resources = &resource, .resources_count = 1, .validate_only = dry};
     struct incremental_alter_configs_response out;
     for (int i = 0; i < 2; i++)
         if (operation == DELETE || values[i].size > 0)
@@ -35,7 +36,7 @@ static int change(struct cluster *c, int8_t kind, struct slice name, int8_t oper
 }
 
 /* Kafka wants a broker's settings to be sent to that broker. Brokers that are down are skipped. */
-static int rates_change(struct cluster *c, int8_t operation, struct slice rate)
+static int rates_change(struct cluster *c, int8_t operation, struct slice rate, bool dry)
 {
     const struct slice values[2] = {rate, rate};
     struct describe_cluster_request in;
@@ -47,14 +48,15 @@ static int rates_change(struct cluster *c, int8_t operation, struct slice rate)
         int32_t id = up.brokers[i].broker_id;
         status = cluster_connect(c, id, &channel);
         if (status == STATUS_DONE)
-            status =
-                change(c, OF_BROKER, arena_printf(&c->arena, "%d", id), operation, values, channel);
+            status = change(c, OF_BROKER, arena_printf(&c->arena, "%d", id), operation, values,
+                            channel, dry);
     }
     return status;
 }
 
 /* The present replicas are throttled as leaders, the new ones as followers. */
-static int topic_throttle(struct cluster *c, const struct plan *plan, size_t at, size_t count)
+static int topic_throttle(struct cluster *c, const struct plan *plan, size_t at, size_t count,
+                          bool dry)
 {
     struct buffer leaders = {0}, followers = {0};
     for (size_t i = at; i < at + count; i++) {
@@ -73,22 +75,22 @@ static int topic_throttle(struct cluster *c, const struct plan *plan, size_t at,
                      ? say(STATUS_USAGE,
                            "topic " SLICE_FMT " has too many partitions for one throttled move",
                            SLICE_ARG(topic))
-                     : change(c, OF_TOPIC, topic, APPEND, values, NULL);
+                     : change(c, OF_TOPIC, topic, APPEND, values, NULL, dry);
     buffer_deinit(&leaders);
     buffer_deinit(&followers);
     return status;
 }
 
-int throttle_set(struct cluster *c, const struct plan *plan, int64_t bytes_per_s)
+int throttle_set(struct cluster *c, const struct plan *plan, int64_t bytes_per_s, bool dry)
 {
     int status = STATUS_DONE;
     for (size_t at = 0, run; status == STATUS_DONE && at < plan->chosen.count; at += run) {
         run = (size_t)chosen_run(&plan->chosen, at);
-        status = topic_throttle(c, plan, at, run);
+        status = topic_throttle(c, plan, at, run, dry);
     }
     if (status != STATUS_DONE)
         return status;
-    return rates_change(c, SET, arena_printf(&c->arena, "%lld", (long long)bytes_per_s));
+    return rates_change(c, SET, arena_printf(&c->arena, "%lld", (long long)bytes_per_s), dry);
 }
 
 static int lists_ask(struct cluster *c, struct describe_configs_response *out)
@@ -124,10 +126,10 @@ int throttle_remove(struct cluster *c)
         lasting = lasting || all;
         found = found || (listed && !all);
         if (listed && !all)
-            status = change(c, OF_TOPIC, topic->resource_name, DELETE, NULL, NULL);
+            status = change(c, OF_TOPIC, topic->resource_name, DELETE, NULL, NULL, false);
     }
     if (status == STATUS_DONE && found && !lasting)
-        status = rates_change(c, DELETE, SLICE_NULL);
+        status = rates_change(c, DELETE, SLICE_NULL, false);
     if (status == STATUS_DONE && found && !c->json)
         puts("removed the throttle");
     return status;

@@ -41,6 +41,19 @@ static int configs_read(struct cluster *c, const struct args *a, struct create_t
     return STATUS_DONE;
 }
 
+/* A topic that exists already does not keep the others from being created. */
+static int all_check(struct cluster *c, struct create_topics_request in)
+{
+    struct create_topics_response out = {0};
+    in.validate_only = true;
+    int status = cluster_ask(c, NULL, API_CREATE_TOPICS, INT16_MAX, &in, &out);
+    FOR_EACH (it, out.topics, status == STATUS_DONE ? out.topics_count : 0)
+        if (it->error_code != ERR_NONE && it->error_code != ERR_TOPIC_ALREADY_EXISTS)
+            return say_refused(it->error_code, it->error_message,
+                               "nothing was created: topic " SLICE_FMT, SLICE_ARG(it->name));
+    return status;
+}
+
 int run_topic_create(struct cluster *c, const struct args *a)
 {
     struct create_topics_request in = {.timeout_ms = TIMEOUT_MS,
@@ -58,6 +71,8 @@ int run_topic_create(struct cluster *c, const struct args *a)
         in.topics[i].replication_factor = (int16_t)replicas;
         status = configs_read(c, a, &in.topics[i]);
     }
+    if (status == STATUS_DONE && in.topics_count > 1)
+        status = all_check(c, in);
     if (status == STATUS_DONE)
         status = cluster_ask(c, NULL, API_CREATE_TOPICS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
@@ -119,12 +134,13 @@ int run_topic_delete(struct cluster *c, const struct args *a)
     in.topic_names = names;
     in.topic_names_count = count;
     status = cluster_ask(c, NULL, API_DELETE_TOPICS, 6, &in, &out);
-    for (int i = 0; status == STATUS_DONE && i < out.responses_count; i++) {
-        const struct delete_topics_result *it = &out.responses[i];
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, out.responses, out.responses_count)
         if (it->error_code != ERR_NONE)
-            return say_refused(it->error_code, it->error_message, "topic " SLICE_FMT,
-                               SLICE_ARG(it->name));
-        told(c, a, it->name, "deleted");
-    }
+            status = say_refused(it->error_code, it->error_message, "topic " SLICE_FMT,
+                                 SLICE_ARG(it->name));
+        else
+            told(c, a, it->name, "deleted");
     return status;
 }

@@ -4,6 +4,7 @@
 #include "proto/base/json.h"
 
 #define TIMEOUT_MS 20000
+#define OF_TOPIC   2
 
 /* Resolves a position in every partition, and adds up the offsets. */
 static int offsets_sum(struct cluster *c, struct place *places, size_t count, struct position at,
@@ -39,14 +40,9 @@ static int delete_on(struct cluster *c, int32_t leader, const struct place *plac
         status = cluster_ask(c, channel, API_DELETE_RECORDS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE || out.topics_count != 1)
         return status;
-    FOR_EACH (p, out.topics->partitions, out.topics->partitions_count) {
-        struct slice hint =
-            SLICE("the topic is compacted. Set cleanup.policy=compact,delete first");
+    FOR_EACH (p, out.topics->partitions, out.topics->partitions_count)
         if (p->error_code != ERR_NONE)
-            return say_refused(p->error_code,
-                               p->error_code == ERR_POLICY_VIOLATION ? hint : SLICE_NULL,
-                               "partition %d", p->partition_index);
-    }
+            return say_refused(p->error_code, SLICE_NULL, "partition %d", p->partition_index);
     return STATUS_DONE;
 }
 
@@ -76,6 +72,12 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     int status = cluster_topics(c, &name, 1, &m);
     if (status != STATUS_DONE)
         return status;
+    const struct describe_configs_config *policy;
+    if (config_peek(c, OF_TOPIC, name, SLICE("cleanup.policy"), &policy) && policy != NULL &&
+        slice_equals_text(policy->value, "compact"))
+        return say_refused(ERR_POLICY_VIOLATION,
+                           SLICE("the topic is compacted. Set cleanup.policy=compact,delete first"),
+                           "topic %s", a->words.items[0]);
     size_t count = places_of(c, &m, &places);
     status = offsets_sum(c, places, count, (struct position){POSITION_BEGINNING, 0}, &firsts);
     if (status == STATUS_DONE)

@@ -44,12 +44,14 @@ static int levels_ask(struct cluster *c, const char *feature, struct levels *l)
     return status;
 }
 
-static int raise_to(struct cluster *c, const char *feature, int16_t level)
+static int raise_to(struct cluster *c, const char *feature, int16_t level, bool dry)
 {
     struct update_features_feature_update update = {
         .feature = slice_from_text(feature), .max_version_level = level, .upgrade_type = 1};
-    struct update_features_request in = {
-        .timeout_ms = TIMEOUT_MS, .feature_updates = &update, .feature_updates_count = 1};
+    struct update_features_request in = {.timeout_ms = TIMEOUT_MS,
+                                         .feature_updates = &update,
+                                         .feature_updates_count = 1,
+                                         .validate_only = dry};
     struct update_features_response out;
     int status = cluster_ask(c, NULL, API_UPDATE_FEATURES, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
@@ -80,6 +82,10 @@ int run_cluster_upgrade(struct cluster *c, const struct args *a)
                    "broker %d knows %s only up to %d, not %d. Install the new version there, and "
                    "restart it",
                    l.oldest, feature, l.lowest, (int)wanted);
+    /* Version 0 cannot only check. */
+    if (channel_version(c->first, API_UPDATE_FEATURES, 1) == 1 &&
+        (status = raise_to(c, feature, (int16_t)wanted, true)) != STATUS_DONE)
+        return status;
     if (arg(a, "dry-run") != NULL) {
         operate_tell(c, true, "would raise %s from %d to %d\n", feature, l.now, (int)wanted);
         return STATUS_DONE;
@@ -87,7 +93,7 @@ int run_cluster_upgrade(struct cluster *c, const struct args *a)
     status = confirm(a, "Raise %s from %d to %d? After that you cannot go back to the old version.",
                      feature, l.now, (int)wanted);
     if (status == STATUS_DONE)
-        status = raise_to(c, feature, (int16_t)wanted);
+        status = raise_to(c, feature, (int16_t)wanted, false);
     if (status == STATUS_DONE)
         operate_tell(c, true, "raised %s from %d to %d\n", feature, l.now, (int)wanted);
     return status;

@@ -100,6 +100,8 @@ static int resources_each(struct call *t, resource_act *act)
                     say(STATUS_DONE, "--cluster counts only with the pattern type literal");
             } else if ((operations & ~(kind->allowed | BIT(ALL))) != 0)
                 status = say(STATUS_USAGE, "an --operation does not apply to --%s", kind->option);
+            else if (one.name.size == 0 && strcmp(t->action->name, "add") == 0)
+                status = say(STATUS_USAGE, "--%s is empty", kind->option);
             else if (act != NULL && operations != 0)
                 status = act(t, one, operations);
         }

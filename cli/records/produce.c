@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/commands.h"
@@ -243,6 +244,13 @@ static int options_read(struct input *in, struct cluster *c, const struct args *
                          .left = -1};
     if (in->delimiter.size == 0)
         return say(STATUS_USAGE, "--delimiter cannot be empty");
+    FOR_EACH (path, a->words.items + 1, a->words.count - 1) {
+        struct stat file;
+        if (access(*path, R_OK) != 0 || stat(*path, &file) != 0)
+            return say(STATUS_USAGE, "cannot read %s: %s", *path, strerror(errno));
+        if (S_ISDIR(file.st_mode))
+            return say(STATUS_USAGE, "cannot read %s: %s", *path, strerror(EISDIR));
+    }
     if (arg(a, "compression") != NULL)
         settings_put(&c->settings, "compression.type", arg(a, "compression"));
     int status = arg_number(a, "partition", -1, INT32_MAX, &in->partition);

@@ -1,0 +1,84 @@
+/* Checks a whole plan. A broker would judge each partition alone, and start the good ones. */
+#include "cli/admin/move.h"
+#include "coord/image/acl.h"
+#include "proto/base/ids.h"
+
+#define ANSWER_MS 5000
+
+/* It is empty if the broker does not answer. A move to a broker that is down is allowed. */
+static struct describe_log_dirs_response folders_ask(struct cluster *c, int32_t id)
+{
+    struct describe_log_dirs_topic none;
+    struct describe_log_dirs_request in = {.topics = &none};
+    struct describe_log_dirs_response out = {0};
+    struct cluster_node *node = cluster_node(c, id);
+    if (node == NULL || !cluster_stream(c, node))
+        return out;
+    int16_t version = channel_version(node->stream, API_DESCRIBE_LOG_DIRS, INT16_MAX);
+    if (version < 0 || channel_ask(node->stream, API_DESCRIBE_LOG_DIRS, version, &in, &c->arena,
+                                   &out, ANSWER_MS) != 0)
+        out.results_count = 0;
+    cluster_stream_close(node);
+    return out;
+}
+
+/* Returns NULL, or why the broker cannot take a replica into this folder. */
+static const char *folder_problem(const struct describe_log_dirs_response *all, struct slice path)
+{
+    bool any = slice_equals_text(path, "any");
+    if (all->results_count <= 0)
+        return any ? NULL : "does not list its log folders";
+    FOR_EACH (it, all->results, all->results_count)
+        if (!it->is_cordoned &&
+            (any || (slice_equal(it->log_dir, path) && it->error_code == ERR_NONE)))
+            return NULL;
+    return any ? "has only cordoned log folders" : "has no usable log folder of that name";
+}
+
+static int replicas_check(struct cluster *c, const struct plan *plan,
+                          const struct describe_cluster_response *all)
+{
+    struct describe_log_dirs_response *folders =
+        arena_need(&c->arena, sizeof(*folders) * (size_t)(all->brokers_count + 1));
+    int status = STATUS_DONE;
+    for (int32_t b = 0; b < all->brokers_count; b++)
+        if (!all->brokers[b].is_fenced)
+            folders[b] = folders_ask(c, all->brokers[b].broker_id);
+    for (size_t i = 0; i < plan->chosen.count && status == STATUS_DONE; i++) {
+        const struct chosen_partition *it = &plan->chosen.items[i];
+        const struct target *t = &plan->targets[i];
+        for (int32_t k = 0; k < t->count; k++) {
+            const char *problem = "is not in the cluster";
+            for (int32_t b = 0; b < all->brokers_count; b++)
+                if (all->brokers[b].broker_id == t->replicas[k])
+                    problem = folder_problem(&folders[b],
+                                             t->log_dirs != NULL ? t->log_dirs[k] : SLICE("any"));
+            if (ids_contain(t->replicas, k, t->replicas[k]))
+                problem = "is named twice";
+            if (problem != NULL)
+                status = say_refused(ERR_INVALID_REPLICA_ASSIGNMENT, SLICE_NULL,
+                                     "nothing was changed: " SLICE_FMT "-%d: broker %d %s",
+                                     SLICE_ARG(it->topic), it->p->partition_index, t->replicas[k],
+                                     problem);
+        }
+    }
+    return status;
+}
+
+int plan_check(struct cluster *c, const struct plan *plan)
+{
+    struct describe_cluster_request in;
+    struct describe_cluster_response all;
+    describe_cluster_request_init(&in);
+    in.include_cluster_authorized_operations = true;
+    in.include_fenced_brokers = channel_version(c->first, API_DESCRIBE_CLUSTER, 2) == 2;
+    int status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 2, &in, &all);
+    if (status != STATUS_DONE)
+        return status;
+    if (all.error_code != ERR_NONE)
+        return say_refused(all.error_code, all.error_message, "the cluster");
+    if (all.cluster_authorized_operations >= 0 &&
+        (all.cluster_authorized_operations & 1 << ACL_ALTER) == 0)
+        return say_refused(ERR_CLUSTER_AUTHORIZATION_FAILED, SLICE_NULL, "cannot change the moves");
+    return replicas_check(c, plan, &all);
+}
