@@ -214,11 +214,8 @@ static int test_one(struct cluster *c, const struct acl *asked, struct acls *fou
     json_key_text(&b, "operation", slice_from_text(operation));
     json_key_text(&b, "resource_type", slice_from_text(resource));
     json_key_text(&b, "name", asked->name);
-    json_key(&b, "allowed");
-    json_bool(&b, *allowed);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_key_bool(&b, "allowed", *allowed);
+    json_end(&b);
     return STATUS_DONE;
 }
 

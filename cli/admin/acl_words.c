@@ -91,10 +91,8 @@ void acls_print(const struct cluster *c, const struct acls *acls)
         json_open(&b, '{');
         for (size_t i = 0; i < ARRAY_COUNT(cells); i++)
             json_key_text(&b, KEYS[i], cells[i]);
-        json_close(&b, '}');
-        json_print(&b);
+        json_end(&b);
     }
-    buffer_deinit(&b);
     if (t.cells.count > 0)
         table_print(&t);
 }

@@ -76,7 +76,7 @@ static void take_all(struct cluster *c, const struct metadata_response *m, struc
 
 static struct slice topic_of(const char *word)
 {
-    return slice_of(word, strcspn(word, ":"));
+    return slice_trim(slice_of(word, strcspn(word, ":")));
 }
 
 /* Marks the partitions that a word names. */
@@ -84,12 +84,13 @@ static int mark(struct cluster *c, const struct chosen *all, const char *word, b
 {
     struct slice topic = topic_of(word);
     int32_t *numbers, count;
-    if (word[topic.size] == '\0') {
+    const char *colon = strchr(word, ':');
+    if (colon == NULL) {
         for (size_t i = 0; i < all->count; i++)
             named[i] = named[i] || slice_equal(all->items[i].topic, topic);
         return STATUS_DONE;
     }
-    int status = numbers_read(c, word + topic.size + 1, "partition", &numbers, &count);
+    int status = numbers_read(c, colon + 1, "partition", &numbers, &count);
     FOR_EACH (number, numbers, status == STATUS_DONE ? count : 0) {
         const struct chosen_partition *found = chosen_find(all, topic, *number);
         if (found == NULL)

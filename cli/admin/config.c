@@ -90,11 +90,8 @@ static void setting_json(const struct describe_configs_config *it)
     json_key_text(&b, "key", it->name);
     json_key_text(&b, "value", it->value);
     json_key_number(&b, "source", it->config_source);
-    json_key(&b, "read_only");
-    json_bool(&b, it->read_only);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_key_bool(&b, "read_only", it->read_only);
+    json_end(&b);
 }
 
 static int by_name(const void *a, const void *b)

@@ -46,9 +46,7 @@ static void tell(struct doctor *d, enum finding finding, const struct cause_row 
         json_key_text(&b, "hint", slice_from_text(hint));
         if (row->node >= 0)
             doctor_cause_json(&b, row);
-        json_close(&b, '}');
-        json_print(&b);
-        buffer_deinit(&b);
+        json_end(&b);
     } else {
         fwrite(d->told.data + before, 1, d->told.size - before, stdout);
     }

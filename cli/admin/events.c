@@ -44,7 +44,6 @@ static void row_print(const struct cluster *c, const struct events_row *row)
     }
     events_row_json(&b, row);
     json_print(&b);
-    buffer_deinit(&b);
 }
 
 /* Takes a time as `consume -o` does. The @ may be left out, and so may the minus of a duration. */

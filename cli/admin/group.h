@@ -33,6 +33,8 @@ struct group {
 int group_read(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
 /* The same, but a group that does not exist is an empty one, with its error_code. */
 int group_look(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
+/* Adds the partitions that TOPIC or TOPIC:0,2 names. */
+int group_add_named(struct cluster *c, struct group *g, const char *text) MUST_CHECK;
 /* Adds the other partitions of the group's topics, and finds the first offsets. */
 int group_add_others(struct cluster *c, struct group *g) MUST_CHECK;
 /* The caller reports the error in `result`. */

@@ -16,9 +16,7 @@ static void list_json(const struct list_groups_group *it, int32_t node)
     json_key_text(&b, "type", it->group_type);
     json_key_text(&b, "protocol", it->protocol_type);
     json_key_number(&b, "coordinator", node);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 /* `t` is NULL when only names are wanted. */
@@ -117,9 +115,7 @@ static void describe_json(const struct group *g)
         json_close(&b, '}');
     }
     json_close(&b, ']');
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static void describe_text(const struct group *g)

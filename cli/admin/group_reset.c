@@ -1,35 +1,20 @@
 /* Moves the committed offsets of a group. It shows first what it would do. */
+#include "cli/admin/chosen.h"
 #include "cli/admin/group.h"
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-/* Adds the partitions that TOPIC or TOPIC:0,2 names. */
-static int chosen_add(struct cluster *c, struct group *g, const char *text)
+int group_add_named(struct cluster *c, struct group *g, const char *text)
 {
-    const char *colon = strrchr(text, ':');
-    struct slice topic = slice_of(text, colon != NULL ? (size_t)(colon - text) : strlen(text));
-    struct slice rest = colon != NULL ? slice_from_text(colon + 1) : SLICE_NULL, entry;
-    struct metadata_response m;
-    struct place *places;
-    int status = cluster_topics(c, &topic, 1, &m);
-    if (status != STATUS_DONE)
-        return status;
-    size_t count = places_of(c, &m, &places);
-    for (size_t i = 0; i < count && colon == NULL; i++)
-        group_part(g, topic, places[i].partition);
-    while (slice_next(&rest, ',', &entry)) {
-        char *digits = slice_to_text(entry), *end;
-        long partition = strtol(digits, &end, 10);
-        bool good = end != digits && *end == '\0' && partition >= 0 && (size_t)partition < count;
-        free(digits);
-        if (!good)
-            return say(STATUS_USAGE, "topic " SLICE_FMT " has no partition \"" SLICE_FMT "\"",
-                       SLICE_ARG(topic), SLICE_ARG(entry));
-        group_part(g, topic, (int32_t)partition);
-    }
-    return STATUS_DONE;
+    struct chosen chosen = {0};
+    char *word = mem_strdup(text);
+    int status = chosen_read(c, &word, 1, &chosen);
+    FOR_EACH (it, chosen.items, chosen.count)
+        group_part(g, it->topic, it->p->partition_index);
+    free(word);
+    return status;
 }
 
 /* Chooses the partitions: those of --topic, or all with a committed offset. */
@@ -41,7 +26,7 @@ static int choose(struct cluster *c, const struct args *a, const struct group *o
     int status = STATUS_DONE;
     *out = (struct group){.id = old->id};
     while (status == STATUS_DONE && (topic = arg_next(a, "topic", &at)) != NULL)
-        status = chosen_add(c, out, topic);
+        status = group_add_named(c, out, topic);
     FOR_EACH (p, old->parts.items, old->parts.count)
         if (arg(a, "topic") == NULL)
             group_part(out, p->topic, p->partition);
@@ -103,8 +88,7 @@ static void show(const struct cluster *c, const struct group *old, const struct 
             json_key_number(&b, "partition", places[i].partition);
             json_key_number(&b, "committed", committed);
             json_key_number(&b, "new", places[i].offset);
-            json_close(&b, '}');
-            json_print(&b);
+            json_end(&b);
             continue;
         }
         table_add_text(&t, places[i].topic);
@@ -115,7 +99,6 @@ static void show(const struct cluster *c, const struct group *old, const struct 
     }
     if (!c->json)
         table_print(&t);
-    buffer_deinit(&b);
 }
 
 int group_commit(struct cluster *c, struct slice group, const struct place *places, size_t count)

@@ -30,10 +30,8 @@ static void result_print(const struct cluster *c, struct slice topic, int32_t pa
         json_open(&b, '{');
         json_key_text(&b, "topic", topic);
         json_key_number(&b, "partition", partition);
-        json_key(&b, "elected");
-        json_bool(&b, elected);
-        json_close(&b, '}');
-        json_print(&b);
+        json_key_bool(&b, "elected", elected);
+        json_end(&b);
     } else if (elected) {
         text_show(&b, topic, false);
         printf("elected a leader for " SLICE_FMT "-%d\n", SLICE_ARG(buffer_slice(&b)), partition);

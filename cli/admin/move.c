@@ -79,8 +79,7 @@ static void moves_print(struct cluster *c, const struct moves *moves)
             numbers_json(&b, "replicas", p->replicas, p->replicas_count);
             numbers_json(&b, "adding", p->adding_replicas, p->adding_replicas_count);
             numbers_json(&b, "removing", p->removing_replicas, p->removing_replicas_count);
-            json_close(&b, '}');
-            json_print(&b);
+            json_end(&b);
             continue;
         }
         table_add_text(&t, it->chosen->topic);
@@ -93,7 +92,6 @@ static void moves_print(struct cluster *c, const struct moves *moves)
         table_print(&t);
     else if (!c->json)
         puts("no partitions are moving");
-    buffer_deinit(&b);
 }
 
 int run_move_list(struct cluster *c, const struct args *a)
@@ -244,8 +242,7 @@ static void plan_print(struct cluster *c, const struct plan *plan)
             json_key_number(&b, "partition", it->p->partition_index);
             numbers_json(&b, "from", it->p->replica_nodes, it->p->replica_nodes_count);
             numbers_json(&b, "replicas", target->replicas, target->count);
-            json_close(&b, '}');
-            json_print(&b);
+            json_end(&b);
             continue;
         }
         table_add_text(&t, it->topic);
@@ -255,7 +252,6 @@ static void plan_print(struct cluster *c, const struct plan *plan)
     }
     if (!c->json)
         table_print(&t);
-    buffer_deinit(&b);
 }
 
 int run_move_start(struct cluster *c, const struct args *a)

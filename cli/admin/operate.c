@@ -27,11 +27,9 @@ void operate_tell(const struct cluster *c, bool ok, const char *format, ...)
     if (c->json) {
         size -= size > 0 && text[size - 1] == '\n';
         json_open(&b, '{');
-        json_key(&b, "ok");
-        json_bool(&b, ok);
+        json_key_bool(&b, "ok", ok);
         json_key_text(&b, "message", slice_of(text, (size_t)size));
-        json_close(&b, '}');
-        json_print(&b);
+        json_end(&b);
     } else {
         text_show(&b, slice_of(text, (size_t)size), true);
         printf(SLICE_FMT, SLICE_ARG(buffer_slice(&b)));

@@ -90,9 +90,7 @@ static void queue_json(const struct describe_queues_queue *q, const struct queue
     figures_json(&b, rows, q->rows_count);
     if (details)
         details_json(&b, q, rows);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 /* --- Text --- */

@@ -257,9 +257,7 @@ static void tell(const struct redrive *r, bool dry)
     json_key_text(&b, "group", r->group);
     json_key_number(&b, "records", records);
     json_key_number(&b, "missing", r->missing);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static int redrive(struct redrive *r, const struct args *a)

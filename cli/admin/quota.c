@@ -86,9 +86,7 @@ static void entry_json(const struct describe_client_quotas_entry *entry)
             json_text(&b, SLICE_NULL);
     }
     json_close(&b, '}');
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static void entry_rows(struct table *t, const struct describe_client_quotas_entry *entry)

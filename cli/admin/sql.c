@@ -26,8 +26,7 @@ static void object_print(const struct json *columns, const struct json *row, str
         else
             json_text(b, cell->kind == JSON_STRING ? cell->text : SLICE_NULL);
     }
-    json_close(b, '}');
-    json_print(b);
+    json_end(b);
 }
 
 static int result_print(struct cluster *c, struct slice text)

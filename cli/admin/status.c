@@ -74,9 +74,7 @@ static void overview_json(const struct overview *o, const struct metadata_respon
         json_close(&b, '}');
     }
     json_close(&b, ']');
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static void overview_print(const struct overview *o, const struct metadata_response *m)

@@ -102,10 +102,8 @@ static void store_tell(struct report *r, const struct json *row)
     char taken[32];
     int64_t point_ms = number_at(row, 2);
     time_text(point_ms, taken);
-    json_key(&r->json, "has_store");
-    json_bool(&r->json, number_at(row, 0) != 0);
-    json_key(&r->json, "read_only");
-    json_bool(&r->json, number_at(row, 1) != 0);
+    json_key_bool(&r->json, "has_store", number_at(row, 0) != 0);
+    json_key_bool(&r->json, "read_only", number_at(row, 1) != 0);
     json_key_text(&r->json, "restore_point", point_ms > 0 ? slice_from_text(taken) : SLICE_NULL);
     if (r->c->json)
         return;

@@ -36,11 +36,8 @@ static void list_json(const struct metadata_topic_result *topic)
     json_key_number(&b, "replicas", replicas_of(topic));
     json_key_number(&b, "offline", h.offline);
     json_key_number(&b, "behind", h.behind);
-    json_key(&b, "internal");
-    json_bool(&b, topic->is_internal);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_key_bool(&b, "internal", topic->is_internal);
+    json_end(&b);
 }
 
 static void list_row(struct table *t, const struct metadata_topic_result *topic)
@@ -140,9 +137,7 @@ static void describe_json(const struct metadata_topic_result *topic, const struc
         json_close(&b, '}');
     }
     json_close(&b, ']');
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static void offset_add(struct table *t, const struct place *place)

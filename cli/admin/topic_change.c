@@ -13,10 +13,8 @@ static void told(const struct cluster *c, const struct args *a, struct slice top
     if (c->json) {
         json_open(&b, '{');
         json_key_text(&b, "topic", topic);
-        json_key(&b, done);
-        json_bool(&b, !dry);
-        json_close(&b, '}');
-        json_print(&b);
+        json_key_bool(&b, done, !dry);
+        json_end(&b);
     } else {
         text_show(&b, topic, false);
         printf("%s " SLICE_FMT "\n", dry ? "possible:" : done, SLICE_ARG(buffer_slice(&b)));

@@ -56,9 +56,7 @@ static void told(const struct cluster *c, struct slice topic, int64_t records, b
     json_open(&b, '{');
     json_key_text(&b, "topic", topic);
     json_key_number(&b, "records", records);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 /* Records that arrive after the user was asked to confirm are kept. */

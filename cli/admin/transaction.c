@@ -186,8 +186,7 @@ int run_transaction_list(struct cluster *c, const struct args *a)
             json_key_text(&b, "state", it->state->transaction_state);
             json_key_number(&b, "producer", it->state->producer_id);
             json_key_number(&b, "coordinator", it->coordinator);
-            json_close(&b, '}');
-            json_print(&b);
+            json_end(&b);
             continue;
         }
         table_add_text(&t, it->state->transactional_id);
@@ -198,7 +197,6 @@ int run_transaction_list(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && !c->json)
         table_print(&t);
     vec_deinit(&all.list);
-    buffer_deinit(&b);
     return status;
 }
 
@@ -225,9 +223,7 @@ static void described_json(const struct describe_transactions_transaction_state 
         json_close(&b, '}');
     }
     json_close(&b, ']');
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static void described_add(struct cluster *c, struct table *t,

@@ -181,8 +181,7 @@ static void hanging_print(const struct cluster *c, const struct open_list *hangi
             json_key_number(&b, "producer", it->producer->producer_id);
             json_key_number(&b, "epoch", it->producer->producer_epoch);
             json_key_number(&b, "last_ms", it->producer->last_timestamp);
-            json_close(&b, '}');
-            json_print(&b);
+            json_end(&b);
             continue;
         }
         time_text(it->producer->last_timestamp, time);
@@ -197,7 +196,6 @@ static void hanging_print(const struct cluster *c, const struct open_list *hangi
         table_print(&t);
     else if (!c->json)
         puts("no hanging transactions found");
-    buffer_deinit(&b);
 }
 
 static int marker_write(struct cluster *c, const struct open_transaction *open)

@@ -32,8 +32,7 @@ static void user_json(struct buffer *b, const struct describe_user_scram_credent
     FOR_EACH (it, user->credential_infos, user->credential_infos_count)
         json_text(b, slice_from_text(mechanism_name(it->mechanism)));
     json_close(b, ']');
-    json_close(b, '}');
-    json_print(b);
+    json_end(b);
 }
 
 int run_user_list(struct cluster *c, const struct args *a)
@@ -123,9 +122,7 @@ static void disconnected_print(const struct cluster *c, const struct disconnect_
     json_open(&b, '{');
     json_key_number(&b, "connections", out->connections);
     json_key_number(&b, "tokens", out->tokens);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 /* After a deletion, a broker that does not answer is no failure, and --json prints nothing. */

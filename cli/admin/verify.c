@@ -175,9 +175,7 @@ static void result_json(struct slice topic, const struct comparison *c)
         json_close(&b, '}');
     }
     json_close(&b, ']');
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 static void result_tell(struct verifying *v, struct slice topic, const struct comparison *c)

@@ -7,16 +7,14 @@
 static void reason_json(struct buffer *b, const struct explain_reason *reason)
 {
     json_open(b, '{');
-    json_key(b, "problem");
-    json_bool(b, reason->problem);
+    json_key_bool(b, "problem", reason->problem);
     json_key_text(b, "sentence", reason->sentence);
     json_key(b, "events");
     json_open(b, '[');
     FOR_EACH (row, reason->events, reason->events_count)
         events_row_json(b, row);
     json_close(b, ']');
-    json_close(b, '}');
-    json_print(b);
+    json_end(b);
 }
 
 static void reason_print(struct buffer *b, const struct explain_reason *reason)

@@ -38,23 +38,9 @@ int groups_chosen(struct call *t, struct pairs *out)
 int groups_partitions(struct call *t, struct group *out)
 {
     const char *text;
-    for (size_t at = 0; (text = call_next(t, "topic", &at)) != NULL;) {
-        struct slice rest = slice_from_text(text), topic, entry;
-        struct metadata_response m;
-        int64_t partition;
-        slice_next(&rest, ':', &topic);
-        if (cluster_topics(&t->cluster, &topic, 1, &m))
+    for (size_t at = 0; (text = call_next(t, "topic", &at)) != NULL;)
+        if (group_add_named(&t->cluster, out, text))
             return STATUS_REFUSED;
-        int32_t count = m.topics_count == 1 ? m.topics->partitions_count : 0;
-        for (int32_t i = 0; slice_is_null(rest) && i < count; i++)
-            group_part(out, topic, i);
-        while (slice_next(&rest, ',', &entry)) {
-            if (!slice_to_number(entry, 0, count - 1, &partition))
-                return say(STATUS_USAGE, "topic " SLICE_FMT " has no partition \"" SLICE_FMT "\"",
-                           SLICE_ARG(topic), SLICE_ARG(entry));
-            group_part(out, topic, (int32_t)partition);
-        }
-    }
     return STATUS_DONE;
 }
 

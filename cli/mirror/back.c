@@ -303,9 +303,7 @@ static void summary_print(const struct going_back *g)
     json_key_number(&b, "partitions", (int64_t)g->ways.count);
     json_key_number(&b, "offsets", g->offsets);
     json_key_number(&b, "groups", g->groups);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 int run_mirror_back(struct cluster *c, const struct args *a)

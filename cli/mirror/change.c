@@ -139,9 +139,7 @@ static void promoted_print(const struct cluster *c, const struct outcome *o, int
     json_key_number(&b, "topics", o->promoted);
     json_key_number(&b, "partitions", o->partitions);
     json_key_number(&b, "took_ms", took_ms);
-    json_close(&b, '}');
-    json_print(&b);
-    buffer_deinit(&b);
+    json_end(&b);
 }
 
 int run_mirror_promote(struct cluster *c, const struct args *a)

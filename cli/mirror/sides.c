@@ -63,11 +63,9 @@ int findings_print(const struct cluster *c, const struct mirror_finding *finding
         status = it->problem ? STATUS_REFUSED : status;
         if (c->json) {
             json_open(&b, '{');
-            json_key(&b, "problem");
-            json_bool(&b, it->problem);
+            json_key_bool(&b, "problem", it->problem);
             json_key_text(&b, "sentence", it->sentence);
-            json_close(&b, '}');
-            json_print(&b);
+            json_end(&b);
             continue;
         }
         text_show(&b, it->sentence, false);

@@ -74,7 +74,6 @@ static int mirror_print(const struct cluster *c, const struct describe_mirrors_m
     }
     mirror_json(&b, m);
     json_print(&b);
-    buffer_deinit(&b);
     FOR_EACH (it, m->findings, m->findings_count)
         status = it->problem ? STATUS_REFUSED : status;
     return status;

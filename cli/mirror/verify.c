@@ -55,13 +55,11 @@ static void report(struct verifying *v, const struct comparing *w)
         json_key_number(&b, "partition", w->here.partition);
         json_key_number(&b, "equal_to", w->difference != NULL ? w->offset : equal_to);
         json_key_text(&b, "difference", slice_from_text(w->difference));
-        json_close(&b, '}');
-        json_print(&b);
+        json_end(&b);
     } else if (w->difference != NULL) {
         printf("! Topic " SLICE_FMT ", partition %d, offset %lld: %s.\n", SLICE_ARG(w->here.topic),
                w->here.partition, (long long)w->offset, w->difference);
     }
-    buffer_deinit(&b);
 }
 
 /* The three readings of a topic, in their order. */

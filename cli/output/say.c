@@ -111,7 +111,19 @@ void json_print(struct buffer *b)
         buffer_append_slice(&shown, buffer_slice(b));
     fwrite(shown.data, 1, shown.size, stdout);
     buffer_deinit(&shown);
-    buffer_clear(b);
+    buffer_deinit(b);
+}
+
+void json_end(struct buffer *b)
+{
+    json_close(b, '}');
+    json_print(b);
+}
+
+void json_key_bool(struct buffer *b, const char *key, bool value)
+{
+    json_key(b, key);
+    json_bool(b, value);
 }
 
 void json_key_known(struct buffer *b, const char *key, int64_t value)

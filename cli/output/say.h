@@ -25,8 +25,11 @@ int say_refused(int16_t error_code, struct slice message, const char *fmt, ...) 
 /* Asks on the terminal. Without a terminal the answer is no. */
 bool say_confirmed(const char *fmt, ...) PRINTF(1, 2);
 
-/* Ends the line, prints it, and empties the buffer. */
+/* Ends the line, prints it, and frees the buffer, which can be used again. */
 void json_print(struct buffer *b);
+/* Closes the object first. */
+void json_end(struct buffer *b);
+void json_key_bool(struct buffer *b, const char *key, bool value);
 /* A negative number is not known, and becomes null. */
 void json_key_known(struct buffer *b, const char *key, int64_t value);
 /* Prints untrusted text as one line. */
