@@ -1,5 +1,4 @@
-/* kafka-consumer-groups --reset-offsets. In a plan, `committed` is the new offset of a
- * partition. */
+/* kafka-consumer-groups --reset-offsets. In a plan, `committed` is the offset that is asked for. */
 #include <ctype.h>
 
 #include "cli/kafka_tools/groups.h"
@@ -9,12 +8,18 @@
 
 #define WAYS "to-earliest to-latest to-current to-offset to-datetime by-duration shift-by from-file"
 
+struct plan {
+    struct group group;
+    struct place *places; /* the new offsets; NULL: the group is left alone */
+};
+
 struct reset {
     struct call *call;
     struct position position; /* POSITION_NONE: each partition has an offset of its own */
     int64_t shift;
     struct buffer file;
     bool several; /* groups: a file then names the group in each line */
+    VEC(struct plan) plans;
     struct columns table;
 };
 
@@ -97,8 +102,23 @@ static struct slice unquoted(struct slice cell)
     return quoted ? slice_of(cell.data + 1, cell.size - 2) : cell;
 }
 
+/* A null group is the only one. */
+static void line_take(const struct reset *r, int number, struct slice group, struct place wanted)
+{
+    FOR_EACH (it, r->plans.items, r->plans.count) {
+        size_t before = it->group.parts.count;
+        if (!slice_is_null(group) && !slice_equal(group, it->group.id))
+            continue;
+        group_part(&it->group, wanted.topic, wanted.partition)->committed = wanted.offset;
+        if (it->group.parts.count == before)
+            say(STATUS_DONE, "line %d replaces an earlier line for the same partition", number);
+        return;
+    }
+    say(STATUS_DONE, "line %d has no effect without --group " SLICE_FMT, number, SLICE_ARG(group));
+}
+
 /* Each line is [GROUP,]TOPIC,PARTITION,OFFSET. */
-static int lines_take(const struct reset *r, struct group *plan)
+static int lines_take(const struct reset *r)
 {
     struct slice rest = buffer_slice(&r->file), line;
     int columns = 0;
@@ -117,13 +137,10 @@ static int lines_take(const struct reset *r, struct group *plan)
             !slice_to_number(unquoted(cell[2]), INT64_MIN, INT64_MAX, &offset))
             return say(STATUS_USAGE, "line %d of %s is not %sTOPIC,PARTITION,OFFSET", number,
                        call_value(r->call, "from-file"), r->several ? "GROUP," : "");
-        if (count == 3 || slice_equal(unquoted(cells[0]), plan->id))
-            group_part(plan, unquoted(cell[0]), (int32_t)partition)->committed = offset;
+        line_take(r, number, count == 4 ? unquoted(cells[0]) : SLICE_NULL,
+                  (struct place){unquoted(cell[0]), (int32_t)partition, .offset = offset});
     }
-    return plan->parts.count > 0 || call_has(r->call, "all-groups")
-               ? STATUS_DONE
-               : say(STATUS_USAGE, "the file has no line for group " SLICE_FMT,
-                     SLICE_ARG(plan->id));
+    return STATUS_DONE;
 }
 
 /* Chooses the partitions, each with the offset that it asks for if that is its own. */
@@ -131,14 +148,19 @@ static int partitions_choose(const struct reset *r, struct group *now, struct gr
 {
     struct call *t = r->call;
     if (call_has(t, "from-file"))
-        return lines_take(r, plan);
+        return plan->parts.count > 0 || call_has(t, "all-groups")
+                   ? STATUS_DONE
+                   : say(STATUS_USAGE, "the file has no line for group " SLICE_FMT,
+                         SLICE_ARG(plan->id));
     if (groups_partitions(t, plan))
         return STATUS_REFUSED;
     FOR_EACH (p, now->parts.items, now->parts.count)
         if (!call_has(t, "topic") && p->committed >= 0)
             group_part(plan, p->topic, p->partition);
-    if (plan->parts.count == 0 && !call_has(t, "all-topics"))
-        return say(STATUS_USAGE, "the group has no committed offsets: name a --topic");
+    if (plan->parts.count == 0)
+        return say(call_has(t, "all-topics") ? STATUS_DONE : STATUS_USAGE,
+                   "group " SLICE_FMT " has no committed offsets: name a --topic",
+                   SLICE_ARG(plan->id));
     FOR_EACH (p, plan->parts.items, plan->parts.count) {
         int64_t committed = group_part(now, p->topic, p->partition)->committed;
         if (committed < 0 && call_has(t, "shift-by"))
@@ -149,8 +171,8 @@ static int partitions_choose(const struct reset *r, struct group *now, struct gr
     return STATUS_DONE;
 }
 
-/* Finds the new offsets, none of which lies outside its partition. --execute commits them. */
-static int offsets_set(const struct reset *r, struct group *plan)
+/* Finds the new offsets, none of which lies outside its partition. */
+static int offsets_find(const struct reset *r, const struct group *plan, struct place **out)
 {
     bool own = r->position.kind == POSITION_NONE;
     size_t count = plan->parts.count, step = own ? 1 : count;
@@ -165,25 +187,17 @@ static int offsets_set(const struct reset *r, struct group *plan)
         if (offsets_resolve(&r->call->cluster, places + i, step, own ? wanted : r->position, 0))
             return STATUS_REFUSED;
     }
-    for (size_t i = 0; i < count; i++) {
-        if (places[i].error_code != ERR_NONE)
-            return say_refused(places[i].error_code, SLICE_NULL, "partition " SLICE_FMT "-%d",
-                               SLICE_ARG(places[i].topic), places[i].partition);
-        plan->parts.items[i].committed = places[i].offset;
-    }
-    return call_has(r->call, "execute") && count > 0
-               ? group_commit(&r->call->cluster, plan->id, places, count)
-               : STATUS_DONE;
+    *out = places;
+    return places_say_errors(places, count);
 }
 
-static void plan_add(struct reset *r, const struct group *plan)
+static void plan_add(struct reset *r, const struct group *plan, const struct place *places)
 {
-    FOR_EACH (p, plan->parts.items, plan->parts.count) {
+    FOR_EACH (p, places, plan->parts.count) {
         if (call_has(r->call, "export")) {
             if (r->several)
                 print(SLICE_FMT ",", SLICE_ARG(plan->id));
-            print(SLICE_FMT ",%d,%lld\n", SLICE_ARG(p->topic), p->partition,
-                  (long long)p->committed);
+            print(SLICE_FMT ",%d,%lld\n", SLICE_ARG(p->topic), p->partition, (long long)p->offset);
             continue;
         }
         if (r->table.cells.count == 0) {
@@ -195,14 +209,16 @@ static void plan_add(struct reset *r, const struct group *plan)
         columns_add_text(&r->table, plan->id);
         columns_add_text(&r->table, p->topic);
         columns_add_number(&r->table, p->partition);
-        columns_add_number(&r->table, p->committed);
+        columns_add_number(&r->table, p->offset);
     }
 }
 
-static int group_reset(struct reset *r, struct slice id)
+/* As in Kafka, a group with members is left out, and does not hold up the others. */
+static int plan_make(struct reset *r, struct plan *plan)
 {
+    struct slice id = plan->group.id;
     struct cluster *c = &r->call->cluster;
-    struct group now, plan = {.id = id};
+    struct group now;
     int status = group_look(c, id, &now);
     if (status == STATUS_DONE && now.error_code != ERR_NONE &&
         now.error_code != ERR_GROUP_ID_NOT_FOUND)
@@ -211,18 +227,32 @@ static int group_reset(struct reset *r, struct slice id)
         print("\nError: Assignments can only be reset if the group '" SLICE_FMT
               "' is inactive, but the current state is " SLICE_FMT ".\n",
               SLICE_ARG(id), SLICE_ARG(now.state));
-        if (call_has(r->call, "execute"))
-            status =
-                say_refused(ERR_NON_EMPTY_GROUP, SLICE_NULL, "group " SLICE_FMT, SLICE_ARG(id));
     }
-    if (status == STATUS_DONE)
-        status = partitions_choose(r, &now, &plan);
-    if (status == STATUS_DONE)
-        status = offsets_set(r, &plan);
-    if (status == STATUS_DONE)
-        plan_add(r, &plan);
+    if (status == STATUS_DONE && (now.members_count == 0 || !call_has(r->call, "execute")))
+        status = partitions_choose(r, &now, &plan->group) ||
+                 offsets_find(r, &plan->group, &plan->places);
     vec_deinit(&now.parts);
-    vec_deinit(&plan.parts);
+    return status;
+}
+
+/* All groups are planned before the first one changes. */
+static int plans_run(struct reset *r)
+{
+    int status = STATUS_DONE;
+    FOR_EACH (it, r->plans.items, r->plans.count)
+        if (plan_make(r, it))
+            return say(STATUS_REFUSED, "nothing was changed");
+    FOR_EACH (it, r->plans.items, r->plans.count) {
+        const struct group *g = &it->group;
+        if (it->places == NULL)
+            status =
+                say_refused(ERR_NON_EMPTY_GROUP, SLICE_NULL, "group " SLICE_FMT, SLICE_ARG(g->id));
+        else if (call_has(r->call, "execute") && g->parts.count > 0 &&
+                 group_commit(&r->call->cluster, g->id, it->places, g->parts.count))
+            status = STATUS_REFUSED;
+        else
+            plan_add(r, g, it->places);
+    }
     return status;
 }
 
@@ -235,8 +265,11 @@ int consumer_groups_reset(struct call *t)
     if (status == STATUS_DONE && call_count(t, "execute dry-run") == 0)
         say(STATUS_DONE, "nothing is changed without --execute");
     FOR_EACH (it, groups.items, groups.count)
-        if (group_reset(&r, it->key))
-            status = STATUS_REFUSED;
+        vec_push(&r.plans, (struct plan){.group.id = it->key});
+    status = status || lines_take(&r) || plans_run(&r);
+    FOR_EACH (it, r.plans.items, r.plans.count)
+        vec_deinit(&it->group.parts);
+    vec_deinit(&r.plans);
     if (status == STATUS_DONE || r.table.cells.count > 0)
         print("\n");
     columns_print(&r.table);
