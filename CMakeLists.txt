@@ -115,7 +115,7 @@ add_custom_command(
 add_library(mr_web STATIC ${WEB_TABLE})
 
 add_library(mr_proto STATIC ${PROTO_SOURCES} ${GENERATED})
-target_link_libraries(mr_proto PUBLIC
+target_link_libraries(mr_proto PUBLIC PkgConfig::PCRE2
   Threads::Threads PkgConfig::OPENSSL PkgConfig::CODECS ${SNAPPY_LIBRARY} ${CXX_LIBRARY} m)
 
 function(millrace_library name sources)
@@ -131,7 +131,7 @@ millrace_library(mr_replication "${REPLICATION_SOURCES}")
 target_link_libraries(mr_replication INTERFACE mr_proto)
 millrace_library(mr_coord "${COORD_SOURCES}")
 target_link_libraries(mr_coord INTERFACE
-  mr_proto PkgConfig::RAFT PkgConfig::UV PkgConfig::SQLITE PkgConfig::PCRE2 m)
+  mr_proto PkgConfig::RAFT PkgConfig::UV PkgConfig::SQLITE m)
 target_link_options(mr_coord INTERFACE ${RAFT_LINK_OPTIONS})
 millrace_library(mr_broker "${BROKER_SOURCES}")
 target_link_libraries(mr_broker INTERFACE mr_replication mr_coord mr_web PkgConfig::EVENT

@@ -8,7 +8,6 @@
 
 #include "cli/commands.h"
 #include "cli/kafka_tools/formatter.h"
-#include "cli/kafka_tools/pattern.h"
 #include "cli/records/member.h"
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
@@ -23,7 +22,7 @@ struct consumer {
     struct reader reader;
     struct member member;
     struct slice topic, group; /* either may be null */
-    regex_t include;           /* if there is no topic */
+    struct regex *include;     /* if there is no topic */
     VEC(int32_t) partitions;   /* none: all */
     int64_t highest;           /* of these; -1: none */
     struct position start, end;
@@ -105,9 +104,8 @@ static int options_read(struct call *t, struct consumer *c)
         setting_require_known(s, "isolation.level") ||
         setting_require_known(s, "auto.offset.reset") || formatter_read(t, &c->formatter))
         return STATUS_USAGE;
-    if (include != NULL && !pattern_read(&c->include, slice_from_text(include)))
-        return say(STATUS_USAGE, "\"%s\" is not a regular expression that can be used here",
-                   include);
+    if (include != NULL && pattern_read(slice_from_text(include), &c->include))
+        return STATUS_USAGE;
     if (c->timeout_ms >= 0)
         t->cluster.wait_ms = MIN(t->cluster.wait_ms, c->timeout_ms);
     return STATUS_DONE;
@@ -207,7 +205,7 @@ static int topics_look(struct consumer *c)
     if (!cluster_metadata_again(&c->call->cluster, &c->topic, named ? 1 : -1, &m))
         return STATUS_DONE;
     FOR_EACH (topic, m.topics, m.topics_count) {
-        if (!named && (topic->is_internal || !pattern_matches(&c->include, topic->name)))
+        if (!named && (topic->is_internal || !regex_matches(c->include, topic->name)))
             continue;
         if (topic->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION && named)
             return topic_await(c);
@@ -221,6 +219,8 @@ static int topics_look(struct consumer *c)
             m.topics[kept++] = *topic;
         }
     }
+    if (!named && kept == 0 && c->look_ms == 0)
+        say(STATUS_DONE, "waiting for a topic that matches %s", call_value(c->call, "include"));
     m.topics_count = kept;
     return slice_is_null(c->group) ? partitions_add(c, &m) : STATUS_DONE;
 }

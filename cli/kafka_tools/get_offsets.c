@@ -1,6 +1,5 @@
 /* kafka-get-offsets: prints TOPIC:PARTITION:OFFSET. */
 #include "cli/client/offsets.h"
-#include "cli/kafka_tools/pattern.h"
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/tool.h"
 #include "proto/text/names.h"
@@ -9,7 +8,7 @@
 
 /* The partitions from `first` to before `end`, of the topics that match. */
 struct rule {
-    regex_t topics;
+    struct slice topics, partitions;
     int64_t first, end;
 };
 
@@ -35,7 +34,7 @@ static int time_read(const struct call *t, int64_t *time)
 /* `partitions` is empty for all, 3, or with `ranges` also 1-4, 1- or -4. */
 static int rule_add(struct rules *r, struct slice topics, struct slice partitions, bool ranges)
 {
-    struct rule rule = {.end = INT64_MAX};
+    struct rule rule = {topics.size > 0 ? topics : SLICE(".*"), partitions, .end = INT64_MAX};
     struct slice rest = partitions, first = SLICE("");
     slice_next(&rest, '-', &first);
     if ((first.size > 0 && !slice_to_number(first, 0, INT32_MAX, &rule.first)) ||
@@ -45,10 +44,6 @@ static int rule_add(struct rules *r, struct slice topics, struct slice partition
                    SLICE_ARG(partitions));
     if (first.size > 0 && slice_is_null(rest))
         rule.end = rule.first + 1;
-    if (!pattern_read_list(&rule.topics, topics.size > 0 ? topics : SLICE(".*")))
-        return say(STATUS_USAGE,
-                   "\"" SLICE_FMT "\" is not a regular expression that can be used here",
-                   SLICE_ARG(topics));
     vec_push(&r->list, rule);
     return STATUS_DONE;
 }
@@ -78,14 +73,22 @@ static int offsets_print(struct call *t, const struct rules *r, int64_t time)
     if (call_connect(t) || call_topics(t, NULL, !call_has(t, "exclude-internal-topics"), &m))
         return STATUS_REFUSED;
     size_t count = places_of(&t->cluster, &m, &places);
-    FOR_EACH (place, places, count) {
-        bool wanted = false;
-        FOR_EACH (rule, r->list.items, r->list.count)
-            wanted = wanted || (place->partition >= rule->first && place->partition < rule->end &&
-                                pattern_matches(&rule->topics, place->topic));
-        if (wanted)
-            places[kept++] = *place;
+    bool *wanted = arena_need(&t->arena, count + 1);
+    FOR_EACH (rule, r->list.items, r->list.count) {
+        bool *marked = arena_need(&t->arena, (size_t)m.topics_count + 1), any = false;
+        if (topics_mark(t, rule->topics, &m, marked))
+            return STATUS_USAGE;
+        for (int32_t i = 0, at = 0; i < m.topics_count; at += m.topics[i++].partitions_count)
+            for (int64_t p = rule->first;
+                 marked[i] && p < MIN(rule->end, m.topics[i].partitions_count); p++)
+                any = wanted[at + p] = true;
+        if (!any && r->list.count > 1)
+            say(STATUS_DONE, "no partition matches " SLICE_FMT ":" SLICE_FMT,
+                SLICE_ARG(rule->topics), SLICE_ARG(rule->partitions));
     }
+    for (size_t i = 0; i < count; i++)
+        if (wanted[i])
+            places[kept++] = places[i];
     if (kept == 0)
         return say(STATUS_REFUSED, "no partition matches");
     places_ask_for(places, kept, time);
@@ -108,8 +111,6 @@ static int run(struct call *t)
     int64_t time;
     int status = time_read(t, &time) || rules_read(t, &rules) ? STATUS_USAGE
                                                               : offsets_print(t, &rules, time);
-    FOR_EACH (rule, rules.list.items, rules.list.count)
-        regfree(&rule->topics);
     vec_deinit(&rules.list);
     return status;
 }

@@ -1,5 +1,4 @@
 /* Connects a tool, and asks what several tools need. */
-#include "cli/kafka_tools/pattern.h"
 #include "cli/kafka_tools/tool.h"
 #include "proto/base/clock.h"
 
@@ -84,19 +83,56 @@ static int topic_compare(const void *a, const void *b)
     return slice_compare(one->name, other->name);
 }
 
+int pattern_read(struct slice text, struct regex **out)
+{
+    char reason[REGEX_REASON_SIZE];
+    if (regex_new(REGEX_NAMES, text, out, reason) == 0)
+        return STATUS_DONE;
+    return say(STATUS_USAGE,
+               "\"" SLICE_FMT "\" is not a regular expression that can be used here: %s",
+               SLICE_ARG(text), reason);
+}
+
+int topics_mark(const struct call *t, struct slice list, const struct metadata_response *m,
+                bool *marked)
+{
+    static const char OUTER[] = " \t\r\n\"'";
+    struct buffer all = {0};
+    struct regex *re;
+    int status = STATUS_DONE;
+    while (list.size > 0 && strchr(OUTER, list.data[0]) != NULL)
+        list = slice_of(list.data + 1, list.size - 1);
+    while (list.size > 0 && strchr(OUTER, list.data[list.size - 1]) != NULL)
+        list.size--;
+    FOR_EACH (c, list.data, list.size)
+        if (*c != ' ')
+            buffer_append(&all, *c == ',' ? (const uint8_t *)"|" : c, 1);
+    for (struct slice rest = buffer_slice(&all), one;
+         regex_next_alternative(&rest, &one) && (status = pattern_read(one, &re)) == STATUS_DONE;) {
+        bool any = false;
+        for (int32_t i = 0; i < m->topics_count; i++)
+            if (regex_matches(re, m->topics[i].name))
+                any = marked[i] = true;
+        /* If the whole list matches nothing, the tool's answer shows that. */
+        if (!any && one.size > 0 && one.size < all.size && !call_has(t, "if-exists"))
+            say(STATUS_DONE, "no topic matches " SLICE_FMT, SLICE_ARG(one));
+        regex_free(re);
+    }
+    buffer_deinit(&all);
+    return status;
+}
+
 int call_topics(struct call *t, const char *pattern, bool internal, struct metadata_response *out)
 {
-    regex_t wanted;
     int32_t kept = 0;
-    if (!pattern_read_list(&wanted, slice_from_text(pattern != NULL ? pattern : ".*")))
-        return say(STATUS_USAGE, "\"%s\" is not a regular expression that can be used here",
-                   pattern);
     int status = cluster_metadata(&t->cluster, NULL, -1, out);
-    for (int32_t i = 0; status == STATUS_DONE && i < out->topics_count; i++)
-        if ((internal || !out->topics[i].is_internal) &&
-            pattern_matches(&wanted, out->topics[i].name))
+    if (status != STATUS_DONE)
+        return status;
+    bool *marked = arena_need(&t->arena, (size_t)out->topics_count + 1);
+    status = topics_mark(t, slice_from_text(pattern != NULL ? pattern : ".*"), out, marked);
+    for (int32_t i = 0; i < out->topics_count; i++)
+        if (marked[i] && (internal || !out->topics[i].is_internal))
             out->topics[kept++] = out->topics[i];
-    regfree(&wanted);
     out->topics_count = kept;
     if (kept > 0)
         qsort(out->topics, (size_t)kept, sizeof(*out->topics), topic_compare);

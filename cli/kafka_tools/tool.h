@@ -5,6 +5,7 @@
 #pragma once
 
 #include "cli/client/cluster.h"
+#include "proto/text/regex.h"
 
 struct call;
 
@@ -100,7 +101,13 @@ int call_connect(struct call *t) MUST_CHECK;
 int call_ask(struct call *t, int16_t api_key, const void *in, void *out) MUST_CHECK;
 /* The brokers, sorted by id. Each of them is a node of t->cluster, unless it is fenced. */
 int call_brokers(struct call *t, bool fenced, struct describe_cluster_response *out) MUST_CHECK;
-/* The topics, sorted by name. `pattern` is as for pattern_read_list(); NULL: all. */
+/* The caller frees *out. */
+int pattern_read(struct slice text, struct regex **out) MUST_CHECK;
+/* Marks the topics of a list of expressions, and names each expression that matches none. As in
+ * Kafka, a comma means "or", and blanks and outer quotes do not count. */
+int topics_mark(const struct call *t, struct slice list, const struct metadata_response *m,
+                bool *marked) MUST_CHECK;
+/* The topics, sorted by name. `pattern` is such a list; NULL: all. */
 int call_topics(struct call *t, const char *pattern, bool internal,
                 struct metadata_response *out) MUST_CHECK;
 /* The groups of all brokers, sorted by name. */

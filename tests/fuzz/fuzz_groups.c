@@ -7,9 +7,9 @@
 
 #include "coord/groups/consumer/group_consumer.h"
 #include "coord/groups/consumer/group_embedded.h"
-#include "coord/groups/topic_regex.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/check.h"
+#include "proto/text/regex.h"
 #include "proto/wire.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -80,13 +80,12 @@ static void read_embedded(struct slice in, bool subscription)
 static void read_regex(struct slice in)
 {
     char reason[160];
-    struct topic_regex *re;
-    if (topic_regex_new(in, &re, reason) < 0)
+    struct regex *re;
+    if (regex_new(REGEX_RE2, in, &re, reason) < 0)
         return;
-    (void)topic_regex_matches(re, SLICE("orders.v2"));
-    (void)topic_regex_matches(re,
-                              SLICE("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"));
-    topic_regex_free(re);
+    (void)regex_matches(re, SLICE("orders.v2"));
+    (void)regex_matches(re, SLICE("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"));
+    regex_free(re);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -57,13 +57,13 @@ target_compile_definitions(sim_quorum PRIVATE MILLRACE_MUTANTS)
 target_link_options(sim_quorum PRIVATE LINKER:--wrap=metadata_apply
                     LINKER:--wrap=rng_system_bytes LINKER:--wrap=rng_system_uuid)
 target_link_libraries(sim_quorum PRIVATE sim_quorum_mutable mr_proto PkgConfig::RAFT
-                      PkgConfig::SQLITE PkgConfig::PCRE2)
+                      PkgConfig::SQLITE)
 add_dependencies(sim_quorum generated)
 
 add_executable(sim_groups cli.c journal.c groups/run.c groups/log.c groups/coordinator.c
                groups/classic.c groups/member.c)
 target_compile_definitions(sim_groups PRIVATE MILLRACE_MUTANTS)
-target_link_libraries(sim_groups PRIVATE sim_mutable mr_proto PkgConfig::PCRE2)
+target_link_libraries(sim_groups PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_groups generated)
 
 add_executable(sim_compaction cli.c journal.c disk.c compaction/run.c compaction/node.c

@@ -243,6 +243,7 @@ BANNED = {
 }
 BANNED_OUTSIDE = [ # calls, the files that may use them, what to use elsewhere
     (r"malloc|calloc|realloc|reallocarray|strdup|strndup", r"proto/base/", "mem_alloc and friends"),
+    (r"pcre2_\w+|regcomp|fnmatch", r"proto/text/regex\.c", "proto/text/regex.h"),
     (r"bufferevent_\w+", r"broker/core/http/", "recv into a buffer of the frame's size"),
     (r"pthread_create|pthread_mutex_\w+", r"proto/base/", "proto/base/thread.h"),
     (r"sem_wait", r"proto/base/", "semaphore_wait"),

@@ -1,4 +1,4 @@
-/* Kafka's SslPrincipalMapper and KerberosShortNamer, with PCRE2 for Java's expressions. */
+/* Kafka's SslPrincipalMapper and KerberosShortNamer. */
 #include "broker/core/access/principal_rules.h"
 
 #include <ctype.h>
@@ -6,35 +6,27 @@
 
 #include "proto/base/utf8.h"
 #include "proto/base/vec.h"
-
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
-
-#define MATCH_STEPS_MAX 100000 /* a subject that needs more matches no rule */
-#define CASE_ROOM       3      /* one letter may become this many in the other case */
+#include "proto/text/regex.h"
 
 struct rule {
-    pcre2_code *pattern; /* NULL: DEFAULT */
-    char *replacement;   /* owned */
-    char letter_case;    /* 'L', 'U' or 0 */
+    struct regex *pattern; /* NULL: DEFAULT */
+    char *replacement;     /* owned */
+    char letter_case;      /* 'L', 'U' or 0 */
     /* For Kerberos. There `pattern` is what is replaced, and may be NULL in other rules, too. */
-    char *format;       /* owned; NULL: DEFAULT */
-    int parts;          /* of the names that the rule is for */
-    pcre2_code *filter; /* NULL: it is for all of them */
-    bool once;          /* only the first match is replaced */
+    char *format;         /* owned; NULL: DEFAULT */
+    int parts;            /* of the names that the rule is for */
+    struct regex *filter; /* NULL: it is for all of them */
+    bool once;            /* only the first match is replaced */
 };
 
 struct principal_rules {
     VEC(struct rule) items;
-    pcre2_match_context *context;
-    pcre2_code *all; /* matches any text; used to change the letter case */
 };
 
-static pcre2_code *compile(struct slice pattern)
+static struct regex *compile(struct slice pattern)
 {
-    int error;
-    PCRE2_SIZE at;
-    return pcre2_compile(pattern.data, pattern.size, PCRE2_UTF, &error, &at, NULL);
+    struct regex *re;
+    return regex_new(REGEX_RULE, pattern, &re, NULL) == 0 ? re : NULL;
 }
 
 /* --- Reading --- */
@@ -115,10 +107,6 @@ static struct principal_rules *rules_new(const char *text,
                                          bool (*read)(struct principal_rules *, struct slice))
 {
     struct principal_rules *rules = mem_zalloc(sizeof(*rules));
-    rules->context = pcre2_match_context_create(NULL);
-    rules->all = compile(SLICE("(?s)^.*$"));
-    CHECK(rules->context != NULL && rules->all != NULL);
-    pcre2_set_match_limit(rules->context, MATCH_STEPS_MAX);
     if (text == NULL || *text == '\0')
         text = "DEFAULT";
     if (read(rules, slice_from_text(text)))
@@ -137,14 +125,12 @@ void principal_rules_free(struct principal_rules *rules)
     if (rules == NULL)
         return;
     FOR_EACH (r, rules->items.items, rules->items.count) {
-        pcre2_code_free(r->pattern);
-        pcre2_code_free(r->filter);
+        regex_free(r->pattern);
+        regex_free(r->filter);
         free(r->replacement);
         free(r->format);
     }
     vec_deinit(&rules->items);
-    pcre2_code_free(rules->all);
-    pcre2_match_context_free(rules->context);
     free(rules);
 }
 
@@ -166,14 +152,13 @@ static size_t group_read(const char *digits, uint32_t groups, uint32_t *group)
     return used;
 }
 
-static void replacement_append(const struct rule *r, struct slice subject, const PCRE2_SIZE *at,
-                               uint32_t groups, struct buffer *out)
+static void replacement_append(const struct rule *r, const struct slice *groups, struct buffer *out)
 {
     uint32_t group;
     for (const char *text = r->replacement; *text != '\0'; text++) {
-        size_t used = *text == '$' ? group_read(text + 1, groups, &group) : 0;
-        if (used > 0 && at[2 * group] != PCRE2_UNSET)
-            buffer_append(out, subject.data + at[2 * group], at[2 * group + 1] - at[2 * group]);
+        size_t used = *text == '$' ? group_read(text + 1, regex_groups(r->pattern), &group) : 0;
+        if (used > 0)
+            buffer_append_slice(out, groups[group]);
         text += used > 0 ? used : *text == '\\';
         if (used == 0)
             buffer_append(out, text, 1);
@@ -188,60 +173,25 @@ static size_t character_size(struct slice text, size_t at)
     return size;
 }
 
-/* Replaces each match, as Java's replaceAll() does. */
-static void replace_all(const struct principal_rules *rules, const struct rule *r,
-                        struct slice subject, pcre2_match_data *match, struct buffer *out)
+/* Replaces each match, as Java's replaceAll() does. Then it changes the letter case. */
+static void rewrite(const struct rule *r, struct slice subject, struct buffer *out)
 {
-    uint32_t groups = pcre2_get_ovector_count(match) - 1;
+    struct slice *groups =
+        r->pattern != NULL ? mem_alloc(sizeof(*groups) * (regex_groups(r->pattern) + 1)) : NULL;
     size_t copied = 0, from = 0;
-    while (from <= subject.size && pcre2_match(r->pattern, subject.data, subject.size, from, 0,
-                                               match, rules->context) > 0) {
-        const PCRE2_SIZE *at = pcre2_get_ovector_pointer(match);
-        if (at[0] < copied || at[1] < at[0])
-            break; /* \K in a look-around */
-        buffer_append(out, subject.data + copied, at[0] - copied);
-        replacement_append(r, subject, at, groups, out);
-        copied = at[1];
+    while (groups != NULL && regex_find(r->pattern, subject, from, groups)) {
+        size_t start = (size_t)(groups->data - subject.data);
+        buffer_append(out, subject.data + copied, start - copied);
+        replacement_append(r, groups, out);
+        copied = start + groups->size;
         if (r->once)
             break;
-        from = at[1] + (at[1] == at[0] ? character_size(subject, at[1]) : 0);
+        from = copied + (groups->size == 0 ? character_size(subject, copied) : 0);
     }
     buffer_append(out, subject.data + copied, subject.size - copied);
-}
-
-static void change_case(const struct principal_rules *rules, char letter_case, struct buffer *name)
-{
-    const char *words = letter_case == 'L' ? "\\L$0" : "\\U$0";
-    struct buffer changed = {0};
-    PCRE2_SIZE size = CASE_ROOM * name->size + 1;
-    buffer_reserve(&changed, size);
-    struct slice text = buffer_slice(name);
-    int rc = pcre2_substitute(rules->all, text.data, text.size, 0, PCRE2_SUBSTITUTE_EXTENDED, NULL,
-                              NULL, (PCRE2_SPTR)words, PCRE2_ZERO_TERMINATED, changed.data, &size);
-    CHECK(rc >= 0);
-    changed.size = size;
-    buffer_deinit(name);
-    *name = changed;
-}
-
-/* Returns false if the rule does not match the whole subject. */
-static bool rule_apply(const struct principal_rules *rules, const struct rule *r,
-                       struct slice subject, struct buffer *name)
-{
-    if (r->pattern == NULL) {
-        buffer_append_slice(name, subject);
-        return true;
-    }
-    pcre2_match_data *match = pcre2_match_data_create_from_pattern(r->pattern, NULL);
-    CHECK(match != NULL);
-    bool matches = pcre2_match(r->pattern, subject.data, subject.size, 0,
-                               PCRE2_ANCHORED | PCRE2_ENDANCHORED, match, rules->context) > 0;
-    if (matches)
-        replace_all(rules, r, subject, match, name);
-    pcre2_match_data_free(match);
-    if (matches && r->letter_case != 0)
-        change_case(rules, r->letter_case, name);
-    return matches;
+    if (r->letter_case != 0)
+        regex_change_case(out, r->letter_case == 'U');
+    free(groups);
 }
 
 bool principal_rules_apply(const struct principal_rules *rules, struct slice subject,
@@ -249,8 +199,10 @@ bool principal_rules_apply(const struct principal_rules *rules, struct slice sub
 {
     buffer_clear(name);
     FOR_EACH (r, rules->items.items, rules->items.count)
-        if (rule_apply(rules, r, subject, name))
+        if (r->pattern == NULL || regex_matches(r->pattern, subject)) {
+            rewrite(r, subject, name);
             return true;
+        }
     return false;
 }
 
@@ -264,12 +216,6 @@ enum { AT_PARTS = 1, AT_FORMAT, AT_FILTER, AT_PATTERN, AT_REPLACEMENT, AT_ALL, A
 static const char KERBEROS_RULE[] = "^RULE:\\[(\\d):([^\\]]*)\\](?:\\(([^)]*)\\))?"
                                     "(?:s/([^/]*)/([^/]*)/(g)?)?/?([LU])?$";
 
-static struct slice group_of(struct slice text, pcre2_match_data *match, int group)
-{
-    const PCRE2_SIZE *at = pcre2_get_ovector_pointer(match) + 2 * group;
-    return at[0] == PCRE2_UNSET ? SLICE_NULL : slice_of(text.data + at[0], at[1] - at[0]);
-}
-
 /* $0 is the realm. */
 static bool format_is_valid(const char *format, int parts)
 {
@@ -279,17 +225,17 @@ static bool format_is_valid(const char *format, int parts)
     return true;
 }
 
-static bool kerberos_rule_read(struct slice text, pcre2_match_data *match, struct rule *r)
+static bool kerberos_rule_read(const struct slice *groups, struct rule *r)
 {
-    struct slice filter = group_of(text, match, AT_FILTER);
-    struct slice pattern = group_of(text, match, AT_PATTERN);
-    struct slice letter_case = group_of(text, match, AT_CASE);
-    *r = (struct rule){.parts = group_of(text, match, AT_PARTS).data[0] - '0',
-                       .format = slice_to_text(group_of(text, match, AT_FORMAT)),
+    struct slice filter = groups[AT_FILTER];
+    struct slice pattern = groups[AT_PATTERN];
+    struct slice letter_case = groups[AT_CASE];
+    *r = (struct rule){.parts = groups[AT_PARTS].data[0] - '0',
+                       .format = slice_to_text(groups[AT_FORMAT]),
                        .filter = slice_is_null(filter) ? NULL : compile(filter),
                        .pattern = slice_is_null(pattern) ? NULL : compile(pattern),
-                       .replacement = slice_to_text(group_of(text, match, AT_REPLACEMENT)),
-                       .once = slice_is_null(group_of(text, match, AT_ALL)),
+                       .replacement = slice_to_text(groups[AT_REPLACEMENT]),
+                       .once = slice_is_null(groups[AT_ALL]),
                        .letter_case = letter_case.size > 0 ? (char)letter_case.data[0] : '\0'};
     return format_is_valid(r->format, r->parts) && (slice_is_null(filter) || r->filter != NULL) &&
            (slice_is_null(pattern) || (r->pattern != NULL && replacement_is_valid(r->replacement)));
@@ -297,20 +243,16 @@ static bool kerberos_rule_read(struct slice text, pcre2_match_data *match, struc
 
 static bool kerberos_rules_read(struct principal_rules *rules, struct slice rest)
 {
-    pcre2_code *syntax = compile(SLICE(KERBEROS_RULE));
-    pcre2_match_data *match = pcre2_match_data_create_from_pattern(syntax, NULL);
-    struct slice text;
+    struct regex *syntax = compile(SLICE(KERBEROS_RULE));
+    struct slice text, groups[AT_CASE + 1];
     bool valid = true;
-    CHECK(match != NULL);
     while (valid && slice_next(&rest, ',', &text)) {
         struct rule r = {0};
         valid = slice_equals_text(text, "DEFAULT") ||
-                (pcre2_match(syntax, text.data, text.size, 0, 0, match, NULL) > 0 &&
-                 kerberos_rule_read(text, match, &r));
+                (regex_find(syntax, text, 0, groups) && kerberos_rule_read(groups, &r));
         vec_push(&rules->items, r);
     }
-    pcre2_match_data_free(match);
-    pcre2_code_free(syntax);
+    regex_free(syntax);
     return valid;
 }
 
@@ -341,26 +283,16 @@ static int name_split(struct slice name, struct slice parts[PARTS_MAX + 1])
     return is_simple(parts[0]) && is_simple(parts[1]) && is_simple(parts[count]) ? count : 0;
 }
 
-static bool kerberos_rule_apply(const struct principal_rules *rules, const struct rule *r,
-                                const struct slice *parts, struct buffer *name)
+static bool kerberos_rule_apply(const struct rule *r, const struct slice *parts,
+                                struct buffer *name)
 {
     struct buffer made = {0};
     for (const char *at = r->format; *at != '\0'; at++)
         buffer_append_slice(&made, *at == '$' ? parts[*++at - '0'] : slice_of(at, 1));
     struct slice text = buffer_slice(&made);
-    pcre2_match_data *match =
-        pcre2_match_data_create_from_pattern(r->pattern != NULL ? r->pattern : rules->all, NULL);
-    CHECK(match != NULL);
-    bool matches = r->filter == NULL ||
-                   pcre2_match(r->filter, text.data, text.size, 0,
-                               PCRE2_ANCHORED | PCRE2_ENDANCHORED, match, rules->context) >= 0;
-    if (matches && r->pattern != NULL)
-        replace_all(rules, r, text, match, name);
-    else if (matches)
-        buffer_append_slice(name, text);
-    if (matches && r->letter_case != 0)
-        change_case(rules, r->letter_case, name);
-    pcre2_match_data_free(match);
+    bool matches = r->filter == NULL || regex_matches(r->filter, text);
+    if (matches)
+        rewrite(r, text, name);
     buffer_deinit(&made);
     return matches;
 }
@@ -376,7 +308,7 @@ bool principal_rules_apply_kerberos(const struct principal_rules *rules, const c
             buffer_append_slice(name, parts[1]);
             return true;
         }
-        if (r->format != NULL && r->parts == count && kerberos_rule_apply(rules, r, parts, name))
+        if (r->format != NULL && r->parts == count && kerberos_rule_apply(r, parts, name))
             return is_simple(buffer_slice(name));
     }
     return false;

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coord/groups/topic_regex.h"
 #include "proto/base/vec.h"
+#include "proto/text/regex.h"
 
 bool client_match_next(struct slice *rest, struct client_match *out)
 {
@@ -35,11 +35,11 @@ enum error_code client_match_check(struct slice match, char reason[200])
 {
     struct client_match pair;
     while (client_match_next(&match, &pair)) {
-        struct topic_regex *re;
+        struct regex *re;
         char why[160] = "it has to be name=expression, with a name such as client_id";
         if (is_property(pair.property) && pair.pattern.size > 0 &&
-            topic_regex_new(pair.pattern, &re, why) == 0) {
-            topic_regex_free(re);
+            regex_new(REGEX_RE2, pair.pattern, &re, why) == 0) {
+            regex_free(re);
             continue;
         }
         snprintf(reason, 200, "Illegal client matching pattern %.*s=%.*s: %.100s",

@@ -9,7 +9,6 @@
  * cannot fill in as it is. Here it stops the start.
  */
 #include <errno.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,6 +16,7 @@
 #include "proto/base/logging.h"
 #include "proto/text/names.h"
 #include "proto/text/properties.h"
+#include "proto/text/regex.h"
 #include "proto/text/text_file.h"
 
 static const char PREFIX[] = "config.providers";
@@ -86,15 +86,10 @@ static bool is_declared(const struct providers *p, struct slice provider)
 
 static bool matches(const char *pattern, struct slice text)
 {
-    regex_t expression;
-    regmatch_t match;
-    if (regcomp(&expression, pattern, REG_EXTENDED) != 0)
-        return false;
-    char *copy = slice_to_text(text);
-    bool all = regexec(&expression, copy, 1, &match, 0) == 0 && match.rm_so == 0 &&
-               (size_t)match.rm_eo == text.size;
-    free(copy);
-    regfree(&expression);
+    struct regex *re;
+    bool all =
+        regex_new(REGEX_NAMES, slice_from_text(pattern), &re, NULL) == 0 && regex_matches(re, text);
+    regex_free(re);
     return all;
 }
 

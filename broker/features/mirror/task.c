@@ -67,8 +67,8 @@ static void forget(struct mirror_task *task)
 
 static void filters_free(struct mirror_task *task)
 {
-    topic_regex_free(task->topics);
-    topic_regex_free(task->groups);
+    regex_free(task->topics);
+    regex_free(task->groups);
     task->topics = task->groups = NULL;
 }
 
@@ -107,11 +107,11 @@ bool task_begin(struct mirror_task *task, struct slice name)
     return task_refresh(task) && task_suppose(task, task->mirror);
 }
 
-static bool filter_make(struct mirror_task *task, const char *key, struct topic_regex **out)
+static bool filter_make(struct mirror_task *task, const char *key, struct regex **out)
 {
     struct slice pattern = mirror_setting(task->mirror, key);
     char reason[160];
-    return slice_is_null(pattern) || topic_regex_new(pattern, out, reason) == 0 ||
+    return slice_is_null(pattern) || regex_new(REGEX_RE2, pattern, out, reason) == 0 ||
            task_problem(task, "The expression for %s is not valid: %s", key, reason);
 }
 

@@ -8,10 +8,10 @@
 
 #include "broker/core/cluster/peers.h"
 #include "broker/features/mirror/records/mirrors.h"
-#include "coord/groups/topic_regex.h"
 #include "coord/image/image_mirrors.h"
 #include "proto/base/map.h"
 #include "proto/messages.h"
+#include "proto/text/regex.h"
 
 /* Settings of a mirror, besides those of image_mirrors.h. */
 #define MIRROR_TOPICS   "topics"   /* a regular expression; absent: all */
@@ -31,9 +31,9 @@ struct mirror_task {
     struct image *img;
     const struct image_resource *mirror; /* of `img`, or one that is not created yet */
     struct slice name;
-    struct topic_regex *topics, *groups; /* NULL: all */
-    bool exists;                         /* the mirror is in the metadata */
-    bool dry;                            /* it changes nothing, and reports differences */
+    struct regex *topics, *groups; /* NULL: all */
+    bool exists;                   /* the mirror is in the metadata */
+    bool dry;                      /* it changes nothing, and reports differences */
     enum { ACLS_UNTRIED, ACLS_COPIED, ACLS_FAILED } acls; /* since task_begin() */
     VEC(struct finding) findings;
     _Atomic bool canceled;

@@ -108,10 +108,10 @@ static void groups_choose(struct mirror_workers *c, struct slice text) HOLDS(c->
     if (slice_is_null(text) ? c->groups_text == NULL
                             : c->groups_text != NULL && slice_equals_text(text, c->groups_text))
         return;
-    topic_regex_free(c->groups);
+    regex_free(c->groups);
     free(c->groups_text);
     c->groups_text = slice_to_text(text);
-    if (slice_is_null(text) || topic_regex_new(text, &c->groups, reason) < 0)
+    if (slice_is_null(text) || regex_new(REGEX_RE2, text, &c->groups, reason) < 0)
         c->groups = NULL;
 }
 
@@ -122,8 +122,7 @@ bool workers_holds_group(struct mirror_workers *c, const struct image_resource *
         return false;
     mutex_lock(&c->lock);
     groups_choose(c, mirror_setting(mirror, MIRROR_GROUPS));
-    bool chosen = c->groups == NULL || topic_regex_matches(c->groups, group),
-         returned = c->returned;
+    bool chosen = c->groups == NULL || regex_matches(c->groups, group), returned = c->returned;
     mutex_unlock(&c->lock);
     if (!chosen || offsets_are_ours(c->parts, group, returned))
         return false;
@@ -291,7 +290,7 @@ void workers_free(struct mirror_workers *c)
         arena_deinit(&(*w)->arena);
     }
     gate_deinit(&c->gate);
-    topic_regex_free(c->groups);
+    regex_free(c->groups);
     map_deinit(&c->forgotten);
     mutex_deinit(&c->lock);
     free(c->groups_text);

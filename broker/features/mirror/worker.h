@@ -24,11 +24,11 @@ struct mirror_workers {
     struct mutex lock;
     /* guarded by lock */
     struct gate gate;
-    struct topic_regex *groups; /* NULL: all */
-    char *groups_text;          /* of that expression; NULL: none */
-    bool returned;              /* see offsets_are_ours() */
-    int64_t offsets_ms;         /* when the last whole copy began; -1: there was none */
-    struct map forgotten;       /* topic id -> records */
+    struct regex *groups; /* NULL: all */
+    char *groups_text;    /* of that expression; NULL: none */
+    bool returned;        /* see offsets_are_ours() */
+    int64_t offsets_ms;   /* when the last whole copy began; -1: there was none */
+    struct map forgotten; /* topic id -> records */
 };
 
 struct mirror_workers *workers_start(const struct services *parts,

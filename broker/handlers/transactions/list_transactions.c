@@ -3,14 +3,14 @@
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "coord/groups/topic_regex.h"
 #include "coord/metadata/txn.h"
+#include "proto/text/regex.h"
 
 struct filters {
     const struct list_transactions_request *in;
     bool states[TXN_COMPLETE_ABORT + 1]; /* the requested states, if by_state is set */
     bool by_state;
-    struct topic_regex *pattern; /* NULL: any id */
+    struct regex *pattern; /* NULL: any id */
     int64_t now_ms;
 };
 
@@ -39,7 +39,7 @@ static enum error_code pattern_read(struct filters *f)
     char reason[160];
     if (f->in->transactional_id_pattern.size == 0)
         return ERR_NONE;
-    int rc = topic_regex_new(f->in->transactional_id_pattern, &f->pattern, reason);
+    int rc = regex_new(REGEX_RE2, f->in->transactional_id_pattern, &f->pattern, reason);
     return rc == 0 ? ERR_NONE : ERR_INVALID_REGULAR_EXPRESSION;
 }
 
@@ -61,7 +61,7 @@ static bool is_wanted(const struct request *req, const struct filters *f, const 
         by_producer = by_producer || *id == t->producer_id;
     if (in->duration_filter >= 0 && f->now_ms - t->start_ms <= in->duration_filter)
         return false;
-    return by_producer && (f->pattern == NULL || topic_regex_matches(f->pattern, t->id));
+    return by_producer && (f->pattern == NULL || regex_matches(f->pattern, t->id));
 }
 
 static void list(struct request *req, const struct filters *f,
@@ -109,7 +109,7 @@ static void fill(struct request *req)
     out->error_code = (int16_t)pattern_read(&f);
     if (out->error_code == ERR_NONE)
         list(req, &f, out);
-    topic_regex_free(f.pattern);
+    regex_free(f.pattern);
 }
 
 HANDLER(list_transactions)

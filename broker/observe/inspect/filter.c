@@ -1,11 +1,9 @@
 /* Compares records with what is searched. */
 #include "broker/observe/inspect/filter.h"
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
-
 #include "broker/observe/inspect/json_filter.h"
 #include "proto/base/utf8.h"
+#include "proto/text/regex.h"
 
 #define TEXT_BYTES_MAX 1024
 #define JSON_BYTES_MAX (2 << 20) /* a tree takes up to 32 times the memory of its text */
@@ -14,26 +12,8 @@
 struct filter {
     const struct search_records_request *in;
     const struct json_filter *json; /* NULL: none */
-    pcre2_code *text;               /* NULL: none */
-    pcre2_match_data *match;
+    struct regex *text;             /* NULL: none */
 };
-
-/* The text is matched literally. PCRE2 is used because it can ignore the case of all letters. */
-static pcre2_code *text_compile(struct slice text)
-{
-    int error;
-    size_t at;
-    bool ascii = true;
-    FOR_EACH (byte, text.data, text.size)
-        ascii = ascii && *byte < 0x80;
-    uint32_t utf = !ascii && utf8_is_valid(text) ? PCRE2_UTF | PCRE2_MATCH_INVALID_UTF : 0;
-    pcre2_code *code = pcre2_compile(text.data, text.size, PCRE2_LITERAL | PCRE2_CASELESS | utf,
-                                     &error, &at, NULL);
-    if (code != NULL)
-        (void)pcre2_jit_compile(code,
-                                PCRE2_JIT_COMPLETE); /* without it the search is only slower */
-    return code;
-}
 
 struct filter *filter_new(struct arena *arena, const struct search_records_request *in,
                           struct slice *why)
@@ -44,28 +24,23 @@ struct filter *filter_new(struct arena *arena, const struct search_records_reque
         return NULL;
     if (in->text.size == 0)
         return f;
-    if (in->text.size > TEXT_BYTES_MAX || (f->text = text_compile(in->text)) == NULL) {
+    if (in->text.size > TEXT_BYTES_MAX || regex_new(REGEX_TEXT, in->text, &f->text, NULL) != 0) {
         *why = arena_printf(arena, "The text to search for may have at most %d bytes.",
                             TEXT_BYTES_MAX);
         return NULL;
     }
-    f->match = pcre2_match_data_create(1, NULL);
-    CHECK(f->match != NULL);
     return f;
 }
 
 void filter_free(struct filter *f)
 {
-    if (f == NULL)
-        return;
-    pcre2_match_data_free(f->match);
-    pcre2_code_free(f->text);
+    if (f != NULL)
+        regex_free(f->text);
 }
 
 static bool has_text(struct filter *f, struct slice bytes)
 {
-    return bytes.size > 0 &&
-           pcre2_match(f->text, bytes.data, bytes.size, 0, 0, f->match, NULL) >= 0;
+    return bytes.size > 0 && regex_matches(f->text, bytes);
 }
 
 static bool text_matches(struct filter *f, const struct record *r)

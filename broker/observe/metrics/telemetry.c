@@ -6,7 +6,6 @@
 #include "broker/core/config/client_match.h"
 #include "broker/observe/metrics/exposition.h"
 #include "broker/observe/metrics/otlp.h"
-#include "coord/groups/topic_regex.h"
 #include "coord/image/image_resources.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
@@ -14,6 +13,7 @@
 #include "proto/base/thread.h"
 #include "proto/codec.h"
 #include "proto/text/names.h"
+#include "proto/text/regex.h"
 
 #define INSTANCES_MAX     16384       /* as in Apache Kafka */
 #define KEPT_BYTES_MAX    32768       /* of one client's metrics */
@@ -106,11 +106,11 @@ static bool is_meant(struct slice match, const struct telemetry_client *client)
     while (client_match_next(&match, &pair)) {
         char id[UUID_TEXT_SIZE], reason[160];
         struct slice value = property(client, pair.property, id);
-        struct topic_regex *re;
-        if (slice_is_null(value) || topic_regex_new(pair.pattern, &re, reason) != 0)
+        struct regex *re;
+        if (slice_is_null(value) || regex_new(REGEX_RE2, pair.pattern, &re, reason) != 0)
             return false;
-        bool matches = topic_regex_matches(re, value);
-        topic_regex_free(re);
+        bool matches = regex_matches(re, value);
+        regex_free(re);
         if (!matches)
             return false;
     }

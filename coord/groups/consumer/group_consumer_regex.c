@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "coord/groups/consumer/group_consumer_internal.h"
-#include "coord/groups/topic_regex.h"
 #include "coord/image/image_access.h"
+#include "proto/text/regex.h"
 
 #define HASH_START 14695981039346656037u
 
@@ -17,9 +17,9 @@
 struct consumer_regex {
     struct list link;
     struct slice pattern;
-    struct slice principal;       /* null: it may describe every topic */
-    struct slice host;            /* of one such client */
-    struct topic_regex *compiled; /* NULL: it could not be compiled and matches nothing */
+    struct slice principal; /* null: it may describe every topic */
+    struct slice host;      /* of one such client */
+    struct regex *compiled; /* NULL: it could not be compiled and matches nothing */
     struct consumer_names topics;
     uint64_t hash; /* of `topics` */
     bool used;
@@ -37,7 +37,7 @@ size_t consumer_regexes_bytes(const struct group_consumer *g)
     return bytes;
 }
 
-static struct consumer_regex *regex_find(const struct group_consumer *g,
+static struct consumer_regex *entry_find(const struct group_consumer *g,
                                          const struct consumer_member *m)
 {
     bool by_host = g->regexes_by_host && !slice_is_null(m->principal);
@@ -50,13 +50,13 @@ static struct consumer_regex *regex_find(const struct group_consumer *g,
     return NULL;
 }
 
-static void regex_free(struct consumer_regex *re)
+static void entry_free(struct consumer_regex *re)
 {
     list_remove(&re->link);
     group_slice_free(&re->pattern);
     group_slice_free(&re->principal);
     group_slice_free(&re->host);
-    topic_regex_free(re->compiled);
+    regex_free(re->compiled);
     consumer_names_free(&re->topics);
     free(re);
 }
@@ -64,25 +64,25 @@ static void regex_free(struct consumer_regex *re)
 void consumer_regexes_free(struct group_consumer *g)
 {
     REGEXES(re, g)
-    regex_free(re);
+    entry_free(re);
 }
 
 const struct consumer_names *consumer_regex_topics(const struct group_consumer *g,
                                                    const struct consumer_member *m)
 {
     static const struct consumer_names NONE = {0};
-    const struct consumer_regex *re = m->regex.size > 0 ? regex_find(g, m) : NULL;
+    const struct consumer_regex *re = m->regex.size > 0 ? entry_find(g, m) : NULL;
     return re != NULL ? &re->topics : &NONE;
 }
 
 bool consumer_regex_is_resolved(const struct group_consumer *g, const struct consumer_member *m)
 {
-    return m->regex.size == 0 || regex_find(g, m) != NULL;
+    return m->regex.size == 0 || entry_find(g, m) != NULL;
 }
 
 uint64_t consumer_regex_hash(const struct group_consumer *g, const struct consumer_member *m)
 {
-    const struct consumer_regex *re = slice_is_null(m->principal) ? NULL : regex_find(g, m);
+    const struct consumer_regex *re = slice_is_null(m->principal) ? NULL : entry_find(g, m);
     struct slice name = slice_is_null(m->instance_id) ? m->id : m->instance_id;
     return re != NULL ? consumer_hash(re->hash, name.data, name.size) : 0;
 }
@@ -101,15 +101,15 @@ enum error_code consumer_regex_check(const struct group_consumer *g, struct slic
                                      char text[240])
 {
     char reason[160] = "";
-    struct topic_regex *re;
+    struct regex *re;
     if (pattern.size == 0 || is_known(g, pattern))
         return ERR_NONE;
-    if (topic_regex_new(pattern, &re, reason) < 0) {
+    if (regex_new(REGEX_RE2, pattern, &re, reason) < 0) {
         snprintf(text, 240, "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
                  (int)MIN(pattern.size, 40), (const char *)pattern.data, reason);
         return ERR_INVALID_REGULAR_EXPRESSION;
     }
-    topic_regex_free(re);
+    regex_free(re);
     return ERR_NONE;
 }
 
@@ -118,7 +118,7 @@ static void resolve(struct consumer_regex *re, const struct consumer_event *even
     const struct image *img = event->img;
     VEC(struct slice) found = {0};
     for (int32_t i = 0; re->compiled != NULL && i < img->topics_count; i++)
-        if (topic_regex_matches(re->compiled, img->topics[i]->name))
+        if (regex_matches(re->compiled, img->topics[i]->name))
             vec_push(&found, img->topics[i]->name);
     int32_t count = (int32_t)found.count;
     if (event->shown != NULL && !slice_is_null(re->principal))
@@ -139,7 +139,7 @@ static struct consumer_regex *regex_add(struct group_consumer *g, const struct c
     re->pattern = group_slice_copy(m->regex);
     re->principal = group_slice_copy(m->principal);
     re->host = group_slice_copy(m->client_host);
-    if (topic_regex_new(m->regex, &re->compiled, reason) < 0)
+    if (regex_new(REGEX_RE2, m->regex, &re->compiled, reason) < 0)
         re->compiled = NULL;
     list_push_back(&g->regexes, &re->link);
     return re;
@@ -182,7 +182,7 @@ void consumer_regexes_follow(struct group_consumer *g, const struct consumer_eve
     {
         if (m->regex.size == 0)
             continue;
-        struct consumer_regex *re = regex_find(g, m);
+        struct consumer_regex *re = entry_find(g, m);
         bool fresh = re == NULL;
         if (fresh)
             re = regex_add(g, m);
@@ -194,6 +194,6 @@ void consumer_regexes_follow(struct group_consumer *g, const struct consumer_eve
     REGEXES(re, g)
     {
         if (!re->used)
-            regex_free(re);
+            entry_free(re);
     }
 }

@@ -70,7 +70,7 @@ static bool is_chosen(const struct round *r, struct slice id)
 {
     const struct mirror_task *task = r->task;
     return (r->everyone || task->img->slots[image_slot_of(id)].node_id == task->parts->self->id) &&
-           (task->groups == NULL || topic_regex_matches(task->groups, id));
+           (task->groups == NULL || regex_matches(task->groups, id));
 }
 
 static void listed_take(struct round *r, int32_t broker, const struct list_groups_response *out,

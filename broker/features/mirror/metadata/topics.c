@@ -26,7 +26,7 @@ bool topics_choose(const struct mirror_task *task, struct slice name)
     return topic_name_valid(name) &&
            topic_allows(topic_kind_of_name(name), TOPIC_COPY_BY_MIRROR, NULL) == ERR_NONE &&
            !slice_equals_text(name, "__remote_log_metadata") &&
-           (task->topics == NULL || topic_regex_matches(task->topics, name));
+           (task->topics == NULL || regex_matches(task->topics, name));
 }
 
 int16_t topics_replicas(const struct mirror_task *task, const struct metadata_topic_result *source)

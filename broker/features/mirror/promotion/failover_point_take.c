@@ -181,7 +181,7 @@ static void offsets_keep(struct taking *t, const struct mirror_facts_response *m
     point->offsets = TASK_ARRAY(t->task, struct mirror_facts_offset, moment->offsets_count);
     FOR_EACH (o, moment->offsets, task_copies(t->task, "groups") ? moment->offsets_count : 0)
         if (map_find(&t->scans, o->topic) != NULL &&
-            (t->task->groups == NULL || topic_regex_matches(t->task->groups, o->group)))
+            (t->task->groups == NULL || regex_matches(t->task->groups, o->group)))
             point->offsets[point->offsets_count++] = *o;
 }
 

@@ -174,9 +174,8 @@ static struct restored *restored_get(struct restoring *r, struct slice id)
         return g;
     g = TASK_ARRAY(task, struct restored, 1);
     *g = (struct restored){.id = arena_copy(&task->arena, id),
-                           .stays =
-                               (task->groups != NULL && !topic_regex_matches(task->groups, id)) ||
-                               offsets_are_ours(task->parts, id, r->returned)};
+                           .stays = (task->groups != NULL && !regex_matches(task->groups, id)) ||
+                                    offsets_are_ours(task->parts, id, r->returned)};
     map_put(&r->groups, id, g);
     return g;
 }

@@ -1,4 +1,5 @@
-/* Regular expressions in subscriptions: RE2 syntax, matching the whole name, in bounded time. */
+/* Regular expressions: RE2's from clients in bounded time, and Java's or POSIX's from people. */
+#include <regex.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,17 +8,17 @@
 
 #include <cmocka.h>
 
-#include "coord/groups/topic_regex.h"
 #include "proto/base/clock.h"
+#include "proto/text/regex.h"
 
 static int matches(const char *pattern, const char *name)
 {
     char reason[160];
-    struct topic_regex *re;
-    if (topic_regex_new(slice_from_text(pattern), &re, reason) < 0)
+    struct regex *re;
+    if (regex_new(REGEX_RE2, slice_from_text(pattern), &re, reason) < 0)
         return -1;
-    bool found = topic_regex_matches(re, slice_from_text(name));
-    topic_regex_free(re);
+    bool found = regex_matches(re, slice_from_text(name));
+    regex_free(re);
     return found;
 }
 
@@ -142,11 +143,60 @@ static void no_expression_takes_for_ever(void **state)
     }
 }
 
+static void posix_forms_mean_what_the_c_library_takes_them_for(void **state)
+{
+    (void)state;
+    static const char *const PATTERNS[] = {
+        "a{,2}",       "a.**",        "a+*b",    "a?*b",      "a{1}{2}",  "a(a|[b]){2}*",
+        "[ab]{,1}{2}", "\\<ab\\>",    "a[._.]b", "a[[.-.]]b", "[[=a=]]b", "[[:upper:]_]+",
+        "[]a]+",       "[^]a]+",      "a|ab",    "(a)\\1",    "\\w+",     "a\\**",
+        "(|a)b",       "(a+-?)*x|a*", "[a-]+b"};
+    static const char *const NAMES[] = {
+        "a",   "b",   "aa",  "ab", "aab",
+        "a.b", "a-b", "A_B", "a*", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"};
+    for (size_t i = 0; i < ARRAY_COUNT(PATTERNS); i++) {
+        regex_t theirs;
+        regmatch_t at;
+        struct regex *ours;
+        assert_int_equal(regcomp(&theirs, PATTERNS[i], REG_EXTENDED), 0);
+        if (regex_new(REGEX_NAMES, slice_from_text(PATTERNS[i]), &ours, NULL) != 0)
+            fail_msg("refused: %s", PATTERNS[i]);
+        for (size_t k = 0; k < ARRAY_COUNT(NAMES); k++) {
+            bool whole = regexec(&theirs, NAMES[k], 1, &at, 0) == 0 && at.rm_so == 0 &&
+                         NAMES[k][at.rm_eo] == '\0';
+            if (regex_matches(ours, slice_from_text(NAMES[k])) != whole)
+                fail_msg("%s and %s", PATTERNS[i], NAMES[k]);
+        }
+        regex_free(ours);
+        regfree(&theirs);
+    }
+}
+
+static void alternatives_are_parted_only_where_that_keeps_their_meaning(void **state)
+{
+    (void)state;
+    static const char *const CASES[][2] = {{"a|b\\.c|", "a;b\\.c;;"},
+                                           {"a|(?i)b|c", "a;(?i)b|c;"},
+                                           {"[|]", "[|];"},
+                                           {"a\\|b", "a\\|b;"},
+                                           {"\\Qa|b", "\\Qa|b;"}};
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
+        struct buffer b = {0};
+        for (struct slice rest = slice_from_text(CASES[i][0]), one;
+             regex_next_alternative(&rest, &one);)
+            buffer_printf(&b, SLICE_FMT ";", SLICE_ARG(one));
+        assert_true(slice_equals_text(buffer_slice(&b), CASES[i][1]));
+        buffer_deinit(&b);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_whole_name_must_match),
         cmocka_unit_test(what_re2_has_not_is_refused),
+        cmocka_unit_test(posix_forms_mean_what_the_c_library_takes_them_for),
+        cmocka_unit_test(alternatives_are_parted_only_where_that_keeps_their_meaning),
         cmocka_unit_test(no_expression_takes_for_ever),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,32 +1,12 @@
-/*
- * RE2's expressions, matched by PCRE2. First the pattern is searched for syntax that RE2 does not
- * have. Then PCRE2's DFA matcher follows all alternatives at once, instead of trying one after the
- * other.
- */
-#include "coord/groups/topic_regex.h"
-
+/* Where the syntax of RE2, POSIX and Java differs from that of PCRE2. */
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
+#include "proto/base/vec.h"
+#include "proto/text/regex.h"
 
-#define PATTERN_MAX      4096  /* bytes */
-#define CODE_MAX         16384 /* bytes of compiled code; limits the cost of matching a name */
-#define REPEAT_MAX       1000  /* as in RE2 */
-#define NEST_MAX         250
-#define MATCH_STEPS_MAX  1000000
-#define WORKSPACE_MARGIN 8192
-
-struct topic_regex {
-    pcre2_code *code;
-    pcre2_match_context *context;
-    pcre2_match_data *match;
-    int *workspace;
-    size_t workspace_count;
-};
+#define PATTERN_MAX 4096 /* bytes */
+#define REPEAT_MAX  1000 /* as in RE2 */
 
 /* --- Syntax that RE2 does not have --- */
 
@@ -146,8 +126,10 @@ static void look_repeat(struct look *l)
     l->quantified = true;
 }
 
-static const char *look_over(struct slice pattern)
+const char *regex_check_re2(struct slice pattern)
 {
+    if (pattern.size > PATTERN_MAX)
+        return "the expression is too long";
     struct look l = {.at = pattern.data, .end = pattern.data + pattern.size};
     while (l.at < l.end && l.wrong == NULL) {
         int c = *l.at;
@@ -168,70 +150,77 @@ static const char *look_over(struct slice pattern)
     return l.wrong;
 }
 
-/* --- PCRE2 --- */
+/* --- POSIX and Java --- */
 
-static pcre2_code *compile(struct slice pattern, char reason[160])
+/* Copies one item of a class. Java would read "[" and "&&" as operations on classes. */
+static void class_item_copy(struct look *l, struct buffer *out)
 {
-    int error = 0;
-    PCRE2_SIZE place = 0;
-    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
-    CHECK(context != NULL);
-    pcre2_set_parens_nest_limit(context, NEST_MAX);
-    pcre2_set_newline(context, PCRE2_NEWLINE_LF);
-    pcre2_code *code = pcre2_compile(pattern.data, pattern.size,
-                                     PCRE2_UTF | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C |
-                                         PCRE2_NO_AUTO_POSSESS,
-                                     &error, &place, context);
-    pcre2_compile_context_free(context);
-    if (code == NULL)
-        pcre2_get_error_message(error, (PCRE2_UCHAR *)reason, 160);
-    return code;
-}
-
-int topic_regex_new(struct slice pattern, struct topic_regex **out, char reason[160])
-{
-    *out = NULL;
-    const char *wrong =
-        pattern.size > PATTERN_MAX ? "the expression is too long" : look_over(pattern);
-    if (wrong != NULL) {
-        snprintf(reason, 160, "%s", wrong);
-        return -EINVAL;
-    }
-    pcre2_code *code = compile(pattern, reason);
-    if (code == NULL)
-        return -EINVAL;
-    size_t size = 0;
-    CHECK(pcre2_pattern_info(code, PCRE2_INFO_SIZE, &size) == 0);
-    if (size > CODE_MAX) {
-        snprintf(reason, 160, "the expression is too large");
-        pcre2_code_free(code);
-        return -EINVAL;
-    }
-    struct topic_regex *re = mem_zalloc(sizeof(*re));
-    re->code = code;
-    re->context = pcre2_match_context_create(NULL);
-    re->match = pcre2_match_data_create(1, NULL);
-    CHECK(re->context != NULL && re->match != NULL);
-    pcre2_set_match_limit(re->context, MATCH_STEPS_MAX);
-    re->workspace_count = 6 * size + WORKSPACE_MARGIN; /* each position in the code, twice */
-    re->workspace = mem_alloc(re->workspace_count * sizeof(*re->workspace));
-    *out = re;
-    return 0;
-}
-
-void topic_regex_free(struct topic_regex *re)
-{
-    if (re == NULL)
+    int c = peek(l, 0), next = peek(l, 1);
+    size_t size = c == '\\' && next >= 0 ? 2 : 1;
+    const uint8_t *end = memmem(l->at, (size_t)(l->end - l->at), ":]", 2);
+    if (c == '[' && (next == '.' || next == '=') && peek(l, 3) == next && peek(l, 4) == ']') {
+        buffer_printf(out, "\\x%02x", peek(l, 2));
+        l->at += 5;
         return;
-    pcre2_code_free(re->code);
-    pcre2_match_context_free(re->context);
-    pcre2_match_data_free(re->match);
-    free(re->workspace);
-    free(re);
+    }
+    if (c == '[' && next == ':' && end != NULL)
+        size = (size_t)(end + 2 - l->at);
+    else if (c == '[' || (c == '&' && next == '&'))
+        l->wrong = "classes cannot be nested or intersected";
+    buffer_append(out, l->at, size);
+    l->at += size;
 }
 
-bool topic_regex_matches(const struct topic_regex *re, struct slice name)
+/* POSIX can repeat a repetition, as in a{2}*. PCRE2 needs a group around the first one. */
+static void enclose(struct buffer *out, size_t from)
 {
-    return pcre2_dfa_match(re->code, name.data, name.size, 0, PCRE2_ANCHORED | PCRE2_ENDANCHORED,
-                           re->match, re->context, re->workspace, re->workspace_count) >= 0;
+    buffer_append(out, "(?:)", 4);
+    memmove(out->data + from + 3, out->data + from, out->size - 4 - from);
+    memcpy(out->data + from, "(?:", 3);
+}
+
+const char *regex_from_posix(struct slice pattern, struct buffer *out)
+{
+    /* \E means nothing. It keeps PCRE2 from taking [._.] for a collating element. */
+    static const char *const FORMS[][2] = {
+        {"{,", "{0,"}, {"\\<", "\\b"}, {"\\>", "\\b"}, {"[.", "[\\E."}};
+    struct look l = {.at = pattern.data, .end = pattern.data + pattern.size};
+    VEC(size_t) groups = {0}; /* where the open ones begin in `out` */
+    size_t item = 0;
+    for (bool in_braces = false; l.at < l.end;) {
+        int c = peek(&l, 0), next = peek(&l, 1);
+        const char *form = NULL;
+        if (l.quantified && (c == '*' || c == '{'))
+            enclose(out, item);
+        in_braces = c == '{' || (in_braces && c != '}');
+        l.quantified = c == '*' || c == '+' || c == '?' || c == '}';
+        if (c == '(')
+            vec_push(&groups, out->size);
+        if (!l.quantified && !in_braces)
+            item = c == ')' && groups.count > 0 ? groups.items[--groups.count] : out->size;
+        FOR_EACH (it, FORMS, ARRAY_COUNT(FORMS))
+            form = c == (*it)[0][0] && next == (*it)[0][1] ? (*it)[1] : form;
+        size_t size = form != NULL || (c == '\\' && next >= 0) ? 2 : 1;
+        buffer_append_slice(out, form != NULL ? slice_from_text(form) : slice_of(l.at, size));
+        for (l.at += size; c == '[' && l.at < l.end;) {
+            c = *l.at == ']' ? ']' : c;
+            class_item_copy(&l, out);
+        }
+    }
+    vec_deinit(&groups);
+    return l.wrong;
+}
+
+bool regex_next_alternative(struct slice *rest, struct slice *one)
+{
+    size_t size = 0;
+    while (size < rest->size && rest->data[size] != '|') {
+        uint8_t c = rest->data[size++];
+        if (c == '(' || c == '[' ||
+            (c == '\\' && size < rest->size && strchr("Q|", rest->data[size])))
+            size = rest->size;
+    }
+    *one = slice_of(rest->data, size);
+    *rest = size < rest->size ? slice_of(rest->data + size + 1, rest->size - size - 1) : SLICE_NULL;
+    return !slice_is_null(*one);
 }

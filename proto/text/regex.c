@@ -1,0 +1,159 @@
+/* The only file that calls PCRE2. Names go to its DFA matcher, which follows all alternatives at
+ * once, instead of trying one after the other. */
+#include "proto/text/regex.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include <pcre2.h>
+
+#include "proto/base/utf8.h"
+
+#define RE2_CODE_MAX     16384 /* bytes of compiled code; limits the cost of matching a name */
+#define NEST_MAX         250
+#define NAME_STEPS_MAX   1000000
+#define RULE_STEPS_MAX   100000 /* a subject that needs more matches no rule */
+#define WORKSPACE_MARGIN 8192
+#define CASE_ROOM        3 /* one letter may become this many in the other case */
+#define WHOLE            (PCRE2_ANCHORED | PCRE2_ENDANCHORED)
+
+struct regex {
+    enum regex_kind kind;
+    pcre2_code *code;
+    pcre2_match_context *context;
+    pcre2_match_data *match;
+    int *workspace;
+    size_t workspace_count;
+};
+
+static uint32_t options_of(enum regex_kind kind, struct slice pattern)
+{
+    bool ascii = true;
+    if (kind == REGEX_RULE)
+        return PCRE2_UTF;
+    if (kind != REGEX_TEXT)
+        return PCRE2_UTF | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_NO_AUTO_POSSESS;
+    for (size_t i = 0; i < pattern.size; i++)
+        ascii = ascii && pattern.data[i] < 0x80;
+    return PCRE2_LITERAL | PCRE2_CASELESS |
+           (!ascii && utf8_is_valid(pattern) ? PCRE2_UTF | PCRE2_MATCH_INVALID_UTF : 0);
+}
+
+static pcre2_code *compile(enum regex_kind kind, struct slice pattern, char *reason)
+{
+    int error = 0;
+    PCRE2_SIZE place = 0;
+    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
+    CHECK(context != NULL);
+    pcre2_set_parens_nest_limit(context, NEST_MAX);
+    pcre2_set_newline(context, PCRE2_NEWLINE_LF);
+    pcre2_code *code = pcre2_compile(pattern.data, pattern.size, options_of(kind, pattern), &error,
+                                     &place, context);
+    pcre2_compile_context_free(context);
+    if (code == NULL && reason != NULL)
+        pcre2_get_error_message(error, (PCRE2_UCHAR *)reason, REGEX_REASON_SIZE);
+    return code;
+}
+
+int regex_new(enum regex_kind kind, struct slice pattern, struct regex **out, char *reason)
+{
+    struct buffer own = {0};
+    size_t size = 0;
+    const char *wrong = kind == REGEX_RE2     ? regex_check_re2(pattern)
+                        : kind == REGEX_NAMES ? regex_from_posix(pattern, &own)
+                                              : NULL;
+    pcre2_code *code =
+        wrong == NULL ? compile(kind, own.size > 0 ? buffer_slice(&own) : pattern, reason) : NULL;
+    buffer_deinit(&own);
+    *out = NULL;
+    CHECK(code == NULL || pcre2_pattern_info(code, PCRE2_INFO_SIZE, &size) == 0);
+    if (kind == REGEX_RE2 && size > RE2_CODE_MAX)
+        wrong = "the expression is too large";
+    if (wrong != NULL && reason != NULL)
+        snprintf(reason, REGEX_REASON_SIZE, "%s", wrong);
+    if (wrong != NULL || code == NULL) {
+        pcre2_code_free(code);
+        return -EINVAL;
+    }
+    struct regex *re = *out = mem_alloc(sizeof(*re));
+    *re = (struct regex){kind, code, .context = pcre2_match_context_create(NULL),
+                         .match = pcre2_match_data_create(1, NULL)};
+    CHECK(re->context != NULL && re->match != NULL);
+    pcre2_set_match_limit(re->context, kind == REGEX_RULE ? RULE_STEPS_MAX : NAME_STEPS_MAX);
+    if (kind == REGEX_TEXT) {
+        (void)pcre2_jit_compile(code, PCRE2_JIT_COMPLETE); /* without it, it is only slower */
+    } else if (kind != REGEX_RULE) {
+        re->workspace_count = 6 * size + WORKSPACE_MARGIN; /* each position in the code, twice */
+        re->workspace = mem_alloc(re->workspace_count * sizeof(*re->workspace));
+    }
+    return 0;
+}
+
+void regex_free(struct regex *re)
+{
+    if (re == NULL)
+        return;
+    pcre2_code_free(re->code);
+    pcre2_match_context_free(re->context);
+    pcre2_match_data_free(re->match);
+    free(re->workspace);
+    free(re);
+}
+
+static bool backtrack(const struct regex *re, struct slice text, size_t from, uint32_t options,
+                      struct slice *groups)
+{
+    pcre2_match_data *match = pcre2_match_data_create_from_pattern(re->code, NULL);
+    CHECK(match != NULL);
+    const PCRE2_SIZE *at = pcre2_get_ovector_pointer(match);
+    bool found =
+        pcre2_match(re->code, text.data, text.size, from, options, match, re->context) > 0 &&
+        at[0] >= from && at[1] >= at[0]; /* not so after \K in a lookaround */
+    for (uint32_t i = 0; found && groups != NULL && i <= regex_groups(re); i++, at += 2)
+        groups[i] = at[0] == PCRE2_UNSET ? SLICE_NULL : slice_of(text.data + at[0], at[1] - at[0]);
+    pcre2_match_data_free(match);
+    return found;
+}
+
+bool regex_matches(const struct regex *re, struct slice text)
+{
+    if (re->kind == REGEX_TEXT)
+        return pcre2_match(re->code, text.data, text.size, 0, 0, re->match, NULL) >= 0;
+    if (re->kind == REGEX_RULE)
+        return backtrack(re, text, 0, WHOLE, NULL);
+    int rc = pcre2_dfa_match(re->code, text.data, text.size, 0, WHOLE, re->match, re->context,
+                             re->workspace, re->workspace_count);
+    /* That matcher knows no back references. */
+    return rc < PCRE2_ERROR_NOMATCH && re->kind == REGEX_NAMES ? backtrack(re, text, 0, WHOLE, NULL)
+                                                               : rc >= 0;
+}
+
+uint32_t regex_groups(const struct regex *re)
+{
+    uint32_t count = 0;
+    CHECK(pcre2_pattern_info(re->code, PCRE2_INFO_CAPTURECOUNT, &count) == 0);
+    return count;
+}
+
+bool regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups)
+{
+    return from <= text.size && backtrack(re, text, from, 0, groups);
+}
+
+void regex_change_case(struct buffer *text, bool upper)
+{
+    pcre2_code *all = compile(REGEX_RULE, SLICE("(?s)^.*$"), NULL);
+    struct buffer changed = {0};
+    PCRE2_SIZE size = CASE_ROOM * text->size + 1;
+    buffer_reserve(&changed, size);
+    int rc = pcre2_substitute(
+        all, buffer_slice(text).data, text->size, 0, PCRE2_SUBSTITUTE_EXTENDED, NULL, NULL,
+        (PCRE2_SPTR)(upper ? "\\U$0" : "\\L$0"), PCRE2_ZERO_TERMINATED, changed.data, &size);
+    CHECK(rc >= 0);
+    changed.size = size;
+    pcre2_code_free(all);
+    buffer_deinit(text);
+    *text = changed;
+}

@@ -1,0 +1,37 @@
+/* All regular expressions of the program. PCRE2 matches them, with a limit on its steps. */
+#pragma once
+
+#include "proto/base/buffer.h"
+
+#define REGEX_REASON_SIZE 160
+
+enum regex_kind {
+    /* What a client sends. Its size is limited, and the time for a match depends only on the two
+     * lengths. So it has RE2's syntax, without back references, lookaround, \123 and \C. */
+    REGEX_RE2,
+    REGEX_NAMES, /* an operator chooses names, as Java or POSIX write it */
+    REGEX_RULE,  /* a rule in Java's syntax that rewrites names; only this kind is thread-safe */
+    REGEX_TEXT,  /* plain text that is searched in any bytes, in any letter case */
+};
+
+struct regex;
+
+/* Returns 0 and an owned *out, or -EINVAL with the problem in `reason`, which may be NULL. */
+int regex_new(enum regex_kind kind, struct slice pattern, struct regex **out,
+              char *reason) MUST_CHECK;
+void regex_free(struct regex *re); /* NULL is fine */
+/* Whether the whole text matches, or for REGEX_TEXT a part of it. */
+bool regex_matches(const struct regex *re, struct slice text);
+uint32_t regex_groups(const struct regex *re);
+/* Finds the next match. groups[0] is all of it, and regex_groups() follow. Unused ones are null. */
+bool regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups);
+/* Changes all letters of valid UTF-8. It is here because PCRE2 has the tables. */
+void regex_change_case(struct buffer *text, bool upper);
+
+/* --- regex_syntax.c --- */
+
+/* Takes "a" off "a|b". From the first alternative with brackets on, the rest stays in one piece. */
+bool regex_next_alternative(struct slice *rest, struct slice *one);
+/* For regex.c. They return NULL, or what is wrong. */
+const char *regex_check_re2(struct slice pattern);
+const char *regex_from_posix(struct slice pattern, struct buffer *out);
