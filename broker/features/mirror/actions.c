@@ -203,6 +203,15 @@ static bool set(struct action *a)
             setting_stored(&task->arena, s)};
     if (!slice_is_null(in->source))
         ops[count++] = (struct command_config_op){SLICE(MIRROR_SOURCE), CONFIG_SET, in->source};
+    bool chooses = false;
+    FOR_EACH (op, ops, count)
+        chooses = chooses || slice_equals_text(op->name, MIRROR_TOPICS) ||
+                  slice_equals_text(op->name, MIRROR_GROUPS);
+    struct metadata_request all = {.topics_count = -1};
+    const struct metadata_response *m =
+        chooses ? task_try(task, SOURCE_ANY, API_METADATA, &all, "its topics") : NULL;
+    if (m != NULL)
+        check_patterns(task, m);
     return settings_submit(task, ops, count);
 }
 

@@ -16,5 +16,7 @@ void status_tell_lost(struct mirror_task *task, const struct image_topic *topic)
 /* Reads the source of a mirror that does not exist yet, and says what a mirror would do. Returns
  * the source's topics, or NULL if it does not answer. */
 const struct metadata_response *check_source(struct mirror_task *task);
+/* Names each part of the patterns for topics and groups that matches nothing at the source. */
+void check_patterns(struct mirror_task *task, const struct metadata_response *m);
 /* Reports how groups, settings, ACLs and quotas differ. */
 void check_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count);
