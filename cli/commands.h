@@ -54,8 +54,7 @@ int run_transaction_abort(struct cluster *c, const struct args *a);
 int run_transaction_hanging(struct cluster *c, const struct args *a);
 /* config.c */
 int run_config_get(struct cluster *c, const struct args *a);
-int run_config_set(struct cluster *c, const struct args *a);
-int run_config_unset(struct cluster *c, const struct args *a);
+int run_config_change(struct cluster *c, const struct args *a); /* set and unset */
 /* Prints the settings of a topic that are not defaults. */
 int config_print_own(struct cluster *c, struct slice topic);
 /* Returns false if the broker does not tell. Otherwise *found is NULL for an unknown key. */

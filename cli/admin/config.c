@@ -4,7 +4,7 @@
 #include "proto/base/json.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
-enum { SOURCE_DEFAULT = 5 };
+enum { SOURCE_TOPIC = 1, SOURCE_DEFAULT = 5 };
 
 static const struct kind {
     const char *name;
@@ -94,22 +94,15 @@ static void setting_json(const struct describe_configs_config *it)
     json_end(&b);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    const struct describe_configs_config *one = a, *other = b;
-    return slice_compare(one->name, other->name);
-}
-
-/* Prints what passes `wanted`; returns how many. */
+/* Prints the settings whose source has its bit in `sources`. Returns how many. */
 static size_t settings_print(const struct cluster *c, struct describe_configs_result *r,
-                             bool (*wanted)(int8_t source))
+                             uint32_t sources)
 {
     struct table t = {.heads = "SETTING|VALUE|FROM"};
     size_t count = 0;
-    if (r->configs_count > 0)
-        qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), by_name);
+    sort_by_name(r->configs, r->configs_count, sizeof(*r->configs));
     FOR_EACH (it, r->configs, r->configs_count) {
-        if (!wanted(it->config_source))
+        if ((sources >> (it->config_source & 31) & 1) == 0)
             continue;
         count++;
         if (c->json) {
@@ -125,28 +118,12 @@ static size_t settings_print(const struct cluster *c, struct describe_configs_re
     return count;
 }
 
-static bool is_any(int8_t source)
-{
-    (void)source;
-    return true;
-}
-
-static bool is_set(int8_t source)
-{
-    return source != SOURCE_DEFAULT;
-}
-
-static bool is_of_topic(int8_t source)
-{
-    return source == 1;
-}
-
 int config_print_own(struct cluster *c, struct slice topic)
 {
     struct resource r = {.type = 2, .name = topic};
     struct describe_configs_result *result;
     int status = describe(c, &r, NULL, 0, &result);
-    if (status == STATUS_DONE && settings_print(c, result, is_of_topic) == 0)
+    if (status == STATUS_DONE && settings_print(c, result, 1u << SOURCE_TOPIC) == 0)
         puts("It has only default settings. See millrace config get topic NAME --all");
     return status;
 }
@@ -163,8 +140,8 @@ int run_config_get(struct cluster *c, const struct args *a)
         return status;
     if (keys > 0 && result->configs_count < keys)
         return say(STATUS_REFUSED, "there is no such setting");
-    if (settings_print(c, result, keys > 0 || arg(a, "all") != NULL ? is_any : is_set) == 0 &&
-        !c->json)
+    uint32_t hidden = keys > 0 || arg(a, "all") != NULL ? 0 : 1u << SOURCE_DEFAULT;
+    if (settings_print(c, result, ~hidden) == 0 && !c->json)
         puts("All settings have their default values. --all shows them.");
     return STATUS_DONE;
 }
@@ -233,24 +210,15 @@ static int changes_read(struct cluster *c, const struct args *a, size_t from, bo
     return STATUS_DONE;
 }
 
-static int change(struct cluster *c, const struct args *a, bool unset)
+int run_config_change(struct cluster *c, const struct args *a)
 {
+    bool unset = strcmp(a->command->verb, "unset") == 0;
     struct resource r;
     struct incremental_alter_configs_config *configs;
     int status = changes_read(c, a, 2, unset, &configs);
     if (status == STATUS_DONE)
         status = resource_read(c, a, &r);
     return status == STATUS_DONE ? alter(c, a, &r, configs, (int32_t)a->words.count - 2) : status;
-}
-
-int run_config_set(struct cluster *c, const struct args *a)
-{
-    return change(c, a, false);
-}
-
-int run_config_unset(struct cluster *c, const struct args *a)
-{
-    return change(c, a, true);
 }
 
 int run_topic_set(struct cluster *c, const struct args *a)

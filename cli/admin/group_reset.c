@@ -18,8 +18,7 @@ int group_add_named(struct cluster *c, struct group *g, const char *text)
 }
 
 /* Chooses the partitions: those of --topic, or all with a committed offset. */
-static int choose(struct cluster *c, const struct args *a, const struct group *old,
-                  struct group *out)
+static int choose(struct cluster *c, const struct args *a, struct group *old, struct group *out)
 {
     const char *topic;
     size_t at = 0;
@@ -35,16 +34,8 @@ static int choose(struct cluster *c, const struct args *a, const struct group *o
     return status;
 }
 
-static int64_t committed_in(const struct group *g, const struct group_part *p)
-{
-    FOR_EACH (it, g->parts.items, g->parts.count)
-        if (it->partition == p->partition && slice_equal(it->topic, p->topic))
-            return it->committed;
-    return -1;
-}
-
 /* Finds the new offsets. */
-static int plan(struct cluster *c, const struct args *a, const struct group *old,
+static int plan(struct cluster *c, const struct args *a, struct group *old,
                 const struct group *chosen, struct place *places)
 {
     const char *to = arg(a, "to");
@@ -68,20 +59,20 @@ static int plan(struct cluster *c, const struct args *a, const struct group *old
         return offsets_resolve(c, places, chosen->parts.count, range.from, 0);
     /* Each partition has its own new offset, which has to lie between its ends. */
     for (size_t i = 0; i < chosen->parts.count && status == STATUS_DONE; i++) {
-        int64_t committed = committed_in(old, &chosen->parts.items[i]);
+        int64_t committed = group_part(old, places[i].topic, places[i].partition)->committed;
         struct position position = {POSITION_OFFSET, MAX(committed, 0) + shift};
         status = offsets_resolve(c, &places[i], 1, position, 0);
     }
     return status;
 }
 
-static void show(const struct cluster *c, const struct group *old, const struct group *chosen,
+static void show(const struct cluster *c, struct group *old, const struct group *chosen,
                  const struct place *places)
 {
     struct table t = {.heads = "TOPIC|>PARTITION|>COMMITTED|>NEW|>DIFFERENCE"};
     struct buffer b = {0};
     for (size_t i = 0; i < chosen->parts.count; i++) {
-        int64_t committed = committed_in(old, &chosen->parts.items[i]);
+        int64_t committed = group_part(old, places[i].topic, places[i].partition)->committed;
         if (c->json) {
             json_open(&b, '{');
             json_key_text(&b, "topic", places[i].topic);
@@ -142,7 +133,7 @@ int group_commit_for(struct cluster *c, struct slice group, const struct place *
     return status;
 }
 
-static int reset(struct cluster *c, const struct args *a, const struct group *old,
+static int reset(struct cluster *c, const struct args *a, struct group *old,
                  const struct group *chosen)
 {
     size_t count = chosen->parts.count;

@@ -54,12 +54,6 @@ static void list_row(struct table *t, const struct metadata_topic_result *topic)
         table_add(t, "ok");
 }
 
-static int by_name(const void *a, const void *b)
-{
-    const struct metadata_topic_result *one = a, *other = b;
-    return slice_compare(one->name, other->name);
-}
-
 int run_topic_list(struct cluster *c, const struct args *a)
 {
     const char *text = a->words.count > 0 ? a->words.items[0] : "";
@@ -68,8 +62,7 @@ int run_topic_list(struct cluster *c, const struct args *a)
     int status = cluster_metadata(c, NULL, -1, &m);
     if (status != STATUS_DONE)
         return status;
-    if (m.topics_count > 0)
-        qsort(m.topics, (size_t)m.topics_count, sizeof(*m.topics), by_name);
+    topics_sort(&m);
     FOR_EACH (topic, m.topics, m.topics_count) {
         if ((topic->is_internal && arg(a, "internal") == NULL) ||
             memmem(topic->name.data, topic->name.size, text, strlen(text)) == NULL)

@@ -94,11 +94,8 @@ int run_topic_grow(struct cluster *c, const struct args *a)
                                            .timeout_ms = TIMEOUT_MS,
                                            .validate_only = arg(a, "dry-run") != NULL};
     struct create_partitions_response out;
-    char *end;
-    long count = strtol(a->words.items[1], &end, 10);
-    if (*end != '\0' || count < 1 || count > INT32_MAX)
-        return say(STATUS_USAGE, "\"%s\" is not a number of partitions", a->words.items[1]);
-    topic.count = (int32_t)count;
+    if (word_number(a->words.items[1], INT32_MAX, "number of partitions", &topic.count))
+        return STATUS_USAGE;
     int status = cluster_ask(c, NULL, API_CREATE_PARTITIONS, INT16_MAX, &in, &out);
     for (int i = 0; status == STATUS_DONE && i < out.results_count; i++) {
         if (out.results[i].error_code != ERR_NONE)

@@ -332,3 +332,26 @@ struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms)
             waits[i].revents = 0;
     return waits;
 }
+
+static int name_compare(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+void sort_by_name(void *items, int32_t count, size_t size)
+{
+    if (count > 0)
+        qsort(items, (size_t)count, size, name_compare);
+}
+
+static int topic_compare(const void *a, const void *b)
+{
+    const struct metadata_topic_result *one = a, *other = b;
+    return slice_compare(one->name, other->name);
+}
+
+void topics_sort(struct metadata_response *m)
+{
+    if (m->topics_count > 0)
+        qsort(m->topics, (size_t)m->topics_count, sizeof(*m->topics), topic_compare);
+}

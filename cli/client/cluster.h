@@ -78,3 +78,6 @@ bool cluster_again(int16_t error_code, int64_t deadline_ms);
 void pause_ms(int ms);
 /* Turns a command's words into an array of names. */
 struct slice *cluster_names(struct cluster *c, char **words, int count);
+/* Sorts structs that begin with a slice, by that slice. */
+void sort_by_name(void *items, int32_t count, size_t size);
+void topics_sort(struct metadata_response *m);

@@ -42,17 +42,6 @@ int call_ask(struct call *t, int16_t api_key, const void *in, void *out)
     return cluster_ask(&t->cluster, NULL, api_key, INT16_MAX, in, out);
 }
 
-static int name_compare(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
-void sort_by_name(void *items, int32_t count, size_t size)
-{
-    if (count > 0)
-        qsort(items, (size_t)count, size, name_compare);
-}
-
 /* --- brokers and topics --- */
 
 static int broker_compare(const void *a, const void *b)
@@ -75,12 +64,6 @@ int call_brokers(struct call *t, bool fenced, struct describe_cluster_response *
     if (out->brokers_count > 0)
         qsort(out->brokers, (size_t)out->brokers_count, sizeof(*out->brokers), broker_compare);
     return cluster_metadata(&t->cluster, NULL, 0, &m);
-}
-
-static int topic_compare(const void *a, const void *b)
-{
-    const struct metadata_topic_result *one = a, *other = b;
-    return slice_compare(one->name, other->name);
 }
 
 int pattern_read(struct slice text, struct regex **out)
@@ -134,8 +117,7 @@ int call_topics(struct call *t, const char *pattern, bool internal, struct metad
         if (marked[i] && (internal || !out->topics[i].is_internal))
             out->topics[kept++] = out->topics[i];
     out->topics_count = kept;
-    if (kept > 0)
-        qsort(out->topics, (size_t)kept, sizeof(*out->topics), topic_compare);
+    topics_sort(out);
     return status;
 }
 

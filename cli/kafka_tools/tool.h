@@ -112,5 +112,3 @@ int call_topics(struct call *t, const char *pattern, bool internal,
                 struct metadata_response *out) MUST_CHECK;
 /* The groups of all brokers, sorted by name. */
 int call_groups(struct call *t, struct list_groups_response *out) MUST_CHECK;
-/* Sorts structs that begin with a slice, by that slice. */
-void sort_by_name(void *items, int32_t count, size_t size);
