@@ -1,0 +1,159 @@
+"""Each option, pattern and line has its effect or is reported, and checks come before changes."""
+import json
+import shlex
+import subprocess
+
+import pytest
+from confluent_kafka import Consumer
+
+from commands import BINARY
+from millrace_cluster import SLOWER, until
+
+
+@pytest.fixture(scope="module")
+def settings():
+    return {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:ANONYMOUS", "group.initial.rebalance.delay.ms": 0}
+
+
+@pytest.fixture(scope="module")
+def run(shared_nodes, tmp_path_factory):
+    """Runs a command line. `text` is its input, and what FILE holds."""
+    file = tmp_path_factory.mktemp("input") / "file"
+
+    def run(line, text="", status=0, at=shared_nodes):
+        file.write_text(text)
+        words = shlex.split(line.replace("FILE", str(file)))
+        done = subprocess.run(
+            [*([] if line.startswith("kafka-") else ["millrace"]), *words, "--bootstrap-server",
+             at.address(1)], executable=BINARY, input=text, capture_output=True, text=True,
+            timeout=90 * SLOWER, check=False)
+        assert done.returncode == status, done
+        return done
+
+    run("topic create orders jobs -p 1 -r 1")
+    run("produce orders", "a\nb\nc\n")
+    run("group reset audit -t orders --to 1 -y")
+    run("acl allow bob read -t jobs")
+    return run
+
+
+RESET = "kafka-consumer-groups --reset-offsets --execute"
+WARNINGS = [
+    ("consume orders -e --json -f %k", "", "--format has no effect with --json"),
+    ("consume orders -e -f %s -K:", "", "--key-delimiter has no effect with --format"),
+    ("consume orders -e -p 1 -p 0", "", "--partition is given again"),
+    ("consume orders -e -o 5000", "", "orders-0 has no offset 5000, so its end is used: 3"),
+    ("produce jobs -Z", "a", "--null has no effect without --key-delimiter"),
+    ("produce jobs FILE -K:", "a:b", "no effect without --lines"),
+    ("topic list -n --json", "", "--json has no effect with --names"),
+    ("move start jobs --to 1 --timeout 5 --dry-run", "", "--timeout has no effect without --wait"),
+    ("config unset topic jobs retension.ms", "", "no setting retension.ms"),
+    ("group reset audit --shift -9 --dry-run", "", "so its beginning is used: 0"),
+    ("acl remove bob -t jobs -t jbos -y", "", "on TOPIC jbos"),
+    ("kafka-configs --alter --topic jobs --delete-config retension.ms", "", "retension.ms"),
+    ("kafka-topics --describe --topic 'orders, jbos'", "", "no topic matches jbos"),
+    ("kafka-get-offsets --topic-partitions orders:0,jobs:7", "", "no partition matches jobs:7"),
+    ("kafka-acls --remove --force --topic jbos", "", "no ACL matches"),
+    ("kafka-acls --add --topic x --allow-principal User:a --deny-host 127.0.0.1", "",
+     "--deny-host has no effect without --deny-principal"),
+    ("kafka-acls --add --producer --topic x --group g --allow-principal User:a", "",
+     "--group has no effect with --producer"),
+    ("kafka-console-producer --topic jobs --batch-size 5", "", "--batch-size has no effect"),
+    ("kafka-console-producer --topic jobs --property key.separator=:", "", "without parse.key"),
+    ("kafka-storage format --add-scarm=secret", "", "--add-scarm has no effect"),
+    (f"{RESET} --all-groups --from-file FILE", "billing,orders,0,1",
+     "line 1 has no effect without --group billing"),
+    (f"{RESET} --group audit --from-file FILE", "orders,0,5000", "5000, so its end is used: 3"),
+    (f"{RESET} --group audit --from-file FILE", "orders,0,1\norders,0,2", "line 2 replaces"),
+    (f"{RESET} --group adit --all-topics --to-latest", "", "group adit has no committed offsets"),
+]
+
+
+@pytest.mark.parametrize("line, text, said", WARNINGS)
+def test_what_has_no_effect_gets_a_warning(run, line, text, said):
+    assert said in run(line, text).stderr
+
+
+@pytest.mark.parametrize("line", [
+    "consume orders -e -J -D, -F FILE -F /dev/null", "move wait --timeout 60000",
+    "move cancel --keep-throttle", "acl list -g a -g b", "config unset topic jobs retention.ms",
+    "kafka-topics --describe --if-exists --topic orders,jbos", "kafka-topics --list --topic jbos",
+    f"{RESET} --group fresh --topic orders --to-current"])
+def test_a_right_command_gets_none(run, line):
+    assert run(line).stderr == ""
+
+
+def test_kafkas_tools_take_javas_expressions(run):
+    for pattern in "(?i)JOBS", r"(?!orders)\Qjo\E\p{L}++", "x,(y,jo)bs":
+        assert run(f"kafka-topics --list --topic '{pattern}'").stdout == "jobs\n"
+    assert "nested" in run("kafka-topics --list --topic '[a-z&&[^j]]+'", status=1).stderr
+
+
+def test_a_new_group_begins_at_the_given_offset(run):
+    assert run("consume orders -g late -o 1 -e").stdout == "b\nc\n"
+
+
+def test_files_are_checked_and_counted(run):
+    run("topic create files -p 1")
+    run("produce files FILE FILE.missing", "first", status=2)
+    run("produce files FILE FILE -c 1", "second")
+    assert run("consume files -e").stdout == "second\n"
+
+
+@pytest.mark.parametrize("topic, wrong, said", [
+    ("unknown", {"replicas": [2, 3, 4]}, "broker 4 is not in the cluster"),
+    ("twice", {"replicas": [2, 2]}, "broker 2 is named twice"),
+    ("folder", {"replicas": [2], "log_dirs": ["/none"]}, "log folder")])
+def test_a_wrong_plan_changes_nothing(run, topic, wrong, said):
+    run(f"topic create {topic} -p 2 -r 1")
+    before = run(f"kafka-topics --describe --topic {topic}").stdout
+    plan = json.dumps({"partitions": [{"topic": topic, "partition": 0, "replicas": [1, 2, 3]},
+                                      {"topic": topic, "partition": 1, **wrong}]})
+    for how in "--dry-run", "--yes":
+        assert said in run(f"move start --plan FILE --throttle 1000000 {how}", plan, 1).stderr
+    assert run(f"kafka-topics --describe --topic {topic}").stdout == before
+
+
+@pytest.mark.parametrize("line, look", [
+    ("topic create good 'not good'", "topic list -n"),
+    ("acl allow carol read -t good -t ''", "acl list"),
+    ("kafka-acls --add --allow-principal User:dave --topic good --group ''", "acl list"),
+    (f"{RESET} --group audit --group zero --topic orders --shift-by -1", "group describe audit")])
+def test_one_wrong_entry_stops_the_whole_command(run, line, look):
+    before = run(look).stdout
+    run(line, status=1)
+    assert run(look).stdout == before
+
+
+def test_a_topic_that_exists_holds_up_no_other(run):
+    assert run("topic create orders further", status=1).stdout == "created further\n"
+
+
+def test_members_are_noticed_before_a_change(run, shared_nodes):
+    run("group reset idle -t orders --to 1 -y")
+    member = Consumer({"bootstrap.servers": shared_nodes.address(1), "group.id": "busy"})
+    try:
+        member.subscribe(["orders"])
+        until(lambda: (member.poll(0.1), member.assignment())[1])
+        run("group delete idle busy -y", status=1)
+        run("group describe idle")
+        assert "members" in run("group reset busy --to 0 --dry-run").stderr
+    finally:
+        member.close()
+    assert run("group delete missing idle -y", status=1).stdout == "deleted\n"
+
+
+def test_a_dry_run_knows_that_a_compacted_topic_cannot_be_emptied(run):
+    run("topic create keys -c cleanup.policy=compact")
+    assert "compacted" in run("topic empty keys --dry-run", status=1).stderr
+
+
+def test_a_mirror_names_each_pattern_that_matches_nothing(run, shared_nodes, make_cluster):
+    here, source = make_cluster(1), f"--source {shared_nodes.address(1)} --without acls"
+    patterns = "--topics 'orders|jbos' --groups 'audit, biling'"
+    for words in (f"check old {source} {patterns}", f"create old {source} {patterns}",
+                  f"set old {patterns}"):
+        said = [line for line in run(f"mirror {words}", at=here).stdout.splitlines()
+                if "matches" in line]
+        assert len(said) == 2 and "jbos" in said[0] and "biling" in said[1], words
