@@ -57,6 +57,10 @@ int run_config_get(struct cluster *c, const struct args *a);
 int run_config_change(struct cluster *c, const struct args *a); /* set and unset */
 /* Prints the settings of a topic that are not defaults. */
 int config_print_own(struct cluster *c, struct slice topic);
+/* Asks for settings, sorted by name; count 0: for all. An empty broker is the default of all. */
+int config_describe(struct cluster *c, int8_t type, struct slice name, struct slice *keys,
+                    int32_t count, struct describe_configs_result *out);
+int config_alter(struct cluster *c, struct incremental_alter_configs_resource *r, bool dry);
 /* Returns false if the broker does not tell. Otherwise *found is NULL for an unknown key. */
 bool config_peek(struct cluster *c, int8_t type, struct slice name, struct slice key,
                  const struct describe_configs_config **found);

@@ -25,10 +25,23 @@ static const char *const SOURCES[] = {"?",
 struct resource {
     int8_t type;
     struct slice name;
-    struct channel *channel; /* of the broker that has to be asked; NULL: any */
 };
 
-static int resource_read(struct cluster *c, const struct args *a, struct resource *out)
+/* A broker answers for its own settings and loggers. */
+static int ask_about(struct cluster *c, int8_t type, struct slice name, int16_t api_key,
+                     const void *in, void *out)
+{
+    struct channel *channel = NULL;
+    struct metadata_response m;
+    int64_t id;
+    int status = STATUS_DONE;
+    if ((type == 4 || type == 8) && slice_to_number(name, 0, INT32_MAX, &id) &&
+        (status = cluster_metadata(c, NULL, 0, &m)) == STATUS_DONE)
+        status = cluster_connect(c, (int32_t)id, &channel);
+    return status == STATUS_DONE ? cluster_ask(c, channel, api_key, INT16_MAX, in, out) : status;
+}
+
+static int resource_read(const struct args *a, struct resource *out)
 {
     const char *kind = a->words.items[0], *name = a->words.items[1];
     *out = (struct resource){.name = slice_from_text(name)};
@@ -44,38 +57,32 @@ static int resource_read(struct cluster *c, const struct args *a, struct resourc
         out->name = slice_from_text(""); /* what all brokers share */
         return STATUS_DONE;
     }
-    char *end;
-    long id = strtol(name, &end, 10);
-    struct metadata_response m;
-    if (end == name || *end != '\0')
+    if (!slice_to_number(out->name, 0, INT32_MAX, &(int64_t){0}))
         return say(STATUS_USAGE, "\"%s\" is not a broker: use its id, or \"default\" for all",
                    name);
-    int status = cluster_metadata(c, NULL, 0, &m);
-    return status == STATUS_DONE ? cluster_connect(c, (int32_t)id, &out->channel) : status;
+    return STATUS_DONE;
 }
 
 /* --- get --- */
 
-static int describe(struct cluster *c, const struct resource *r, struct slice *keys, int32_t count,
-                    struct describe_configs_result **out)
+int config_describe(struct cluster *c, int8_t type, struct slice name, struct slice *keys,
+                    int32_t count, struct describe_configs_result *out)
 {
-    struct describe_configs_resource resource = {.resource_type = r->type,
-                                                 .resource_name = r->name,
-                                                 .configuration_keys = keys,
-                                                 .configuration_keys_count =
-                                                     count > 0 ? count : -1};
-    struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
+    struct describe_configs_resource resource = {type, name, keys, count > 0 ? count : -1};
+    struct describe_configs_request in = {
+        .resources = &resource, .resources_count = 1, .include_synonyms = true};
     struct describe_configs_response answer;
-    int status = cluster_ask(c, r->channel, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &answer);
+    *out = (struct describe_configs_result){0};
+    int status = ask_about(c, type, name, API_DESCRIBE_CONFIGS, &in, &answer);
     if (status != STATUS_DONE)
         return status;
     if (answer.results_count != 1)
         return say(STATUS_REFUSED, "the broker's answer is empty");
-    *out = answer.results;
-    return answer.results->error_code == ERR_NONE
-               ? STATUS_DONE
-               : say_refused(answer.results->error_code, answer.results->error_message, SLICE_FMT,
-                             SLICE_ARG(r->name));
+    *out = answer.results[0];
+    sort_by_name(out->configs, out->configs_count, sizeof(*out->configs));
+    return out->error_code == ERR_NONE ? STATUS_DONE
+                                       : say_refused(out->error_code, out->error_message,
+                                                     "the settings of " SLICE_FMT, SLICE_ARG(name));
 }
 
 static const char *source_text(int8_t source)
@@ -100,7 +107,6 @@ static size_t settings_print(const struct cluster *c, struct describe_configs_re
 {
     struct table t = {.heads = "SETTING|VALUE|FROM"};
     size_t count = 0;
-    sort_by_name(r->configs, r->configs_count, sizeof(*r->configs));
     FOR_EACH (it, r->configs, r->configs_count) {
         if ((sources >> (it->config_source & 31) & 1) == 0)
             continue;
@@ -120,10 +126,9 @@ static size_t settings_print(const struct cluster *c, struct describe_configs_re
 
 int config_print_own(struct cluster *c, struct slice topic)
 {
-    struct resource r = {.type = 2, .name = topic};
-    struct describe_configs_result *result;
-    int status = describe(c, &r, NULL, 0, &result);
-    if (status == STATUS_DONE && settings_print(c, result, 1u << SOURCE_TOPIC) == 0)
+    struct describe_configs_result result;
+    int status = config_describe(c, 2, topic, NULL, 0, &result);
+    if (status == STATUS_DONE && settings_print(c, &result, 1u << SOURCE_TOPIC) == 0)
         puts("It has only default settings. See millrace config get topic NAME --all");
     return status;
 }
@@ -131,17 +136,18 @@ int config_print_own(struct cluster *c, struct slice topic)
 int run_config_get(struct cluster *c, const struct args *a)
 {
     struct resource r;
-    struct describe_configs_result *result;
+    struct describe_configs_result result;
     int32_t keys = (int32_t)a->words.count - 2;
-    int status = resource_read(c, a, &r);
+    int status = resource_read(a, &r);
     if (status == STATUS_DONE)
-        status = describe(c, &r, cluster_names(c, a->words.items + 2, keys), keys, &result);
+        status = config_describe(c, r.type, r.name, cluster_names(c, a->words.items + 2, keys),
+                                 keys, &result);
     if (status != STATUS_DONE)
         return status;
-    if (keys > 0 && result->configs_count < keys)
+    if (keys > 0 && result.configs_count < keys)
         return say(STATUS_REFUSED, "there is no such setting");
     uint32_t hidden = keys > 0 || arg(a, "all") != NULL ? 0 : 1u << SOURCE_DEFAULT;
-    if (settings_print(c, result, ~hidden) == 0 && !c->json)
+    if (settings_print(c, &result, ~hidden) == 0 && !c->json)
         puts("All settings have their default values. --all shows them.");
     return STATUS_DONE;
 }
@@ -152,7 +158,7 @@ bool config_peek(struct cluster *c, int8_t type, struct slice name, struct slice
     struct describe_configs_resource resource = {type, name, &key, 1};
     struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
     struct describe_configs_response out;
-    bool told = cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out) == STATUS_DONE &&
+    bool told = ask_about(c, type, name, API_DESCRIBE_CONFIGS, &in, &out) == STATUS_DONE &&
                 out.results_count == 1 && out.results->error_code == ERR_NONE;
     *found = told && out.results->configs_count > 0 ? out.results->configs : NULL;
     return told;
@@ -169,34 +175,28 @@ void config_warn_of_unknown(struct cluster *c, const struct incremental_alter_co
             say(STATUS_DONE, "there is no setting " SLICE_FMT " to remove", SLICE_ARG(it->name));
 }
 
-static int alter(struct cluster *c, const struct args *a, const struct resource *r,
-                 struct incremental_alter_configs_config *configs, int32_t count)
+int config_alter(struct cluster *c, struct incremental_alter_configs_resource *r, bool dry)
 {
-    struct incremental_alter_configs_resource resource = {.resource_type = r->type,
-                                                          .resource_name = r->name,
-                                                          .configs = configs,
-                                                          .configs_count = count};
-    struct incremental_alter_configs_request in = {
-        .resources = &resource, .resources_count = 1, .validate_only = arg(a, "dry-run") != NULL};
+    struct incremental_alter_configs_request in = {r, 1, .validate_only = dry};
     struct incremental_alter_configs_response out;
-    config_warn_of_unknown(c, &resource);
-    int status = cluster_ask(c, r->channel, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
+    int status =
+        ask_about(c, r->resource_type, r->resource_name, API_INCREMENTAL_ALTER_CONFIGS, &in, &out);
     if (status == STATUS_DONE && out.responses_count == 1 && out.responses->error_code != ERR_NONE)
-        return say_refused(out.responses->error_code, out.responses->error_message, SLICE_FMT,
-                           SLICE_ARG(r->name));
-    if (status == STATUS_DONE && !c->json)
-        puts(in.validate_only ? "possible" : "changed");
+        return say_refused(out.responses->error_code, out.responses->error_message,
+                           "cannot change the settings of " SLICE_FMT, SLICE_ARG(r->resource_name));
     return status;
 }
 
-/* Reads words of the form KEY=VALUE, or keys alone. KEY= goes back to the default. */
-static int changes_read(struct cluster *c, const struct args *a, size_t from, bool unset,
-                        struct incremental_alter_configs_config **out)
+/* The words from `from` on are KEY=VALUE, or keys alone. KEY= goes back to the default. */
+static int change(struct cluster *c, const struct args *a, struct resource r, size_t from)
 {
-    *out = incremental_alter_configs_config_array(&c->arena, (int32_t)a->words.count);
+    bool unset = strcmp(a->command->verb, "unset") == 0, dry = arg(a, "dry-run") != NULL;
+    struct incremental_alter_configs_resource all = {
+        r.type, r.name,
+        .configs = incremental_alter_configs_config_array(&c->arena, (int32_t)a->words.count)};
     for (size_t i = from; i < a->words.count; i++) {
         const char *word = a->words.items[i], *equals = strchr(word, '=');
-        struct incremental_alter_configs_config *to = &(*out)[i - from];
+        struct incremental_alter_configs_config *to = &all.configs[all.configs_count++];
         if (unset ? equals != NULL : equals == NULL || equals == word)
             return say(STATUS_USAGE,
                        unset ? "\"%s\" is not the name of a setting"
@@ -207,24 +207,21 @@ static int changes_read(struct cluster *c, const struct args *a, size_t from, bo
         to->config_operation = back ? OPERATION_DELETE : OPERATION_SET;
         to->value = back ? SLICE_NULL : slice_from_text(equals + 1);
     }
-    return STATUS_DONE;
+    config_warn_of_unknown(c, &all);
+    int status = config_alter(c, &all, dry);
+    if (status == STATUS_DONE && !c->json)
+        puts(dry ? "possible" : "changed");
+    return status;
 }
 
 int run_config_change(struct cluster *c, const struct args *a)
 {
-    bool unset = strcmp(a->command->verb, "unset") == 0;
     struct resource r;
-    struct incremental_alter_configs_config *configs;
-    int status = changes_read(c, a, 2, unset, &configs);
-    if (status == STATUS_DONE)
-        status = resource_read(c, a, &r);
-    return status == STATUS_DONE ? alter(c, a, &r, configs, (int32_t)a->words.count - 2) : status;
+    int status = resource_read(a, &r);
+    return status == STATUS_DONE ? change(c, a, r, 2) : status;
 }
 
 int run_topic_set(struct cluster *c, const struct args *a)
 {
-    struct resource r = {.type = 2, .name = slice_from_text(a->words.items[0])};
-    struct incremental_alter_configs_config *configs;
-    int status = changes_read(c, a, 1, false, &configs);
-    return status == STATUS_DONE ? alter(c, a, &r, configs, (int32_t)a->words.count - 1) : status;
+    return change(c, a, (struct resource){2, slice_from_text(a->words.items[0])}, 1);
 }

@@ -1,5 +1,6 @@
 /* Sets and removes the settings that throttle moves, as kafka-reassign-partitions does. */
 #include "cli/admin/move.h"
+#include "cli/commands.h"
 #include "proto/base/ids.h"
 
 enum { OF_TOPIC = 2, OF_BROKER = 4 };
@@ -12,30 +13,21 @@ static const char *const RATES[] = {"leader.replication.throttled.rate",
 
 /* Changes the leaders' and the followers' setting. An empty value leaves its setting alone. */
 static int change(struct cluster *c, int8_t kind, struct slice name, int8_t operation,
-                  const struct slice values[2], struct channel *channel, bool dry)
+                  const struct slice values[2], bool dry)
 {
     struct incremental_alter_configs_config configs[2];
     struct incremental_alter_configs_resource resource = {
         .resource_type = kind, .resource_name = name, .configs = configs};
-    struct incremental_alter_configs_request in = {
-        .resources = &resource, .resources_count = 1, .validate_only = dry};
-    struct incremental_alter_configs_response out;
     for (int i = 0; i < 2; i++)
         if (operation == DELETE || values[i].size > 0)
             configs[resource.configs_count++] = (struct incremental_alter_configs_config){
                 .name = slice_from_text(kind == OF_TOPIC ? LISTS[i] : RATES[i]),
                 .config_operation = operation,
                 .value = operation == DELETE ? SLICE_NULL : values[i]};
-    int status = cluster_ask(c, channel, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
-    FOR_EACH (it, out.responses, status == STATUS_DONE ? out.responses_count : 0)
-        if (it->error_code != ERR_NONE)
-            return say_refused(it->error_code, it->error_message,
-                               "cannot change the throttle of %s " SLICE_FMT,
-                               kind == OF_TOPIC ? "topic" : "broker", SLICE_ARG(name));
-    return status;
+    return config_alter(c, &resource, dry);
 }
 
-/* Kafka wants a broker's settings to be sent to that broker. Brokers that are down are skipped. */
+/* Brokers that are down are skipped. */
 static int rates_change(struct cluster *c, int8_t operation, struct slice rate, bool dry)
 {
     const struct slice values[2] = {rate, rate};
@@ -43,14 +35,9 @@ static int rates_change(struct cluster *c, int8_t operation, struct slice rate, 
     struct describe_cluster_response up;
     describe_cluster_request_init(&in);
     int status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &in, &up);
-    for (int32_t i = 0; status == STATUS_DONE && i < up.brokers_count; i++) {
-        struct channel *channel;
-        int32_t id = up.brokers[i].broker_id;
-        status = cluster_connect(c, id, &channel);
-        if (status == STATUS_DONE)
-            status = change(c, OF_BROKER, arena_printf(&c->arena, "%d", id), operation, values,
-                            channel, dry);
-    }
+    for (int32_t i = 0; status == STATUS_DONE && i < up.brokers_count; i++)
+        status = change(c, OF_BROKER, arena_printf(&c->arena, "%d", up.brokers[i].broker_id),
+                        operation, values, dry);
     return status;
 }
 
@@ -75,7 +62,7 @@ static int topic_throttle(struct cluster *c, const struct plan *plan, size_t at,
                      ? say(STATUS_USAGE,
                            "topic " SLICE_FMT " has too many partitions for one throttled move",
                            SLICE_ARG(topic))
-                     : change(c, OF_TOPIC, topic, APPEND, values, NULL, dry);
+                     : change(c, OF_TOPIC, topic, APPEND, values, dry);
     buffer_deinit(&leaders);
     buffer_deinit(&followers);
     return status;
@@ -126,7 +113,7 @@ int throttle_remove(struct cluster *c)
         lasting = lasting || all;
         found = found || (listed && !all);
         if (listed && !all)
-            status = change(c, OF_TOPIC, topic->resource_name, DELETE, NULL, NULL, false);
+            status = change(c, OF_TOPIC, topic->resource_name, DELETE, NULL, false);
     }
     if (status == STATUS_DONE && found && !lasting)
         status = rates_change(c, DELETE, SLICE_NULL, false);

@@ -205,14 +205,9 @@ int run_queue_pause(struct cluster *c, const struct args *a)
     struct incremental_alter_configs_config config = queue_pause_change(pause);
     struct incremental_alter_configs_resource group = {
         RESOURCE_GROUP, slice_from_text(a->words.items[0]), &config, 1};
-    struct incremental_alter_configs_request in = {.resources = &group, .resources_count = 1};
-    struct incremental_alter_configs_response out;
     int status = queue_check(c, group.resource_name);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
-    if (status == STATUS_DONE && out.responses_count == 1 && out.responses->error_code != ERR_NONE)
-        return say_refused(out.responses->error_code, out.responses->error_message, "queue %s",
-                           a->words.items[0]);
+        status = config_alter(c, &group, false);
     if (status == STATUS_DONE && !c->json)
         puts(pause ? "paused" : "resumed");
     return status;

@@ -40,18 +40,11 @@ struct redrive {
 static int topic_find(struct redrive *r)
 {
     struct slice key = SLICE("errors.deadletterqueue.topic.name");
-    struct describe_configs_resource resource = {RESOURCE_GROUP, r->group, &key, 1};
-    struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
-    struct describe_configs_response out;
-    int status = cluster_ask(r->c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out);
+    struct describe_configs_result found;
+    int status = config_describe(r->c, RESOURCE_GROUP, r->group, &key, 1, &found);
     if (status != STATUS_DONE)
         return status;
-    FOR_EACH (result, out.results, out.results_count) {
-        if (result->error_code != ERR_NONE)
-            return say_refused(result->error_code, result->error_message, "group " SLICE_FMT,
-                               SLICE_ARG(r->group));
-        r->topic = result->configs_count == 1 ? result->configs->value : SLICE_NULL;
-    }
+    r->topic = found.configs_count == 1 ? found.configs->value : SLICE_NULL;
     return r->topic.size > 0
                ? STATUS_DONE
                : say(STATUS_REFUSED,

@@ -104,40 +104,7 @@ static const char *entities_read(const struct call *t, struct entities *e, bool 
     return NULL;
 }
 
-/* A broker answers for its own settings and loggers. */
-static int ask_about(struct call *t, enum resource resource, struct slice name, int16_t api_key,
-                     const void *in, void *out)
-{
-    struct channel *channel = NULL;
-    struct metadata_response m;
-    int64_t id;
-    if (is_of_a_broker(resource) && slice_to_number(name, 0, INT32_MAX, &id) &&
-        (cluster_metadata(&t->cluster, NULL, 0, &m) ||
-         cluster_connect(&t->cluster, (int32_t)id, &channel)))
-        return STATUS_UNREACHED;
-    return cluster_ask(&t->cluster, channel, api_key, INT16_MAX, in, out);
-}
-
 /* --- describe --- */
-
-int configs_ask(struct call *t, enum resource resource, struct slice name,
-                struct describe_configs_result *out)
-{
-    struct describe_configs_resource one = {
-        .resource_type = (int8_t)resource, .resource_name = name, .configuration_keys_count = -1};
-    struct describe_configs_request in = {
-        .resources = &one, .resources_count = 1, .include_synonyms = true};
-    struct describe_configs_response answer;
-    if (ask_about(t, resource, name, API_DESCRIBE_CONFIGS, &in, &answer))
-        return STATUS_REFUSED;
-    if (answer.results_count != 1)
-        return say(STATUS_REFUSED, "the broker has not answered for " SLICE_FMT, SLICE_ARG(name));
-    *out = answer.results[0];
-    sort_by_name(out->configs, out->configs_count, sizeof(*out->configs));
-    return out->error_code == ERR_NONE ? STATUS_DONE
-                                       : say_refused(out->error_code, out->error_message,
-                                                     "the settings of " SLICE_FMT, SLICE_ARG(name));
-}
 
 static struct slice or_null(struct slice value)
 {
@@ -169,7 +136,7 @@ static int resource_print(struct call *t, const struct entity_type *type, struct
     struct describe_configs_result found;
     bool all = call_has(t, "all");
     enum source source = name.size == 0 ? SOURCE_ALL_BROKERS : type->source;
-    if (configs_ask(t, type->resource, name, &found))
+    if (config_describe(&t->cluster, (int8_t)type->resource, name, NULL, 0, &found))
         return STATUS_REFUSED;
     if (name.size == 0)
         print("Default configs for %s in the cluster are:\n", type->plural);
@@ -294,8 +261,6 @@ static int resource_alter(struct call *t, const struct entity *e, const struct c
         .resource_name = e->is_default ? SLICE("") : e->name,
         .configs = incremental_alter_configs_config_array(&t->arena,
                                                           c->added.count + c->deleted.count + 1)};
-    struct incremental_alter_configs_request in = {.resources = &one, .resources_count = 1};
-    struct incremental_alter_configs_response out;
     FOR_EACH (it, c->deleted.items, c->deleted.count)
         one.configs[one.configs_count++] = (struct incremental_alter_configs_config){
             .name = it->key, .config_operation = OPERATION_DELETE};
@@ -303,13 +268,7 @@ static int resource_alter(struct call *t, const struct entity *e, const struct c
         one.configs[one.configs_count++] = (struct incremental_alter_configs_config){
             .name = it->key, .config_operation = OPERATION_SET, .value = it->value};
     config_warn_of_unknown(&t->cluster, &one);
-    if (ask_about(t, e->type->resource, e->name, API_INCREMENTAL_ALTER_CONFIGS, &in, &out))
-        return STATUS_REFUSED;
-    FOR_EACH (it, out.responses, out.responses_count)
-        if (it->error_code != ERR_NONE)
-            return say_refused(it->error_code, it->error_message, "%.*s " SLICE_FMT,
-                               SINGULAR(e->type), SLICE_ARG(e->name));
-    return STATUS_DONE;
+    return config_alter(&t->cluster, &one, false);
 }
 
 static int alter(struct call *t)

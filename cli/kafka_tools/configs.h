@@ -47,10 +47,6 @@ struct changes {
     struct pairs added, deleted;
 };
 
-/* Asks for all settings of a resource, sorted by name. An empty broker is the default of all. */
-int configs_ask(struct call *t, enum resource resource, struct slice name,
-                struct describe_configs_result *out) MUST_CHECK;
-
 /* Quotas, and the passwords of users. */
 int clients_describe(struct call *t, const struct entities *e) MUST_CHECK;
 int clients_alter(struct call *t, const struct entities *e, const struct changes *c) MUST_CHECK;

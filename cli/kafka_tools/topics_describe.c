@@ -1,4 +1,5 @@
 /* kafka-topics --describe. */
+#include "cli/commands.h"
 #include "cli/kafka_tools/configs.h"
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/topics.h"
@@ -146,7 +147,7 @@ int topics_describe(struct call *t)
         return STATUS_REFUSED;
     FOR_EACH (topic, m.topics, m.topics_count) {
         d.topic = topic;
-        if (configs_ask(t, RESOURCE_TOPIC, topic->name, &d.configs))
+        if (config_describe(&t->cluster, RESOURCE_TOPIC, topic->name, NULL, 0, &d.configs))
             return STATUS_REFUSED;
         if (heads)
             head_print(&d);

@@ -6,6 +6,7 @@
  */
 #include "cli/mirror/compare.h"
 
+#include "cli/commands.h"
 #include "proto/base/clock.h"
 
 #define BODY_BYTES_MAX (1 << 30)
@@ -17,19 +18,13 @@ static const char FORGOTTEN[] = "the source got this record after the promotion"
 
 int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *w)
 {
-    struct describe_configs_resource resource = {
-        .resource_type = 2, .resource_name = topic, .configuration_keys_count = -1};
-    struct describe_configs_request in = {.resources = &resource, .resources_count = 1};
-    struct describe_configs_response out;
+    struct describe_configs_result all;
     bool deletes = false;
     w->expired_ms = INT64_MIN;
-    int status = cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out);
-    if (status != STATUS_DONE || out.results_count != 1)
+    int status = config_describe(c, 2, topic, NULL, 0, &all);
+    if (status != STATUS_DONE)
         return status;
-    if (out.results->error_code != ERR_NONE)
-        return say_refused(out.results->error_code, SLICE_NULL, "the settings of topic " SLICE_FMT,
-                           SLICE_ARG(topic));
-    FOR_EACH (it, out.results->configs, out.results->configs_count) {
+    FOR_EACH (it, all.configs, all.configs_count) {
         const char *value =
             (const char *)arena_printf(&c->arena, SLICE_FMT, SLICE_ARG(it->value)).data;
         int64_t number = strtoll(value, NULL, 10);
