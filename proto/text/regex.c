@@ -125,9 +125,10 @@ bool regex_matches(const struct regex *re, struct slice text)
         return backtrack(re, text, 0, WHOLE, NULL);
     int rc = pcre2_dfa_match(re->code, text.data, text.size, 0, WHOLE, re->match, re->context,
                              re->workspace, re->workspace_count);
-    /* That matcher knows no back references. */
-    return rc < PCRE2_ERROR_NOMATCH && re->kind == REGEX_NAMES ? backtrack(re, text, 0, WHOLE, NULL)
-                                                               : rc >= 0;
+    if (rc < PCRE2_ERROR_NOMATCH && re->kind == REGEX_NAMES) /* such as a back reference */
+        return backtrack(re, text, 0, WHOLE, NULL);
+    /* This matcher also succeeds if one alternative matches a part, and another reaches the end. */
+    return rc >= 0 && pcre2_get_ovector_pointer(re->match)[1] == text.size;
 }
 
 uint32_t regex_groups(const struct regex *re)

@@ -36,6 +36,8 @@ static void the_whole_name_must_match(void **state)
         {"^foo.*$", "foo", true},
         {"a|ab", "ab", true},
         {"ab|a", "a", true},
+        {"a|abc", "ab", false},
+        {"orders(-dlq)?", "orders-d", false},
         {"foo-[0-9]+", "foo-12", true},
         {"foo-[0-9]+", "foo-", false},
         {"(?i)FOO", "foo", true},
