@@ -13,7 +13,7 @@
 
 static struct {
     atomic_int left; /* operations before the crash */
-    bool counts;
+    atomic_bool counts;
 } end;
 
 static bool ended(void)
