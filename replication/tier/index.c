@@ -9,6 +9,7 @@
 #include "proto/wire.h"
 
 #define EPOCH_SIZE    12
+#define HEAD_SIZE     18 /* up to its epochs */
 #define KEY_FIELDS    9
 #define COMPACTED_BIT 0x40
 #define COMPACTED_END ".compacted.log"
@@ -178,10 +179,20 @@ struct tier_entry tier_page_encode(struct slice entries, struct buffer *page)
     return all;
 }
 
+/* Readers go down level by level, and keep one page for each. */
+static bool levels_are_below(struct slice entries, int level)
+{
+    for (int i = 0; i < tier_entries_count(entries); i++)
+        if ((uint8_t)tier_entry_at(entries, i).level >= level)
+            return false;
+    return true;
+}
+
 bool tier_entry_matches(const struct tier_entry *entry, struct slice bytes)
 {
     return bytes.size > 0 && bytes.size == (size_t)entry->index_size &&
-           bytes.data[0] == TIER_FORMAT && crc32c(0, bytes.data, bytes.size) == entry->crc;
+           bytes.data[0] == TIER_FORMAT && crc32c(0, bytes.data, bytes.size) == entry->crc &&
+           (entry->level == 0 || levels_are_below(tier_page_entries(bytes), entry->level));
 }
 
 struct slice tier_page_entries(struct slice page)
@@ -207,6 +218,16 @@ static int32_t epoch_of(struct slice epochs, size_t i)
 static int64_t start_of(struct slice epochs, size_t i)
 {
     return (int64_t)wire_load(epochs.data + i * EPOCH_SIZE + 4, 8);
+}
+
+bool tier_index_is_valid(struct slice bytes)
+{
+    (void)tier_compaction_decode(&bytes);
+    if (bytes.size < HEAD_SIZE || bytes.data[0] != TIER_FORMAT)
+        return false;
+    size_t at = HEAD_SIZE + (size_t)bytes.data[HEAD_SIZE - 1] * EPOCH_SIZE;
+    return at <= bytes.size &&
+           levels_are_below(slice_of(bytes.data + at, bytes.size - at), TIER_LEVELS);
 }
 
 struct tier_index tier_index_decode(struct slice bytes, int64_t start_offset)

@@ -87,6 +87,8 @@ struct tier_index {
     struct tier_compaction compaction;
 };
 
+/* A head from the store must pass this before it is decoded. */
+bool tier_index_is_valid(struct slice bytes);
 /* The slices point into `bytes`. */
 struct tier_index tier_index_decode(struct slice bytes, int64_t start_offset);
 void tier_index_encode(const struct tier_index *index, struct buffer *out);

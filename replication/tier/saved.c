@@ -149,7 +149,10 @@ int saved_take(struct job *job)
     call.size = saved.index_size;
     err = job_call(job->hands, STORE_GET, &call, job->outcome);
     struct slice bytes = buffer_slice(&call.bytes);
-    if (err == 0 && (bytes.size < HEADER_SIZE || !tier_entry_matches(&saved, bytes))) {
+    saved.level = 0; /* it has the key of a page, but other content */
+    if (err == 0 &&
+        (bytes.size < HEADER_SIZE || !tier_entry_matches(&saved, bytes) ||
+         !tier_index_is_valid(slice_of(bytes.data + HEADER_SIZE, bytes.size - HEADER_SIZE)))) {
         snprintf(job->outcome->reason, STORE_REASON_SIZE, "a saved head is damaged: %.200s",
                  call.key);
         err = -EBADMSG;
