@@ -19,15 +19,16 @@
 #define Q3_RESTORE(text)       (sizeof("" text) > 1)
 #define Q4_MIRROR(text)        (sizeof("" text) > 1)
 
+#define OF_TABLE_STATE       STATE
+#define OF_TABLE_WITH(table) _Static_assert(TABLE_##table < TABLES_COUNT, "");
+#define OF_SUBSYSTEM_STATE   STATE
+#define OF_SUBSYSTEM_NO_STATE
+
 #define TABLE(name, sql, put, load, digest, grows, deleted, restored, state) OF_TABLE_##state
 #define LIST(name, sql, grows, deleted, restored, state)                     OF_TABLE_##state
-#define OF_TABLE_STATE                                                       STATE
-#define OF_TABLE_WITH(table)                                                 _Static_assert(TABLE_##table < TABLES_COUNT, "");
 #include "coord/image/tables.def"
 
 #define SUBSYSTEM(name, hooks, type, state) OF_SUBSYSTEM_##state
-#define OF_SUBSYSTEM_STATE                  STATE
-#define OF_SUBSYSTEM_NO_STATE
 #include "broker/subsystems.def"
 
 /* What every node stores. */

@@ -23,8 +23,9 @@ static const char LOGS[] =
 /* For FROM_STORE() in tables.def. The table `ends` has a row for each partition. ?1 is the node. */
 #define ENDS(column, table, topic)                                                                 \
     "(SELECT " column " FROM ends e WHERE " topic " AND e.partition=" table ".partition)"
-#define LOG_START(table)   "coalesce(" ENDS("log_start", table, "e.topic_id=" table ".topic_id") ",0)"
-#define LOG_END(table)     "coalesce(" ENDS("log_end", table, "e.topic_id=" table ".topic_id") ",0)"
+#define LOG_START(table) "coalesce(" ENDS("log_start", table, "e.topic_id=" table ".topic_id") ",0)"
+#define LOG_END(table)   "coalesce(" ENDS("log_end", table, "e.topic_id=" table ".topic_id") ",0)"
+
 #define END_BY_NAME(table) ENDS("log_end", table, "e.name=topic")
 #define LOWER_TO_LOG_END(table)                                                                    \
     "UPDATE " table " SET leader_epoch=-1, committed_offset=" END_BY_NAME(                         \

@@ -1,4 +1,4 @@
-/* What each kind of topic allows. A topic's settings and a client's rights are checked elsewhere. */
+/* What each kind of topic allows. Settings and ACLs are checked elsewhere. */
 #pragma once
 
 #include "coord/image/topic_name.h"

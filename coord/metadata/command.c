@@ -74,8 +74,8 @@ static void *codec_array(const struct codec *k, void *items, int32_t *count, str
     return items;
 }
 
-/* Codes an array. The loop's body codes one item, which has at least `size_min` bytes. These are two
- * statements. */
+/* Codes an array. The loop's body codes one item, which has at least `size_min` bytes. It expands
+ * to two statements. */
 #define CODEC_FOR_EACH(k, item, items, count, size_min)                                            \
     (items) = codec_array(k, items, &(count), (struct wire_item){size_min, sizeof(*(items))});     \
     FOR_EACH (item, items, count)

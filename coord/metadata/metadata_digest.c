@@ -159,7 +159,8 @@ static void digest_place(struct wire_writer *w, const struct metadata *m, int pl
 {
     const struct image *img = m->img;
 #define TABLE(name, sql, put, load, digest, ...) digest
-#define LIST(name, ...)                          DIGEST(PLACE_OF_LISTS, digest_list(w, img, TABLE_##name))
+
+#define LIST(name, ...) DIGEST(PLACE_OF_LISTS, digest_list(w, img, TABLE_##name))
 #define DIGEST(at, code)                                                                           \
     if (place == (at))                                                                             \
         code;
