@@ -87,7 +87,8 @@ static const struct option PRODUCE[] = {
 static const struct option CONSUME[] = {
     {'o', "offset", "WHERE",
      "beginning (the default), end, OFFSET, -COUNT (before the end),\n"
-     "@TIME or @TIME:TIME, as in @2026-02-14:1h and @-1h:end; repeatable"},
+     "@TIME or @TIME:TIME, as in @2026-02-14:1h and @-1h:end;\n"
+     "repeatable"},
     {'e', "exit", NULL, "stop at the end of the partitions"},
     {'c', "count", "COUNT", "stop after COUNT records"},
     {0, "timeout", "MS", "stop when no record arrives for this time"},

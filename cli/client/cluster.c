@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 
 #define REQUEST_TIMEOUT_MS 30000
 #define COORDINATOR_MS     20000
@@ -344,11 +345,7 @@ void sort_by_name(void *items, int32_t count, size_t size)
         qsort(items, (size_t)count, size, name_compare);
 }
 
-static int topic_compare(const void *a, const void *b)
-{
-    const struct metadata_topic_result *one = a, *other = b;
-    return slice_compare(one->name, other->name);
-}
+ORDER_BY(topic_compare, struct metadata_topic_result, name)
 
 void topics_sort(struct metadata_response *m)
 {
