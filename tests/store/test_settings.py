@@ -117,7 +117,7 @@ def test_keys_come_from_the_environment_before_the_profile(start, tmp_path):
 def test_keys_and_region_come_from_the_named_profile(start, tmp_path):
     (tmp_path / "keys").write_text(
         f"[default]\naws_access_key_id = a\n\n[ours]\r\n# ours\r\naws_access_key_id = {KEY_ID}\r\n"
-        f"aws_secret_access_key={SECRET}\n[later]\naws_secret_access_key = b\n")
+        f"aws_secret_access_key={SECRET}\n[later]\naws_secret_access_key = b\n", encoding="utf-16")
     (tmp_path / "config").write_text(f"[default]\nregion = x\n[profile ours]\nregion = {REGION}\n")
     works(start({"AWS_PROFILE": "ours", "AWS_SHARED_CREDENTIALS_FILE": tmp_path / "keys",
                  "AWS_CONFIG_FILE": tmp_path / "config"}, remote_storage_region=None, **NO_KEYS))
@@ -187,7 +187,7 @@ def test_a_role_gives_keys_and_new_ones_when_they_expire(start, server, tmp_path
                 assert proxy.hits == 0
             else:
                 assert issuer.number == 1
-            token.write_text("identity-token-2")
+            token.write_text("identity-token-2", encoding="utf-8-sig")
             issuer.identity = "identity-token-2"
             issuer.valid.clear()
             works(node, "later")
