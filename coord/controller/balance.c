@@ -444,13 +444,33 @@ static bool lead_instead(struct balance *b, struct load *from, struct load *to)
 
 /* Moves one preferred leadership from a broker with many to a broker with fewer that has a replica
  * of the same partition. */
+static bool lead_away(struct balance *b, struct load *from)
+{
+    FOR_EACH (to, b->loads.items, b->loads.count)
+        if (to->active && from->leaders - to->leaders > 1 && lead_instead(b, from, to))
+            return true;
+    return false;
+}
+
+/* If no two such brokers share a partition, one in between takes a leadership and gives one. */
 static bool lead_one(struct balance *b)
 {
+    int64_t fewest = INT64_MAX;
     FOR_EACH (from, b->loads.items, b->loads.count) {
-        FOR_EACH (to, b->loads.items, b->loads.count) {
-            if (from->active && to->active && from->leaders - to->leaders > 1 &&
-                lead_instead(b, from, to))
+        if (from->active && lead_away(b, from))
+            return true;
+        fewest = from->active && from->leaders < fewest ? from->leaders : fewest;
+    }
+    FOR_EACH (from, b->loads.items, b->loads.count) {
+        FOR_EACH (via, b->loads.items, b->loads.count) {
+            if (!from->active || !via->active || from->leaders - via->leaders != 1 ||
+                via->leaders == fewest || !lead_instead(b, from, via))
+                continue;
+            if (lead_away(b, via))
                 return true;
+            b->out->list.count--;
+            from->leaders++;
+            via->leaders--;
         }
     }
     return false;

@@ -92,6 +92,26 @@ static void from_three_to_six(void **unused)
     kit_deinit(&k);
 }
 
+static void leaderships_become_even_between_brokers_that_share_no_partition(void **unused)
+{
+    (void)unused;
+    static const int32_t REPLICAS[][2] = {{1, 2}, {1, 4}, {2, 3}, {4, 3}};
+    struct kit k;
+    kit_init(&k);
+    kit_brokers(&k, 4);
+    assert_int_equal(kit_topic(&k, "a", 4, 2), ERR_NONE);
+    for (int32_t i = 0; i < 4; i++)
+        assign(&k, &(struct balance_move){.topic = SLICE("a"),
+                                          .partition = i,
+                                          .replicas = {REPLICAS[i][0], REPLICAS[i][1]},
+                                          .replicas_count = 2});
+    finish_moves(&k);
+    run(&k);
+    for (int32_t id = 1; id <= 4; id++)
+        assert_int_equal(replicas_at(kit_image(&k), id, true), 1);
+    kit_deinit(&k);
+}
+
 static int64_t bytes_at(struct kit *k, const struct balance_sizes *sizes, int32_t node_id)
 {
     int64_t bytes = 0;
@@ -543,6 +563,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_broker_gets_its_share_of_replicas_and_leaderships),
         cmocka_unit_test(from_three_to_six),
+        cmocka_unit_test(leaderships_become_even_between_brokers_that_share_no_partition),
         cmocka_unit_test(two_replicas_do_not_meet_on_a_rack),
         cmocka_unit_test(bytes_become_even_too),
         cmocka_unit_test(balancing_ends_while_partitions_grow),
