@@ -84,7 +84,9 @@ def test_each_mistake_gets_one_message_and_changes_nothing(here, source):
                 ("good", ["--replicas", "4"], "replication factor of 4"),
                 ("good", ["--rate", "fast"], "a number above 0"),
                 ("../good", [], "name")):
-            said = here.mirror("create", name, "--topics", "wrong", *words, status=1)
+            given = {"--source": here.source.address, "--topics": "wrong",
+                     **dict(zip(words[::2], words[1::2]))}
+            said = here.run("mirror", "create", name, *sum(given.items(), ()), status=1)
             assert cause in said and said.count("\n") == 1, said
     assert "wrong-twice exists here" in here.mirror("check", "good", status=1)
     assert "Topics: 1, with 1 partitions" in here.mirror("check", "good", "--topics", "wrong")
