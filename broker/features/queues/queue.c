@@ -1,4 +1,5 @@
 /* The life of a queue: its claim, its updates, its timer, and those who wait for it. */
+#include "broker/features/queues/folder_work.h"
 #include "broker/features/queues/queue_internal.h"
 #include "broker/features/queues/state/queue_states.h"
 #include "proto/base/clock.h"
@@ -309,7 +310,8 @@ static void serve(struct queue *q) ON(NET)
     }
     mutex_unlock(&q->lock);
     if (work)
-        work_queue_run(q->queues->parts.net->offload, queue_work, queue_ref(q));
+        work_queue_run(folder_work(&q->queues->parts, q->row.topic_id, q->row.partition),
+                       queue_work, queue_ref(q));
 }
 
 static void on_message(struct inbox_message *message)

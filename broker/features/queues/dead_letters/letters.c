@@ -5,6 +5,7 @@
 
 #include "broker/features/queues/dead_letters/letters_batch.h"
 #include "broker/features/queues/dead_letters/letters_target.h"
+#include "broker/features/queues/folder_work.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -295,7 +296,7 @@ static void batch_begin(struct letters *l, const struct letters_target *t)
     }
     letters_work(l);
     l->office->builds++;
-    work_queue_run(parts->net->offload, build, l);
+    work_queue_run(folder_work(parts, l->source.topic_id, l->source.partition), build, l);
 }
 
 static void letters_send(struct letters *l, const struct letters_target *t) ON(NET)

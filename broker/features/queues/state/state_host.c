@@ -1,6 +1,7 @@
 /* See state_host.h. */
 #include "broker/features/queues/state/state_host.h"
 
+#include "broker/features/queues/folder_work.h"
 #include "broker/features/queues/state/state_topic.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_rules.h"
@@ -163,7 +164,7 @@ static struct hosted *hosted_find(struct state_host *host, const struct image_to
                          .loading = true,
                          .began_ms = clock_monotonic_ms()};
     state_partition_init(&h->state_partition, TAIL_BYTES);
-    work_queue_run(host->parts->net->offload, load, h);
+    work_queue_run(folder_work(host->parts, t->id, index), load, h);
     return h;
 }
 
