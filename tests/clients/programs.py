@@ -1,6 +1,4 @@
 """Client programs of other languages: each runs all its scenarios and prints a line about each."""
-import os
-import re
 import shutil
 import subprocess
 
@@ -21,19 +19,13 @@ def need(*tools):
             pytest.skip(f"this machine has no {tool}", allow_module_level=True)
 
 
-def need_go():
-    need("go")
-    wanted = re.search(r"(?m)^go ([\d.]+)", (HERE / "go" / "go.mod").read_text())[1]
-    found = subprocess.run(["go", "env", "GOVERSION"], capture_output=True, text=True, check=True,
-                           env={**os.environ, "GOTOOLCHAIN": "local"}).stdout.strip()
-    numbers = re.findall(r"\d+", found)
-    if [int(n) for n in numbers] < [int(n) for n in wanted.split(".")]:
-        pytest.skip(f"this machine has {found}, go {wanted} is needed", allow_module_level=True)
-
-
 def prepare(name):
     """Builds the program in the folder `name`, and returns its output folder."""
-    subprocess.run([str(HERE / "prepare"), str(build_dir()), name], check=True)
+    done = subprocess.run([HERE / "prepare", build_dir(), name], capture_output=True, text=True,
+                          check=False)
+    if done.returncode == 77:
+        pytest.skip(done.stderr.strip())
+    assert done.returncode == 0, done.stderr
     return build_dir() / f"clients-{name.replace('/', '-')}"
 
 

@@ -63,14 +63,12 @@ def lines_of(logins, tmp_path_factory):
             modules = programs.prepare("node") / "node_modules"
             return programs.lines_of(["node", programs.HERE / "node" / "logins.js", file],
                                      env={**os.environ, "NODE_PATH": str(modules)})
-        programs.need_go()
         return programs.lines_of([programs.prepare("go/logins") / "program", file, client])
     return run
 
 
 @pytest.mark.parametrize("name", NAMES)
-@pytest.mark.parametrize("client", ["java", "kafkajs", *(
-    pytest.param(client, marks=pytest.mark.long) for client in ("franz", "sarama"))])
+@pytest.mark.parametrize("client", ["java", "kafkajs", "franz", "sarama"])
 def test_a_program_logs_in(lines_of, client, name):
     programs.expect_pass(lines_of(client), f"{client}-{name}")
 

@@ -3,9 +3,6 @@ import pytest
 
 import programs
 
-programs.need("cargo", "cc")
-pytestmark = pytest.mark.long
-
 SCENARIOS = [
     *programs.RECORDS,
     "offsets_by_time",

@@ -3,9 +3,6 @@ import pytest
 
 import programs
 
-programs.need_go()
-pytestmark = pytest.mark.long
-
 SCENARIOS = [
     *programs.RECORDS,
     *programs.ACKS,

@@ -32,7 +32,8 @@ def compiled(path):
     done = out / "done"
     if not done.exists() or done.stat().st_mtime < max(s.stat().st_mtime for s in SOURCES):
         shutil.rmtree(out, ignore_errors=True)
-        subprocess.run(["javac", "-d", str(out), "-cp", path, *SOURCES], check=True)
+        subprocess.run(["javac", "-Xlint:all,-path,-classfile", "-Werror", "-d", str(out),
+                        "-cp", path, *SOURCES], check=True)
         done.touch()
     return out
 

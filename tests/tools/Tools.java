@@ -23,6 +23,7 @@ import org.apache.kafka.common.utils.internals.Exit;
  */
 public class Tools {
     /** Thrown in place of a process exit. Some tools catch it, print it, and exit again. */
+    @SuppressWarnings("serial")
     static class Ended extends Error {
         Ended() {
             super(null, null, false, false);
