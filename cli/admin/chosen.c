@@ -11,6 +11,8 @@ int numbers_read(struct cluster *c, const char *text, const char *what, int32_t 
     int status = STATUS_DONE;
     *out = arena_need(&c->arena, sizeof(**out) * (strlen(text) + 1));
     *count = 0;
+    if (text[0] == ',' || strstr(text, ",,") != NULL) /* as from a script's empty variable */
+        return say(STATUS_USAGE, "a %s is missing in \"%s\"", what, text);
     struct slice rest = slice_from_text(text), entry;
     while (status == STATUS_DONE && names_next(&rest, &entry)) {
         struct slice word = arena_printf(&c->arena, SLICE_FMT, SLICE_ARG(entry));
