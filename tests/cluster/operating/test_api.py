@@ -436,9 +436,7 @@ def test_demoted_brokers_stay_ready_while_no_other_is_better(make_cluster):
     until(lambda: all(b["demoted"] for api in apis for b in api.all("brokers")))
     until(lambda: all(probe(api, "/readyz") == 200 for api in apis), what="three ready brokers")
     cluster.stop(3)
-    with open(cluster.dir / "node-3" / "server.properties", "a", encoding="utf-8") as file:
-        print("log.dir.reserve.bytes=0", file=file)
-    cluster.start(3)
+    cluster.start(3, env={"KAFKA_LOG_DIR_RESERVE_BYTES": "0"})
     until(lambda: [probe(api, "/readyz") for api in apis] == [503, 503, 200])
 
 
