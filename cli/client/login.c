@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "broker/core/access/sasl/jaas_file.h"
+#include "broker/core/net/tls_revoked.h"
 #include "cli/output/say.h"
 #include "proto/base/rng.h"
 #include "proto/client/sasl_client.h"
@@ -26,6 +27,8 @@ static int tls_read(struct login_rules *r, struct settings *s)
         buffer_clear(&why);
         settings_put(s, wrong, "");
     }
+    if (wrong == NULL && setting(s, "ssl.crl.location") != NULL)
+        tls_revoked_require_list(r->tls);
     return settings_say(wrong != NULL ? -EINVAL : 0, &why);
 }
 

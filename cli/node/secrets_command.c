@@ -73,6 +73,9 @@ static bool entry_read(struct secrets *s, char *entry)
         vec_push(&s->nodes, node);
     }
     struct address a;
+    char *colon = strchr(entry, ':');
+    if (colon != NULL && colon[1] == '\0')
+        *colon = '\0';
     return s->nodes.count > 0 &&
            address_parse(slice_from_text(at != NULL ? at + 1 : entry), 0, &a) &&
            certificate_add_host(&s->nodes.items[s->nodes.count - 1].hosts, a.host);

@@ -24,7 +24,8 @@ static bool next(struct slice *rest, bool pattern, struct slice *entry)
     bool in_class = false;
     for (int depth = 0; end < s.size; end++) {
         uint8_t c = s.data[end];
-        if (is_separator(c) && (!pattern || (depth <= 0 && !in_class)))
+        bool repeated = end + 1 < s.size && memchr("?*+{", s.data[end + 1], 4) != NULL;
+        if (is_separator(c) && (!pattern || (depth <= 0 && !in_class && !repeated)))
             break;
         end += pattern && c == '\\' && end + 1 < s.size;
         in_class = in_class ? c != ']' : c == '[';

@@ -53,13 +53,13 @@ class Authority:
         both.write_text(both.read_text() + both.with_suffix(".key").read_text())
         return both
 
-    def revoke(self, *certificates):
-        """Returns a file with all that this authority has revoked. The list is outdated."""
+    def revoke(self, *certificates, current=False):
+        """Returns a file with all that this authority has revoked, by default outdated."""
         for certificate in certificates:
             self._ca("-revoke", certificate)
         made = self.folder / f"{self.name}.crl"
-        self._ca("-gencrl", "-crl_lastupdate", "200101000000Z", "-crl_nextupdate", "200102000000Z",
-                 "-out", made)
+        self._ca("-gencrl", "-crl_lastupdate", "200101000000Z", "-crl_nextupdate",
+                 "491231000000Z" if current else "200102000000Z", "-out", made)
         return made
 
 

@@ -111,6 +111,14 @@ static const char *look_up(const void *settings, const char *key)
     return setting(settings, key);
 }
 
+/* A line that has lost its end goes on with the next setting, which may be a password. */
+static int word_refuse(const char *key, const char *value, const char *problem, struct buffer *why)
+{
+    int size = (int)strcspn(value, "=\r\n");
+    buffer_printf(why, "%s=%.*s is not %s", key, size, value, problem);
+    return -EINVAL;
+}
+
 int settings_finish(struct settings *s, bool (*is_used)(const char *key), struct buffer *why)
 {
     FOR_EACH (it, s->all.list.items, s->all.list.count) {
@@ -133,8 +141,7 @@ int settings_finish(struct settings *s, bool (*is_used)(const char *key), struct
     const char *protocol = setting(s, "security.protocol");
     if (protocol == NULL || setting_is(s, "security.protocol", PROTOCOLS))
         return 0;
-    buffer_printf(why, "security.protocol=%s is not known. Use one of: " PROTOCOLS, protocol);
-    return -EINVAL;
+    return word_refuse("security.protocol", protocol, "known. Use one of: " PROTOCOLS, why);
 }
 
 /* --- TLS --- */
@@ -183,8 +190,7 @@ int settings_mechanism(const struct settings *s, const char **out, struct buffer
     *out = !settings_want_sasl(s) ? NULL : given != NULL ? given : "SCRAM-SHA-512";
     if (*out == NULL || names_have(SLICE(MECHANISMS), slice_from_text(*out)))
         return 0;
-    buffer_printf(why, "sasl.mechanism=%s is not supported. Use one of: " MECHANISMS, *out);
-    return -EINVAL;
+    return word_refuse("sasl.mechanism", *out, "supported. Use one of: " MECHANISMS, why);
 }
 
 /* Finds name=value in a JAAS line that Java would refuse. Returns whether it is there. */

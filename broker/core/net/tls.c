@@ -378,7 +378,8 @@ const char *tls_new_for_client(struct tls_client client, struct tls **out, struc
         return NULL;
     const char *key = t->key_file_failed ? KEY_FILE : config_name(t->fault.key);
     const char *path = strstr(key, ".location") != NULL ? client.find(client.settings, key) : NULL;
-    if (path != NULL)
+    /* By mistake, a path may hold the key itself, or the next setting with a password. */
+    if (path != NULL && strpbrk(path, "=\n") == NULL && strstr(path, "-----") == NULL)
         buffer_printf(why, "%s=%s: %s", key, path, t->fault.reason);
     else
         buffer_printf(why, "%s: %s. It takes %s", key, t->fault.reason, t->fault.right);

@@ -5,6 +5,8 @@
  * OpenSSL's own check also refuses all certificates of an authority whose list is missing or
  * outdated. One download that fails would then stop the whole cluster.
  */
+#include "broker/core/net/tls_revoked.h"
+
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
@@ -102,4 +104,11 @@ const char *tls_revoked_read(X509_STORE *trusted, const char *path)
     buffer_deinit(&bytes);
     X509_STORE_set_check_revocation(trusted, chain_check);
     return error;
+}
+
+void tls_revoked_require_list(struct tls *t)
+{
+    X509_STORE *trusted = SSL_CTX_get_cert_store(t->context);
+    X509_STORE_set_check_revocation(trusted, NULL);
+    X509_STORE_set_flags(trusted, X509_V_FLAG_CRL_CHECK);
 }

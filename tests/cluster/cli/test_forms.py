@@ -69,7 +69,7 @@ USES = {
     "--set": (LIST, "range,uniform", "config --set group.consumer.assignors=%", "=range,uniform\n"),
     "a variable": (LIST, "1@127.0.0.1:1,2@127.0.0.1:2", "KAFKA_CONTROLLER_QUORUM_VOTERS=% config",
                    ":1,2@127.0.0.1:2\n"),
-    "secrets ID@HOST[,HOST...]": (LIST, "1@one,2@two", "secrets <dir>/secrets %", "node-2"),
+    "secrets ID@HOST[,HOST...]": (LIST, "1@one:,2@two", "secrets <dir>/secrets %", "node-2"),
     "consume --partition": (LIST, "1,0", "consume own -e -p %", "^first\n$"),
     "events --kind": (LIST, "leader,topic", "events -t own -k %", "own"),
     "group reset --topic": (LIST, "0,2", "group reset g --to end --dry-run -t own:%", "own +2"),
@@ -119,7 +119,8 @@ USES = {
         LIST, "0,2", f"{GROUPS} --reset-offsets --dry-run --to-latest --topic orders:%",
         "orders +0 +1 *\n.*orders +2"),
     **{f"kafka-consumer-groups --{name}": (
-        LIST, sample, f"kafka-consumer-groups --bootstrap-server <there> --list --{name} %", "audit")
+        LIST, sample, f"kafka-consumer-groups --bootstrap-server <there> --list --{name} %",
+        "audit")
        for name, sample in (("state", "stable,empty"), ("type", "consumer,classic"))},
     **{f"kafka-get-offsets --{name}": (LIST, sample, f"kafka-get-offsets {more} --{name} %",
                                        "^own:0:1\nown:2:0\n$")
@@ -192,7 +193,9 @@ class World:
     def __init__(self, make, folder):
         self.dir, authority = folder, Authority(folder)
         authority.sign("client")
-        authority.revoke(authority.sign("server", hosts="IP:127.0.0.1"))
+        self.outdated_list = authority.revoke().read_bytes()
+        self.current_list = authority.revoke(current=True).read_bytes()
+        authority.revoke(authority.sign("server", hosts="IP:127.0.0.1"), current=True)
         subprocess.run(["openssl", "rehash", folder], capture_output=True, check=False)
         there = make(0, sasl_enabled_mechanisms="PLAIN", ssl_truststore_location=authority.file,
                      ssl_keystore_location=folder / "server.pem")
@@ -295,7 +298,8 @@ def test_a_mistake_is_named_with_its_line(world, name, text):
 
 
 @pytest.mark.parametrize("pattern, count", [
-    ("a,b", 1), (r"a\,b, audit", 2), ("a[,]b,bil{1,2}ing", 2), ("(a,b|audit), billing", 3)])
+    ("a,b", 1), (r"a\,b, audit", 2), ("a[,]b,bil{1,2}ing", 2), ("(a,b|audit), billing", 3),
+    ("a,?b", 1)])
 def test_a_comma_can_be_a_part_of_a_pattern(world, pattern, count):
     assert f"Groups: {count}," in world.must(f"{CHECK} --topics spare --groups '{pattern}'")
 
@@ -329,6 +333,7 @@ SETTINGS = {
     "ssl.cipher.suites=ECDHE+AESGCM:!aNULL\nssl.enabled.protocols=TLSv1.2,TLSv1.1": None,
     f'sasl.username=\nsasl.password=\nsasl.jaas.config={JAAS} username="ann" password="pä "': None,
     "schema.registry.password=${file:<dir>/missing:key}": None,
+    "ssl.ca.location=\nenable.ssl.certificate.verification=0": None,
     "ssl.ca.location=": "not trusted|failed in TLS",
     "ssl.crl.location=<dir>/authority.crl": "revoked",
     "ssl.key.location=<dir>/missing": "ssl.key.location=.*missing: No such file",
@@ -348,6 +353,24 @@ def test_a_clients_file_means_the_same_to_commands_and_mirrors(world, lines):
         status, text = world.run(command, file)
         assert (status == 0) == (SETTINGS[lines] is None), (command, text)
         assert re.search(SETTINGS[lines] or "", text), (command, text)
+
+
+@pytest.mark.parametrize("line", [
+    "security.protocol=SASL_SSL\\nsasl.password=hidden", "sasl.mechanism=PLAINsasl.password=hidden",
+    "ssl.key.location=<dir>/client.key ssl.key.password=hidden",
+    "ssl.key.location=-----BEGIN PRIVATE KEY----- hidden", "security.protocol="])
+def test_a_mirror_names_a_wrong_setting_without_a_secret(world, line):
+    (world.dir / "wrong.properties").write_text(world.fill(f"{LOGIN}{line}\n"))
+    status, text = world.run("mirror check wrong --source <there> --topics spare")
+    assert status != 0 and line.split("=")[0] in text and "hidden" not in text, text
+
+
+def test_a_command_needs_a_current_revocation_list_of_the_brokers_authority(world, tmp_path):
+    command = f"{TLS} -X ssl.crl.location=%"
+    assert world.with_file(command, world.current_list)[0] == 0
+    for wrong in world.outdated_list, Authority(tmp_path, "other").revoke().read_bytes():
+        status, text = world.with_file(command, wrong)
+        assert status != 0 and "CRL" in text, text
 
 
 @pytest.mark.parametrize("line", ["ssl.cipher.suites=TLS_NEW", "ssl.enabled.protocols=TLSv1.1"])

@@ -50,6 +50,11 @@ static bool take(struct source_login *l, const char *addresses, struct buffer *w
 {
     if (settings_finish(&l->file, setting_is_for_login, why) < 0)
         return false;
+    const char *protocol = setting_or_empty(&l->file, "security.protocol");
+    if (protocol != NULL && *protocol == '\0') {
+        buffer_printf(why, "security.protocol is empty");
+        return false;
+    }
     for (struct slice rest = slice_from_text(addresses), address; address_next(&rest, &address);) {
         const char *refusal = address_refusal(&l->file, address);
         if (refusal == NULL)
