@@ -1,6 +1,7 @@
 /* Decides which brokers get which partitions. */
 #include "cli/admin/move.h"
 #include "proto/base/ids.h"
+#include "proto/text/names.h"
 #include "proto/text/text_file.h"
 
 static void targets_new(struct cluster *c, struct plan *plan)
@@ -81,6 +82,13 @@ static int number_of(struct cluster *c, const struct json *number, const char *w
     return word_number((const char *)text.data, INT32_MAX, what, out);
 }
 
+static void unknown_warn(const struct json *map, const char *known)
+{
+    for (const struct json *it = map->first; it != NULL; it = it->next)
+        if (!names_have(slice_from_text(known), it->key))
+            say(STATUS_DONE, "\"" SLICE_FMT "\" has no effect in a plan", SLICE_ARG(it->key));
+}
+
 struct entry {
     struct slice topic;
     int32_t partition;
@@ -98,6 +106,7 @@ static int entry_read(struct cluster *c, const struct json *map, struct entry *o
         (dirs != NULL && count_of(dirs, JSON_STRING) != t->count))
         return say(STATUS_USAGE, "each partition of a plan needs \"topic\", \"partition\" and "
                                  "\"replicas\". \"log_dirs\" needs a folder for each replica");
+    unknown_warn(map, "topic,partition,replicas,log_dirs");
     out->topic = topic->text;
     t->replicas = arena_need(&c->arena, sizeof(*t->replicas) * (size_t)t->count);
     int status = number_of(c, partition, "partition", &out->partition), i = 0;
@@ -154,6 +163,7 @@ static int from_file(struct cluster *c, const char *path, struct plan *plan)
                    "%s is not a plan. Example: "
                    "{\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"replicas\":[1,2]}]}",
                    path);
+    unknown_warn(all, "version,partitions");
     struct entry *entries = arena_need(&c->arena, sizeof(*entries) * (size_t)count);
     for (const struct json *it = list->first; it != NULL && status == STATUS_DONE; it = it->next)
         status = entry_read(c, it, &entries[i++]);

@@ -96,6 +96,8 @@ int run_topic_grow(struct cluster *c, const struct args *a)
     struct create_partitions_response out;
     if (word_number(a->words.items[1], INT32_MAX, "number of partitions", &topic.count))
         return STATUS_USAGE;
+    if (topic.count == 0)
+        return say(STATUS_USAGE, "a topic has at least one partition");
     int status = cluster_ask(c, NULL, API_CREATE_PARTITIONS, INT16_MAX, &in, &out);
     for (int i = 0; status == STATUS_DONE && i < out.results_count; i++) {
         if (out.results[i].error_code != ERR_NONE)

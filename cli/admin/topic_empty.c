@@ -1,6 +1,7 @@
 /* millrace topic empty: deletes the records, and keeps the topic. */
 #include "cli/client/offsets.h"
 #include "cli/commands.h"
+#include "coord/image/acl.h"
 #include "proto/base/json.h"
 
 #define TIMEOUT_MS 20000
@@ -59,6 +60,21 @@ static void told(const struct cluster *c, struct slice topic, int64_t records, b
     json_end(&b);
 }
 
+static int right_check(struct cluster *c, struct slice name)
+{
+    struct metadata_topic topic = {.name = name};
+    struct metadata_request in = {
+        .topics = &topic, .topics_count = 1, .include_topic_authorized_operations = true};
+    struct metadata_response out;
+    int status = cluster_ask(c, NULL, API_METADATA, INT16_MAX, &in, &out);
+    if (status == STATUS_DONE && out.topics_count == 1 &&
+        out.topics->topic_authorized_operations >= 0 &&
+        (out.topics->topic_authorized_operations & 1 << ACL_DELETE) == 0)
+        return say_refused(ERR_TOPIC_AUTHORIZATION_FAILED, SLICE_NULL, "topic " SLICE_FMT,
+                           SLICE_ARG(name));
+    return status;
+}
+
 /* Records that arrive after the user was asked to confirm are kept. */
 int run_topic_empty(struct cluster *c, const struct args *a)
 {
@@ -68,6 +84,8 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     int64_t firsts = 0, ends = 0;
     bool dry = arg(a, "dry-run") != NULL;
     int status = cluster_topics(c, &name, 1, &m);
+    if (status == STATUS_DONE && dry)
+        status = right_check(c, name);
     if (status != STATUS_DONE)
         return status;
     const struct describe_configs_config *policy;

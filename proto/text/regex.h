@@ -30,7 +30,7 @@ void regex_change_case(struct buffer *text, bool upper);
 
 /* --- regex_syntax.c --- */
 
-/* Takes "a" off "a|b". From the first alternative with brackets on, the rest stays in one piece. */
+/* Takes "a" off "a|b". Alternatives that may depend on each other stay in one piece. */
 bool regex_next_alternative(struct slice *rest, struct slice *one);
 /* For regex.c. They return NULL, or what is wrong. */
 const char *regex_check_re2(struct slice pattern);

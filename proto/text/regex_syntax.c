@@ -169,6 +169,8 @@ static void class_item_copy(struct look *l, struct buffer *out)
         l->wrong = "classes cannot be nested or intersected";
     buffer_append(out, l->at, size);
     l->at += size;
+    if (c == '\\' && memchr("dswDSW", next, 6) != NULL && peek(l, 0) == '-')
+        buffer_append(out, "\\", 1); /* in Java, [\w-.] has no range */
 }
 
 /* POSIX can repeat a repetition, as in a{2}*. PCRE2 needs a group around the first one. */
@@ -211,13 +213,29 @@ const char *regex_from_posix(struct slice pattern, struct buffer *out)
     return l.wrong;
 }
 
+/* Flags and references reach across alternatives, and some forms hide brackets. */
+static bool is_entangled(struct slice text)
+{
+    for (struct look l = {.at = text.data, .end = text.data + text.size}; l.at < l.end; l.at++) {
+        int c = peek(&l, 0), next = peek(&l, 1);
+        if ((c == '(' && (next == '*' || (next == '?' && peek(&l, 2) != ':'))) ||
+            (c == '\\' && strchr("123456789cgkQ", next) != NULL) ||
+            (c != '\\' && next == ']' && strchr("[^:.=", c) != NULL))
+            return true;
+    }
+    return false;
+}
+
 bool regex_next_alternative(struct slice *rest, struct slice *one)
 {
     size_t size = 0;
-    while (size < rest->size && rest->data[size] != '|') {
+    bool in_class = false, entangled = rest->size > 0 && is_entangled(*rest);
+    for (int depth = 0; size < rest->size && (rest->data[size] != '|' || depth > 0 || in_class);) {
         uint8_t c = rest->data[size++];
-        if (c == '(' || c == '[' ||
-            (c == '\\' && size < rest->size && strchr("Q|", rest->data[size])))
+        size += c == '\\' && size < rest->size;
+        in_class = in_class ? c != ']' : c == '[';
+        depth += in_class ? 0 : (c == '(') - (c == ')');
+        if (entangled && (c == '(' || c == '[' || c == '\\'))
             size = rest->size;
     }
     *one = slice_of(rest->data, size);

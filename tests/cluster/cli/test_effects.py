@@ -48,11 +48,15 @@ WARNINGS = [
     ("produce jobs FILE -K:", "a:b", "no effect without --lines"),
     ("topic list -n --json", "", "--json has no effect with --names"),
     ("move start jobs --to 1 --timeout 5 --dry-run", "", "--timeout has no effect without --wait"),
+    ("move start --plan FILE --dry-run",
+     '{"partitions":[{"topic":"jobs","partition":0,"replicas":[1],"logdirs":["/a"]}]}',
+     '"logdirs" has no effect'),
     ("config unset topic jobs retension.ms", "", "no setting retension.ms"),
     ("group reset audit --shift -9 --dry-run", "", "so its beginning is used: 0"),
     ("acl remove bob -t jobs -t jbos -y", "", "on TOPIC jbos"),
     ("kafka-configs --alter --topic jobs --delete-config retension.ms", "", "retension.ms"),
     ("kafka-topics --describe --topic 'orders, jbos'", "", "no topic matches jbos"),
+    ("kafka-topics --list --topic '(ord|x)[a-z|]+, jbos'", "", "no topic matches jbos"),
     ("kafka-get-offsets --topic-partitions orders:0,jobs:7", "", "no partition matches jobs:7"),
     ("kafka-acls --remove --force --topic jbos", "", "no ACL matches"),
     ("kafka-acls --add --topic x --allow-principal User:a --deny-host 127.0.0.1", "",
@@ -85,7 +89,7 @@ def test_a_right_command_gets_none(run, line):
 
 
 def test_kafkas_tools_take_javas_expressions(run):
-    for pattern in "(?i)JOBS", r"(?!orders)\Qjo\E\p{L}++", "x,(y,jo)bs":
+    for pattern in "(?i)JOBS", r"(?!orders)\Qjo\E\p{L}++", "x,(y,jo)bs", r"jo[\w-.]+":
         assert run(f"kafka-topics --list --topic '{pattern}'").stdout == "jobs\n"
     assert "nested" in run("kafka-topics --list --topic '[a-z&&[^j]]+'", status=1).stderr
 
@@ -149,9 +153,22 @@ def test_a_dry_run_knows_that_a_compacted_topic_cannot_be_emptied(run):
     assert "compacted" in run("topic empty keys --dry-run", status=1).stderr
 
 
+def test_a_dry_run_knows_who_may_empty_a_topic(run, make_cluster, settings):
+    here = make_cluster(1, authorizer_class_name=settings["authorizer.class.name"],
+                        allow_everyone_if_no_acl_found="true")
+    run("topic create kept -p 1", at=here)
+    run("topic empty kept --dry-run", at=here)
+    run("acl allow ANONYMOUS read -t kept", at=here)
+    assert "AUTHORIZATION" in run("topic empty kept --dry-run", status=4, at=here).stderr
+
+
+def test_no_partitions_are_a_mistake_of_usage(run):
+    run("topic grow jobs 0", status=2)
+
+
 def test_a_mirror_names_each_pattern_that_matches_nothing(run, shared_nodes, make_cluster):
     here, source = make_cluster(1), f"--source {shared_nodes.address(1)} --without acls"
-    patterns = "--topics 'orders|jbos' --groups 'audit, biling'"
+    patterns = "--topics 'orders|jbos' --groups 'audit[0-9]*, biling'"
     for words in (f"check old {source} {patterns}", f"create old {source} {patterns}",
                   f"set old {patterns}"):
         said = [line for line in run(f"mirror {words}", at=here).stdout.splitlines()

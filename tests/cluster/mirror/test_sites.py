@@ -215,3 +215,12 @@ def test_what_the_source_loses_in_an_unclean_election_is_cut_and_set_aside(sites
     assert west.committed("unclean-readers", "unclean").offset <= 2
     west.cluster.await_isr("unclean", 3)
     west.run("cluster", "verify", "unclean")
+
+
+def test_a_reversal_names_a_pattern_that_matches_nothing(sites):
+    east, west = sites
+    east.create("named")
+    east.send("named", ["one"])
+    west.follow(east, "named")
+    await_values(west, "named", ["one"])
+    assert 'groups matches "named.*"' in east.turn("reverse", west, "named")

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/failover_points.h"
@@ -305,6 +306,8 @@ bool sites_turn(struct mirror_task *task, struct turn *t)
     bool created = !task->exists;
     if (m == NULL || !pairs_find(task, &p))
         return false;
+    if (created)
+        check_patterns(task, m);
     if (p.count == 0)
         return task_problem(task,
                             "The other cluster has no copy of a topic that takes writes here.");
