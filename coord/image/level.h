@@ -126,6 +126,9 @@
 /* If CHANGE_MIRRORED is not valid, its refusal names the values. */
 #define LEVEL_MIRROR_REFUSALS 5
 
+/* A transaction may add a mirror's copy. Only its records are refused. */
+#define LEVEL_COPIES_IN_TXNS 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

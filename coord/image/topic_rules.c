@@ -27,11 +27,10 @@ static const struct refusal {
     {TOPIC_PRODUCE, OF_BROKERS, INVALID, NULL},
     {TOPIC_PRODUCE, COPIES, ERR_POLICY_VIOLATION,
      "This topic is a mirror's copy. Write to its source, or promote it: millrace mirror promote"},
-    {TOPIC_ADD_TO_TXN, KIND(MIRRORED), ERR_POLICY_VIOLATION, NULL},
     /* Clients try again. */
     {TOPIC_ADD_TO_TXN, KIND(CLOSING) | KIND(SEALED), ERR_CONCURRENT_TRANSACTIONS, NULL},
-    /* A transaction may add such a topic, but has no records there. If that were refused,
-     * librdkafka could not abort. */
+    /* A transaction may add such a topic or a copy, but has no records there. If that were
+     * refused, librdkafka could not abort. */
     {TOPIC_WRITE_MARKER, OF_BROKERS, INVALID, NULL},
     /* A copy has the markers and the log start of its source. */
     {TOPIC_WRITE_MARKER, COPIES, ERR_POLICY_VIOLATION, NULL},

@@ -169,6 +169,8 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, p->topic_id);
         if (topic == NULL || image_find_partition(topic, p->partition) == NULL)
             return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        if (topic_kind_of(topic) == TOPIC_MIRRORED && level_of(a->m->img) < LEVEL_COPIES_IN_TXNS)
+            return ERR_POLICY_VIOLATION;
         err = topic_allows(topic_kind_of(topic), TOPIC_ADD_TO_TXN, NULL);
         if (err != ERR_NONE && !(is_sealed(a, topic->id) && may_add_sealed(a, t)))
             return err;

@@ -9,7 +9,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from confluent_kafka import TopicCollection
+from confluent_kafka import KafkaException, TopicCollection
 
 import metrics
 import moves
@@ -254,6 +254,23 @@ def test_a_source_that_does_not_answer_holds_up_only_its_own_groups(here, source
     finally:
         source.cluster.start(1)
     until(lambda: join("silent-old") != LOADING, 60)
+
+
+def test_a_producer_that_comes_before_the_promotion_can_abort_and_go_on(here, source):
+    source.create("hasty")
+    source.send("hasty", ["first"])
+    here.begin("hasty")
+    here.await_no_lag("hasty")
+    producer = here.transactional("hasty-id")
+    begin(producer, "hasty", "refused")
+    with pytest.raises(KafkaException, match="POLICY_VIOLATION"):
+        producer.commit_transaction(60)
+    producer.abort_transaction(60)
+    source.send("hasty", ["second"])  # a marker in the copy would have taken its offset
+    here.mirror("promote", "hasty", "--yes", "--timeout", 60000 * SLOWER)
+    begin(producer, "hasty", "third")
+    producer.commit_transaction(60)
+    until(lambda: here.values("hasty") == ["first", "second", "third"])
 
 
 def test_a_promotion_is_undone_and_says_what_held_it_up(here, source):
