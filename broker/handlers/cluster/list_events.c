@@ -21,7 +21,7 @@ static struct slice kinds_read(struct arena *arena, struct slice given)
 {
     struct slice kinds = SLICE("");
     for (struct slice kind; names_next(&given, &kind);) {
-        if (names_have(kinds, kind))
+        if (kind.size == 0 || names_have(kinds, kind))
             continue;
         if (!names_have(SLICE(EVENTS_KINDS), kind))
             return SLICE_NULL;
