@@ -45,6 +45,9 @@ def kafka(tmp_path_factory):
         side.authority, side.addresses = authority, addresses
         for mechanism in moves.ScramMechanism.SCRAM_SHA_256, moves.ScramMechanism.SCRAM_SHA_512:
             side.set_password("mirror", moves.PASSWORD, mechanism)
+        side.create("first")
+        side.commit("first", "first", 0)  # Kafka loads its coordinators at the first commit
+        until(lambda: not side.admin.list_consumer_groups().result(30).errors, 60)
         yield side
     finally:
         cluster.down(wipe=True)
