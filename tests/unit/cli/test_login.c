@@ -10,6 +10,7 @@
 
 #include "cli/client/cluster.h"
 #include "proto/client/scram.h"
+#include "proto/text/address.h"
 
 static void assert_text(struct buffer *b, const char *wanted)
 {
@@ -66,18 +67,16 @@ static void jaas(const char *config, const char *user, const char *password)
 {
     struct settings s = {0};
     settings_put(&s, "sasl.jaas.config", config);
-    assert_int_equal(settings_read_jaas(&s), 0);
+    struct buffer why = {0};
+    assert_int_equal(settings_jaas(&s, NULL, &s, &why), 0);
+    buffer_deinit(&why);
     if (user == NULL) {
         assert_null(setting(&s, "sasl.username"));
     } else {
         assert_string_equal(setting(&s, "sasl.username"), user);
         assert_string_equal(setting(&s, "sasl.password"), password);
     }
-    FOR_EACH (one, s.list.items, s.list.count) {
-        free(one->key);
-        free(one->value);
-    }
-    vec_deinit(&s.list);
+    properties_deinit(&s.all);
 }
 
 static void credentials_of_a_java_client(void **state)
@@ -104,21 +103,15 @@ static void names_of_both_libraries_are_one_setting(void **state)
     assert_int_equal(setting_number(&s, "acks", 7), 1);
     settings_put(&s, "acks", "all");
     assert_int_equal(setting_number(&s, "acks", 7), 7);
-    FOR_EACH (it, s.list.items, s.list.count) {
-        free(it->key);
-        free(it->value);
-    }
-    vec_deinit(&s.list);
+    properties_deinit(&s.all);
 }
 
 static void address(const char *text, const char *host, int32_t port)
 {
-    char *found = NULL;
-    int32_t found_port;
-    assert_int_equal(address_read(slice_from_text(text), &found, &found_port), 0);
-    assert_string_equal(found, host);
-    assert_int_equal(found_port, port);
-    free(found);
+    struct address found;
+    assert_true(address_of_broker(slice_from_text(text), ADDRESS_KAFKA_PORT, &found));
+    assert_string_equal(found.host, host);
+    assert_int_equal(found.port, port);
 }
 
 static void addresses(void **state)
@@ -134,9 +127,8 @@ static void addresses(void **state)
     address("[::1]", "::1", 9092);
     address("fe80::1", "fe80::1", 9092);
     for (size_t i = 0; i < ARRAY_COUNT(WRONG); i++) {
-        char *host;
-        int32_t port;
-        if (address_read(slice_from_text(WRONG[i]), &host, &port) == 0)
+        struct address found;
+        if (address_of_broker(slice_from_text(WRONG[i]), ADDRESS_KAFKA_PORT, &found))
             fail_msg("\"%s\" was taken", WRONG[i]);
     }
 }
