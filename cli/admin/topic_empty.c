@@ -75,6 +75,25 @@ static int right_check(struct cluster *c, struct slice name)
     return status;
 }
 
+/* Brokers keep the records of their own topics, and of a mirror's copies. */
+static int kind_check(struct cluster *c, const struct metadata_response *m, struct slice name)
+{
+    struct describe_mirrors_request in = {.mirror = SLICE_NULL, .states = true};
+    struct describe_mirrors_response out = {0};
+    int status = STATUS_DONE;
+    if (m->topics_count == 1 && m->topics->is_internal)
+        return say(STATUS_REFUSED, SLICE_FMT " is an internal topic", SLICE_ARG(name));
+    if (channel_version(c->first, API_DESCRIBE_MIRRORS, 0) == 0)
+        status = cluster_ask(c, NULL, API_DESCRIBE_MIRRORS, 0, &in, &out);
+    FOR_EACH (mirror, out.mirrors, status == STATUS_DONE ? out.mirrors_count : 0)
+        FOR_EACH (t, mirror->topics, mirror->topics_count)
+            if (slice_equal(t->name, name) && !slice_equals_text(t->state, "promoted") &&
+                !slice_equals_text(t->state, "sealed"))
+                return say_refused(ERR_POLICY_VIOLATION, SLICE("it is a mirror's copy"),
+                                   "topic " SLICE_FMT, SLICE_ARG(name));
+    return status;
+}
+
 /* Records that arrive after the user was asked to confirm are kept. */
 int run_topic_empty(struct cluster *c, const struct args *a)
 {
@@ -86,6 +105,8 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     int status = cluster_topics(c, &name, 1, &m);
     if (status == STATUS_DONE && dry)
         status = right_check(c, name);
+    if (status == STATUS_DONE && dry)
+        status = kind_check(c, &m, name);
     if (status != STATUS_DONE)
         return status;
     const struct describe_configs_config *policy;

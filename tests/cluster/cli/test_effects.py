@@ -162,6 +162,15 @@ def test_a_dry_run_knows_who_may_empty_a_topic(run, make_cluster, settings):
     assert "AUTHORIZATION" in run("topic empty kept --dry-run", status=4, at=here).stderr
 
 
+def test_a_dry_run_knows_that_a_copy_cannot_be_emptied(run, shared_nodes, make_cluster):
+    here = make_cluster(1)
+    run(f"mirror create old --source {shared_nodes.address(1)} --without acls --topics orders",
+        at=here)
+    here.await_isr("orders", 1)
+    for how in "--yes", "--dry-run":
+        assert "POLICY_VIOLATION" in run(f"topic empty orders {how}", status=1, at=here).stderr
+
+
 def test_no_partitions_are_a_mistake_of_usage(run):
     run("topic grow jobs 0", status=2)
 
