@@ -66,7 +66,8 @@ BROKER_ROOMS = (
 BROKER_SHARED = {"broker/self.h", "broker/subsystem.h",
                  "broker/features/queues/state/state_topic.h"}
 # These know the features only through broker/subsystems.def.
-FEATURELESS = re.compile(r"broker/(\w+\.[ch]$|observe/(metrics|why|events)/|"
+# state.c is left out: what a mirror does is one of its four questions.
+FEATURELESS = re.compile(r"broker/(?!state\.c)(\w+\.[ch]$|observe/(metrics|why|events)/|"
                          r"handlers/cluster/explain\.c)")
 LIBRARY_HOME = {"event2": "broker", "raft.h": "coord", "raft": "coord", "uv.h": "coord",
                 "sqlite3.h": "coord"}
