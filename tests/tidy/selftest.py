@@ -76,7 +76,7 @@ CASES = [ # check, findings, files
     ("includes", 0, {"broker/core/requests/a.c": c('#include "broker/core/net/net.h"\n'
                                               '#include "broker/self.h"')}),
     ("includes", 1, {"cli/a.c": c('#include "broker/node.h"')}),
-    ("includes", 0, {"cli/a.c": c('#include "broker/core/net/tls_pack.h"')}),
+    ("includes", 0, {"cli/a.c": c('#include "broker/core/net/tls_revoked.h"')}),
     ("includes", 1, {"broker/node.c": c('#include "cli/cli.h"')}),
     ("includes", 0, {"cli/node/a.c": c('#include "broker/node.h"'), "broker/node.h": c("")}),
     ("includes", 1, {"replication/partition/a.c": c('#include "replication/b.h"'),
