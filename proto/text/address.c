@@ -36,7 +36,8 @@ bool address_parse(struct slice text, int32_t default_port, struct address *out)
 
 bool address_of_broker(struct slice text, int32_t default_port, struct address *out)
 {
-    bool good = address_parse(text, default_port, out) && out->port > 0;
+    bool good = address_parse(text, default_port, out) && out->port > 0 &&
+                memmem(text.data, text.size, "[]", 2) == NULL;
     if (out->host[0] == '\0')
         snprintf(out->host, sizeof(out->host), "localhost");
     return good;
