@@ -139,6 +139,8 @@ def harmed(harm, victim, new_rig):
     begin_s = time.monotonic()
     with harm.on(rig, cell.node):
         say("the harm has begun")
+        if harm.by_chance:
+            cell.expect("the node is demoted", lambda: not rig.logged(DEMOTED), HEAL_S)
         cell.expect("the roles move", roles, GAP_S)
         cell.watch("the roles stay away", roles, HOLD_S)
         cell.clients_go_on()

@@ -75,6 +75,7 @@ class Harm:
     fatal: bool = False  # the node stops if the harm hits its metadata
     mutual: bool = False  # it is between the node and its `partner`, and either may give way
     named: bool = False
+    by_chance: bool = False  # the node may be fenced and return before it is demoted
 
 
 def partner(rig, node):
@@ -113,7 +114,8 @@ HARMS = {
     "controller-port-in": Harm(cut(links_to, QUORUM_PORT), UNREACHED),
     "controller-port-out": Harm(cut(links_from, QUORUM_PORT), UNREACHED),
     "one-way": Harm(lambda rig, n: harms.dropped([(n, partner(rig, n))]), UNREACHED, mutual=True),
-    "loss": Harm(lambda rig, n: harms.lossy(n, rig.ids()), f"{UNREACHED}|{SLOW}|packets"),
+    "loss": Harm(lambda rig, n: harms.lossy(n, rig.ids()), f"{UNREACHED}|{SLOW}|packets",
+                 by_chance=True),
     "dns-slow": Harm(killed_with_bad_names(delay_s=2), UNREACHED, ("controller",), named=True),
     "dns-fails": Harm(killed_with_bad_names(fails=True), UNREACHED, ("controller",), named=True),
 }
