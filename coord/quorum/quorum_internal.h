@@ -277,7 +277,9 @@ struct quorum {
     struct pulse pulse;       /* whether this node certainly leads; any thread may ask */
     bool forming;             /* FORM_CLUSTER was submitted */
     int64_t hurried_until_ms; /* until then the election timeout is short; 0: it is not */
-    bool reassuring;          /* an empty entry is on its way */
+    int64_t failed_elections; /* terms since this node knew a leader */
+    raft_term counted_term;
+    bool reassuring; /* an empty entry is on its way */
 
     struct list queue; /* of struct submission; they wait for the next own batch */
     int queue_count;

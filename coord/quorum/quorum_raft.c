@@ -9,6 +9,7 @@
 #include "coord/database/snapshot.h"
 #include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
@@ -16,6 +17,7 @@
 #define TICK_MS_MIN        10
 #define TICK_MS_MAX        500 /* quorum_turn() has other work to do */
 #define HURRY_MS_MAX       1000
+#define ELECTIONS_PER_STEP 4 /* fewer fail by chance, when votes are split */
 #define PEERS_MAX          64
 #define LACKING_MS         2000 /* a late refusal is not followed by others for so long */
 
@@ -381,6 +383,27 @@ void raft_side_calm(struct quorum *q)
     raft_set_election_timeout(&q->raft, (unsigned)q->options.election_timeout_ms);
 }
 
+/*
+ * A vote is synced before it is sent. If that takes longer than the election timeout, each election
+ * ends too early. So the timeout grows while terms pass without a leader. A leader always has the
+ * configured one, because leases count on it.
+ */
+static void election_timeout_adapt(struct quorum *q)
+{
+    raft_id leader;
+    const char *address;
+    raft_leader(&q->raft, &leader, &address);
+    q->failed_elections += raft_current_term(&q->raft) != q->counted_term;
+    q->counted_term = raft_current_term(&q->raft);
+    if (leader != 0 || raft_state(&q->raft) == RAFT_LEADER || q->hurried_until_ms != 0)
+        q->failed_elections = 0;
+    int64_t usual_ms = q->options.election_timeout_ms;
+    int64_t timeout_ms =
+        backoff_ms(usual_ms, 8 * usual_ms, 1 + q->failed_elections / ELECTIONS_PER_STEP);
+    if (q->hurried_until_ms == 0 && q->raft.election_timeout != timeout_ms)
+        raft_set_election_timeout(&q->raft, (unsigned)timeout_ms);
+}
+
 /* --- Every turn of the loop --- */
 
 struct barrier {
@@ -516,6 +539,7 @@ void raft_side_turn(struct quorum *q)
         submit_progress(q);
     }
     int64_t now_ms = clock_monotonic_ms();
+    election_timeout_adapt(q);
     leadership(q);
     if (q->lead_term != 0)
         pulse_turn(&q->pulse,

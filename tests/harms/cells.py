@@ -231,6 +231,18 @@ def slow_election(new_rig):
     return rig.faults()
 
 
+def slow_votes(new_rig):
+    """Storing a vote takes longer than the default election timeout."""
+    rig = new_rig()
+    old, elected = rig.controller(), "this node leads the quorum"
+    first, second = (node for node in rig.ids() if node != old)
+    before = len(rig.logged(elected))
+    with rig.disks[first].slow(0.15), rig.disks[second].slow(0.15):
+        rig.kill(old)
+        until(lambda: len(rig.logged(elected)) > before, HEAL_S, "the next controller")
+    return rig.faults()
+
+
 CELLS = {
     **{f"{name}:{victim}": functools.partial(harmed, harm, victim)
        for name, harm in HARMS.items() for victim in harm.victims},
@@ -240,6 +252,7 @@ CELLS = {
     "smallest-isr:two": functools.partial(smallest_isr, 2, 1),
     "waits-longer": waits_longer,
     "slow-election": slow_election,
+    "slow-votes": slow_votes,
 }
 
 
