@@ -64,13 +64,26 @@ static bool is_quicker(const struct health_broker *b, int64_t than_us, bool prov
     return true;
 }
 
+/* A broker without a folder that takes writes says nothing about how quick disks are. */
+static bool can_write(const struct health_broker *b)
+{
+    FOR_EACH (f, b->folders, b->folders_count)
+        if (!f->failed && !f->full)
+            return true;
+    return false;
+}
+
 static bool most_are_quicker(const struct health_view *v, const struct health_broker *b,
                              int64_t than_us, bool proved)
 {
-    int quicker = 0;
-    FOR_EACH (peer, v->brokers, v->count)
-        quicker += peer != b && is_quicker(peer, than_us, proved);
-    return 2 * quicker > v->count - 1;
+    int peers = 0, quicker = 0;
+    FOR_EACH (peer, v->brokers, v->count) {
+        if (peer == b || !can_write(peer))
+            continue;
+        peers++;
+        quicker += is_quicker(peer, than_us, proved);
+    }
+    return 2 * quicker > peers;
 }
 
 /* Whether a standstill of this length is the broker's own, and not that of a shared disk. */

@@ -140,6 +140,16 @@ static void a_harm_of_all_or_most_demotes_nobody(void **state)
     assert_string_equal(after(w, 60000), ",,");
 }
 
+static void a_full_disk_is_not_quicker_than_any_other(void **state)
+{
+    struct world *w = *state;
+    w->of[1].sync_us = w->of[2].sync_us = w->of[3].sync_us = 30000;
+    w->of[1].full = w->of[2].full = true;
+    assert_string_equal(after(w, 20000), "stuck,stuck,");
+    w->of[2] = (struct harm){0};
+    assert_string_equal(after(w, 20000), "stuck,,slow");
+}
+
 static void old_measurements_of_peers_only_raise_a_suspicion(void **state)
 {
     struct world *w = *state;
@@ -246,6 +256,7 @@ int main(void)
         TEST(a_broker_waits_longer_each_time_also_with_a_new_controller),
         TEST(a_hung_folder_counts_but_not_one_large_sync),
         TEST(a_harm_of_all_or_most_demotes_nobody),
+        TEST(a_full_disk_is_not_quicker_than_any_other),
         TEST(old_measurements_of_peers_only_raise_a_suspicion),
         TEST(single_measurements_neither_hide_slowness_nor_prolong_it),
         TEST(the_judging_of_slowness_can_be_off),
