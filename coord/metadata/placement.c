@@ -10,7 +10,8 @@ struct candidate {
     int32_t node_id;
     struct slice rack;
     bool active;
-    bool chosen; /* has a replica of the current partition */
+    bool chosen;     /* has a replica of the current partition */
+    int8_t demotion; /* of the whole broker; with one good folder, new replicas go there */
     int64_t leaders;
     int64_t replicas;
 };
@@ -69,8 +70,9 @@ static void placement_init(struct placement *pl, const struct image *img,
         if (!placement_allows(img, b->node_id))
             continue;
         bool active = image_broker_active(img, b->node_id) && !drain_is_wanted(img, b->node_id);
-        pl->candidates[pl->count++] =
-            (struct candidate){.node_id = b->node_id, .rack = b->rack, .active = active};
+        int8_t demotion = slice_is_null(b->demotion.partitions) ? b->demotion.kind : 0;
+        pl->candidates[pl->count++] = (struct candidate){
+            .node_id = b->node_id, .rack = b->rack, .active = active, .demotion = demotion};
         pl->active_count += active;
     }
     FOR_EACH (load, counts->loads.items, counts->loads.count) {
@@ -95,7 +97,9 @@ static struct candidate *choose_leader(struct placement *pl)
     FOR_EACH (c, pl->candidates, pl->count) {
         if (!c->active)
             continue;
-        int64_t difference = best == NULL ? -1 : c->leaders - best->leaders;
+        int64_t difference = best == NULL ? -1 : c->demotion - best->demotion;
+        if (difference == 0)
+            difference = c->leaders - best->leaders;
         if (difference == 0)
             difference = c->replicas - best->replicas;
         if (difference == 0)
@@ -123,6 +127,8 @@ static bool better_follower(const struct placement *pl, const struct candidate *
     bool a_used = rack_used(pl, a);
     if (a_used != rack_used(pl, b))
         return !a_used;
+    if (a->demotion != b->demotion)
+        return a->demotion < b->demotion;
     if (a->replicas != b->replicas)
         return a->replicas < b->replicas;
     return distance(pl, a, start) < distance(pl, b, start);

@@ -3,8 +3,9 @@
  *
  * The first replica goes to the active broker that leads the fewest partitions. The others go to
  * the brokers with the fewest replicas, on racks that the partition does not have yet. Inactive
- * brokers are used only when there are too few active ones. Ties are broken in turn, so that the
- * same brokers do not always share partitions.
+ * brokers are used only when there are too few active ones. The same holds for demoted brokers,
+ * unless they add a rack. Ties are broken in turn, so that the same brokers do not always share
+ * partitions.
  */
 #pragma once
 

@@ -148,6 +148,34 @@ static void one_of_two_disks_demotes_only_its_replicas(void **state)
     kit_deinit(&k);
 }
 
+static int replicas_on(struct kit *k, const char *topic, int32_t id)
+{
+    const struct image_topic *t = image_find_topic(kit_image(k), slice_from_text(topic));
+    int count = 0;
+    FOR_EACH (p, t->partitions, t->partitions_count)
+        count += ids_contain(p->replicas, p->replicas_count, id);
+    return count;
+}
+
+static void new_partitions_avoid_a_demoted_broker_while_others_can_take_them(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    demote(&k, 3, DEMOTION_STUCK);
+    assert_int_equal(kit_topic(&k, "lone", 6, 1), ERR_NONE);
+    assert_int_equal(kit_topic(&k, "pair", 6, 2), ERR_NONE);
+    assert_int_equal(kit_topic(&k, "all", 6, 3), ERR_NONE);
+    assert_int_equal(replicas_on(&k, "lone", 3), 0);
+    assert_int_equal(replicas_on(&k, "pair", 3), 0);
+    assert_int_equal(replicas_on(&k, "all", 3), 6);
+    demote(&k, 1, DEMOTION_STUCK);
+    demote(&k, 2, DEMOTION_SLOW);
+    assert_int_equal(kit_topic(&k, "last", 6, 1), ERR_NONE);
+    assert_int_equal(replicas_on(&k, "last", 2), 6);
+    kit_deinit(&k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +185,7 @@ int main(void)
         cmocka_unit_test(a_slow_replica_takes_the_place_of_a_stuck_one),
         cmocka_unit_test(an_unreached_broker_follows_and_leads_only_as_the_last),
         cmocka_unit_test(one_of_two_disks_demotes_only_its_replicas),
+        cmocka_unit_test(new_partitions_avoid_a_demoted_broker_while_others_can_take_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
