@@ -1,5 +1,5 @@
 # CI runs each kind of harm once, on a victim that the seed draws. The cells mostly wait.
-add_test(NAME harms COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --jobs 3 --sample 20 --seed 1)
+add_test(NAME harms COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --jobs 3 --sample --seed 1)
 set_tests_properties(harms PROPERTIES
   LABELS chaos
   TIMEOUT 1200

@@ -25,12 +25,12 @@ def lacking():
     return [what for what, there in needs.items() if not there]
 
 
-def sample(names, count, seed):
-    """No harm comes twice before each has come once."""
-    names = random.Random(seed).sample(names, len(names))
-    kinds = [name.partition(":")[0] for name in names]
-    turn = {name: kinds[:i].count(kinds[i]) for i, name in enumerate(names)}
-    return sorted(names, key=turn.get)[:count]
+def sample(names, seed):
+    """Draws one cell of each harm."""
+    drawn = {}
+    for name in random.Random(seed).sample(names, len(names)):
+        drawn.setdefault(name.partition(":")[0], name)
+    return list(drawn.values())
 
 
 def passes(name, args):
@@ -52,7 +52,7 @@ def main():
     parser = argparse.ArgumentParser(prog="run", description=__doc__)
     parser.add_argument("cells", nargs="*", default=["*"], help="such as full:broker or 'hang:*'")
     parser.add_argument("--list", action="store_true", help="only print the cells' names")
-    parser.add_argument("--sample", type=int, metavar="N", help="only so many, drawn by the seed")
+    parser.add_argument("--sample", action="store_true", help="each harm once; the seed draws")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--jobs", type=int, default=1, help="cells at a time")
     parser.add_argument("--keep", action="store_true", help="keep the logs of passed cells too")
@@ -61,7 +61,7 @@ def main():
     names = [name for pattern in args.cells
              for name in fnmatch.filter(CELLS, pattern) or parser.error(f"no cell is {pattern}")]
     if args.sample:
-        names = sample(names, args.sample, args.seed)
+        names = sample(names, args.seed)
         print(f"seed {args.seed}", flush=True)
     if args.list:
         print("\n".join(names))
