@@ -1,4 +1,6 @@
 /* millrace acl */
+#include <ctype.h>
+
 #include "broker/core/access/acl/authorizer.h"
 #include "cli/admin/acl_words.h"
 #include "proto/base/json.h"
@@ -62,6 +64,28 @@ static int list(struct cluster *c, struct acls *given, struct acls *found)
     return status;
 }
 
+static bool can_be_topic(struct slice name)
+{
+    FOR_EACH (letter, name.data, name.size)
+        if (!isalnum(*letter) && *letter != '.' && *letter != '_' && *letter != '-')
+            return false;
+    return true;
+}
+
+/* Brokers store an ACL that can never match. A DENY then protects nothing. */
+static void never_matching_warn(const struct acl *acl)
+{
+    struct slice rest = acl->host, address;
+    if (acl->resource == ACL_TOPIC && !slice_equal(acl->name, ACL_ALL_NAMES) &&
+        !can_be_topic(acl->name))
+        say(STATUS_DONE, "the ACL for %s has no effect: no topic can be named " SLICE_FMT,
+            acl_operation_name(acl->operation), SLICE_ARG(acl->name));
+    if (!slice_equals_text(rest, "*") && slice_next(&rest, '/', &address) &&
+        access_address_parse(address).family == 0)
+        say(STATUS_DONE, "the ACL for %s has no effect: " SLICE_FMT " is not an IP address",
+            acl_operation_name(acl->operation), SLICE_ARG(acl->host));
+}
+
 int acls_create(struct cluster *c, struct acls *given)
 {
     struct create_acls_request in = {
@@ -81,6 +105,8 @@ int acls_create(struct cluster *c, struct acls *given)
         else if (status == STATUS_DONE)
             status = say_refused(out.results[i].error_code, out.results[i].error_message, "ACL");
     }
+    FOR_EACH (acl, given->list.items, given->list.count)
+        never_matching_warn(acl);
     return status;
 }
 

@@ -54,6 +54,10 @@ WARNINGS = [
     ("config unset topic jobs retension.ms", "", "no setting retension.ms"),
     ("group reset audit --shift -9 --dry-run", "", "so its beginning is used: 0"),
     ("acl remove bob -t jobs -t jbos -y", "", "on TOPIC jbos"),
+    ("acl deny eve read -t orders,jobs", "", "no topic can be named orders,jobs"),
+    ("acl deny eve read -t jobs --host laptop", "", "laptop is not an IP address"),
+    ("kafka-acls --add --topic jobs --deny-principal User:eve --deny-host 127.0.0.2,127.0.0.3", "",
+     "127.0.0.2,127.0.0.3 is not an IP address"),
     ("kafka-configs --alter --topic jobs --delete-config retension.ms", "", "retension.ms"),
     ("kafka-topics --describe --topic 'orders, jbos'", "", "no topic matches jbos"),
     ("kafka-topics --list --topic '(ord|x)[a-z|]+, jbos'", "", "no topic matches jbos"),
@@ -81,6 +85,8 @@ def test_what_has_no_effect_gets_a_warning(run, line, text, said):
 
 @pytest.mark.parametrize("line", [
     "consume orders -e -J -D, -F FILE -F /dev/null", "move wait --timeout 60000",
+    "acl deny eve read -t '*' -t A-z_0.9 -g a,b --host 127.0.0.0/8",
+    "acl deny eve read --cluster --host ::1",
     "move cancel --keep-throttle", "acl list -g a -g b", "config unset topic jobs retention.ms",
     "kafka-topics --describe --if-exists --topic orders,jbos", "kafka-topics --list --topic jbos",
     f"{RESET} --group fresh --topic orders --to-current"])
