@@ -1,6 +1,7 @@
 /* kafka-consumer-groups --reset-offsets. In a plan, `committed` is the offset that is asked for. */
 #include <ctype.h>
 
+#include "cli/admin/chosen.h"
 #include "cli/kafka_tools/groups.h"
 #include "cli/kafka_tools/print.h"
 #include "proto/base/clock.h"
@@ -143,12 +144,25 @@ static int lines_take(const struct reset *r)
     return STATUS_DONE;
 }
 
+/* Otherwise a partition that does not exist would be taken for one without a leader. */
+static int partitions_check(struct cluster *c, const struct group *plan)
+{
+    char **words = arena_need(&c->arena, sizeof(*words) * plan->parts.count), **word = words;
+    FOR_EACH (p, plan->parts.items, plan->parts.count)
+        *word++ =
+            (char *)arena_printf(&c->arena, SLICE_FMT ":%d", SLICE_ARG(p->topic), p->partition)
+                .data;
+    return chosen_read(c, words, plan->parts.count, &(struct chosen){0});
+}
+
 /* Chooses the partitions, each with the offset that it asks for if that is its own. */
 static int partitions_choose(const struct reset *r, struct group *now, struct group *plan)
 {
     struct call *t = r->call;
+    if (call_has(t, "from-file") && plan->parts.count > 0)
+        return partitions_check(&t->cluster, plan);
     if (call_has(t, "from-file"))
-        return plan->parts.count > 0 || call_has(t, "all-groups")
+        return call_has(t, "all-groups")
                    ? STATUS_DONE
                    : say(STATUS_USAGE, "the file has no line for group " SLICE_FMT,
                          SLICE_ARG(plan->id));

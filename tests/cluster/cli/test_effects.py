@@ -136,6 +136,12 @@ def test_one_wrong_entry_stops_the_whole_command(run, line, look):
     assert run(look).stdout == before
 
 
+@pytest.mark.parametrize("line, said", [("orders,9,1", "topic orders has no partition 9"),
+                                        ("jbos,0,1", "topic jbos: UNKNOWN_TOPIC")])
+def test_a_file_of_offsets_is_checked_like_the_options(run, line, said):
+    assert said in run(f"{RESET} --group audit --from-file FILE", line, status=1).stderr
+
+
 def test_a_topic_that_exists_holds_up_no_other(run):
     assert run("topic create orders further", status=1).stdout == "created further\n"
 
