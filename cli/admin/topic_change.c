@@ -35,6 +35,10 @@ static int configs_read(struct cluster *c, const struct args *a, struct create_t
         struct create_topics_config *config = &topic->configs[topic->configs_count++];
         config->name = slice_of(pair, (size_t)(equals - pair));
         config->value = slice_from_text(equals + 1);
+        FOR_EACH (earlier, topic->configs, topic->configs_count - 1)
+            if (slice_equal(earlier->name, config->name) &&
+                !slice_equal(earlier->value, config->value))
+                say_given_again(config->name);
     }
     return STATUS_DONE;
 }
@@ -61,13 +65,15 @@ int run_topic_create(struct cluster *c, const struct args *a)
     int status = arg_number(a, "partitions", 1, INT32_MAX, &partitions);
     if (status == STATUS_DONE)
         status = arg_number(a, "replicas", 1, INT16_MAX, &replicas);
+    struct create_topics_topic each = {.num_partitions = (int32_t)partitions,
+                                       .replication_factor = (int16_t)replicas};
+    if (status == STATUS_DONE)
+        status = configs_read(c, a, &each);
     in.topics_count = (int32_t)a->words.count;
     in.topics = create_topics_topic_array(&c->arena, in.topics_count);
-    for (int i = 0; i < in.topics_count && status == STATUS_DONE; i++) {
+    for (int i = 0; i < in.topics_count; i++) {
+        in.topics[i] = each;
         in.topics[i].name = slice_from_text(a->words.items[i]);
-        in.topics[i].num_partitions = (int32_t)partitions;
-        in.topics[i].replication_factor = (int16_t)replicas;
-        status = configs_read(c, a, &in.topics[i]);
     }
     if (status == STATUS_DONE && in.topics_count > 1)
         status = all_check(c, in);

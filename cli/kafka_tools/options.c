@@ -222,6 +222,8 @@ void pairs_put(struct call *t, struct pairs *p, struct slice key, struct slice v
     int32_t at = 0;
     while (at < p->count && !slice_equal(p->items[at].key, key))
         at++;
+    if (at < p->count && !slice_equal(p->items[at].value, value))
+        say_given_again(key);
     if (at == p->count && (at & (at - 1)) == 0) { /* the array is full at each power of two */
         struct pair *more = arena_need(&t->arena, sizeof(*more) * (size_t)MAX(2 * at, 1));
         if (at > 0)

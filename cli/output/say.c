@@ -37,6 +37,12 @@ int say(enum status status, const char *fmt, ...)
     return (int)status;
 }
 
+void say_given_again(struct slice what)
+{
+    say(STATUS_DONE, SLICE_FMT " is given again, so its earlier value has no effect",
+        SLICE_ARG(what));
+}
+
 int say_unread(const char *path, const char *error)
 {
     return error == NULL ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, error);

@@ -17,6 +17,8 @@ enum status {
 
 /* Prints "millrace: …" and returns `status`. */
 int say(enum status status, const char *fmt, ...) PRINTF(2, 3);
+/* Warns that a later value replaces an earlier one. */
+void say_given_again(struct slice what);
 /* Says why a file cannot be read, unless `error` is NULL. Returns an exit status. */
 int say_unread(const char *path, const char *error);
 /* Says what a broker refused, with Kafka's name of the error. `message` may be null. Returns the

@@ -34,13 +34,16 @@ int interrupts_seen(void)
 static int range_of(const struct args *a, struct range *r)
 {
     const char *text;
-    size_t at = 0;
-    while ((text = arg_next(a, "offset", &at)) != NULL)
+    size_t at = 0, starts = 0;
+    while ((text = arg_next(a, "offset", &at)) != NULL) {
+        if (strncmp(text, "e@", 2) != 0 && starts++ > 0)
+            say_given_again(SLICE("a start"));
         if (range_read(text, clock_wall_ms(), r) < 0)
             return say(
                 STATUS_USAGE,
                 "\"%s\" is not a start position: use beginning, end, OFFSET, -COUNT or @TIME",
                 text);
+    }
     return STATUS_DONE;
 }
 

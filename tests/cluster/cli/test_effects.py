@@ -44,6 +44,10 @@ WARNINGS = [
     ("consume orders -e -f %s -K:", "", "--key-delimiter has no effect with --format"),
     ("consume orders -e -p 1 -p 0", "", "--partition is given again"),
     ("consume orders -e -o 5000", "", "orders-0 has no offset 5000, so its end is used: 3"),
+    ("consume orders -e -o 1 -o @1", "", "a start is given again"),
+    ("topic create one two -c flush.ms=5 -c flush.ms=6 --dry-run", "", "flush.ms is given again"),
+    ("kafka-configs --alter --topic jobs --add-config flush.ms=5,flush.ms=6", "",
+     "flush.ms is given again"),
     ("produce jobs -Z", "a", "--null has no effect without --key-delimiter"),
     ("produce jobs FILE -K:", "a:b", "no effect without --lines"),
     ("topic list -n --json", "", "--json has no effect with --names"),
@@ -86,7 +90,7 @@ def test_what_has_no_effect_gets_a_warning(run, line, text, said):
 @pytest.mark.parametrize("line", [
     "consume orders -e -J -D, -F FILE -F /dev/null", "move wait --timeout 60000",
     "acl deny eve read -t '*' -t A-z_0.9 -g a,b --host 127.0.0.0/8",
-    "acl deny eve read --cluster --host ::1",
+    "acl deny eve read --cluster --host ::1", "consume orders -e -o s@1 -o e@2",
     "move cancel --keep-throttle", "acl list -g a -g b", "config unset topic jobs retention.ms",
     "kafka-topics --describe --if-exists --topic orders,jbos", "kafka-topics --list --topic jbos",
     f"{RESET} --group fresh --topic orders --to-current"])
