@@ -103,21 +103,28 @@ static void entry_rows(struct table *t, const struct describe_client_quotas_entr
     }
 }
 
-int run_quota_list(struct cluster *c, const struct args *a)
+/* With `strict`, an entry has no other parts than those of `e`. */
+static int entries_find(struct cluster *c, const struct entity *e, bool strict,
+                        struct describe_client_quotas_response *out)
 {
     struct describe_client_quotas_component components[TYPES_COUNT];
-    struct describe_client_quotas_request in = {.components = components};
-    struct describe_client_quotas_response out;
-    struct table t = {.heads = "USER|CLIENT-ID|IP|QUOTA|>VALUE"};
-    struct entity e;
-    int status = entity_read(a, &e);
-    FOR_EACH (it, e.parts, e.count)
+    struct describe_client_quotas_request in = {.components = components, .strict = strict};
+    FOR_EACH (it, e->parts, e->count)
         components[in.components_count++] = (struct describe_client_quotas_component){
             .entity_type = it->entity_type,
             .match_type = slice_is_null(it->entity_name) ? MATCH_DEFAULT : MATCH_NAME,
             .match = it->entity_name};
+    return cluster_ask(c, NULL, API_DESCRIBE_CLIENT_QUOTAS, INT16_MAX, &in, out);
+}
+
+int run_quota_list(struct cluster *c, const struct args *a)
+{
+    struct describe_client_quotas_response out;
+    struct table t = {.heads = "USER|CLIENT-ID|IP|QUOTA|>VALUE"};
+    struct entity e;
+    int status = entity_read(a, &e);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_DESCRIBE_CLIENT_QUOTAS, INT16_MAX, &in, &out);
+        status = entries_find(c, &e, false, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code != ERR_NONE)
@@ -153,6 +160,24 @@ static int op_read(const char *word, bool removes, struct alter_client_quotas_op
     return STATUS_DONE;
 }
 
+static int missing_warn(struct cluster *c, const struct entity *e,
+                        const struct alter_client_quotas_entry *wanted)
+{
+    struct describe_client_quotas_response out;
+    int status = entries_find(c, e, true, &out);
+    if (status != STATUS_DONE || out.error_code != ERR_NONE)
+        return status; /* a refusal is left to the change itself */
+    FOR_EACH (op, wanted->ops, wanted->ops_count) {
+        bool found = false;
+        FOR_EACH (entry, out.entries, MAX(out.entries_count, 0))
+            FOR_EACH (it, entry->values, entry->values_count)
+                found = found || slice_equal(it->key, op->key);
+        if (!found)
+            say(STATUS_DONE, "there is no quota " SLICE_FMT " to remove", SLICE_ARG(op->key));
+    }
+    return STATUS_DONE;
+}
+
 int run_quota_change(struct cluster *c, const struct args *a)
 {
     bool removes = strcmp(a->command->verb, "unset") == 0;
@@ -171,6 +196,8 @@ int run_quota_change(struct cluster *c, const struct args *a)
             say(STATUS_USAGE, "say whose quota it is: --for-user, --client-id, --ip or --default");
     for (int32_t i = 0; status == STATUS_DONE && i < entry.ops_count; i++)
         status = op_read(a->words.items[i], removes, &entry.ops[i]);
+    if (status == STATUS_DONE && removes)
+        status = missing_warn(c, &e, &entry);
     if (status == STATUS_DONE)
         status = cluster_ask(c, NULL, API_ALTER_CLIENT_QUOTAS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)

@@ -56,6 +56,7 @@ WARNINGS = [
      '{"partitions":[{"topic":"jobs","partition":0,"replicas":[1],"logdirs":["/a"]}]}',
      '"logdirs" has no effect'),
     ("config unset topic jobs retension.ms", "", "no setting retension.ms"),
+    ("quota unset producer_byte_rate --for-user alcie", "", "no quota producer_byte_rate"),
     ("group reset audit --shift -9 --dry-run", "", "so its beginning is used: 0"),
     ("acl remove bob -t jobs -t jbos -y", "", "on TOPIC jbos"),
     ("acl deny eve read -t orders,jobs", "", "no topic can be named orders,jobs"),
@@ -96,6 +97,13 @@ def test_what_has_no_effect_gets_a_warning(run, line, text, said):
     f"{RESET} --group fresh --topic orders --to-current"])
 def test_a_right_command_gets_none(run, line):
     assert run(line).stderr == ""
+
+
+def test_a_quota_is_looked_for_under_exactly_its_owner(run):
+    unset = "quota unset producer_byte_rate --for-user alice"
+    run("quota set producer_byte_rate=5 --for-user alice --default client-id")
+    assert "no quota" in run(unset).stderr
+    assert run(f"{unset} --default client-id").stderr == ""
 
 
 def test_kafkas_tools_take_javas_expressions(run):
