@@ -44,7 +44,9 @@ static int plan(struct cluster *c, const struct args *a, struct group *old,
     int status = arg_number(a, "shift", -INT64_MAX, INT64_MAX, &shift);
     if (status != STATUS_DONE)
         return status;
-    if ((to == NULL) == (arg(a, "shift") == NULL))
+    if (to != NULL && arg(a, "shift") != NULL)
+        return say(STATUS_USAGE, "give either --to or --shift, not both");
+    if (to == NULL && arg(a, "shift") == NULL)
         return say(
             STATUS_USAGE,
             "the new position is missing. Add --to beginning, end, OFFSET or @TIME, or --shift "

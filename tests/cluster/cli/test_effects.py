@@ -195,6 +195,10 @@ def test_a_dry_run_knows_that_a_copy_cannot_be_emptied(run, shared_nodes, make_c
         assert "POLICY_VIOLATION" in run(f"topic empty orders {how}", status=1, at=here).stderr
 
 
+def test_a_reset_takes_one_new_position(run):
+    assert "not both" in run("group reset audit --to 1 --shift 1", status=2).stderr
+
+
 def test_no_partitions_are_a_mistake_of_usage(run):
     run("topic grow jobs 0", status=2)
 
