@@ -8,13 +8,13 @@
 #include "proto/base/ids.h"
 
 /* Numbers of the partitions that have a replica on one broker. */
-struct share {
+struct counts {
     int replicas, leaders, preferred, behind, failed, offline;
 };
 
-static struct share share_of(const struct image *img, int32_t id)
+static struct counts counts_of(const struct image *img, int32_t id)
 {
-    struct share s = {0};
+    struct counts s = {0};
     FOR_EACH (topic, img->topics, img->topics_count) {
         FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count) {
             if (!ids_contain(p->replicas, p->replicas_count, id))
@@ -32,7 +32,7 @@ static struct share share_of(const struct image *img, int32_t id)
     return s;
 }
 
-static void up_tell(struct why *w, const struct image_broker *b, const struct share *s)
+static void up_tell(struct why *w, const struct image_broker *b, const struct counts *s)
 {
     why_say(w, WHY_FACT, "Broker %d is up%s. It has %s, and leads %s.", b->node_id,
             w->controller == b->node_id ? ", and is the active controller" : "",
@@ -54,7 +54,7 @@ static void up_tell(struct why *w, const struct image_broker *b, const struct sh
 }
 
 static void away_tell(struct why *w, const struct image_broker *b, int32_t id,
-                      const struct share *s)
+                      const struct counts *s)
 {
     const char *state = b == NULL          ? "is not registered"
                         : !b->fenced       ? "is stopping"
@@ -76,7 +76,7 @@ void why_cause(struct why *w, const struct cause_row *row)
 enum error_code why_broker(struct why *w, int32_t id)
 {
     const struct image_broker *b = image_find_broker(w->img, id);
-    struct share s = share_of(w->img, id);
+    struct counts s = counts_of(w->img, id);
     if (b == NULL && s.replicas == 0 && w->events_count == 0 && !w->votes)
         return ERR_BROKER_ID_NOT_REGISTERED;
     if (b == NULL && s.replicas == 0 && w->votes)

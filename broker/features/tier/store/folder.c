@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/features/tier/store/lanes.h"
+#include "broker/features/tier/store/pools.h"
 #include "proto/base/order.h"
 #include "proto/base/rng.h"
 #include "proto/base/thread.h"
@@ -27,7 +27,7 @@
 
 struct folder {
     char *root;
-    struct lanes lanes;
+    struct pools pools;
     atomic_bool tidied;
 };
 
@@ -48,7 +48,7 @@ static int copy(const struct folder *f, int to, int from, int64_t position, int6
 {
     off_t at = position;
     while (at < position + size) {
-        if (atomic_load(&f->lanes.stopped))
+        if (atomic_load(&f->pools.stopped))
             return -ECANCELED;
         ssize_t n =
             sendfile(to, from, &at, (size_t)MIN(position + size - at, (int64_t)PIECE_BYTES));
@@ -264,11 +264,11 @@ static int delete_keys(struct folder *f, struct store_call *call)
 
 /* --- The store --- */
 
-static int run(struct lanes *lanes, enum lanes_call kind, struct store_call *call)
+static int run(struct pools *pools, enum pools_call kind, struct store_call *call)
 {
     static int (*const CALLS[])(struct folder *, struct store_call *) = {put, get, list,
                                                                          delete_keys};
-    struct folder *f = CONTAINER_OF(lanes, struct folder, lanes);
+    struct folder *f = CONTAINER_OF(pools, struct folder, pools);
     int err = CALLS[kind](f, call);
     if (err == -ENOENT && !is_there(f)) {
         snprintf(call->reason, sizeof(call->reason),
@@ -283,9 +283,9 @@ static int run(struct lanes *lanes, enum lanes_call kind, struct store_call *cal
     return err;
 }
 
-static void folder_free(struct lanes *lanes)
+static void folder_free(struct pools *pools)
 {
-    struct folder *f = CONTAINER_OF(lanes, struct folder, lanes);
+    struct folder *f = CONTAINER_OF(pools, struct folder, pools);
     free(f->root);
     free(f);
 }
@@ -294,7 +294,7 @@ void folder_store_open(const char *root, struct store_host *out)
 {
     struct folder *f = mem_zalloc(sizeof(*f));
     f->root = mem_strdup(root);
-    f->lanes.run = run;
-    f->lanes.free = folder_free;
-    lanes_start(&f->lanes, out);
+    f->pools.run = run;
+    f->pools.free = folder_free;
+    pools_start(&f->pools, out);
 }

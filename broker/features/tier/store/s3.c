@@ -265,15 +265,15 @@ static int delete_keys(struct s3 *s, struct store_call *call)
 
 /* --- The store --- */
 
-static int run(struct lanes *lanes, enum lanes_call kind, struct store_call *call)
+static int run(struct pools *pools, enum pools_call kind, struct store_call *call)
 {
     static int (*const CALLS[])(struct s3 *, struct store_call *) = {put, get, list, delete_keys};
-    return CALLS[kind](CONTAINER_OF(lanes, struct s3, lanes), call);
+    return CALLS[kind](CONTAINER_OF(pools, struct s3, pools), call);
 }
 
-static void s3_free(struct lanes *lanes)
+static void s3_free(struct pools *pools)
 {
-    struct s3 *s = CONTAINER_OF(lanes, struct s3, lanes);
+    struct s3 *s = CONTAINER_OF(pools, struct s3, pools);
     credentials_free(s->credentials);
     web_free(s->web);
     pthread_cond_destroy(&s->room);
@@ -322,7 +322,7 @@ static int read_settings(struct s3 *s, const struct config *c)
         return config_refuse(c, CONFIG_STORE_TRUSTED, "a PEM file that can be read");
     struct web_settings settings = {.trusted = trusted,
                                     .trust_advice = "see remote.storage.ca.location",
-                                    .stopped = &s->lanes.stopped,
+                                    .stopped = &s->pools.stopped,
                                     .keeps_connections = true};
     if ((s->web = web_new(&settings, &why)) == NULL) {
         snprintf(reason, sizeof(reason), "%.150s; " WEB_INSTALL, why);
@@ -335,16 +335,16 @@ static int read_settings(struct s3 *s, const struct config *c)
 int s3_store_open(const struct config *c, struct store_host *out)
 {
     struct s3 *s = mem_zalloc(sizeof(*s));
-    s->lanes.run = run;
-    s->lanes.free = s3_free;
+    s->pools.run = run;
+    s->pools.free = s3_free;
     s->timeout_ms = config_number(c, CONFIG_STORE_TIMEOUT_MS);
     s->allowed = S3_TRANSFERS_MAX;
     mutex_init(&s->lock);
     pthread_cond_init(&s->room, NULL);
     int err = read_settings(s, c);
     if (err != 0)
-        s3_free(&s->lanes);
+        s3_free(&s->pools);
     else
-        lanes_start(&s->lanes, out);
+        pools_start(&s->pools, out);
     return err;
 }

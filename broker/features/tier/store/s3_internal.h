@@ -3,14 +3,14 @@
 
 #include "broker/features/tier/store/addresses.h"
 #include "broker/features/tier/store/credentials.h"
-#include "broker/features/tier/store/lanes.h"
+#include "broker/features/tier/store/pools.h"
 #include "proto/base/thread.h"
 
-#define S3_TRANSFERS_MAX (2 * LANE_CALLS + LANE_AHEAD_CALLS)
+#define S3_TRANSFERS_MAX (2 * POOL_CALLS + POOL_AHEAD_CALLS)
 
 struct s3 {
     /* constant */
-    struct lanes lanes;
+    struct pools pools;
     struct bucket bucket;
     char region[ADDRESS_REGION_MAX + 2];
     int64_t timeout_ms;

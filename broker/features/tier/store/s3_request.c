@@ -140,7 +140,7 @@ static struct web_answer exchange_in_turn(struct sending *x, bool fresh)
         pthread_cond_wait(&s->room, &s->lock.m);
     s->running++;
     mutex_unlock(&s->lock);
-    struct web_answer a = atomic_load(&s->lanes.stopped)
+    struct web_answer a = atomic_load(&s->pools.stopped)
                               ? (struct web_answer){.local_err = -ECANCELED}
                               : exchange(x, fresh);
     mutex_lock(&s->lock);
@@ -172,7 +172,7 @@ static bool clock_adjusted(struct sending *x, const struct web_answer *a)
         return false;
     if (llabs(ahead_ms) < SKEW_MS) /* the clock was set */
         ahead_ms = 0;
-    if (llabs(atomic_exchange(&x->s->lanes.ahead_ms, ahead_ms) - ahead_ms) >= SKEW_MS &&
+    if (llabs(atomic_exchange(&x->s->pools.ahead_ms, ahead_ms) - ahead_ms) >= SKEW_MS &&
         ahead_ms != 0)
         LOG_WARN("this node's clock differs from the store's",
                  "store_ahead_s=%lld next=\"requests carry the store's time; set the clock\"",
@@ -239,7 +239,7 @@ static int refused(struct sending *x, struct web_answer *a)
 static int attempt(struct sending *x, bool fresh)
 {
     struct s3_request *r = x->r;
-    x->ahead_ms = atomic_load(&x->s->lanes.ahead_ms);
+    x->ahead_ms = atomic_load(&x->s->pools.ahead_ms);
     if (!credentials_get(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys, x->reason))
         return -EACCES;
     if (r->restart != NULL)
@@ -266,7 +266,7 @@ static void pause_before(const struct s3 *s, int attempts)
     rng_system_bytes(&chance, sizeof(chance));
     int most_ms = (int)backoff_ms(PAUSE_MS, INT32_MAX, attempts);
     int left_ms = most_ms / 2 + chance % (most_ms / 2);
-    for (; left_ms > 0 && !atomic_load(&s->lanes.stopped); left_ms -= PAUSE_MS)
+    for (; left_ms > 0 && !atomic_load(&s->pools.stopped); left_ms -= PAUSE_MS)
         usleep((useconds_t)MIN(left_ms, PAUSE_MS) * 1000);
 }
 

@@ -9,20 +9,20 @@
 #include "broker/features/tier/store/store_open.h"
 #include "proto/base/work_queue.h"
 
-#define LANE_CALLS       8 /* at a time */
-#define LANE_AHEAD_CALLS 24
+#define POOL_CALLS       8 /* at a time */
+#define POOL_AHEAD_CALLS 24
 
-enum lanes_call { LANES_PUT, LANES_GET, LANES_LIST, LANES_DELETE };
-enum lane { LANE_READ, LANE_AHEAD, LANE_REST, LANES };
+enum pools_call { POOLS_PUT, POOLS_GET, POOLS_LIST, POOLS_DELETE };
+enum pool { POOL_READ, POOL_AHEAD, POOL_REST, POOLS };
 
 /* A store embeds it, zeroed, and sets the two functions. */
-struct lanes {
+struct pools {
     /* Returns the call's err, and sets its reason. It ends soon once `stopped` is set. */
-    int (*run)(struct lanes *lanes, enum lanes_call kind, struct store_call *call);
-    void (*free)(struct lanes *lanes); /* after the last call */
+    int (*run)(struct pools *pools, enum pools_call kind, struct store_call *call);
+    void (*free)(struct pools *pools); /* after the last call */
     atomic_bool stopped;
     _Atomic int64_t ahead_ms; /* of the store's clock, once it has refused ours */
-    struct work_queue *threads[LANES];
+    struct work_queue *threads[POOLS];
 };
 
-void lanes_start(struct lanes *lanes, struct store_host *out);
+void pools_start(struct pools *pools, struct store_host *out);
