@@ -1,0 +1,150 @@
+"""Measure how long real nodes wait, on modelled disks and links and a stepped clock.
+
+Computing takes no time on this clock, so the load of this machine does not show in the figures.
+Prints a table in Markdown. The status is 1 if a case failed or cannot be trusted, and 77 if this
+machine lacks something. A missed aim is no failure. stepping/README.md explains the method.
+"""
+import argparse
+import fnmatch
+import os
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from cases import CASES, Aim, Case, Figures, Run
+from clock import Failed, keep_to_one_core
+from models import MODELS
+from rig import HERE, MEMORY, build_library, running
+
+COLUMNS = {"case": 29, "build": 5, "p50 ms": 7, "p99 ms": 7, "MB/s": 5, "read": 5, "syncs/s": 7,
+           "written": 7, "aim": 32, "real s": 6}
+FREE_BYTES_MIN = 64 << 20
+
+
+def setting(text: str) -> tuple[str, str]:
+    key, equals, value = text.partition("=")
+    if not key or not equals:
+        raise argparse.ArgumentTypeError(f"{text} is not KEY=VALUE")
+    return key, value
+
+
+def positive(text: str) -> float:
+    if not 0 < float(text) < 1e6:
+        raise argparse.ArgumentTypeError(f"{text} is not a number of seconds above 0")
+    return float(text)
+
+
+def arguments() -> argparse.Namespace:
+    lists = ["cases:", *(f"  {name:18} {case.model}: {case.what}" for name, case in CASES.items()),
+             "", "models (R is a round trip between nodes, S a sync):",
+             *(f"  {name:18} {model}" for name, model in MODELS.items())]
+    parser = argparse.ArgumentParser(prog="stepped", description=__doc__, epilog="\n".join(lists),
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("--binary", type=Path, action="append", metavar="PATH",
+        help="a build of millrace; repeat it to compare (default: $MILLRACE, or that in build/gcc)")
+    add("--only", default="*", metavar="CASES", help="names or patterns, such as 'stall,sites-*'")
+    add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE",
+        help="a setting of all nodes; may be repeated")
+    add("--model", choices=MODELS, metavar="NAME", help="use this model, and judge no aim")
+    add("--consumers", type=int, default=0, metavar="N", help="each reads all of the load")
+    add("--tls", action="store_true", help="for clients and between nodes")
+    add("--seconds", type=positive, metavar="S", help="measure for so many modelled seconds")
+    add("--drains", action="store_true",
+        help="use a journal of 16 MiB, so that it is drained during a short run")
+    add("--logs", action="store_true", help="print the nodes' logs after each case")
+    args = parser.parse_args()
+    default = Path(os.environ.get("MILLRACE") or HERE.parents[2] / "build" / "gcc" / "millrace")
+    args.binary = [path.resolve() for path in args.binary or [default]]
+    for path in args.binary:
+        if not path.is_file() or not os.access(path, os.X_OK):
+            parser.error(f"{path} is no program; name one with --binary")
+    patterns = args.only.split(",")
+    for pattern in patterns:
+        if not fnmatch.filter(CASES, pattern):
+            parser.error(f"no case is called {pattern}; --help lists them")
+    args.only = [name for name in CASES if any(fnmatch.fnmatch(name, p) for p in patterns)]
+    args.set = ({"log.journal.bytes": str(16 << 20)} if args.drains else {}) | dict(args.set)
+    return args
+
+
+def lack() -> str | None:
+    if not shutil.which("cc"):
+        return "there is no C compiler (cc)"
+    if not os.access(MEMORY, os.W_OK) or shutil.disk_usage(MEMORY).free < FREE_BYTES_MIN:
+        return f"{MEMORY} has no room for the nodes' files"
+    return None
+
+
+def verdict(aim: Aim, figures: Figures) -> str:
+    if aim.figure == "MB/s":
+        text, is_met = f"MB/s ≥ {aim.bound}", figures.mb_s >= aim.bound
+    elif aim.figure == "p50":
+        text, is_met = f"p50 ≤ {aim.bound}", figures.p50 <= aim.bound
+    else:
+        times = figures.p50 / figures.usual_p50
+        text = f"{times:.2f} times {figures.usual_p50:.1f} ≤ {aim.bound}"
+        is_met = times <= aim.bound
+    return f"{'met' if is_met else 'MISSED'}: {text}"
+
+
+def print_row(*cells: object) -> None:
+    print("|", " | ".join(f"{cell:{'<' if name in ('case', 'aim') else '>'}{width}}"
+                          for cell, (name, width) in zip(cells, COLUMNS.items())), "|", flush=True)
+
+
+def measure(case: Case, binary: Path, library: Path, settings: dict[str, str],
+            args: argparse.Namespace) -> Figures:
+    with running(binary, library, settings, args.tls) as rig:
+        model = MODELS[args.model or case.model]
+        figures = case.measure(Run(rig, model, args.consumers, args.seconds))
+        if args.logs:
+            print(rig.logs(), file=sys.stderr)
+        return figures
+
+
+def report(name: str, build: int, library: Path, args: argparse.Namespace) -> None:
+    case, usual_p50 = CASES[name], None
+    rows = [(name, args.set, None if args.model else case.aim)]
+    if case.is_beside_no_journal:
+        rows.insert(0, (f"{name}, no journal", args.set | {"log.journal.bytes": "0"}, None))
+    for label, settings, aim in rows:
+        began_s = time.monotonic()
+        f = measure(case, args.binary[build - 1], library, settings, args)
+        f.usual_p50, usual_p50 = f.usual_p50 or usual_p50, f.p50
+        numbers = ((f.p50, 1), (f.p99, 1), (f.mb_s, 1), (f.read_mb_s, 1), (f.syncs, 0),
+                   (f.written, 2))
+        print_row(label, build, *("" if n is None else f"{n:.{digits}f}" for n, digits in numbers),
+                  verdict(aim, f) if aim else "", f"{time.monotonic() - began_s:.1f}")
+
+
+def main() -> int:
+    args, status = arguments(), 0
+    if reason := lack():
+        print(f"skipped: {reason}", file=sys.stderr)
+        return 77
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the nodes' files are removed
+    print("These figures are modelled: real nodes on a stepped clock, without real disks or links.")
+    for build, binary in enumerate(args.binary, 1):
+        print(f"Build {build} is {binary}.")
+    print()
+    print_row(*COLUMNS)
+    print_row(*("-" * width for width in COLUMNS.values()))
+    with tempfile.TemporaryDirectory() as folder:
+        library = build_library(Path(folder))
+        keep_to_one_core()
+        for name in args.only:
+            for build in range(1, len(args.binary) + 1):
+                try:
+                    report(name, build, library, args)
+                except Failed as failure:
+                    print(f"{name}, build {build}: {failure}", file=sys.stderr)
+                    status = 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())
