@@ -9,7 +9,7 @@ from clients import Load, Topic, consume, produce, produce_body, refused
 from clock import MS, NODES, SECOND, Failed
 from coordinated import Committer, Transactor
 from models import Model
-from raw import api, wire
+from raw import wire
 from rig import Rig
 
 LONE_RECORDS = 9
@@ -105,14 +105,15 @@ def steady(load: Load, warm_s: float, seconds: float, run: Run) -> Figures:
     return run.measure(seconds, took, load.record_bytes)
 
 
-def stall(nodes: tuple[int, ...], run: Run) -> Figures:
+def stall(disks: int, run: Run) -> Figures:
+    """If only one disk stalls, it is not that of the controller."""
     load = Load(60, 2.8, record_bytes=4000, producers=1, linger_ms=20)
-    topic = wide_topic(run, load)
+    topic, nodes = wide_topic(run, load), run.rig.controller_last()
     run.begin()
     took = run.start_load(topic, load)
     run.pause(1.5)
     usual = run.measure(2, took)
-    for node in nodes:
+    for node in nodes[:disks]:
         run.rig.stall(node, 3 * SECOND)
     run.pause(3 + 15)
     figures = run.measure(3, took, load.record_bytes)
@@ -134,8 +135,7 @@ def quiet_beside(flood: Load, quiet: Load, seconds: float, run: Run) -> Figures:
 
 def coordinated(timed: str, has_commits: bool, run: Run) -> Figures:
     """Controller, coordinator and leader are three nodes, as they mostly are in a large cluster."""
-    controller = api.metadata(run.rig.admins[1], []).controller
-    leader, coordinator = (node for node in NODES if node != controller)
+    leader, coordinator, controller = run.rig.controller_last()
     topic = Topic(run.rig, "load", 1, leader)
     took: dict[str, list[int]] = {"commits": [], "transactions": []}
     clients = [Transactor(topic, coordinator, took["transactions"])]
@@ -179,9 +179,9 @@ CASES = {
     "sites-100": steady_case("sites", Load(100, 100), 0.6, 0.4, Aim("p50", 45)),
     "sites-one": steady_case("sites", Load(1, 100), 0.2, 0.5, Aim("MB/s", 85)),
     "stall": Case("slow25", "60 partitions, 2.8 MB/s, 15 s after one disk stood for 3 s",
-                  functools.partial(stall, (2,)), Aim("times", 2)),
+                  functools.partial(stall, 1), Aim("times", 2)),
     "stall-all": Case("slow25", "the same with all disks, so that no node can stand in",
-                      functools.partial(stall, NODES), Aim("times", 2)),
+                      functools.partial(stall, len(NODES)), Aim("times", 2)),
     "quiet-small": quiet_case("slow50", FLOOD, 200, 500, 4),
     "quiet-large": quiet_case("slow50", FLOOD, 30_000, 500, 4),
     "quiet-sites": quiet_case("sites", Load(1, 100), 200, 100, 0.5),

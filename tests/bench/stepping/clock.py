@@ -15,6 +15,7 @@ MS = 1_000_000  # all times are nanoseconds
 SECOND = 1000 * MS
 NODES = (1, 2, 3)
 SLEEPERS_MAX = 1024
+PATIENCE = 10 * SECOND  # for each step of a cluster's preparation
 LOOK_S = 0.0002  # real time between two looks at busy nodes
 BUSY_S_MAX = 120
 LIBC = ctypes.CDLL(None)
@@ -116,8 +117,7 @@ class Clock:
         self.at(end, lambda: None)
         self.run_until(lambda: self.now >= end, "the end of a pause", duration + SECOND)
 
-    def run_until(self, is_done: Callable[[], object], what: str,
-                  limit: float = 60 * SECOND) -> None:
+    def run_until(self, is_done: Callable[[], object], what: str, limit: float = PATIENCE) -> None:
         end = self.now + limit
         self._settle()
         while not is_done():

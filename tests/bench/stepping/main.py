@@ -7,6 +7,7 @@ machine lacks something. A missed aim is no failure. stepping/README.md explains
 import argparse
 import fnmatch
 import os
+import re
 import shutil
 import signal
 import sys
@@ -57,6 +58,8 @@ def arguments() -> argparse.Namespace:
         help="use a journal of 16 MiB, so that it is drained during a short run")
     add("--logs", action="store_true", help="print the nodes' logs after each case")
     args = parser.parse_args()
+    if args.consumers < 0:
+        parser.error("--consumers is below 0")
     default = Path(os.environ.get("MILLRACE") or HERE.parents[2] / "build" / "gcc" / "millrace")
     args.binary = [path.resolve() for path in args.binary or [default]]
     for path in args.binary:
@@ -99,6 +102,8 @@ def print_row(*cells: object) -> None:
 def measure(case: Case, binary: Path, library: Path, settings: dict[str, str],
             args: argparse.Namespace) -> Figures:
     with running(binary, library, settings, args.tls) as rig:
+        for key in sorted(set(re.findall(r"unknown configuration key.* key=(\S+)", rig.logs()))):
+            print(f"warning: {binary} ignores the unknown setting {key}", file=sys.stderr)
         model = MODELS[args.model or case.model]
         figures = case.measure(Run(rig, model, args.consumers, args.seconds))
         if args.logs:

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from certificates import Authority
-from clock import LIBC, MS, NODES, SECOND, Clock, Failed, Threads
+from clock import LIBC, MS, NODES, PATIENCE, SECOND, Clock, Failed, Threads
 from models import Model
 from ports import port_block
 from raw import api, groups
@@ -30,29 +30,32 @@ def build_library(folder: Path) -> Path:
     return library
 
 
+def tls_settings(authority: Authority, node: int) -> dict[str, object]:
+    return {"listener.security.protocol.map": "CLIENTS:SSL,CONTROLLER:SSL",
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": authority.sign(f"node-{node}"),
+            "ssl.truststore.type": "PEM", "ssl.truststore.location": authority.file}
+
+
 class Rig:
     """Disks and links take no time until apply() is called."""
 
     def __init__(self, folder: Path, stack: contextlib.ExitStack, has_tls: bool) -> None:
         self.folder, self.stack, self.port = folder, stack, port_block()
+        self.tls, self.tls_settings = None, {node: {} for node in NODES}
+        if has_tls:  # before the clock starts, or the certificates would not be valid yet
+            authority = Authority(folder / "tls")
+            self.tls = ssl.create_default_context(cafile=authority.file)
+            self.tls_settings = {node: tls_settings(authority, node) for node in NODES}
         self.clock = stack.enter_context(contextlib.closing(Clock(folder / "shared")))
         self.links = stack.enter_context(contextlib.closing(Links(self.clock)))
         self.disks = self.clock.shared.disks
-        self.tls, self.tls_settings = None, {}
-        if has_tls:
-            authority = Authority(folder / "tls")
-            self.tls = ssl.create_default_context(cafile=authority.file)
-            self.tls_settings = {
-                "listener.security.protocol.map": "CLIENTS:SSL,CONTROLLER:SSL",
-                "ssl.keystore.type": "PEM", "ssl.keystore.location": authority.sign("node"),
-                "ssl.truststore.type": "PEM", "ssl.truststore.location": authority.file}
 
     def start(self, binary: Path, library: Path, settings: dict[str, str]) -> None:
         for port in self._ports(NODES):
             self.links.listen(port + DETOUR, port)
         for node in NODES:
             file = self.folder / f"{node}.properties"
-            lines = self._settings(node) | self.tls_settings | settings
+            lines = self._settings(node) | self.tls_settings[node] | settings
             file.write_text("".join(f"{key}={value}\n" for key, value in lines.items()))
             others = self._ports(tuple(n for n in NODES if n != node))
             env = {"LD_PRELOAD": str(library), "STEPPED_SHARED": str(self.folder / "shared"),
@@ -85,12 +88,12 @@ class Rig:
             "num.network.threads": 2}  # the default depends on the machine
 
     def until(self, look: Callable[[], Found | None], what: str) -> Found:
-        for _ in range(600):
+        for _ in range(PATIENCE // (100 * MS)):
             with contextlib.suppress(ConnectionRefusedError):
                 if found := look():
                     return found
             self.clock.run_for(100 * MS)
-        raise Failed(f"{what} did not come in 60 modelled seconds")
+        raise Failed(f"{what} did not come in {PATIENCE // SECOND} modelled seconds")
 
     def connect(self, node: int) -> Connection:
         conn = Connection(self.clock, self.port + node, self.tls)
@@ -105,6 +108,11 @@ class Rig:
         if answer.error:
             raise Failed(f"the topic {name} was refused: {answer.message}")
         return [replicas[0] for _, replicas in places]
+
+    def controller_last(self) -> list[int]:
+        """Returns all nodes, with the active controller at the end."""
+        controller = api.metadata(self.admins[1], []).controller
+        return sorted(NODES, key=lambda node: node == controller)
 
     def key_at(self, node: int, kind: int) -> str:
         """Returns a group (kind 0) or a transactional id (1) that this node coordinates."""
