@@ -13,3 +13,11 @@ add_test(NAME instructions
 set_tests_properties(instructions PROPERTIES
   TIMEOUT 300
   ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
+
+# On the stepped clock, a lone record takes one round trip and one sync.
+add_test(NAME stepped
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stepped --only lone --binary $<TARGET_FILE:millrace>)
+set_tests_properties(stepped PROPERTIES
+  TIMEOUT 300
+  SKIP_RETURN_CODE 77
+  ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
