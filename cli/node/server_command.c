@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "broker/core/access/oauth/token_source.h"
+#include "broker/core/config/machine.h"
+#include "broker/core/config/node_settings.h"
 #include "broker/core/requests/descriptors.h"
 #include "broker/handlers/records/read_replica.h"
 #include "broker/node.h"
@@ -39,6 +41,18 @@ static void log_format_set(const struct config *c)
         log_set_format(LOG_FORMAT_JSON);
     else if (slice_equals_text(format, "logfmt"))
         log_set_format(LOG_FORMAT_LOGFMT);
+}
+
+static void defaults_fit(struct config *c)
+{
+    struct machine m = machine_read();
+    machine_fit(&m, c);
+    if (m.processors < sysconf(_SC_NPROCESSORS_ONLN) || m.memory_bytes < MACHINE_ENOUGH_BYTES)
+        LOG_INFO("the defaults follow the limits of this process",
+                 "processors=%d network_threads=%d request_bytes=%lld client_memory_bytes=%lld",
+                 m.processors, node_network_threads(c, NULL),
+                 (long long)config_number(c, CONFIG_REQUEST_BYTES_MAX),
+                 (long long)config_number(c, CONFIG_CLIENT_MEMORY));
 }
 
 /* The signals that stop the server. SIGHUP comes when its terminal is closed, but not after
@@ -86,6 +100,7 @@ static int run(struct node *n, const char *announce)
     if (config_check(&n->config) < 0 || read_replica_check(&n->config) < 0)
         return EXIT_FAILURE;
     log_level_set(&n->config);
+    defaults_fit(&n->config);
     descriptors_tell(&n->config);
     folder_owner_warn(&n->config);
     n->version = VERSION_TEXT;

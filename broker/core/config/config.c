@@ -89,14 +89,14 @@ void config_value_text(const struct config *c, enum config_key key, char *text, 
         snprintf(text, size, "%" PRId64, c->numbers[key]);
 }
 
-struct slice config_initial_text(enum config_key key, struct arena *arena)
+struct slice config_initial_text(const struct config *c, enum config_key key, struct arena *arena)
 {
     const struct config_entry *e = &ENTRIES[key];
     if (config_is_text(key))
         return slice_from_text(e->rule.default_value);
     if (e->rule.type == CONFIG_BOOLEAN)
         return e->initial ? SLICE("true") : SLICE("false");
-    return arena_printf(arena, "%" PRId64, e->initial);
+    return arena_printf(arena, "%" PRId64, c->is_set[key] ? e->initial : c->numbers[key]);
 }
 
 bool config_is_known(struct slice name)

@@ -74,6 +74,7 @@ struct config {
     char inter_broker_listener[64];     /* "" if this node is no broker */
     bool is_controller;
     bool is_broker; /* false: it only votes, and has neither replicas nor clients */
+    int processors; /* set by machine_fit() */
 };
 
 void config_init(struct config *c);
@@ -127,8 +128,9 @@ int config_parse_number(enum config_key key, const char *text, int64_t *number) 
 const char *config_name(enum config_key key);
 void config_value_text(const struct config *c, enum config_key key, char *text, size_t size);
 enum config_type config_type(enum config_key key);
-/* Returns the default, in the arena. It is a null slice for a text without a default. */
-struct slice config_initial_text(enum config_key key, struct arena *arena);
+/* Returns the default, in the arena. It is a null slice for a text without a default. A number that
+ * was not given has the default that machine_fit() left. */
+struct slice config_initial_text(const struct config *c, enum config_key key, struct arena *arena);
 /* Returns true if the server has a setting with this name. */
 bool config_is_known(struct slice name);
 /* Returns the value that was set under this name, as text, or a null slice. */

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "broker/core/config/address_overrides.h"
 #include "broker/core/config/config_foreign.h"
@@ -100,14 +99,14 @@ struct slice node_setting_text(const struct config *c, const struct image *img, 
     return slice_is_null(value) ? slice_from_text(config_text(c, key)) : value;
 }
 
-static int threads_or_processors(int64_t threads)
+static int threads_or_processors(const struct config *c, int64_t threads)
 {
-    return threads > 0 ? (int)threads : (int)sysconf(_SC_NPROCESSORS_ONLN);
+    return threads > 0 ? (int)threads : c->processors;
 }
 
 int node_network_threads(const struct config *c, const struct image *img)
 {
-    return threads_or_processors(node_setting_number(c, img, CONFIG_NETWORK_THREADS));
+    return threads_or_processors(c, node_setting_number(c, img, CONFIG_NETWORK_THREADS));
 }
 
 /* --- Changes --- */
@@ -124,7 +123,7 @@ static int64_t threads_of(const struct config *c, struct layers l, struct slice 
 {
     const struct topic_config *foreign = config_foreign_find(name);
     if (foreign == NULL)
-        return threads_or_processors(number_of(c, l, dynamic_find(name)));
+        return threads_or_processors(c, number_of(c, l, dynamic_find(name)));
     struct slice value = !slice_is_null(l.own) ? l.own : l.everywhere;
     char text[24] = "";
     memcpy(text, value.data, slice_is_null(value) ? 0 : MIN(value.size, sizeof(text) - 1));

@@ -19,5 +19,5 @@ enum error_code node_setting_check(const struct config *c, const struct image *i
 int64_t node_setting_number(const struct config *c, const struct image *img, enum config_key key);
 struct slice node_setting_text(const struct config *c, const struct image *img,
                                enum config_key key);
-/* Returns num.network.threads, or the number of processors if that is 0. */
+/* Returns num.network.threads, or if that is 0 the processors that the node may use. */
 int node_network_threads(const struct config *c, const struct image *img);

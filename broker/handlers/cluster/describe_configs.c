@@ -196,8 +196,8 @@ static void broker_fill(struct request *req, const struct describe_configs_resou
         enum config_key key = (enum config_key)i;
         struct slice name = slice_from_text(config_name(key));
         if (asked_for(in, name))
-            broker_one_fill(req, name, config_initial_text(key, arena), type_of(key),
-                            &o->configs[o->configs_count++]);
+            broker_one_fill(req, name, config_initial_text(&req->node->config, key, arena),
+                            type_of(key), &o->configs[o->configs_count++]);
     }
     for (int i = 0; i < topic_configs_count; i++) {
         struct slice name = server_name(&topic_configs[i]);
