@@ -302,11 +302,14 @@ static int data_start(struct node *n)
 static struct peers *peers_make(struct node *n)
 {
     bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
+    struct socket_buffers buffers = {n->buffers.send_bytes,
+                                     socket_buffer_of(&n->config, CONFIG_REPLICA_RECEIVE_BYTES)};
     return peers_start(&(struct peers_parts){.net = &n->net,
                                              .listener = n->config.inter_broker_listener,
                                              .tls = n->tls,
                                              .controller_tls = relay_tls(n->relay),
                                              .authorized = authorized,
+                                             .buffers = buffers,
                                              .controller_address = on_controller_address,
                                              .arg = n});
 }
@@ -456,11 +459,13 @@ int node_start(struct node *n)
     n->metrics = metrics_new();
     n->access.super_users = config_text(&n->config, CONFIG_SUPER_USERS);
     n->access.open = config_number(&n->config, CONFIG_OPEN_WITHOUT_ACL) != 0;
+    n->buffers = (struct socket_buffers){socket_buffer_of(&n->config, CONFIG_SOCKET_SEND_BYTES),
+                                         socket_buffer_of(&n->config, CONFIG_SOCKET_RECEIVE_BYTES)};
     int rc = tls_start(n);
     if (rc == 0)
         rc = net_start(&n->net, 1 + node_network_threads(&n->config, NULL));
     if (rc == 0)
-        rc = server_bind(&n->config, &n->server);
+        rc = server_bind(&n->config, n->buffers, &n->server);
     if (rc == 0)
         rc = data_start(n);
     if (rc == 0)

@@ -8,6 +8,7 @@
 
 #include "broker/core/access/acl/permits.h"
 #include "broker/core/cluster/barrier.h"
+#include "broker/core/net/socket_buffers.h"
 #include "broker/service.h"
 #include "broker/subsystem.h"
 
@@ -18,6 +19,7 @@ struct node {
     struct self self;
     const char *restore_from; /* for node_restore() only */
     struct net net;
+    struct socket_buffers buffers; /* constant; of the listeners */
     struct service_watch watch;
     struct tls *tls;             /* for connections to other brokers; NULL: those are plain */
     struct relay *relay;         /* TLS of the CONTROLLER port; NULL: that is plain */

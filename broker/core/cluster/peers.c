@@ -75,14 +75,15 @@ void peers_free(struct peers *p)
 }
 
 /* Replaces the connection if it goes to another address. */
-static void connect_to(struct net_thread *thread, const char *host, int32_t port, struct tls *tls,
-                       const char *client_id, struct client **client)
+static void connect_to(const struct peers *p, struct net_thread *thread, const char *host,
+                       int32_t port, struct tls *tls, const char *client_id, struct client **client)
 {
     thread_assert(&NET);
     struct client *old = *client;
     if (old != NULL && client_is(old, host, port))
         return;
     *client = client_new(thread, host, port, tls, client_id);
+    client_set_buffers(*client, p->parts.buffers);
     client_free(old); /* its callbacks may already use the new connection */
 }
 
@@ -117,7 +118,7 @@ bool peers_connect(const struct peers *p, struct net_thread *thread, const struc
     if (e == NULL)
         return false;
     char *host = slice_to_text(e->host);
-    connect_to(thread, host, e->port, p->parts.tls, client_id, client);
+    connect_to(p, thread, host, e->port, p->parts.tls, client_id, client);
     free(host);
     return true;
 }
@@ -130,7 +131,7 @@ bool peers_connect_controller(const struct peers *p, struct net_thread *thread,
     int32_t port;
     if (b == NULL || !p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
         return false;
-    connect_to(thread, host, port, p->parts.controller_tls, client_id, client);
+    connect_to(p, thread, host, port, p->parts.controller_tls, client_id, client);
     return true;
 }
 

@@ -22,6 +22,7 @@ struct peers_parts {
     struct tls *tls;            /* for connections to that listener; NULL: they are plain */
     struct tls *controller_tls; /* the same for CONTROLLER listeners */
     bool authorized;            /* there is an authorizer: only CONTROLLER listeners serve nodes */
+    struct socket_buffers buffers;
     /* Finds the CONTROLLER listener of a node. Returns false if it is not known. */
     bool (*controller_address)(void *arg, int32_t node_id, char host[QUORUM_ADDRESS_SIZE],
                                int32_t *port);

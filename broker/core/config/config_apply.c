@@ -105,7 +105,7 @@ static int check_value(const struct config *c, struct config_given *g,
     char right[400];
     struct topic_config allowed = config_rule(name), *rule = &allowed;
     bool secret = rule->type == CONFIG_PASSWORD;
-    if (!secret && is_quoted(g->value))
+    if (!secret && is_quoted(g->value) && !config_takes_anything(name->key))
         return config_refuse_given(g, secret, "the value without quotes");
     if (secret && is_cut_off(g->value))
         return config_refuse_given(g, secret, "\\n\\ at the end of each of its lines but the last");

@@ -126,11 +126,29 @@ static char *empty_before(const struct config_given *g, const struct config_name
     return mem_strdup(text);
 }
 
+bool config_takes_anything(enum config_key key)
+{
+    return key == CONFIG_SOCKET_SEND_BYTES || key == CONFIG_SOCKET_RECEIVE_BYTES ||
+           key == CONFIG_REPLICA_RECEIVE_BYTES;
+}
+
+static const char *no_buffer_size(const struct config_given *g, const struct config_name *name,
+                                  char value[24])
+{
+    int64_t bytes;
+    if (!config_takes_anything(name->key) || config_parse_number(name->key, g->value, &bytes) == 0)
+        return NULL;
+    snprintf(value, 24, "-1");
+    return "the kernel chooses the size; write a number of bytes, or -1";
+}
+
 char *config_former_value(const struct config *c, const struct config_given *g,
                           const struct config_name *name)
 {
     char text[24] = "0";
     const char *value = text, *meaning = zero_retention(c, g, name);
+    if (meaning == NULL)
+        meaning = no_buffer_size(g, name, text);
     if (meaning == NULL)
         meaning = ignored_before(g, name, text);
     FOR_EACH (f, FORMER, ARRAY_COUNT(FORMER))

@@ -50,6 +50,7 @@ struct client {
     int fd;                  /* -1: not connected */
     bool connecting;
     bool foreign;
+    struct socket_buffers buffers;
     struct resolve *resolving; /* the look-up of the host's name */
     const char *lookup_error;  /* constant text: why this connection has no address */
     struct addresses addresses;
@@ -275,6 +276,11 @@ int client_error(const struct client *c)
     return c->last_error;
 }
 
+void client_set_buffers(struct client *c, struct socket_buffers sizes)
+{
+    c->buffers = sizes;
+}
+
 void client_set_foreign(struct client *c)
 {
     c->foreign = true;
@@ -333,6 +339,8 @@ static int connect_next(struct client *c)
     const struct sockaddr *address = (const struct sockaddr *)&c->addresses.items[i];
     int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int rc = fd < 0 ? -errno : 0;
+    if (rc == 0)
+        socket_buffers_set(fd, c->buffers);
     if (rc == 0 && connect(fd, address, c->addresses.sizes[i]) < 0 && errno != EINPROGRESS)
         rc = -errno;
     if (rc < 0) {

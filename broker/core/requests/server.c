@@ -474,7 +474,7 @@ void server_resize(struct server *s, int threads)
     mutex_unlock(&s->lock);
 }
 
-int server_bind(const struct config *config, struct server **out)
+int server_bind(const struct config *config, struct socket_buffers buffers, struct server **out)
 {
     struct server *s = mem_zalloc(sizeof(*s));
     mutex_init(&s->lock);
@@ -489,6 +489,7 @@ int server_bind(const struct config *config, struct server **out)
         int rc = listener_open(s, &s->listeners[i], &config->listeners[i]);
         if (rc < 0)
             return rc;
+        socket_buffers_set(s->listeners[i].fd, buffers);
         s->count++;
     }
     FOR_EACH (l, s->listeners, s->count)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/core/config/config.h"
+#include "broker/core/net/socket_buffers.h"
 #include "broker/core/requests/conn.h"
 
 struct listener;
@@ -14,7 +15,8 @@ struct strangers;
 
 /* Binds every client listener. Returns 0, or -errno after logging the reason, for example that a
  * port is in use. */
-int server_bind(const struct config *config, struct server **out) MUST_CHECK;
+int server_bind(const struct config *config, struct socket_buffers buffers,
+                struct server **out) MUST_CHECK;
 /* All parts have started. From now on brokers are accepted that connect to the CONTROLLER
  * listener. */
 void server_begin(struct server *s, const struct server_parts *parts);

@@ -78,6 +78,20 @@ static void values_of_the_first_version_keep_their_meaning(void **state)
     assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
 }
 
+static void no_size_of_a_socket_buffer_is_refused(void **state)
+{
+    static const char *const VALUES[] = {"", "100KB", "\"102400\"", "-5", "4294967296", "1 # one"};
+    struct config *c = *state;
+    char text[100];
+    FOR_EACH (value, VALUES, ARRAY_COUNT(VALUES)) {
+        snprintf(text, sizeof(text), "socket.send.buffer.bytes=%s", *value);
+        assert_int_equal(apply(c, text), 0);
+        assert_int_equal(config_number(c, CONFIG_SOCKET_SEND_BYTES), -1);
+    }
+    assert_int_equal(apply(c, "replica.socket.receive.buffer.bytes=16777216"), 0);
+    assert_int_equal(config_number(c, CONFIG_REPLICA_RECEIVE_BYTES), 16777216);
+}
+
 static void the_smaller_unit_counts_in_any_order(void **state)
 {
     struct config *c = *state;
@@ -284,6 +298,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CONFIG_TEST(a_number_is_checked_in_each_unit),
         CONFIG_TEST(values_of_the_first_version_keep_their_meaning),
+        CONFIG_TEST(no_size_of_a_socket_buffer_is_refused),
         CONFIG_TEST(the_smaller_unit_counts_in_any_order),
         CONFIG_TEST(each_unit_can_come_from_the_environment),
         CONFIG_TEST(words_are_checked_and_may_have_any_letter_case),
