@@ -109,6 +109,23 @@ static const struct option CONSUME[] = {
     {'q', "quiet", NULL, "no effect; kcat has this option"},
     {0}};
 
+static const struct option BENCH[] = {
+    {0, "rates", "MB,...", "rising rates in MB/s (default: 1,2,5,10,20,50,100,200,500,1000)"},
+    {0, "seconds", "COUNT", "how long each rate is measured (default: 5)"},
+    {'p', "partitions", "COUNT", "of the topic (default: 100)"},
+    {'r', "replicas", "COUNT", "default: 3, or the number of brokers if that is lower"},
+    {0, "record-size", "BYTES", "the size of each value (default: 1024)"},
+    {0, "acks", "ACKS", "all (the default), or 1"},
+    {0, "linger", "MS", "how long a record waits for others (default: 5)"},
+    {0, "in-flight", "COUNT", "requests under way to each leader (default: 5)"},
+    {'c', "config", "KEY=VALUE", "a setting of the topic; repeatable"},
+    {0, "prefix", "TEXT", "how the topic's name begins (default: millrace-bench-)"},
+    {0, "disk", "MB",
+     "write at most so much, to all replicas together (default:\n"
+     "10000, or half of what a broker's disk has free)"},
+    {0, "dry-run", NULL, "only show what would be done"},
+    {0}};
+
 static const struct option QUEUE_CONSUME[] = {
     {'x', "exec", "COMMAND",
      "run this for each record, with the value as its input;\n"
@@ -387,6 +404,12 @@ const struct cli_command COMMAND_TABLE[] = {
      run_transaction_hanging, CONNECTED},
     {"doctor", NULL, "", 0, 0, DOCTOR, "Checks the connection and the cluster for common problems.",
      run_doctor, LOCAL},
+    {"bench", NULL, "", 0, 0, BENCH,
+     "Measures throughput and latency at rising rates.\n"
+     "It writes to a new topic until the cluster no longer keeps up, so other clients will "
+     "suffer.\n"
+     "Then it removes that topic. Latency counts from when a record was due. See docs/cli.md.",
+     run_bench, CONNECTED},
 
     HEADING("Work with queues:"),
     {"queue", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists share groups, with their waiting records.",

@@ -26,6 +26,9 @@ int run_topic_create(struct cluster *c, const struct args *a);
 int run_topic_set(struct cluster *c, const struct args *a);
 int run_topic_grow(struct cluster *c, const struct args *a);
 int run_topic_delete(struct cluster *c, const struct args *a);
+/* Reads all --config options, and leaves room for `more` settings. */
+int topic_configs_read(struct cluster *c, const struct args *a, int32_t more,
+                       struct create_topics_topic *topic);
 /* topic_empty.c */
 int run_topic_empty(struct cluster *c, const struct args *a);
 /* status.c, verify.c */
@@ -111,6 +114,8 @@ int run_mirror_verify(struct cluster *c, const struct args *a);
 int run_mirror_users(struct cluster *c, const struct args *a);
 int run_mirror_back(struct cluster *c, const struct args *a);
 int run_why_mirror(struct cluster *c, const struct args *a);
+/* bench/ */
+int run_bench(struct cluster *c, const struct args *a);
 /* doctor.c */
 int run_doctor(struct cluster *c, const struct args *a);
 /* complete.c */

@@ -22,12 +22,12 @@ static void told(const struct cluster *c, const struct args *a, struct slice top
     buffer_deinit(&b);
 }
 
-/* Reads all --config options. */
-static int configs_read(struct cluster *c, const struct args *a, struct create_topics_topic *topic)
+int topic_configs_read(struct cluster *c, const struct args *a, int32_t more,
+                       struct create_topics_topic *topic)
 {
     const char *pair;
     size_t at = 0;
-    topic->configs = create_topics_config_array(&c->arena, (int32_t)a->given.count);
+    topic->configs = create_topics_config_array(&c->arena, (int32_t)a->given.count + more);
     while ((pair = arg_next(a, "config", &at)) != NULL) {
         const char *equals = strchr(pair, '=');
         if (equals == NULL)
@@ -68,7 +68,7 @@ int run_topic_create(struct cluster *c, const struct args *a)
     struct create_topics_topic each = {.num_partitions = (int32_t)partitions,
                                        .replication_factor = (int16_t)replicas};
     if (status == STATUS_DONE)
-        status = configs_read(c, a, &each);
+        status = topic_configs_read(c, a, 0, &each);
     in.topics_count = (int32_t)a->words.count;
     in.topics = create_topics_topic_array(&c->arena, in.topics_count);
     for (int i = 0; i < in.topics_count; i++) {

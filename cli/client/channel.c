@@ -70,6 +70,8 @@ int channel_turn(struct channel *c)
 {
     while (c->sent < c->out.size) {
         ssize_t n = some_sent(c, c->out.data + c->sent, c->out.size - c->sent);
+        if (n == 0 && c->behind > 0)
+            break; /* an earlier request may have its answer */
         if (n <= 0)
             return (int)n;
         c->sent += (size_t)n;
@@ -95,23 +97,51 @@ int channel_turn(struct channel *c)
 
 /* --- requests --- */
 
+static void encode(struct channel *c, const void *in)
+{
+    struct exchange e = {c->api->key, c->version, ++c->correlation_id};
+    buffer_clear(&c->out);
+    c->sent = 0;
+    exchange_encode(&e, SLICE("millrace"), in, &c->out);
+}
+
 void channel_send(struct channel *c, int16_t api_key, int16_t version, const void *in)
 {
     c->api = api_find(api_key);
     c->version = version;
     CHECK(c->api != NULL);
-    buffer_clear(&c->out);
     buffer_clear(&c->in);
-    c->sent = c->expected = 0;
+    c->expected = 0;
+    c->behind = 0;
     c->moved_ms = clock_monotonic_ms();
-    struct exchange e = {api_key, version, ++c->correlation_id};
-    exchange_encode(&e, SLICE("millrace"), in, &c->out);
+    encode(c, in);
+}
+
+bool channel_has_sent(const struct channel *c)
+{
+    return c->sent == c->out.size;
+}
+
+void channel_send_behind(struct channel *c, int16_t api_key, int16_t version, const void *in)
+{
+    if (c->api == NULL) {
+        channel_send(c, api_key, version, in);
+        return;
+    }
+    CHECK(c->api->key == api_key && c->version == version && channel_has_sent(c));
+    c->behind++;
+    encode(c, in);
 }
 
 static int decode(struct channel *c, struct slice frame, struct arena *arena, void *out)
 {
-    struct exchange e = {c->api->key, c->version, c->correlation_id};
-    c->api = NULL;
+    struct exchange e = {c->api->key, c->version, c->correlation_id - c->behind};
+    if (c->behind > 0) {
+        c->behind--;
+        c->in.size = c->expected = 0; /* the bytes stay until the next turn */
+    } else {
+        c->api = NULL;
+    }
     frame = slice_of(frame.data + FRAME_LENGTH_SIZE, frame.size - FRAME_LENGTH_SIZE);
     return exchange_decode(&e, frame, arena, out);
 }

@@ -1,6 +1,7 @@
 /*
  * One connection to a broker: TCP, TLS, the versions that the broker knows, and SASL. It carries
- * one request at a time. The socket does not block, so a command can wait for several connections.
+ * one request at a time, or several with channel_send_behind(). The socket does not block, so a
+ * command can wait for several connections.
  */
 #pragma once
 
@@ -20,6 +21,7 @@ struct channel {
     int32_t correlation_id;
     const struct api_info *api; /* of the request that waits for its answer; NULL: none does */
     int16_t version;
+    int32_t behind; /* further requests that wait for their answers */
     struct buffer out, in;
     size_t sent, expected; /* bytes of `out`; size of the answer, 0: not known yet */
     int64_t moved_ms;      /* when bytes were last sent or received */
@@ -52,13 +54,18 @@ int16_t channel_version(const struct channel *c, int16_t api_key, int16_t versio
 
 /* Begins a request. `in` is the API's request struct. channel_turn() sends it. */
 void channel_send(struct channel *c, int16_t api_key, int16_t version, const void *in);
+/* Whether the last request has gone to the kernel. */
+bool channel_has_sent(const struct channel *c);
+/* Begins a request although others wait for their answers, which come in order. They must have the
+ * same API and version, and channel_has_sent() must be true. */
+void channel_send_behind(struct channel *c, int16_t api_key, int16_t version, const void *in);
 /* Sends and receives what is possible now. Returns 1 if the answer is there, 0 if not, or -errno.
  * After an error the connection can only be closed. */
 int channel_turn(struct channel *c) MUST_CHECK;
 /* What poll() should wait for. */
 short channel_events(const struct channel *c);
 /* Decodes the answer that channel_turn() found. It points into the connection's memory, and is
- * valid until the next request. 0 or -errno. */
+ * valid until the next request or turn. 0 or -errno. */
 int channel_answer(struct channel *c, struct arena *arena, void *out) MUST_CHECK;
 
 /* channel_send(), channel_turn() and channel_answer() in one. The answer's data is copied to the

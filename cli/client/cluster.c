@@ -319,6 +319,12 @@ void cluster_stream_close(struct cluster_node *node)
 
 struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms)
 {
+    return cluster_wait_us(c, input_fd, (int64_t)wait_ms * 1000);
+}
+
+struct pollfd *cluster_wait_us(const struct cluster *c, int input_fd, int64_t wait_us)
+{
+    struct timespec wait = {.tv_sec = wait_us / 1000000, .tv_nsec = wait_us % 1000000 * 1000};
     size_t count = c->nodes.count;
     struct pollfd *waits = mem_zalloc(sizeof(*waits) * (count + 1));
     for (size_t i = 0; i < count; i++) {
@@ -328,7 +334,7 @@ struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms)
         waits[i].events = asked ? channel_events(stream) : 0;
     }
     waits[count] = (struct pollfd){.fd = input_fd, .events = POLLIN};
-    if (poll(waits, count + 1, wait_ms) < 0) /* a signal */
+    if (ppoll(waits, count + 1, wait_us >= 0 ? &wait : NULL, NULL) < 0) /* a signal */
         for (size_t i = 0; i <= count; i++)
             waits[i].revents = 0;
     return waits;

@@ -71,6 +71,7 @@ void cluster_stream_close(struct cluster_node *node);
 /* Waits until a stream, or input_fd (-1: none), has something to do, or for wait_ms. Returns
  * poll()'s results for the nodes in their order, then for input_fd. The caller frees them. */
 struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms);
+struct pollfd *cluster_wait_us(const struct cluster *c, int input_fd, int64_t wait_us);
 
 /* Waits before the same question is asked again. Returns false if the error is not a temporary one,
  * or if deadline_ms (clock_monotonic_ms) has come. */

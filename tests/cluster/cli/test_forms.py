@@ -71,6 +71,7 @@ USES = {
                    ":1,2@127.0.0.1:2\n"),
     "secrets ID@HOST[,HOST...]": (LIST, "1@one:,2@two", "secrets <dir>/secrets %", "node-2"),
     "consume --partition": (LIST, "1,0", "consume own -e -p %", "^first\n$"),
+    "bench --rates": (LIST, "0.5,2", "bench --rates % --disk 99 --dry-run", r"0\.5, 2 MB/s"),
     "events --kind": (LIST, "leader,topic", "events -t own -k %", "own"),
     "group reset --topic": (LIST, "0,2", "group reset g --to end --dry-run -t own:%", "own +2"),
     **{f"acl {verb} OPERATION,...": (LIST, "read,write", f"acl allow u read,write -t {verb}; "
