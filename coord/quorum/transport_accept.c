@@ -15,6 +15,7 @@
 #include "proto/wire.h"
 
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
+#define PROBE_S       5    /* of silence, until the system asks whether the peer is still there */
 
 enum incoming_fate { INCOMING_DROP, INCOMING_ADOPT, INCOMING_RAFT, INCOMING_ENCRYPT };
 
@@ -42,6 +43,16 @@ static uint64_t cookie_of(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0 ? cookie : 0;
 }
 
+/* Nothing is sent on an accepted connection, so only a probe finds that the peer has given it up.
+ * The peer may never open another one: followers do not talk to each other. */
+static void probe_when_silent(int fd)
+{
+    int one = 1, seconds = PROBE_S;
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+}
+
 /*
  * A peer that opens a new connection has given up its last one. libraft only reads from the old
  * one, and may never notice that it is dead. So this function shuts it down. The descriptor may
@@ -51,8 +62,7 @@ static uint64_t cookie_of(int fd)
 static void replace_connection(struct transport *t, raft_id from, int fd)
 {
     struct accepted now = {.from = from, .fd = fd, .cookie = cookie_of(fd)};
-    int one = 1;
-    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one)); /* the peer may never return */
+    probe_when_silent(fd);
     FOR_EACH (last, t->accepted.items, t->accepted.count) {
         if (last->from != from)
             continue;
@@ -83,8 +93,7 @@ static void incoming_new(struct transport *t, int fd, const char *peer, bool sec
 static void encrypt(struct incoming *in)
 {
     struct transport *t = in->t;
-    int one = 1;
-    setsockopt(in->fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    probe_when_silent(in->fd);
     int own = transport_encrypt(t, in->fd, true);
     if (own >= 0)
         incoming_new(t, own, in->peer, true);

@@ -6,6 +6,7 @@ Each case is a function in this file and runs with its own network and /etc/host
 import contextlib
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -163,27 +164,44 @@ def connections(cluster, node, *which):
 
 
 def peers_that_vanish(folder):
-    """The new leader notices that node 1 does not answer, and reconnects when it does. Node 1 never
-    learns that the old connection ended. Broker connections share the port and end when idle."""
+    """A peer gives up its connections while its link is cut, so node 1 is not told. First the peer
+    never opens another one, and then both peers do. Broker connections share the port and end when
+    idle."""
     with spaces(folder, 3, connections_max_idle_ms=3000) as cluster:
+        first = cluster.network.address(1)
+
         def to_first():
-            port = f"{cluster.network.address(1)}:10092"
+            port = f"{first}:10092"
             return connections(cluster, 2, "dst", port) | connections(cluster, 3, "dst", port)
 
-        for _ in range(3):
+        def given_up():
+            accepted = connections(cluster, 1, "sport", "=", ":10092")
+            peers = {re.sub(r"\[::ffff:(.*)\]", r"\1", peer) for _, peer in accepted}
+            return {peer for peer in peers - {own for own, _ in to_first()}
+                    if not peer.startswith(first + ":")}
+
+        def links(change, *peers):
+            for peer in peers:
+                change(peer, 1)
+                change(1, peer)
+
+        links(cluster.network.cut, 3)
+        cluster.kill(3)
+        until(lambda: not connections(cluster, 3, "state", "fin-wait-1", "dst", f"{first}:10092"),
+              what="the end of node 3's connections")
+        links(cluster.network.mend, 3)
+        until(lambda: not given_up(), 60, "the end of the dead node's connections")
+        cluster.start(3)
+        until(lambda: cluster.active(2) == {1, 2, 3}, what="node 3 back")
+        for _ in range(2):
             before = to_first()
-            for peer in (2, 3):
-                cluster.network.cut(peer, 1)
-                cluster.network.cut(1, peer)
+            links(cluster.network.cut, 2, 3)
             before |= to_first()  # some may have been opened just before the cut
             until(lambda known=before: known - to_first(), what="the end of a connection")
             until(lambda: cluster.active(2) == {2, 3}, what="a leader among the others")
-            for peer in (2, 3):
-                cluster.network.mend(peer, 1)
-                cluster.network.mend(1, peer)
+            links(cluster.network.mend, 2, 3)
             until(lambda: cluster.active(2) == {1, 2, 3}, what="node 1 back")
-        until(lambda: len(connections(cluster, 1, "sport", "=", ":10092")) <= len(to_first()),
-              what="the end of the old ones")
+        until(lambda: not given_up(), 60, "the end of the old ones")
 
 
 def page(url):
