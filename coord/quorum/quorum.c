@@ -31,18 +31,32 @@ static bool status_equal(const struct quorum_status *a, const struct quorum_stat
            memcmp(a->voters, b->voters, sizeof(a->voters)) == 0;
 }
 
+/* Operators stop nodes on the word of this list. So a vote that was given or taken shows only when
+ * that change is committed. */
+static bool is_listed_as_voter(const struct quorum *q, const struct raft_server *s, size_t before)
+{
+    FOR_EACH (old, q->listed.items, before) {
+        if (old->node_id == raft_id_node(s->id) && q->raft.configuration_uncommitted_index != 0)
+            return old->voter;
+    }
+    return s->role == RAFT_VOTER;
+}
+
 static void publish_members(struct quorum *q)
 {
     bool votes = false;
     mutex_lock(&q->lock);
-    vec_clear(&q->listed);
+    size_t before = q->listed.count;
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
-        struct quorum_member m = {.node_id = raft_id_node(s->id), .voter = s->role == RAFT_VOTER};
+        struct quorum_member m = {.node_id = raft_id_node(s->id),
+                                  .voter = is_listed_as_voter(q, s, before)};
         const char *address = places_find(q, s);
         snprintf(m.address, sizeof(m.address), "%s", address[0] != '\0' ? address : s->address);
         vec_push(&q->listed, m);
-        votes = votes || (m.voter && s->id == q->marker.raft_id);
+        votes = votes || (s->role == RAFT_VOTER && s->id == q->marker.raft_id);
     }
+    for (; before > 0; before--)
+        vec_remove(&q->listed, 0);
     mutex_unlock(&q->lock);
     if (votes != q->votes)
         LOG_INFO(votes ? "this node votes in the quorum" : "this node has no vote, it stands by",

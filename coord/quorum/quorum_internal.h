@@ -352,6 +352,8 @@ int raft_side_bootstrap(struct quorum *q) MUST_CHECK;
 int raft_side_start(struct quorum *q) MUST_CHECK;
 void raft_side_turn(struct quorum *q);
 void raft_side_tell(struct quorum *q); /* tells followers what is committed */
+/* Entries that are appended while this is on do not wait for the next heartbeat. */
+void raft_side_send_at_once(struct quorum *q, bool on);
 /* Calls raft_apply() for one buffer, and sends it to the followers at once. */
 int raft_side_apply(struct quorum *q, struct raft_apply *req, const struct raft_buffer *buf,
                     raft_apply_cb cb) MUST_CHECK;

@@ -42,6 +42,7 @@ static void change(struct quorum *q, enum member_change what, raft_id id, const 
     struct change_request *c = mem_zalloc(sizeof(*c));
     c->q = q;
     int rv = 0;
+    raft_side_send_at_once(q, true);
     if (what == MEMBER_ADD)
         rv = raft_add(&q->raft, &c->req, id, address, change_done);
     else if (what == MEMBER_REMOVE)
@@ -49,6 +50,7 @@ static void change(struct quorum *q, enum member_change what, raft_id id, const 
     else
         rv = raft_assign(&q->raft, &c->req, id, what == MEMBER_VOTER ? RAFT_VOTER : RAFT_STANDBY,
                          change_done);
+    raft_side_send_at_once(q, false);
     q->members.changing = rv == 0;
     if (rv == 0) {
         LOG_INFO("changing the quorum's configuration",

@@ -513,15 +513,20 @@ void raft_side_tell(struct quorum *q)
 /*
  * After heartbeats without entries, libraft 0.22.1 goes back to probing a follower: it sends at
  * most one message in each heartbeat interval. So the first entry after a pause would wait for the
- * next heartbeat, and so would fencing, elections and offset commits. With an interval of 0,
- * libraft sends the entry now.
+ * next heartbeat, and so would fencing, elections, offset commits and changes of the voters. With
+ * an interval of 0, libraft sends the entry now.
  */
+void raft_side_send_at_once(struct quorum *q, bool on)
+{
+    raft_set_heartbeat_timeout(&q->raft, on ? 0 : (unsigned)q->options.heartbeat_ms);
+}
+
 int raft_side_apply(struct quorum *q, struct raft_apply *req, const struct raft_buffer *buf,
                     raft_apply_cb cb)
 {
-    raft_set_heartbeat_timeout(&q->raft, 0);
+    raft_side_send_at_once(q, true);
     int rv = raft_apply(&q->raft, req, buf, 1, cb);
-    raft_set_heartbeat_timeout(&q->raft, (unsigned)q->options.heartbeat_ms);
+    raft_side_send_at_once(q, false);
     return rv;
 }
 
