@@ -555,6 +555,17 @@ static void put_back(struct replica *r, const struct buffer *good)
     mutex_unlock(&r->lock);
 }
 
+/* A flush or the scrubber may still use the file. */
+static void close_when_idle(struct segment *seg)
+{
+    while (file_cache_acquire_open(seg->files, &seg->log)) {
+        segment_release(seg);
+        int ignored = segment_settle(seg); /* it reports the failures that the test has made */
+        (void)ignored;
+        (void)file_cache_spare(seg->files);
+    }
+}
+
 /* Damages the second batch, marks the replica as damaged, and hands it the leader's records. The
  * segment's file is closed. */
 static void damage(struct replicas *rs, struct replica *r, struct buffer *good)
@@ -568,8 +579,8 @@ static void damage(struct replicas *rs, struct replica *r, struct buffer *good)
     struct segment *seg = partition_log(r->partition)->segments.items[0];
     ENTRY(r)->repair =
         (struct repair){.position = batch_size(&h), .offset = offset, .stage = REPAIR_PENDING};
-    file_cache_remove(seg->files, &seg->log);
     mutex_unlock(&r->lock);
+    close_when_idle(seg);
     replicas_mend(rs, topic_t, 0, offset, rest);
 }
 
