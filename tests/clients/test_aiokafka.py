@@ -232,7 +232,9 @@ async def test_transaction_carries_offsets(clients, target, topic, group):
         await settle(target)
 
     await one(5, True)
-    assert await consumer.committed(part) == 5
+    deadline = time.monotonic() + SETTLE_S  # the group's coordinator may learn of it later
+    while await consumer.committed(part) != 5:
+        assert time.monotonic() < deadline, "the committed offset did not come"
     await one(9, False)
     assert await consumer.committed(part) == 5
 

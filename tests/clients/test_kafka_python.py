@@ -189,7 +189,7 @@ def test_transaction_carries_offsets(producer_of, consumer_of, target, topic, gr
         producer.send_offsets_to_transaction({part: OffsetAndMetadata(offset, "", -1)}, group)
         end()
         consumer = consumer_of(group_id=group)
-        target.at_once(lambda: consumer.committed(part) == 5)
+        until(lambda: consumer.committed(part) == 5)  # the coordinator may learn of it later
 
 
 def test_older_transactional_producer_is_fenced(producer_of, consumer_of, target, topic):

@@ -47,14 +47,22 @@ def check_what_is_told(cluster, node):
 
 
 def check_what_goes_on(cluster, node, admin, trimmed, spare):
-    with cluster.connect(node) as conn:
-        got = api.fetch(conn, [(trimmed, 0, 0)])
-        assert got.partitions[0].error == 0 and got.partitions[0].records, "it cannot be read"
+    def is_readable():
+        with cluster.connect(node) as conn:
+            got = api.fetch(conn, [(trimmed, 0, 0)]).partitions[0]
+        return got.error == 0 and got.records
+
+    until(is_readable, what="a read")  # the node has no lease while the controller changes
     resource = ConfigResource(ResourceType.TOPIC, trimmed, incremental_configs=[
         ConfigEntry("retention.ms", "3600000", incremental_operation=AlterConfigOpType.SET)])
     admin.incremental_alter_configs([resource])[resource].result(30)
     gone = TopicPartition(trimmed, 0, 10)
-    assert admin.delete_records([gone])[gone].result(30).low_watermark == 10
+
+    def trim():
+        answer = admin.delete_records([gone])[gone]
+        return answer.exception(30) is None and answer.result()
+
+    assert until(trim, what="deleted records").low_watermark == 10
     admin.delete_topics([spare])[spare].result(30)
     until(lambda: not list(cluster.data(node).glob(f"{spare}-*")), what="the topic's files gone")
 

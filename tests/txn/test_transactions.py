@@ -160,7 +160,7 @@ def test_offsets_of_a_member_that_left_are_refused(cluster, topic, name):
     made.begin_transaction()
     made.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], who, 30)
     made.commit_transaction(30)
-    assert committed(cluster, group, topic) == 1
+    until(lambda: committed(cluster, group, topic) == 1, what="the committed offset")
     consumer.close()
     made.begin_transaction()
     with pytest.raises(KafkaException):

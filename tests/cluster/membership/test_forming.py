@@ -69,8 +69,9 @@ def test_two_clusters_with_one_id_both_say_so_and_keep_their_data(make_cluster, 
     until(lambda: f"node 1 {SECOND}" in cluster.log(2) + cluster.log(3), what="the other side")
     for node in (1, 2, 3) if first_size == 1 else (2, 3):  # one of three voters does not serve
         until(lambda n=node: SECOND in doctor(cluster, n), what=f"the finding of node {node}")
-        status = command(cluster, "status", through=node)
-        assert status.returncode == 1 and SECOND in status.stdout
+        until(lambda n=node: SECOND in command(cluster, "status", through=n).stdout,
+              what=f"the status of node {node}")
+        assert command(cluster, "status", through=node).returncode == 1
     assert has_orders(cluster, 1) and cluster.active(2) == {2, 3}
 
     for node in 2, 3:

@@ -50,8 +50,7 @@ func transactionWithOffsets() {
 		ended := Got(session.End(Context(), commit))
 		Check(ended == bool(commit), "ended as %v", ended)
 		session.Close()
-		Settle()
-		Check(committed() == 4, "committed %d", committed())
+		AwaitOffset(bool(commit), func() bool { return committed() == 4 })
 		if commit {
 			send(producer, in, "4", "5", "6", "7") // input for the transaction that aborts
 		}

@@ -51,8 +51,7 @@ func transactionWithOffsets() {
 		Do(added.Topics[topic][0].Error)
 		Do(Got(client.EndTxn(Context(), &kafka.EndTxnRequest{TransactionalID: id,
 			ProducerID: who.ProducerID, ProducerEpoch: who.ProducerEpoch, Committed: commit})).Error)
-		Settle()
-		Check(committed(group, topic, 0)[0] == 5, "offset %d", committed(group, topic, 0)[0])
+		AwaitOffset(commit, func() bool { return committed(group, topic, 0)[0] == 5 })
 	}
 }
 

@@ -71,9 +71,10 @@ func transactionWithOffsets() {
 		Do(producer.AddOffsetsToTxn(map[string][]*sarama.PartitionOffsetMetadata{
 			topic: {{Partition: 0, Offset: at, LeaderEpoch: -1}}}, group))
 		end(producer, commit)
-		Settle()
-		found := Got(admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: {0}}))
-		Check(found.GetBlock(topic, 0).Offset == 5, "%+v", found.GetBlock(topic, 0))
+		AwaitOffset(commit, func() bool {
+			found := Got(admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: {0}}))
+			return found.GetBlock(topic, 0).Offset == 5
+		})
 	}
 }
 

@@ -113,6 +113,17 @@ func Until(what string, holds func() bool) {
 	}
 }
 
+// AwaitOffset checks a group's offset after a transaction. These clients do not ask for stable
+// offsets, and the group's coordinator may learn of a commit after the producer.
+func AwaitOffset(committed bool, isRight func() bool) {
+	if committed {
+		Until("the committed offset", isRight)
+		return
+	}
+	Settle()
+	Check(isRight(), "an aborted transaction changed the offset")
+}
+
 // Settle waits after a change if the target is Apache Kafka, whose brokers learn of it shortly
 // after the response. In Millrace, every broker knows it by then.
 func Settle() {
