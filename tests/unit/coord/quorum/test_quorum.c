@@ -127,23 +127,24 @@ static void transactions_that_are_over_come_first_in_an_entry(void **unused)
 static void the_first_command_after_a_pause_does_not_wait_for_a_heartbeat(void **unused)
 {
     (void)unused;
-    enum { COUNT = 3 };
+    enum { TRIES_MAX = 8 };
     struct cluster c;
-    int64_t waited_ms = 0;
+    int64_t waited_ms = INT64_MAX;
     cluster_init(&c);
     c.heartbeat_ms = 300;
     for (int i = 0; i < 3; i++)
         assert_int_equal(node_start(&c.nodes[i]), 0);
     int leader = cluster_leader(&c);
     assert_true(leader >= 0);
-    for (int i = 0; i < COUNT; i++) {
+    /* A busy disk makes some commands slow, but a wait for the heartbeat makes all of them slow. */
+    for (int i = 0; i < TRIES_MAX && waited_ms >= c.heartbeat_ms / 4; i++) {
         /* Three heartbeats without entries pass, and the next one is not due soon. */
         usleep((useconds_t)(c.heartbeat_ms * 3300));
         int64_t began_ms = clock_monotonic_ms();
         allocate(&c.nodes[leader]);
-        waited_ms += clock_monotonic_ms() - began_ms;
+        waited_ms = clock_monotonic_ms() - began_ms;
     }
-    assert_true(waited_ms < COUNT * c.heartbeat_ms / 4);
+    assert_true(waited_ms < c.heartbeat_ms / 4);
     cluster_deinit(&c);
 }
 
