@@ -166,7 +166,7 @@ def test_a_secure_cluster_comes_up_grows_and_serves_who_has_a_certificate(make_c
     folder = cluster.dir / "certificates"
     assert f"--command-config {folder}/admin.properties" in said
     assert [f.name for f in folder.iterdir() if f.stat().st_mode & 0o077] == ["admin.properties"]
-    assert command(cluster, "status", through=4).returncode == 0
+    until(lambda: command(cluster, "status", through=4).returncode == 0, what="a good status")
     settings = {"security_protocol": "SSL", "ssl_ca_location": folder / "authority.pem",
                 "ssl_certificate_location": folder / "admin.pem",
                 "ssl_key_location": folder / "admin.pem"}

@@ -66,6 +66,8 @@ def running(command, folder, address, environment=None):
                                    env={**os.environ, **(environment or {})})
     try:
         until(lambda: served(process, address), what="an answer")
+        # After a slow start, a node answers before it serves partitions.
+        until(lambda: "started node_id=" in path.read_text(), what="the end of the start")
         yield path.read_text
         process.terminate()
         assert process.wait(WAIT_S) == 0, path.read_text()

@@ -59,6 +59,7 @@ def on_terminal(*words, status=0):
 def test_both_forms_say_the_same(shared):
     millrace = client(shared)
     shared.create_topic("same", 2)
+    until(lambda: command(shared, "status").returncode == 0)  # a slow start leaves troubles
     assert millrace("cluster", "status").startswith("BROKER")
     assert re.search(r"^quorum .* voters ", millrace("cluster", "status", "--full"), re.M)
     assert millrace("cluster", "restart-check", 2, "--wait").endswith(

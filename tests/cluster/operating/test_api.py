@@ -54,6 +54,7 @@ def values(api, topic, **query):
 
 
 def test_one_connection_carries_page_probes_and_calls(api):
+    until(lambda: probe(api, "/readyz") == 200)  # a new node first tries its links
     with contextlib.closing(api.connect()) as connection:
         connection.connect()
         first = connection.sock

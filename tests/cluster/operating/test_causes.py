@@ -40,6 +40,7 @@ def test_a_shared_address_is_named_everywhere_until_it_is_corrected(cluster):
         assert told(third, words.split(), cause).returncode == 1  # node 3 has only heard of it
     report = command(cluster, "status", through=3)
     assert report.returncode == 1 and cause in report.stdout
+    told(first, ["cluster", "status"], cause)  # doctor may take the word of node 1 for it
     doctor = told(third, ["doctor"], f"broker 2 is advertised as {first}, but broker 1 answers")
     assert doctor.returncode == 1 and doctor.stdout.count(cause) == 1
     assert "broker 2 answers" not in doctor.stdout and "broker 2 has" not in doctor.stdout
@@ -70,8 +71,8 @@ def test_a_demotion_is_shown_everywhere_with_one_cause(cluster):
         overview = Api(cluster).get("cluster")
         assert [broker["id"] for broker in overview["brokers"] if broker["demoted"]] == [2]
         assert "broker 2 is demoted" in overview["health"]["sentence"].lower()
-        found = scrape(cluster, cluster.controller(), "?collect=millrace_broker")
-        assert value(found, "millrace_broker_demoted", broker="2") == 1
+        until(lambda: value(scrape(cluster, cluster.controller(), "?collect=millrace_broker"),
+                            "millrace_broker_demoted", broker="2") == 1)
 
 
 def test_doctor_checks_the_others_while_its_first_broker_hangs(cluster):
@@ -103,7 +104,7 @@ def test_a_node_that_only_votes_shows_the_troubles_of_others(tmp_path):
             nodes.append(subprocess.Popen([BINARY, "server", tmp_path / f"{node}.properties"]))
         for node in 1, 2, 3:
             until(lambda: "brokers 5 and 4 both advertise" in status(node))
-        assert re.findall(r"^broker (\d)", status(1), re.M) == ["4", "5"]
+        until(lambda: re.findall(r"^broker (\d)", status(1), re.M) == ["4", "5"])
         nodes[4].send_signal(signal.SIGKILL)
         for node in 1, 2, 3:
             until(lambda: "topics" in (text := status(node)) and "both advertise" not in text)
