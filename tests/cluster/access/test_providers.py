@@ -134,7 +134,7 @@ def _closed(tmp_path_factory, request, provider):
     cluster = next(made)(0, **provider.settings(), **{
         "sasl.enabled.mechanisms": "OAUTHBEARER", "super.users": "Group:admins;User:CN=admin",
         "sasl.oauthbearer.groups.claim.name": "groups", "connections.max.reauth.ms": 3600000,
-        "delegation.token.secret.key": "secret", "http.oidc.session.ms": 3000 * SLOWER,
+        "delegation.token.secret.key": "secret", "http.oidc.session.ms": 7000 * SLOWER,
         "sasl.oauthbearer.proxy.url": f"http://me:word@127.0.0.1:{provider.proxy.server_port}"})
     cluster.settings["listener.name.sasl_ssl.oauthbearer.sasl.jaas.config"] = provider.jaas
     try:

@@ -84,8 +84,8 @@ def _node(make_cluster, tmp_path):
 
 
 def test_an_expired_certificate_resumes_no_session(node):
-    short = node.root.sign_for("short", -60, 2 * SLOWER)
-    ends = time.time() + 2 * SLOWER
+    short = node.root.sign_for("short", -60, 4 * SLOWER)
+    ends = time.time() + 4 * SLOWER
     visits = []
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
         for options in (0, ssl.OP_NO_TICKET):
@@ -110,7 +110,7 @@ def test_a_renewal_that_would_not_work_is_refused_and_told(node):
               what=reason)
         assert node.shown() == before, reason
     assert "BAD   broker 1 refused a renewal" in node.doctor()
-    replace(node.own, node.root.sign_for("node-1", 3 * SLOWER, 86400))
+    replace(node.own, node.root.sign_for("node-1", 5 * SLOWER, 86400))  # it looks every 2 s
     until(lambda: "is not valid yet" in node.cluster.log(1))
     changed = os.stat(node.own).st_mtime_ns
     until(lambda: node.refuses_renewal() == {0}, what="a later try with the same file")

@@ -63,7 +63,7 @@ def test_each_record_is_there_once_though_leaders_die(cluster):
 
 def test_produce_fails_when_nobody_acknowledges(cluster):
     cluster.create_topic(TOPIC, 1, min_insync_replicas="2")
-    producer = start(cluster, "produce", TOPIC, "-X", "delivery.timeout.ms=2000",
+    producer = start(cluster, "produce", TOPIC, "-X", "delivery.timeout.ms=5000",
                      stderr=subprocess.PIPE)
     producer.stdin.write(b"good\n")
     producer.stdin.flush()
