@@ -142,7 +142,7 @@ static inline int node_start(struct cluster_node *n)
                                .voters = n->c->voters,
                                .voters_count = 3,
                                .voter = n->id < 3,
-                               .form_wait_ms = 2000,
+                               .form_wait_ms = WAIT_MS,
                                .heartbeat_ms = n->c->heartbeat_ms,
                                .election_timeout_ms = 4 * n->c->heartbeat_ms,
                                .snapshot_threshold = n->c->snapshot_threshold,

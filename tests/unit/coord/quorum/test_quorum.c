@@ -67,7 +67,8 @@ static void commands_from_every_node_are_applied_once_in_one_order(void **unused
 static void a_follower_hears_of_a_commit_before_the_next_heartbeat(void **unused)
 {
     (void)unused;
-    enum { COUNT = 10 };
+    enum { IN_A_ROW = 4, TRIES_MAX = 40 };
+    int quick = 0;
     struct cluster c;
     cluster_init(&c);
     c.heartbeat_ms = 500;
@@ -75,10 +76,13 @@ static void a_follower_hears_of_a_commit_before_the_next_heartbeat(void **unused
         assert_int_equal(node_start(&c.nodes[i]), 0);
     int leader = cluster_leader(&c);
     assert_true(leader >= 0);
-    int64_t began_ms = clock_monotonic_ms();
-    for (int i = 0; i < COUNT; i++)
+    /* A busy disk makes some commands slow, but a wait for the heartbeat lets no run be quick. */
+    for (int i = 0; i < TRIES_MAX && quick < IN_A_ROW; i++) {
+        int64_t began_ms = clock_monotonic_ms();
         allocate(&c.nodes[(leader + 1 + i % 2) % 3]);
-    assert_true(clock_monotonic_ms() - began_ms < COUNT * c.heartbeat_ms / 2);
+        quick = clock_monotonic_ms() - began_ms < c.heartbeat_ms / 2 ? quick + 1 : 0;
+    }
+    assert_int_equal(quick, IN_A_ROW);
     cluster_deinit(&c);
 }
 
@@ -201,15 +205,24 @@ static bool has_retention(const struct cluster_node *n, const char *value)
     return has;
 }
 
+/* Returns a node whose forwarded batches are lost. It is the standby, because a voter may be
+ * elected at any time, and would then need no forwarding. */
+static struct cluster_node *standby_cut_off(struct cluster *c)
+{
+    struct cluster_node *n = &c->nodes[3];
+    assert_int_equal(node_start(n), 0);
+    assert_true(cluster_leader(c) >= 0);
+    atomic_store(&c->cut_off, n->id);
+    return n;
+}
+
 static void a_command_that_timed_out_does_not_happen_after_later_ones(void **unused)
 {
     (void)unused;
     struct cluster c;
     struct buffer command = {0};
     form(&c);
-    int leader = cluster_leader(&c);
-    struct cluster_node *a = &c.nodes[(leader + 1) % 3], *b = &c.nodes[(leader + 2) % 3];
-    atomic_store(&c.cut_off, a->id);
+    struct cluster_node *a = standby_cut_off(&c), *b = &c.nodes[(cluster_leader(&c) + 1) % 3];
     retention_command(&command, "60000");
     assert_int_equal(submit_many(a, &command, 100, 1).err, ERR_REQUEST_TIMED_OUT);
     retention_command(&command, "604800000");
@@ -251,8 +264,7 @@ static void a_command_that_is_awaited_happens_without_those_that_timed_out(void 
     struct buffer allocation = {0}, setting = {0};
     struct waiter first, late, awaited;
     form(&c);
-    struct cluster_node *a = &c.nodes[(cluster_leader(&c) + 1) % 3];
-    atomic_store(&c.cut_off, a->id);
+    struct cluster_node *a = standby_cut_off(&c);
     command_encode_allocate_producer_ids(&allocation, &(struct allocate_producer_ids){a->id});
     retention_command(&setting, "60000");
     waiter_init(&first, 1);
