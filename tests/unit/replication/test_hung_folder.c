@@ -388,9 +388,10 @@ static void an_append_does_not_sync_the_file_that_has_to_be_closed_for_it(void *
     struct partition_config config = keeping();
     config.write_caching = true;
     gate_set(true);
-    for (int i = 0; i < 10; i++)
+    for (int i = 0; i < 9; i++)
         commit(rs, leader(rs, i, config), 10);
-    gate_await(&gate.waiting, 1);
+    gate_await(&gate.waiting, 1); /* with the tenth log, the other folder could make the room */
+    commit(rs, leader(rs, 9, config), 10);
     gate_set(false);
     replicas_close(rs);
 }

@@ -211,6 +211,7 @@ static void an_expired_segment_keeps_its_file_until_the_checkpoints_know(void **
     mutex_lock(&r->lock);
     struct log *log = partition_log(r->partition);
     assert_int_equal(log_apply_retention(log, clock_wall_ms(), 1), 1);
+    ENTRY(r)->start_unnoted = true; /* as the keeper does; an older checkpoint may be under way */
     replica_changed(ENTRY(r));
     for (int i = 0; log->deleted.count > 0; i++) {
         mutex_unlock(&r->lock);

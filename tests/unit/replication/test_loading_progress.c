@@ -220,7 +220,7 @@ static void a_long_start_tells_how_far_it_is(void **state)
     do {
         free(text);
         assert_int_equal(fs_read_text(&fs_real, slow.log, &text, 1 << 20), 0);
-    } while (strstr(text, "loading logs ") == NULL);
+    } while (strstr(text, "loading logs done=2 ") == NULL); /* a line with done=1 may be first */
     slow_end();
     lines_release();
     assert_non_null(strstr(text, " INFO loading: loading logs done=2 of=4 seconds_left="));

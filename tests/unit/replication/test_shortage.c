@@ -11,7 +11,7 @@
 
 static atomic_bool none_left;
 static atomic_int refused;
-static bool only_segments; /* other files can still be opened */
+static atomic_bool only_segments; /* other files can still be opened */
 
 static int short_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {

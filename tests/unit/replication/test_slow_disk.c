@@ -137,11 +137,12 @@ static void a_folder_that_cannot_be_renamed_is_tried_again(void **state)
     struct replica *r = lead_alone(rs, 0, &config);
     produce_and_wait(rs, r);
     replica_unref(r);
-    atomic_store(&refusals, 2);
+    atomic_store(&refusals, INT32_MAX); /* a tick may try it, too */
     replicas_remove(rs, topic_t, 0);
     struct partition_state s = led_by(ME, 1, 1, 1);
     assert_int_equal(replicas_apply(rs, SLICE("t"), topic_t, 0, &s, &config),
                      ERR_REPLICA_NOT_AVAILABLE);
+    atomic_store(&refusals, 0);
     AWAIT(is_gone(rs)); /* the background thread removes it */
     r = lead_alone(rs, 0, &config);
     assert_int_equal(end_of(r), 0);

@@ -121,7 +121,8 @@ static void a_missing_file_leaves_nothing_behind(void **state)
 /* --- While another thread syncs file 0 in order to close it --- */
 
 static struct rest began, goes_on;
-static _Atomic bool fails_once, ended;
+static _Atomic bool fails_once;
+static int64_t sync_ms;
 
 static int slow_sync(void *arg, struct fs_file file)
 {
@@ -129,8 +130,7 @@ static int slow_sync(void *arg, struct fs_file file)
     if (!atomic_exchange(&fails_once, false))
         return 0; /* the kernel reports an error only once */
     rest_end(&began);
-    (void)rest_for(&goes_on, 100); /* ends early only if the test's thread did not wait */
-    ended = true;
+    (void)rest_for(&goes_on, sync_ms); /* ends early only if the test's thread did not wait */
     return -EIO;
 }
 
@@ -140,7 +140,7 @@ static void *use_another(void *arg)
     return arg;
 }
 
-static pthread_t eviction_begin(void)
+static pthread_t eviction_begin(int64_t takes_ms)
 {
     pthread_t thread;
     file_cache_unref(faults.fs.files);
@@ -148,7 +148,7 @@ static pthread_t eviction_begin(void)
     faults.fs.files = file_cache_new(&faults.fs, 1);
     rest_init(&began), rest_init(&goes_on);
     fails_once = true;
-    ended = false;
+    sync_ms = takes_ms;
     acquire(0);
     file_cache_wrote(faults.fs.files, &files[0]);
     file_cache_release(faults.fs.files, &files[0]);
@@ -160,7 +160,7 @@ static pthread_t eviction_begin(void)
 static void a_flush_hears_of_the_error_that_another_sync_was_told(void **state)
 {
     (void)state;
-    pthread_t thread = eviction_begin();
+    pthread_t thread = eviction_begin(100);
     acquire(0);
     int err = file_cache_sync(faults.fs.files, &files[0]);
     rest_end(&goes_on);
@@ -172,11 +172,11 @@ static void a_flush_hears_of_the_error_that_another_sync_was_told(void **state)
 static void a_removed_file_is_closed_by_the_thread_that_syncs_it(void **state)
 {
     (void)state;
-    pthread_t thread = eviction_begin();
+    pthread_t thread = eviction_begin(60000);
     struct fs_file file = files[0].file;
     file_cache_remove(faults.fs.files, &files[0]);
     files[0] = (struct cached_file){.file = FS_FILE_NONE}; /* as if it were freed */
-    bool kept_open = fs_real.size(NULL, file) >= 0 || ended;
+    bool kept_open = fs_real.size(NULL, file) >= 0;
     rest_end(&goes_on);
     pthread_join(thread, NULL);
     assert_true(kept_open);
