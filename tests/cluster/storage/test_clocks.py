@@ -76,10 +76,14 @@ def lead(cluster, topic, node):
     """Returns the partition of three that prefers this node, once the node leads it."""
     cluster.await_isr(topic, 3)
     index, = (i for i, p in cluster.seen_by(node, topic).items() if p.replicas[0] == node)
-    with cluster.connect(node) as conn:
-        ask(conn, "ElectLeaders", 2, election_type=0, timeout_ms=10000,
-            topic_partitions=[{"topic": topic, "partitions": [index]}])
-    until(lambda: all(cluster.seen_by(n, topic)[index].leader == node for n in cluster.live()))
+
+    def leads():
+        """A handover that takes too long is given up, so the election is repeated."""
+        with cluster.connect(node) as conn:
+            ask(conn, "ElectLeaders", 2, election_type=0, timeout_ms=10000,
+                topic_partitions=[{"topic": topic, "partitions": [index]}])
+        return all(cluster.seen_by(n, topic)[index].leader == node for n in cluster.live())
+    until(leads)
     return index
 
 

@@ -21,6 +21,11 @@ def found(cluster, node, topic):
             for p in range(PARTITIONS)}
 
 
+def folder_names(cluster, node, topic):
+    return sorted(path.name for folder in ("data", "second")
+                  for path in (cluster.dir / f"node-{node}" / folder).glob(f"{topic}-*"))
+
+
 def move(cluster, node, topic, partition):
     """Moves the replica to the folder that it is not in, and returns that folder. A node that is
     starved of CPU is demoted and closes its connections, so a request may be sent again."""
@@ -65,9 +70,8 @@ def test_replicas_move_under_load_and_kills_without_a_loss(make_cluster):
     for node in cluster.ids():
         until(lambda: all(len(f) == 1 for f in found(cluster, node, topic).values()),
               what="every replica in one folder")
-        names = sorted(path.name for folder in ("data", "second")
-                       for path in (cluster.dir / f"node-{node}" / folder).glob(f"{topic}-*"))
-        assert names == [f"{topic}-{p}" for p in range(PARTITIONS)]
+        until(lambda: folder_names(cluster, node, topic) == [
+            f"{topic}-{p}" for p in range(PARTITIONS)], what="the deletion of the old folders")
 
 
 def test_log_folder_that_is_named_twice_keeps_its_records(make_cluster):

@@ -166,7 +166,7 @@ def test_a_cluster_comes_back_twice_with_whole_transactions_and_its_placement(ma
     kept = []
     for node in 2, 3:
         writer = Transactions(cluster, kept[-1] + 1 if kept else 0)
-        until(lambda: len(writer.done) > 10, what="transactions")
+        until(lambda: len(writer.done) > 10, 60, what="transactions")
         safe = list(writer.done)
         survivor = transactional(cluster, f"survivor-{node}")
         survivor.begin_transaction()

@@ -38,8 +38,11 @@ def fill(cluster, topic, megabytes, timestamp=None):
 
 
 def start_and_end(cluster, topic):
-    with cluster.connect(cluster.leader(topic)) as conn:
-        return (api.list_offsets(conn, topic, -2).offset, api.list_offsets(conn, topic, -1).offset)
+    def ask():
+        with cluster.connect(cluster.leader(topic)) as conn:
+            start, end = (api.list_offsets(conn, topic, which) for which in (-2, -1))
+        return start.error == end.error == 0 and (start.offset, end.offset)
+    return until(ask, what="the offsets")
 
 
 def segments(cluster, node, topic, suffix=".log"):

@@ -152,6 +152,8 @@ def test_a_leader_that_lacks_what_the_store_has_goes_on_after_it(make_tier):
     leader, behind = nodes.partition(topic).replicas
     values = tier.fill(topic, 20)
     nodes.kill(behind)
+    nodes.await_isr(topic, 1)
+    until(lambda: tier.fetch(topic, 20, patient=False).error == 0, what="the leader's lease")
     values += tier.fill(topic, 80)
     tier.await_only_in_store(topic, 100)
     nodes.kill(leader)

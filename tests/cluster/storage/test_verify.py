@@ -206,6 +206,7 @@ def test_rate_progress_and_the_comparison_in_the_background(make_cluster):
     cluster.stop(node)  # as the manual says
     (cluster.data(node) / "slow-0").rename(cluster.dir / "slow-0")
     cluster.start(node)
+    cluster.await_isr(topic, 3)
     until(lambda: value(scrape(cluster, leader), UNEQUAL) == 0, 40)
     assert not findings(cluster, topic)
 
