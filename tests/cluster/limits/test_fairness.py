@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from millrace_cluster import SLOWER
+from millrace_cluster import SLOWER, until
 from raw import api, wire
 from raw.records import batch
 
@@ -31,6 +31,7 @@ def test_costly_requests_of_one_client_go_by_turns_with_those_of_another(make_cl
         api.produce(busy, topic, costly)
         api.produce(other, topic, costly)
         os.kill(cluster.pid(1), signal.SIGSTOP)
+        until(lambda: cluster.state(1) == "paused", what="the pause")
         body = api.produce_body(topic, costly)
         for _ in range(ASKED):
             busy.send(wire.PRODUCE, 7, body)

@@ -28,7 +28,9 @@ def store(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def settings(store):
-    return tier_settings(store) | {"log_cleaner_backoff_ms": 50}
+    """The tests count on their leaders, so a busy machine must not get one demoted."""
+    return tier_settings(store) | {"log_cleaner_backoff_ms": 50,
+                                   "broker_slow_detection_enable": "false"}
 
 
 @pytest.fixture
