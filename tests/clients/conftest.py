@@ -34,6 +34,12 @@ SETTINGS = {
     "num.partitions": "4",
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
+    # Many tests send a request only once. So roles must stay where they are on a busy machine.
+    "broker.session.timeout.ms": "9000",
+    "broker.slow.detection.enable": "false",
+    "auto.balance.check.interval.seconds": "3600",
+    "leader.imbalance.check.interval.seconds": "3600",
+    "log.retention.check.interval.ms": "3600000",  # many records have timestamps of 1970
 }
 NODE_PIDS = []  # of the cluster that this session started
 LOG_ENDS = {}  # the end of each node's log, filled after a failure

@@ -17,6 +17,7 @@ SETTINGS = {
     "default.replication.factor": "3",
     "min.insync.replicas": "1",
     "auto.create.topics.enable": "false",
+    "broker.slow.detection.enable": "false",  # tests count on the preferred leaders
     "group.initial.rebalance.delay.ms": "0",
     "group.share.min.heartbeat.interval.ms": "100",
     "group.share.heartbeat.interval.ms": "200",

@@ -12,6 +12,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 SETTINGS = {"default.replication.factor": "3", "num.partitions": "1", "min.insync.replicas": "1",
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
             "num.network.threads": "3",
+            "broker.slow.detection.enable": "false",  # the cases count on their leaders
             "broker.session.timeout.ms": "30000"}  # no broker is fenced on a busy machine
 GROUP, TRANSACTION = 0, 1  # key types of FindCoordinator
 COORDINATOR_MOVES, COORDINATOR_S_MAX = {14, 15, 16}, 20
