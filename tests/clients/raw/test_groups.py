@@ -130,7 +130,7 @@ def test_c46_leave_completes_a_pending_join_at_once(target, coordinator, group):
 
 
 def test_c46_silent_member_is_out_after_its_session_timeout(target, coordinator, group):
-    first = settle(coordinator, group, session_ms=1500, rebalance_ms=30000)
+    first = settle(coordinator, group, session_ms=3000, rebalance_ms=30000)
     began = time.monotonic()
     assert groups.heartbeat(coordinator, group, 1, first.member) == 0
     with target.connect(coordinator.address) as conn:

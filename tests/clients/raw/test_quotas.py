@@ -38,10 +38,11 @@ def quota(admin, client_id):
 
 
 def produce_over_quota(conn, topic):
-    """Produces until throttled. Returns bytes sent, throttle time, and the last latency in ms."""
+    """Produces until throttled. Returns bytes sent, throttle time, and the last latency in ms.
+    The third batch exceeds the quota by over two seconds, so a slow sync makes no difference."""
     sent = 0
     while True:
-        records = batch([bytes(20000)])
+        records = batch([bytes(440_000)])
         began = time.monotonic()
         answer = api.produce(conn, topic, records)
         took_ms = (time.monotonic() - began) * 1000
@@ -57,7 +58,7 @@ def test_c76_producer_over_its_rate_is_answered_first_and_then_not_read_from(
     with target.leader(topic, client_id=client_id) as conn, target.leader(topic) as other:
         sent, throttle_ms, took_ms = produce_over_quota(conn, topic)
         assert BURST * 0.9 < sent < BURST * 1.5
-        assert took_ms < throttle_ms + 100
+        assert took_ms < throttle_ms
         began = time.monotonic()
         waiting = conn.send(wire.PRODUCE, 7, api.produce_body(topic, batch([b"x"])))
         assert api.produce(other, topic, batch([b"y"])).throttle == 0
@@ -85,7 +86,8 @@ def test_c76_consumer_over_its_rate_gets_nothing_and_all_of_it_later(
         got = len(first.partitions[0].records)
         assert 0 < got <= BURST, "one answer has no more than the quota of ten seconds"
         offset = got // 10_000
-        second = api.fetch(conn, [(topic, 0, offset)], 7, partition_max_bytes=15_000)
+        # The broker allows up to eleven seconds of the quota, depending on when this arrives.
+        second = api.fetch(conn, [(topic, 0, offset)], 7, partition_max_bytes=150_000)
         assert second.throttle > 0 and not any(p.records for p in second.partitions)
         third = api.fetch(conn, [(topic, 0, offset)], 7, partition_max_bytes=15_000)
         while third.throttle:

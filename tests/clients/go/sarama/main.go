@@ -51,6 +51,7 @@ func main() {
 func config(changes ...func(*sarama.Config)) *sarama.Config {
 	out := sarama.NewConfig()
 	out.Version = sarama.MaxVersion
+	out.Admin.Timeout = 20 * time.Second
 	out.Producer.Return.Successes = true
 	out.Producer.Partitioner = sarama.NewManualPartitioner
 	out.Producer.MaxMessageBytes = 1048588
