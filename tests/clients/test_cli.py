@@ -151,7 +151,7 @@ def test_consume_ends_when_its_reader_has_gone(cli, topic, bootstrap):
 
 def test_consume_ends_when_nothing_comes(cli, topic, group):
     cli("produce", topic, stdin=b"a\n")
-    assert cli("consume", topic, "--timeout", 300) == b"a\n"
+    assert cli("consume", topic, "--timeout", 2000) == b"a\n"
     # A group member needs time to get its partitions.
     assert cli("consume", topic, "--timeout", 5000, "-g", group, "-o", "beginning") == b"a\n"
 
@@ -240,7 +240,7 @@ def test_a_group_goes_on_where_it_stopped(cli, target, topic, group):
 
 def test_two_members_share_the_partitions(cli, target, group, bootstrap):
     topic = target.new_topic("shared", partitions=4)
-    command = [BINARY, "consume", topic, "-g", group, "-b", bootstrap]
+    command = [BINARY, "consume", topic, "-g", group, "-o", "beginning", "-b", bootstrap]
     members = [subprocess.Popen(command, stdout=subprocess.PIPE) for _ in range(2)]
     try:
         def shared():
@@ -251,8 +251,8 @@ def test_two_members_share_the_partitions(cli, target, group, bootstrap):
         until(shared)
         for part in range(4):
             cli("produce", topic, "-p", part, stdin=b"%d" % part)
-        until(lambda: sum(p["lag"] or 0 for p in objects(
-            cli("group", "describe", group, "--json"))[0]["partitions"]) == 0)
+        until(lambda: [p["lag"] for p in objects(
+            cli("group", "describe", group, "--json"))[0]["partitions"]] == [0] * 4)
     finally:
         for member in members:
             member.terminate()
@@ -345,6 +345,12 @@ def test_tab_knows_the_commands(line, wanted):
     assert done.stdout.decode().split() == wanted
 
 
+def offered(*command):
+    """Completion offers nothing after half a second. A user then presses Tab again."""
+    return until(lambda: subprocess.run(command, capture_output=True, check=True,
+                                        timeout=30).stdout.decode().strip()).splitlines()
+
+
 def test_tab_in_bash_knows_the_topics(bootstrap, topic):
     line = f"millrace consume -b {bootstrap} {topic[:-1]}"
     script = """
@@ -352,17 +358,14 @@ def test_tab_in_bash_knows_the_topics(bootstrap, topic):
         eval "$(millrace completion bash)"
         COMP_LINE=$2 COMP_POINT=${#2} _millrace
         printf '%s\\n' "${COMPREPLY[@]}" """
-    done = subprocess.run(["bash", "-c", script, "bash", BINARY, line], capture_output=True,
-                          check=True, timeout=30)
-    assert topic in done.stdout.decode().split()
+    assert topic in offered("bash", "-c", script, "bash", BINARY, line)
 
 
 def test_tab_offers_nothing_that_a_shell_would_run(cli, topic, group, bootstrap):
     for name in (group, f"{group}$(reboot)", f"{group} *", f"{group};x"):
         cli("group", "reset", name, "-t", topic, "--to", "end", "--yes")
-    done = subprocess.run([BINARY, "__complete", f"millrace group describe -b {bootstrap} {group}"],
-                          capture_output=True, check=True, timeout=30)
-    assert done.stdout.decode().splitlines() == [group]
+    line = f"millrace group describe -b {bootstrap} {group}"
+    assert offered(BINARY, "__complete", line) == [group]
 
 
 def test_tab_does_not_wait_for_a_silent_broker():

@@ -104,7 +104,8 @@ def test_group_of_two_shares_partitions(bootstrap, target, group):
 def test_transaction_is_all_or_nothing(kcat, target, topic):
     kcat("-P", "-t", topic, "-p", "0", "-X", f"transactional.id={target.unique('txn')}",
          stdin=b"a\nb\n")
-    got = read(kcat, topic, "-X", "isolation.level=read_committed")
+    # The answer to the commit waits only a short time for the markers.
+    got = until(lambda: read(kcat, topic, "-X", "isolation.level=read_committed"))
     assert [m["payload"] for m in got] == ["a", "b"]
 
 

@@ -99,6 +99,7 @@ def the_newest_commit_counts(side, version):
         until(lambda: codes(producer.call("AddOffsetsToTxn", 3, group_id=side.name("other"),
                                           **producer.me())) == [0])
         producer.end(False)
+        side.topic()  # by its answer, the group's coordinator has applied the end, too
         yield committed(side, group, topic)
 
     yield codes(commit_within(first, group, topic, 30))

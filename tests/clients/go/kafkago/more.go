@@ -33,23 +33,29 @@ func offsetsByTime() {
 // kafka-go has no transactional producer, but it has the requests for transactional offsets.
 func transactionWithOffsets() {
 	topic, group, id := newTopic(1), Unique("group"), Unique("txn")
+	// kafka-go may take any connection of its pool. A broker refuses a transaction's request on an
+	// older connection than the last one, and these calls do not try again. So each gets a new one.
+	fresh := func() *kafka.Client {
+		return &kafka.Client{Addr: client.Addr, Timeout: client.Timeout,
+			Transport: &kafka.Transport{MetadataTopics: []string{topic}}}
+	}
 	for _, commit := range []bool{true, false} {
 		offset := int64(9)
 		if commit {
 			offset = 5
 		}
-		began := Got(client.InitProducerID(Context(), &kafka.InitProducerIDRequest{
+		began := Got(fresh().InitProducerID(Context(), &kafka.InitProducerIDRequest{
 			TransactionalID: id, TransactionTimeoutMs: 10000, ProducerID: -1, ProducerEpoch: -1}))
 		Do(began.Error)
 		who := began.Producer
-		Do(Got(client.AddOffsetsToTxn(Context(), &kafka.AddOffsetsToTxnRequest{TransactionalID: id,
+		Do(Got(fresh().AddOffsetsToTxn(Context(), &kafka.AddOffsetsToTxnRequest{TransactionalID: id,
 			ProducerID: who.ProducerID, ProducerEpoch: who.ProducerEpoch, GroupID: group})).Error)
-		added := Got(client.TxnOffsetCommit(Context(), &kafka.TxnOffsetCommitRequest{
+		added := Got(fresh().TxnOffsetCommit(Context(), &kafka.TxnOffsetCommitRequest{
 			TransactionalID: id, ProducerID: who.ProducerID, ProducerEpoch: who.ProducerEpoch,
 			GroupID: group, GenerationID: -1,
 			Topics: map[string][]kafka.TxnOffsetCommit{topic: {{Partition: 0, Offset: offset}}}}))
 		Do(added.Topics[topic][0].Error)
-		Do(Got(client.EndTxn(Context(), &kafka.EndTxnRequest{TransactionalID: id,
+		Do(Got(fresh().EndTxn(Context(), &kafka.EndTxnRequest{TransactionalID: id,
 			ProducerID: who.ProducerID, ProducerEpoch: who.ProducerEpoch, Committed: commit})).Error)
 		AwaitOffset(commit, func() bool { return committed(group, topic, 0)[0] == 5 })
 	}
