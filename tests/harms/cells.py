@@ -154,10 +154,18 @@ def harmed(harm, victim, new_rig):
         rig.start(cell.node)
     rig.wanted_down.clear()
     cell.heals()
-    healthy = "|".join(str(node) for node in rig.ids() if node not in blamed)
-    cell.expect("no healthy node lost its roles",
-                lambda: rig.logged(rf"({DEMOTED}|{FENCED}) node_id=({healthy})\b"))
+    healthy = [node for node in rig.ids() if node not in blamed]
+    cell.expect("no healthy node lost its roles", lambda: roles_lost(rig, healthy, harm))
     return cell.findings
+
+
+def roles_lost(rig, healthy, harm):
+    who = rf"node_id=({'|'.join(map(str, healthy))})\b"
+    if not harm.deaf:
+        return rig.logged(f"({DEMOTED}|{FENCED}) {who}")
+    return rig.logged(f"{DEMOTED} {who}") + [
+        line for node in healthy for line in rig.log(node).splitlines()
+        if re.search(f"fencing a broker {who}", line)]
 
 
 def nobody_leaves(cell, slow_nodes):
@@ -191,7 +199,7 @@ def smallest_isr(replicas, minimum, new_rig):
         return [p.isr for p in cell.rig.seen_by(cell.witness, topic).values()
                 if len(p.isr) < replicas]
     with HARMS["slow-50"].on(cell.rig, cell.node):
-        cell.expect("the node leaves where it may", lambda: cell.roles(cell.node), GAP_S)
+        cell.expect("the node leaves where it may", lambda: cell.roles(cell.node), HEAL_S)
         cell.watch(f"each ISR of {topic} keeps {replicas}", shrunk, HOLD_S)
         cell.clients_go_on()
     return cell.heals()
@@ -203,10 +211,11 @@ def waits_longer(new_rig):
     cell = Cell(new_rig(), "broker")
     well = rf"{WELL}.* node_id={cell.node}\b"
     for count in (1, 2):
+        demotions = len(cell.rig.logged(DEMOTED))  # a command that is repeated is logged again
         with HARMS["broker-port-in"].on(cell.rig, cell.node):
-            until(lambda: len(cell.rig.logged(DEMOTED)) >= count, GAP_S, "the demotion")
-            end_s = time.monotonic()
-        until(lambda: len(cell.rig.logged(well)) == count, HEAL_S, "the node's return")
+            until(lambda: len(cell.rig.logged(DEMOTED)) > demotions, GAP_S, "the demotion")
+            end_s, returns = time.monotonic(), len(cell.rig.logged(well))
+        until(lambda: len(cell.rig.logged(well)) > returns, HEAL_S, "the node's return")
         waited_s = time.monotonic() - end_s
         cell.expect(f"return {count}, after {waited_s:.1f} s, is not early",
                     lambda: waited_s < 4.5 * count)

@@ -1,6 +1,7 @@
 """Three nodes with default timeouts, on disks and links that can be harmed, and those harms."""
 import contextlib
 import dataclasses
+import functools
 import json
 import re
 import subprocess
@@ -75,9 +76,11 @@ class Harm:
     fatal: bool = False  # the node stops if the harm hits its metadata
     mutual: bool = False  # it is between the node and its `partner`, and either may give way
     named: bool = False
-    by_chance: bool = False  # the node may be fenced and return before it is demoted
+    by_chance: bool = False  # luck, or the load of the machine, decides when the node is demoted
+    deaf: bool = False  # as the controller, the node may miss a healthy one for a whole session
 
 
+@functools.cache  # the controller may change between the cell's question and the harm's
 def partner(rig, node):
     return next(other for other in rig.plain_brokers() if other != node)
 
@@ -101,13 +104,14 @@ HARMS = {
     "hang": Harm(lambda rig, n: rig.disks[n].waiting(), HUNG, ALL),
     "frozen": Harm(lambda rig, n: harms.frozen(rig.disks[n]), HUNG, ALL),
     "slow-500": Harm(lambda rig, n: rig.disks[n].slow(0.5), f"{SLOW}|{HUNG}", ALL),
-    "slow-50": Harm(lambda rig, n: rig.disks[n].slow(0.05), SLOW, ALL),
+    "slow-50": Harm(lambda rig, n: rig.disks[n].slow(0.05), SLOW, ALL, by_chance=True),
     "full": Harm(lambda rig, n: harms.full(rig.disks[n]), r"\bfull|no space", ALL),
     "read-only": Harm(lambda rig, n: harms.read_only(rig.disks[n], lambda: rig.kill(n)),
                       "read-only|input/output", ALL, fatal=True),
     "owner": Harm(lambda rig, n: harms.wrong_owner(rig.disks[n].mount_point),
                   "permission|owner", ALL, fatal=True),
-    "flapping": Harm(lambda rig, n: harms.on_and_off(rig.disks[n].waiting, 4, 2),
+    # The pause and the 2 s until a hang is noticed must be well below a demotion's 5 s.
+    "flapping": Harm(lambda rig, n: harms.on_and_off(rig.disks[n].waiting, 4, 1),
                      f"{SLOW}|{HUNG}", ALL),
     "broker-port-in": Harm(cut(links_to, CLIENT_PORT), UNREACHED, follows=True),
     "broker-port-out": Harm(cut(links_from, CLIENT_PORT), UNREACHED),
@@ -115,7 +119,7 @@ HARMS = {
     "controller-port-out": Harm(cut(links_from, QUORUM_PORT), UNREACHED),
     "one-way": Harm(lambda rig, n: harms.dropped([(n, partner(rig, n))]), UNREACHED, mutual=True),
     "loss": Harm(lambda rig, n: harms.lossy(n, rig.ids()), f"{UNREACHED}|{SLOW}|packets",
-                 by_chance=True),
+                 by_chance=True, deaf=True),
     "dns-slow": Harm(killed_with_bad_names(delay_s=2), UNREACHED, ("controller",), named=True),
     "dns-fails": Harm(killed_with_bad_names(fails=True), UNREACHED, ("controller",), named=True),
 }
