@@ -15,6 +15,7 @@ from raw.records import batch, batches
 
 NOT_LEADER, TIMED_OUT, PREFERRED_NOT_AVAILABLE, NOT_NEEDED = 6, 7, 80, 84
 SYNC_MS = 100
+HELD_MS = 500  # the followers stay behind on a slow machine, and still make progress
 PADDING = bytes(50000)  # too large for the journal, and a follower fetches one at a time
 SETTINGS = {"replica_fetch_max_bytes": 60000, "auto_balance": "false",
             "broker_slow_detection_enable": "false"}
@@ -51,11 +52,15 @@ def values(cluster, topic, partition=0):
     return [v.rstrip(b"\0") for b in batches(found.records or b"") for v in b.values()]
 
 
-def run_ahead(cluster, conn, topic, count):
-    """Slows the followers of partition 0, and returns what the leader then acknowledges."""
+def delay_syncs(cluster, topic, sync_ms):
     for node in (2, 3):
         delay = pathlib.Path(os.environ["SLOW_SYNCS"], f"{topic}-0.{cluster.pid(node)}")
-        delay.write_bytes(bytes(SYNC_MS))
+        delay.write_bytes(bytes(sync_ms))
+
+
+def run_ahead(cluster, conn, topic, count, sync_ms):
+    """Slows the followers of partition 0, and returns what the leader then acknowledges."""
+    delay_syncs(cluster, topic, sync_ms)
     acked = [b"%d" % i for i in range(count)]
     for each in [batch([value + PADDING]) for value in acked]:
         assert api.produce(conn, topic, each, acks=1).error == 0
@@ -63,12 +68,12 @@ def run_ahead(cluster, conn, topic, count):
 
 
 @contextlib.contextmanager
-def followers_behind(cluster, topic, count=15):
+def followers_behind(cluster, topic, count=15, sync_ms=SYNC_MS):
     """Yields a connection to the leader, which is `count` slow syncs ahead. All records must be
     there afterwards."""
     create(cluster, topic)
     with cluster.connect(1, timeout_s=60) as conn:
-        acked = run_ahead(cluster, conn, topic, count)
+        acked = run_ahead(cluster, conn, topic, count, sync_ms)
         yield conn
 
     def commit_one():
@@ -104,7 +109,7 @@ def test_move_removes_the_leader_when_the_successor_has_all(shared):
 
 
 def test_batches_wait_for_the_next_leader_and_keep_their_order(shared):
-    with followers_behind(shared, "parked", 30) as conn:
+    with followers_behind(shared, "parked", 30, HELD_MS) as conn:
         prefer(conn, "parked", [2, 1, 3])
         assert admin.elect_preferred(conn, "parked", [0], 1000) == {0: TIMED_OUT}
         w = api.writer(wire.PRODUCE, 7).string(None).i16(1).i32(10000)
@@ -113,9 +118,11 @@ def test_batches_wait_for_the_next_leader_and_keep_their_order(shared):
         bodies = [w.done(), api.produce_body("parked", batch([b"second"]), partition=1)]
         numbers = [conn.send(wire.PRODUCE, 7, body) for body in bodies]
         create(shared, "another-change")
+        delay_syncs(shared, "parked", SYNC_MS)
         answers = [conn.receive(wire.PRODUCE, 7, number) for number in numbers]
         assert api.read_produce(answers[0], 7).error == NOT_LEADER
         assert shared.seen_by(1, "parked")[0].leader == 2
+    until(lambda: len(values(shared, "parked", 1)) >= 2, what="the commit of both batches")
     assert values(shared, "parked", 1) == [b"first", b"second"]
 
 
@@ -141,9 +148,10 @@ def test_transaction_that_ends_during_a_handover_gets_its_marker(shared):
     producer.produce("marked", b"inside", partition=0)
     assert producer.flush(60) == 0
     with shared.connect(1, timeout_s=60) as conn:
-        run_ahead(shared, conn, "marked", 30)
+        run_ahead(shared, conn, "marked", 30, HELD_MS)
         prefer(conn, "marked", [2, 1, 3])
         assert admin.elect_preferred(conn, "marked", [0], 1000) == {0: TIMED_OUT}
+    delay_syncs(shared, "marked", SYNC_MS)
     producer.commit_transaction(60)
     shared.await_leader("marked", other_than=1)
     with shared.connect(2) as conn:
