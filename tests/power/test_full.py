@@ -43,7 +43,8 @@ def check_what_is_told(cluster, node):
         return subprocess.run([BINARY, *words, "-b", cluster.address(node)], text=True,
                               capture_output=True, timeout=60, check=False).stdout
     until(lambda: "because the disk is full" in told("why", "broker", str(node)), what="the event")
-    assert f"BAD   broker {node} has " in told("doctor")
+    # The node may close a connection while it gives up its roles.
+    until(lambda: f"BAD   broker {node} has " in told("doctor"), what="the finding")
 
 
 def check_what_goes_on(cluster, node, admin, trimmed, spare):

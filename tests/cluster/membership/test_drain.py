@@ -44,7 +44,7 @@ def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):
     cluster.stop(4)
     assert drain(cluster, 4, "--cancel").returncode == 0
     cluster.start(4)
-    assert cluster.active(1) == {1, 2, 3, 4}
+    until(lambda: cluster.active(1) == {1, 2, 3, 4}, what="the broker of that id again")
 
 
 def carried(cluster, topic, node):

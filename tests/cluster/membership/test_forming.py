@@ -61,9 +61,11 @@ def test_setting_forbids_a_new_cluster_after_two_lost_disks(make_cluster):
 @pytest.mark.parametrize("first_size", [1, 3])
 def test_two_clusters_with_one_id_both_say_so_and_keep_their_data(make_cluster, first_size):
     """If both began with three voters, their nodes have the same Raft ids, too."""
-    cluster = make_cluster(first_size, cluster_id=ID, controller_quorum_form_wait_ms=0)
+    cluster = make_cluster(first_size, cluster_id=ID)
+    cluster.settings["controller.quorum.form.wait.ms"] = 0
     start_two_empty(cluster, first_size)
     until(lambda: cluster.active(2) == {2, 3}, what="a second cluster")
+    cluster.settings["controller.quorum.form.wait.ms"] = -1  # node 1 may answer late next time
     cluster.start_only(1)
     await_line(cluster, 1, SECOND)
     until(lambda: f"node 1 {SECOND}" in cluster.log(2) + cluster.log(3), what="the other side")

@@ -76,7 +76,7 @@ def name(node):
 
 
 @contextlib.contextmanager
-def named(folder, **harm):
+def named(folder, settings=None, **harm):
     """Yields three nodes that take writes, and their name server."""
     from nodes import CLIENT_PORT, QUORUM_PORT, Nodes
 
@@ -94,7 +94,8 @@ def named(folder, **harm):
     names = {name(n): network.address(n) for n in NODES}
     with NameServer(folder, network.address(HOME), names) as dns:
         dns.harm(**harm)
-        with Named(folder, network, BINARY, under=lambda node: dns.command()).up() as cluster:
+        with Named(folder, network, BINARY, under=lambda node: dns.command(),
+                   **(settings or {})).up() as cluster:
             cluster.create_topic("t", 3)
             await_writes(cluster)
             yield cluster, dns
@@ -174,7 +175,9 @@ def port_cut(cluster, sender, receiver, port):
 
 
 def cut_between_followers(folder):
-    with named(folder) as (cluster, _):
+    """The controller must stay the same, also if its process stands still for a moment."""
+    patient = {"controller.quorum.election.timeout.ms": 1000, "broker.session.timeout.ms": 4000}
+    with named(folder, patient) as (cluster, _):
         controller = cluster.controller()
         a, b = set(NODES) - {controller}
         until(lambda: all(readiness(cluster, n) == "ok\n" for n in NODES), what="readiness")
