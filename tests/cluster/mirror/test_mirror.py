@@ -422,7 +422,8 @@ def test_a_source_with_the_versions_of_kafka_3_0_is_asked_by_name(here, source, 
     def change(frame):
         if frame[:2] == b"\0\1" and frame[4:8] != b"\0\0\0\0" and b"aged" in frame:
             fetches.add(frame[3])
-        if frame[4:6] == b"\0\0" and frame[7:9] == b"\0\0" and frame[14:16] == b"\0\1":
+        keys = frame[14:16] + frame[21:23] + frame[28:30]  # a Fetch answer may end with the first
+        if frame[4:6] == b"\0\0" and frame[7:9] == b"\0\0" and keys == b"\0\1\0\2\0\3":
             for at in range(14, 35, 7):
                 frame[at + 5] = highest[frame[at + 1]]
 

@@ -11,6 +11,7 @@ import pytest
 import manual
 import moves
 from cluster_fixtures import clusters
+from messages import ask
 from millrace_cluster import until
 from moves import begin
 from raw import api, records
@@ -52,6 +53,13 @@ class Site(moves.Side):
         for node in self.cluster.ids():
             self.cluster.kill(node)
 
+    def lists_groups(self):
+        """A mirror is refused while a broker of its source takes groups over."""
+        def error(node):
+            with self.cluster.connect(node) as conn:
+                return ask(conn, "ListGroups", 4)["error_code"]
+        return not any(map(error, self.cluster.ids()))
+
     def strays(self, topic):
         return [
             path for node in self.cluster.ids()
@@ -67,6 +75,8 @@ def both(request, tmp_path_factory):
 
 @pytest.fixture
 def sites(both):
+    for site in both:
+        until(site.lists_groups, what="all coordinators")
     yield both
     for site in both:
         site.cluster.up_again()
