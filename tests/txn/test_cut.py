@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from network import Network
-from raw import api
+from raw import api, groups
 from raw.wire import Closed
 
 import txn
@@ -104,15 +104,23 @@ def test_setting_and_deletion_that_timed_out_do_not_happen_later(cluster, contro
 
 
 def coordinated_by(cluster, node):
-    """Returns a transactional id that this node coordinates."""
-    return next(name for name in (f"txn-{n}" for n in range(1000))
-                if txn.coordinator(cluster, name) == node)
+    """Returns a transactional id that this node coordinates. It has none while it is demoted."""
+    names = (f"txn-{n}" for n in itertools.count())
+
+    def look():
+        name = next(names)
+        return txn.coordinator(cluster, name) == node and name
+    return until(look, 60, f"a transactional id of node {node}")
 
 
 def replaced(cluster, node, txn_id):
-    """Stops querying the cut-off node, and waits until the id has another coordinator."""
+    """Stops querying the cut-off node, and waits until another one names itself as coordinator."""
+    def knows_it():
+        other = txn.coordinator(cluster, txn_id)
+        with cluster.connect(other) as conn:
+            return groups.find_coordinator(conn, txn_id, kind=1).node == other
     cluster.wanted_down.add(node)
-    until(lambda: txn.coordinator(cluster, txn_id) != node, what="another coordinator")
+    until(knows_it, what="another coordinator")
 
 
 def mend_and_settle(cluster, node, name):

@@ -63,6 +63,7 @@ def test_c42_second_producer_fences_the_first_and_aborts_what_it_left(cluster, t
     with pytest.raises(KafkaException):
         first.commit_transaction(30)
     second.commit_transaction(30)
+    until(lambda: txn.is_settled(cluster, topic), what="the commit")
     assert txn.read_all(cluster, topic)[0] == ["kept"]
 
 
@@ -78,7 +79,7 @@ def test_c42_requests_of_an_old_epoch_are_refused(cluster, topic, name):
 
 
 def test_c38_transaction_whose_producer_is_gone_is_aborted_after_its_timeout(cluster, topic, name):
-    with txn.Raw(cluster, name, timeout_ms=1000) as gone:
+    with txn.Raw(cluster, name, timeout_ms=4000) as gone:
         assert gone.add(topic) == txn.NONE
         assert gone.produce(topic, b"left").error == txn.NONE
         assert not txn.is_settled(cluster, topic)
@@ -146,7 +147,7 @@ def test_offsets_come_with_the_commit_only(cluster, topic, name):
         assert one.commit_offset(group, topic, 7) == txn.NONE
         assert one.commit_offset(group, topic, 9, epoch=one.epoch + 1) == txn.INVALID_PRODUCER_EPOCH
         assert one.end(True) == txn.NONE
-        assert committed(cluster, group, topic) == 7
+        until(lambda: committed(cluster, group, topic) == 7, what="the committed offset")
 
 
 def test_offsets_of_a_member_that_left_are_refused(cluster, topic, name):

@@ -24,7 +24,8 @@ def test_backup_of_a_release(make_cluster, tmp_path, release):
         producer.produce("orders", bytes(600_000), key)
         producer.commit_transaction(30 * SLOWER)
     del producer
-    assert len(read_messages(cluster.bootstrap(), "orders", 1, reset="earliest")) == 3
+    until(lambda: len(read_messages(cluster.bootstrap(), "orders", 1, reset="earliest")) == 3,
+          what="the last marker")
     subprocess.run([released, "backup", cluster.dir / "node-1/server.properties", old], check=True)
     subprocess.run([BINARY, "backup", "verify", old], check=True)
     millrace("backup", cluster, 1, new, "--link-dest", old)

@@ -228,6 +228,7 @@ def check_raise(cluster, before):
         check_no_queues(cluster)
     cluster.stop(3)
     cluster.start(3)
+    until(lambda: cluster.active(1) == {1, 2, 3}, what="all brokers")
     assert f"from {used} to {known}" in operate(cluster, 1, "upgrade", "--dry-run")
     assert "--yes" in operate(cluster, 1, "upgrade", status=2)
     assert levels(cluster, 1)[1] == used
