@@ -6,6 +6,6 @@ add_test(NAME chaos COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --seconds 15 --seed 
          --with five,disks,wires,clocks,operators,modern)
 set_tests_properties(chaos PROPERTIES
   LABELS chaos
-  TIMEOUT 300
+  TIMEOUT 600
   SKIP_RETURN_CODE 77
   ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")

@@ -5,6 +5,7 @@ import re
 import subprocess
 import tempfile
 import threading
+import time
 
 from commands import BINARY
 from millrace_cluster import SLOWER
@@ -19,6 +20,7 @@ REFUSED = {"log.retention.hours=0", "log.retention.minutes=0"}
 OF_THE_TEST = {"listeners", "node.id", "broker.id", "log.level"}
 SERVES = re.compile(r"started.*node_id")
 WORKERS = 8
+UNDECIDED = "(it had neither served nor ended at the time limit)"
 
 
 def edge_values(release):
@@ -43,7 +45,7 @@ def edge_values(release):
         yield from (f"{key}={value}" for value in IN_ANY_UNIT)
 
 
-def start(binary, folder, port, setting):
+def start(binary, folder, port, setting, limit_s=60):
     """Starts a node with one setting. Returns whether it came to serve, and its log until then."""
     with tempfile.TemporaryDirectory(dir=folder) as home:
         with open(f"{home}/server.properties", "w", encoding="utf-8") as file:
@@ -53,13 +55,15 @@ def start(binary, folder, port, setting):
                        f"log.dir.reserve.bytes=0\n{setting}\n")
         with subprocess.Popen([binary, "server", "server.properties"], cwd=home, text=True,
                               stderr=subprocess.PIPE, stdout=subprocess.DEVNULL) as node:
-            limit = threading.Timer(10 * SLOWER, node.kill)
+            end_s = time.monotonic() + limit_s * SLOWER
+            limit = threading.Timer(limit_s * SLOWER, node.kill)
             limit.start()
             log = ""
             for line in node.stderr:
                 log += line
                 if SERVES.search(line):
                     break
+            log += UNDECIDED if time.monotonic() >= end_s else ""
             limit.cancel()
             node.kill()
     return bool(SERVES.search(log)), log
@@ -74,12 +78,19 @@ def test_every_edge_value_that_a_release_served_with_starts_the_server(tmp_path)
             cases.setdefault(setting, []).append(release)
     base = port_block()
 
+    def failure(port, setting):
+        """The limit is short, because no version may serve. Only a long one proves a failure."""
+        serves, log = start(BINARY, tmp_path, port, setting, 10)
+        if serves or not any(start(server(release), tmp_path, port, setting, 10)[0]
+                             for release in cases[setting]):
+            return None
+        if log.endswith(UNDECIDED):
+            serves, log = start(BINARY, tmp_path, port, setting)
+        return None if serves else f"{setting}: {log[-300:]}"
+
     def broken(number):
-        port = base + number
-        return [f"{setting}: {log[-300:]}" for setting in sorted(cases)[number::WORKERS]
-                for serves, log in [start(BINARY, tmp_path, port, setting)]
-                if not serves and any(start(server(release), tmp_path, port, setting)[0]
-                                      for release in cases[setting])]
+        return [line for setting in sorted(cases)[number::WORKERS]
+                if (line := failure(base + number, setting))]
     with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
         found = [line for lines in pool.map(broken, range(WORKERS)) for line in lines]
     assert {line.split(":")[0] for line in found} == REFUSED, "\n".join(found)

@@ -121,7 +121,8 @@ def test_c13_former_coordinator_that_stands_still_tells_nothing_old(make_cluster
 
 
 def test_who_asks_a_coordinator_without_lease_is_answered_when_it_has_one_again(make_cluster):
-    cluster = make_cluster(3, **SETTINGS)
+    """The election has one session timeout. After that, the node sends its clients away."""
+    cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=3000)
     topic = cluster.create_topic("no-lease", min_insync_replicas="2")
     commit(cluster, "no-lease", topic, 7)
     coordinator = cluster.coordinator("no-lease")

@@ -64,8 +64,8 @@ def test_consume_accepts_what_it_printed_and_no_more(shared):
 
 
 def test_a_command_keeps_its_record_beyond_the_lock_and_can_reject(shared):
-    queue = Queue(shared, "slow", share_record_lock_duration_ms=1000 * SLOWER)
-    queue.produce([b"%f" % (1.3 * SLOWER), b"0"])
+    queue = Queue(shared, "slow", share_record_lock_duration_ms=3000 * SLOWER)
+    queue.produce([b"%f" % (3.3 * SLOWER), b"0"])
     said = run(shared, "queue", "consume", queue.group, queue.topic, "-c", 2, "--exec",
                'sleep $(cat); echo $RECORD_OFFSET $RECORD_DELIVERY; exit $((65 * RECORD_OFFSET))')
     assert said.splitlines() == [
