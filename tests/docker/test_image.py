@@ -86,8 +86,8 @@ class Container:
     def log(self):
         found = []
         for file in self.out, self.err:
-            file.seek(0)
-            found.append(file.read().decode(errors="replace"))
+            with open(file.name, "rb") as own:  # the container writes at the position of `file`
+                found.append(own.read().decode(errors="replace"))
         return found
 
     def until(self, what, attempt):
