@@ -175,6 +175,32 @@ void config_warn_of_unknown(struct cluster *c, const struct incremental_alter_co
             say(STATUS_DONE, "there is no setting " SLICE_FMT " to remove", SLICE_ARG(it->name));
 }
 
+/* Brokers obey these, but do not describe them before they are set. */
+static bool is_undescribed(struct slice key)
+{
+    static const char *const PARTS[] = {".replication.throttled.rate", "listener.name.",
+                                        "controller.quorum.voters."};
+    FOR_EACH (part, PARTS, ARRAY_COUNT(PARTS))
+        if (memmem(key.data, key.size, *part, strlen(*part)) != NULL)
+            return true;
+    return false;
+}
+
+/* As in Kafka, a broker stores a setting that it does not know. */
+static void warn_of_no_effect(struct cluster *c, const struct incremental_alter_configs_resource *r)
+{
+    const struct describe_configs_config *found;
+    struct metadata_response m;
+    struct slice broker = r->resource_name;
+    if (broker.size == 0 && cluster_metadata(c, NULL, 0, &m) == STATUS_DONE && m.brokers_count > 0)
+        broker = arena_printf(&c->arena, "%d", m.brokers[0].node_id);
+    FOR_EACH (it, r->configs, broker.size > 0 ? r->configs_count : 0)
+        if (it->config_operation == OPERATION_SET && !is_undescribed(it->name) &&
+            config_peek(c, r->resource_type, broker, it->name, &found) && found == NULL)
+            say(STATUS_DONE, "brokers have no setting " SLICE_FMT ", so it has no effect",
+                SLICE_ARG(it->name));
+}
+
 int config_alter(struct cluster *c, struct incremental_alter_configs_resource *r, bool dry)
 {
     struct incremental_alter_configs_request in = {r, 1, .validate_only = dry};
@@ -208,6 +234,8 @@ static int change(struct cluster *c, const struct args *a, struct resource r, si
         to->value = back ? SLICE_NULL : slice_from_text(equals + 1);
     }
     config_warn_of_unknown(c, &all);
+    if (r.type == 4)
+        warn_of_no_effect(c, &all);
     int status = config_alter(c, &all, dry);
     if (status == STATUS_DONE && !c->json)
         puts(dry ? "possible" : "changed");
