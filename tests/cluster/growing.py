@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 
 import manual
-from commands import BINARY, voters
+from commands import BINARY, await_voters, voters
 from messages import ask
 from millrace_cluster import Cluster, until
 
@@ -31,6 +31,10 @@ def grow(cluster):
         for command in block:
             manual.run(command, cluster, node)
     until(lambda: cluster.active(1) == {1, 2, 3}, what="three brokers")
+    await_voters(cluster, {1, 2, 3})
+    for topic in cluster.metadata(1).topics:
+        if topic.name.startswith("__"):
+            cluster.await_isr(topic.name, 3)
     for command in replicate:
         manual.run(command, cluster, 1, words)
 

@@ -23,9 +23,9 @@ CLUSTER = {"KAFKA_NODE_ID": "2", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1,2@b:1,
 
 
 def free_port():
-    """Returns a port below the ephemeral range, so that the kernel gives it to no other test."""
+    """Returns a port between the blocks of ports.py and the ephemeral range."""
     while True:
-        port = random.randint(20000, 32000)
+        port = random.randint(30000, 32700)
         with contextlib.suppress(OSError), socket.socket() as s:
             s.bind(("127.0.0.1", port))
             return port
