@@ -150,9 +150,13 @@ def cut(cluster):
     name = f"records-{next(NUMBERS)}"
     controller = cluster.controller()
     node = others(cluster, controller)[0]
-    cluster.create_topic(name, 3, min_insync_replicas="1")
-    partition = next(p for p in range(3) if cluster.leader(name, p) != node)
-    return node, name, partition
+    replicas = [*others(cluster, node), node]
+    spec = api.topic_spec(name, -1, -1, assignments=[(p, replicas) for p in range(3)],
+                          configs={"min.insync.replicas": "1"})
+    with cluster.connect(controller) as conn:
+        assert api.create_topics(conn, [spec])[name].error == 0
+    cluster.await_isr(name, 3)
+    return node, name, 0
 
 
 def test_end_that_timed_out_does_not_end_the_next_transaction(cluster, cut):
