@@ -53,9 +53,7 @@ bool flush_is_due(const struct replica_entry *e)
         return true;
     if (log_flushed_end_offset(log) >= log_end_offset(log))
         return false;
-    int64_t waited_ms = clock_monotonic_ms() - e->flushed_ms;
-    return e->write_caching ? log_flush_is_due(log, waited_ms)
-                            : !partition_flush_can_wait(e->base.partition, waited_ms);
+    return !e->write_caching || log_flush_is_due(log, clock_monotonic_ms() - e->flushed_ms);
 }
 
 void flush_queue(struct replica_entry *e)

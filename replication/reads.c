@@ -1,7 +1,6 @@
 /* Reads of one replica, each under its lock. */
 #include "replication/reads.h"
 
-#include "replication/journal/writer.h"
 #include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas_internal.h"
@@ -164,11 +163,6 @@ void replica_mark_truncating(struct replica *r, bool truncating)
 bool replica_is_truncating(const struct replica *r)
 {
     return atomic_load(&ENTRY(r)->truncating);
-}
-
-bool replica_is_gathered(const struct replica *r)
-{
-    return writer_awaits_leaders(replica_log_dir(ENTRY(r))->writer);
 }
 
 bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_position *out)

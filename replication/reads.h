@@ -85,8 +85,6 @@ bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_po
  * a replica with this mark. These two take no lock. */
 void replica_mark_truncating(struct replica *r, bool truncating);
 bool replica_is_truncating(const struct replica *r);
-/* Whether its small flushes are gathered with those from other leaders. Takes no lock. */
-bool replica_is_gathered(const struct replica *r);
 
 /* Calls check() as replica_append_checked() does, but appends nothing. */
 enum error_code replica_ask(struct replica *r, replica_check *check, void *arg) MUST_CHECK;

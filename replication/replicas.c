@@ -48,7 +48,7 @@ void replica_effects(struct replica_entry *e, const struct partition_effects *fx
         waiters_wake_watermark(e, partition_high_watermark(p));
     if (fx->appended)
         waiters_wake(e, WAIT_APPENDED_DATA, ERR_NONE);
-    if ((fx->appended || fx->flush) && flush_is_due(e))
+    if (fx->appended && flush_is_due(e))
         flush_queue(e);
     if (fx->propose && up->propose_isr != NULL)
         up->propose_isr(up->arg, &fx->proposal);

@@ -352,8 +352,8 @@ void flush_resume(struct replica_entry *e, struct log_flush *flush, int sync_err
 /* Writes the batches that wait in memory, if necessary with the reserve's room. Returns false if
  * the disk is full all the same. The replica's lock is held. */
 bool flush_write_held(struct replica_entry *e);
-/* Whether unsynced bytes are to be flushed now: unless partition_flush_can_wait(), or with
- * write.caching as flush.messages and flush.ms say. The replica's lock is held. */
+/* Whether unsynced bytes are to be flushed now. With write.caching, flush.messages and flush.ms
+ * decide. The replica's lock is held. */
 bool flush_is_due(const struct replica_entry *e);
 
 /* dirs.c. An operation in this log folder failed with `err`. Any thread. */

@@ -27,26 +27,23 @@ struct writer {
     struct journal_counts counts;
     struct rest rest, pausing; /* without work, and between commits */
     atomic_bool hurried;
-    atomic_bool gathers; /* it pauses between commits; only the thread sets it */
 
     struct mutex lock; /* taken after a replica's lock, or alone */
     /* Guarded by lock. */
     struct journal *journal; /* NULL: not open yet; the thread sets it once */
     struct list queue;
-    struct pause_round round; /* of the queue */
-    uint64_t awaited;         /* by the present pause */
     struct ring_demand demand;
     bool started, demanded, stopping;
     pthread_t thread;
 
     /* Only for the thread. */
     VEC(struct taken) taken; /* the flushes of the next commit */
-    struct pauses pauses;
     bool draining;
     struct drain drain;
     int64_t retry_ms; /* no drain begins before this time */
     int64_t bytes;    /* the journal's largest size */
     bool holds;       /* appends may wait in memory */
+    bool gathers;     /* it pauses between commits */
     /* When `holds` and `gathers` were decided, and the counts then. */
     int64_t paced_ms, paced_entries, paced_syncs;
 };
@@ -229,24 +226,6 @@ static void open_journal(struct writer *w)
     mutex_unlock(&w->lock);
 }
 
-/* Returns true if the queue has what `awaited` waits for. Otherwise writer_take() will tell. */
-static bool is_answered(struct writer *w, uint64_t awaited)
-{
-    mutex_lock(&w->lock);
-    bool answered = pause_is_over(awaited, w->round.leaders);
-    w->awaited = answered ? 0 : awaited;
-    mutex_unlock(&w->lock);
-    return answered;
-}
-
-static void gather(struct writer *w, int64_t began_us, const struct pause_round *round)
-{
-    int64_t now_us = clock_monotonic_us();
-    struct pause pause = pause_after(&w->pauses, now_us - began_us, round);
-    while (clock_monotonic_us() < now_us + pause.us && !is_answered(w, pause.awaited))
-        (void)rest_until(&w->pausing, now_us + pause.us);
-}
-
 static void writer_run(void *arg)
 {
     struct writer *w = arg;
@@ -255,9 +234,6 @@ static void writer_run(void *arg)
         list_init(&waiting);
         mutex_lock(&w->lock);
         list_splice(&waiting, &w->queue);
-        struct pause_round round = w->round;
-        w->round = (struct pause_round){0};
-        w->awaited = 0;
         bool demanded = w->demanded;
         w->demanded = false;
         stopping = w->stopping;
@@ -273,8 +249,9 @@ static void writer_run(void *arg)
         }
         if (w->journal != NULL)
             commit(w);
+        int64_t now_us = clock_monotonic_us();
         if (any && w->gathers)
-            gather(w, began_us, &round);
+            (void)rest_until(&w->pausing, now_us + pause_after_us(now_us - began_us));
         if (!stopping)
             (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
     }
@@ -291,42 +268,16 @@ static bool is_open(const struct writer *w) HOLDS(w->lock)
     return w->journal != NULL && !w->stopping && !journal_is_broken(w->journal);
 }
 
-/* Two journals could wait for each other, because a leader is asked again only when both have
- * committed its records. */
-static bool may_await(const struct writer *w)
-{
-    return w->dir->owner->dirs_count == 1;
-}
-
-static uint64_t leader_of(const struct writer *w, const struct partition *p)
-{
-    bool follows = partition_role(p) == PARTITION_FOLLOWER;
-    return follows && may_await(w) ? pause_leader(partition_leader(p)) : 0;
-}
-
-bool writer_awaits_leaders(const struct writer *w)
-{
-    return w != NULL && atomic_load(&w->gathers) && may_await(w);
-}
-
 bool writer_take(struct writer *w, struct replica_entry *e)
 {
-    struct partition *p = e->base.partition;
-    const struct log *log = partition_log(p);
+    const struct log *log = partition_log(e->base.partition);
     if (w == NULL || !log_may_journal(log) || !ring_pays(log_unflushed_bytes(log)))
         return false;
     mutex_lock(&w->lock);
     bool taken = is_open(w), first = list_is_empty(&w->queue);
     if (taken)
         list_push_back(&w->queue, &e->flush_link);
-    if (taken)
-        pause_note(&w->round, leader_of(w, p));
-    bool answered = pause_is_over(w->awaited, w->round.leaders);
-    if (answered)
-        w->awaited = 0;
     mutex_unlock(&w->lock);
-    if (answered)
-        wakeup(wake, &w->pausing);
     if (taken && first)
         wakeup(wake, &w->rest);
     return taken;

@@ -30,8 +30,6 @@ bool writer_take(struct writer *w, struct replica_entry *e) MUST_CHECK;
 /* A flush thread is about to flush the log. This may start the journal, and gives the log a mark.
  * The replica's lock is held. */
 void writer_prepare(struct writer *w, struct log *log);
-/* Whether a flush may wait some milliseconds for the records of other leaders. Any thread. */
-bool writer_awaits_leaders(const struct writer *w);
 /* Asks for a drain, because the journal keeps the files of deleted segments open. Any thread. */
 void writer_hurry(struct writer *w);
 

@@ -10,23 +10,10 @@
 #define EPOCH_NONE       -1
 #define EPOCH_OPENS      0
 #define NOT_ASKED        INT64_MAX
-#define HOLD_MS          5  /* on most disks few bytes are flushed sooner */
-#define GATHERED_HOLD_MS 20 /* a pause of the journal, and the commits around it */
-/* So many partitions have their turn at once as have ended one within PERIOD_MS. That keeps any
- * disk busy, also if the leader is far away. */
-#define PERIOD_MS 100
-#define TURNS_MIN 16
-#define TURN_MS   1000 /* at most; the flush of a replica that goes offline never ends */
-/* A pause ends so long after that at the latest. A leader that stops waits 3 s for followers. */
-#define PAUSE_MS 1000
-#define FULL_MS  60000
 
 struct followed {
     struct fetcher_key key;
     struct list link; /* in the fetcher's `changed`, while its position has to be looked at */
-    struct list line; /* in the fetcher's `line`, while it pauses */
-    bool told_pause;  /* a request of this session has told that */
-    bool large;       /* it is `flushing` after FETCHED_LARGE */
     bool flushing;    /* it has fetched records that are not on disk yet */
     /* It backs off because it had no position, maybe because of a flush that it does not know
      * of. */
@@ -35,8 +22,6 @@ struct followed {
     /* Number of the first request with `at`; NOT_ASKED: its position has changed since. */
     int64_t asked_in;
     int64_t resume_ms; /* it backs off until this time */
-    int64_t hold_ms; /* until this time, the next request waits for its flush; `large`: the line */
-    int64_t full_ms; /* it does not pause before this time */
     struct fetcher_position at;
 };
 
@@ -54,11 +39,6 @@ struct fetcher {
     int32_t session_epoch; /* of the next request */
     bool opening;          /* a request that opens a session has no answer yet */
     bool refused;          /* the leader gave no session, so requests are sent without one */
-
-    struct list line;              /* the partitions that pause, the next one first */
-    int invited[REQUESTS_OUT_MAX]; /* turns that each request without an answer has begun */
-    int ended, ended_before;       /* large flushes, in the last two periods that had a line */
-    int64_t period;
 };
 
 struct fetcher *fetcher_new(int64_t backoff_ms)
@@ -66,7 +46,6 @@ struct fetcher *fetcher_new(int64_t backoff_ms)
     struct fetcher *f = mem_zalloc(sizeof(*f));
     f->backoff_ms = backoff_ms;
     list_init(&f->changed);
-    list_init(&f->line);
     return f;
 }
 
@@ -103,7 +82,7 @@ static void session_over(struct fetcher *f)
     map_deinit(&f->left);
     MAP_FOR_EACH (entry, &f->partitions) {
         struct followed *p = entry->value;
-        p->in_session = p->told_pause = false;
+        p->in_session = false;
         p->asked_in = NOT_ASKED;
         changed(f, p);
     }
@@ -120,7 +99,6 @@ void fetcher_follow(struct fetcher *f, const struct fetcher_key *key)
         map_put(&f->partitions, MAP_KEY(*key), p);
     }
     p->resume_ms = 0; /* there may be a new epoch, so try again at once */
-    p->told_pause = false;
     changed(f, p);
 }
 
@@ -132,59 +110,9 @@ void fetcher_leave(struct fetcher *f, const struct fetcher_key *key)
     if (p->in_session)
         map_put(&f->left, MAP_KEY(*key), f);
     list_remove(&p->link);
-    list_remove(&p->line);
     free(p);
     if (f->partitions.count == 0)
         session_over(f); /* the leader may drop a session that is not used */
-}
-
-/* --- Turns --- */
-
-static bool pauses(const struct followed *p)
-{
-    return list_is_linked(&p->line);
-}
-
-static bool has_turn(const struct followed *p, int64_t now_ms)
-{
-    return p->large && p->hold_ms > now_ms;
-}
-
-/* When the first of the line stops to wait for a free turn; INT64_MAX: the line is empty. */
-static int64_t line_due_ms(const struct fetcher *f)
-{
-    if (list_is_empty(&f->line))
-        return INT64_MAX;
-    return CONTAINER_OF(f->line.next, struct followed, line)->hold_ms + PAUSE_MS;
-}
-
-static void period_keep(struct fetcher *f, int64_t now_ms)
-{
-    int64_t period = now_ms / PERIOD_MS;
-    if (period == f->period)
-        return;
-    f->ended_before = f->ended;
-    f->ended = 0;
-    f->period = period;
-}
-
-/* Ends as many pauses as there are free turns, and those that are due. Returns their number. */
-static int line_invite(struct fetcher *f, int64_t now_ms)
-{
-    if (list_is_empty(&f->line))
-        return 0;
-    period_keep(f, now_ms);
-    int count = 0, turns = MAX(MAX(f->ended, f->ended_before), TURNS_MIN);
-    for (int i = 0; i < REQUESTS_OUT_MAX; i++)
-        turns -= f->invited[i];
-    LIST_FOR_EACH (p, &f->changed, struct followed, link)
-        turns -= has_turn(p, now_ms);
-    for (; (count < turns && !list_is_empty(&f->line)) || line_due_ms(f) <= now_ms; count++) {
-        struct followed *p = CONTAINER_OF(list_pop_front(&f->line), struct followed, line);
-        p->asked_in = NOT_ASKED;
-        changed(f, p);
-    }
-    return count;
 }
 
 /* --- The request --- */
@@ -212,7 +140,7 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
     p->at = *at;
     p->in_session = true;
     p->asked_in = b->out->number;
-    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, *at, pauses(p)};
+    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, *at};
 }
 
 /* Asks for one partition, or leaves it out of this request. */
@@ -220,10 +148,7 @@ static void look(struct building *b, struct followed *p)
 {
     struct fetcher_position at;
     list_remove(&p->link);
-    if (pauses(p) && p->told_pause) {
-        if (p->in_session)
-            list_push_back(&b->left_out, &p->link);
-    } else if (p->flushing || p->resume_ms > b->now_ms) {
+    if (p->flushing || p->resume_ms > b->now_ms) {
         list_push_back(&b->left_out, &p->link);
     } else if (!b->position_of(b->arg, &p->key, &at)) {
         p->unready = true;
@@ -232,9 +157,6 @@ static void look(struct building *b, struct followed *p)
     } else {
         p->unready = false;
         ask(b, p, &at);
-        p->told_pause = pauses(p);
-        if (pauses(p)) /* the next request takes it out of the session */
-            changed(b->f, p);
     }
 }
 
@@ -296,22 +218,9 @@ static bool any_fetchable(const struct fetcher *f, int64_t now_ms)
 {
     MAP_FOR_EACH (entry, &f->partitions) {
         const struct followed *p = entry->value;
-        if (p->in_session && !p->flushing && !pauses(p) && p->resume_ms <= now_ms)
+        if (p->in_session && !p->flushing && p->resume_ms <= now_ms)
             return true;
     }
-    return false;
-}
-
-static bool holds(const struct followed *p, int64_t now_ms)
-{
-    return p->flushing && !p->large && p->hold_ms > now_ms;
-}
-
-static bool is_held(const struct fetcher *f, int64_t now_ms)
-{
-    LIST_FOR_EACH (p, &f->changed, struct followed, link)
-        if (holds(p, now_ms))
-            return true;
     return false;
 }
 
@@ -322,9 +231,6 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
     if (f->out >= REQUESTS_OUT_MAX || f->opening || now_ms < f->resume_ms ||
         f->partitions.count == 0)
         return false;
-    if (is_held(f, now_ms))
-        return false;
-    int invited = line_invite(f, now_ms);
     if (f->out > 0 && list_is_empty(&f->changed))
         return false;
     size_t count = candidates_count(f);
@@ -345,10 +251,8 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
     left_forget(f, session, out);
     out->session_id = f->session_id;
     out->session_epoch = session ? f->session_epoch : f->refused ? EPOCH_NONE : EPOCH_OPENS;
-    /* The answer to the first request brings the session, so it must not wait. Nor may partitions
-     * without records keep their turns from others. */
-    out->wait = (session || f->refused) && (invited == 0 || list_is_empty(&f->line));
-    f->invited[out->number % REQUESTS_OUT_MAX] = invited;
+    /* The answer to the first request brings the session, so it must not wait. */
+    out->wait = session || f->refused;
     f->opening = out->session_epoch == EPOCH_OPENS;
     if (session)
         f->session_epoch = f->session_epoch == INT32_MAX ? 1 : f->session_epoch + 1;
@@ -359,12 +263,10 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
 
 int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms)
 {
-    int64_t first = line_due_ms(f) > now_ms ? line_due_ms(f) : INT64_MAX;
+    int64_t first = INT64_MAX;
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         if (!p->flushing && p->resume_ms > now_ms)
             first = MIN(first, p->resume_ms);
-        else if (holds(p, now_ms) || (has_turn(p, now_ms) && !list_is_empty(&f->line)))
-            first = MIN(first, p->hold_ms);
     if (f->resume_ms > now_ms)
         first = f->resume_ms;
     return first == INT64_MAX ? -1 : first - now_ms;
@@ -376,7 +278,6 @@ bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, in
                       int64_t now_ms)
 {
     f->out--;
-    f->invited[number % REQUESTS_OUT_MAX] = 0;
     if (number < f->session_since)
         return false; /* the answer belongs to an earlier session, and may be outdated */
     bool opened = f->opening;
@@ -411,25 +312,12 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
     struct followed *p = followed_find(f, key);
     if (p == NULL)
         return;
-    if (outcome == FETCHED_FULL)
-        p->full_ms = now_ms + FULL_MS;
-    if (outcome == FETCHED_FULL || (outcome == FETCHED_LARGE && now_ms < p->full_ms))
-        outcome = FETCHED_FLUSHING;
-    int64_t hold_ms = outcome == FETCHED_GATHERED ? GATHERED_HOLD_MS
-                      : outcome == FETCHED_FEW    ? HOLD_MS
-                      : outcome == FETCHED_LARGE  ? TURN_MS
-                                                  : 0;
-    if (outcome == FETCHED_FLUSHING || hold_ms > 0) {
+    if (outcome == FETCHED_FLUSHING)
         p->flushing = true;
-        p->large = outcome == FETCHED_LARGE;
-        p->hold_ms = now_ms + hold_ms;
-    }
     if (outcome == FETCHED_FAILED)
         p->resume_ms = now_ms + f->backoff_ms;
-    if (outcome != FETCHED_NEWS) {
+    if (outcome != FETCHED_NEWS)
         p->asked_in = NOT_ASKED;
-        list_remove(&p->line);
-    }
     changed(f, p);
 }
 
@@ -438,11 +326,7 @@ void fetcher_flushed(struct fetcher *f, const struct fetcher_key *key)
     struct followed *p = followed_find(f, key);
     if (p == NULL || (!p->flushing && !p->unready))
         return;
-    if (p->large) {
-        f->ended++;
-        list_push_back(&f->line, &p->line);
-    }
-    p->flushing = p->large = p->told_pause = false;
+    p->flushing = false;
     if (p->unready)
         p->resume_ms = 0;
     changed(f, p);

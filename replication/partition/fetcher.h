@@ -11,13 +11,7 @@
  *
  * At most two requests are sent and not answered. The first waits at the leader. The second brings
  * news, which ends the first one's wait (broker/handlers/records/fetch.c). So each partition is
- * acknowledged as soon as its own flush is done, and does not wait for others. Small answers are
- * the exception.
- *
- * A large flush costs a sync of its own. If the disk has enough of them queued, a partition pauses
- * after its flush: it tells its position with a limit of 0 bytes, and waits in a line. So the
- * backlog stays at the leader, and each sync is for all that has come since the partition's last
- * turn. An older leader may send one batch all the same, which ends the pause.
+ * acknowledged as soon as its own flush is done, and does not wait for others.
  *
  * There are no threads, clocks or sockets here. The broker (broker/core/cluster/fetchers.c) and
  * tests run this same code.
@@ -47,7 +41,6 @@ struct fetcher_position {
 struct fetcher_ask {
     struct fetcher_key key;
     struct fetcher_position at;
-    bool pauses; /* it asks for no records */
 };
 
 struct fetcher_request {
@@ -79,8 +72,8 @@ void fetcher_leave(struct fetcher *f, const struct fetcher_key *key);
  * for now. fetcher_pause_ms() then tells when to try again. */
 bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *position_of, void *arg,
                   struct arena *arena, struct fetcher_request *out);
-/* Milliseconds until a back-off, a hold or a turn ends. -1: there is none, so only an answer or a
- * flush can change anything. */
+/* Milliseconds until a back-off ends. -1: there is none, so only an answer or a flush can change
+ * anything. */
 int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms);
 
 /* Tells that a request was answered or has failed. err is the answer's error, or any error for a
@@ -97,14 +90,6 @@ enum fetcher_outcome {
     FETCHED_NEWS,     /* no records, only the leader's offsets */
     FETCHED_MOVED,    /* records that count already, or a truncation: the position is new */
     FETCHED_FLUSHING, /* records that are being flushed */
-    /* The same, from an answer with few bytes. The next request waits a moment for their flush, and
-     * acknowledges them. Otherwise two would be sent, one before the flush and one after it. */
-    FETCHED_FEW,
-    FETCHED_GATHERED, /* as FETCHED_FEW, but the journal may pause before their flush */
-    FETCHED_LARGE,    /* as FETCHED_FLUSHING, and its next records wait for their turn */
-    /* As FETCHED_FLUSHING, with nearly all that an answer can bring. With one answer for each turn
-     * it would fall behind, so it does not pause for some time. */
-    FETCHED_FULL,
     FETCHED_FAILED /* an error: fetch it again after the back-off */
 };
 

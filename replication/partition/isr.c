@@ -174,16 +174,6 @@ void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition
     }
 }
 
-bool partition_flush_can_wait(const struct partition *p, int64_t waited_ms)
-{
-    if (p->role != PARTITION_LEADER || waited_ms >= FOLLOWER_PAUSE_MS)
-        return false;
-    FOR_EACH (f, p->followers, p->state.replicas_count)
-        if (f->pauses && in_isr(p, f->node_id) && f->end_offset <= log_flushed_end_offset(p->log))
-            return !log_flush_is_due(p->log, waited_ms);
-    return false;
-}
-
 bool partition_is_replicated(const struct partition *p)
 {
     if (p->role != PARTITION_LEADER)

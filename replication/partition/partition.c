@@ -314,7 +314,6 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         return ERR_OFFSET_OUT_OF_RANGE;
     }
     note_repeat(p, f, fetch->fetch_offset, now_ms);
-    fx->flush = fx->flush || f->pauses;
     f->pauses = fetch->pauses;
     isr_note_fetch(p, f, fetch->fetch_offset, now_ms);
     isr_advance_watermark(p, now_ms, fx);

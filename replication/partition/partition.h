@@ -109,7 +109,6 @@ struct isr_proposal {
 struct partition_effects {
     bool watermark_advanced; /* wake waiting produce requests and consumers */
     bool appended;           /* wake followers' fetches and flush the log */
-    bool flush;              /* partition_flush_can_wait() may have ended */
     bool role_changed;       /* fail waiters with ERR_NOT_LEADER_OR_FOLLOWER */
     bool cut;                /* records from cut_to on were removed; others may stand there now */
     int64_t cut_to;
@@ -161,10 +160,6 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
 
 /* Tells the leader that its own log is on disk up to log_flushed_end_offset(). */
 void partition_flushed(struct partition *p, int64_t now_ms, struct partition_effects *fx);
-/* Whether a flush could not move the high watermark, because a follower pauses. One larger flush
- * can then run beside that follower's next one. The last flush ended `waited_ms` ago. If anything
- * but a fetch ends the wait, the caller's next tick has to notice it. */
-bool partition_flush_can_wait(const struct partition *p, int64_t waited_ms);
 
 /* What a follower's fetch request tells the leader. The follower has everything below fetch_offset
  * on its disk, because it flushes before it fetches again (unless write.caching is on). */
@@ -177,7 +172,7 @@ struct follower_fetch {
     int64_t fetch_offset;
     int32_t last_fetched_epoch; /* -1: not given */
     int64_t log_start_offset;   /* the follower's own log start, as stored on its disk */
-    bool pauses;                /* it wants no records until it asks again (fetcher.h) */
+    bool pauses;                /* it wants no records for now; older followers do that */
 };
 
 /* Notes a follower's position, which may advance the high watermark and expand the ISR. Nothing is

@@ -21,8 +21,6 @@
 #define FOLLOWER_CUT_MS 6000
 
 #define FOLLOWER_STUCK_MS 500
-/* The leader's flush waits at most so long for a follower that pauses. */
-#define FOLLOWER_PAUSE_MS 3000
 
 /* What the leader knows of a replica in the current leader epoch. */
 struct follower {

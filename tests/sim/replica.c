@@ -39,7 +39,7 @@ static void flush_start(struct sim *s, struct replica *r)
 {
     const struct node *node = &s->nodes[r->node];
     bool ends = node->stopping && s->now_ms >= node->stop_by_ms; /* a stop flushes everything */
-    if (r->flushing || ends || (!node->stopping && partition_flush_can_wait(r->partition, 0)))
+    if (r->flushing || ends)
         return;
     journaling_prepare(s, r);
     struct message *m = message_new(MSG_FLUSH, r->node, r->node);
@@ -58,7 +58,7 @@ void replica_react(struct sim *s, struct replica *r, const struct partition_effe
     r->settled = false;
     if (!partition_invariant(r->partition))
         fail(s, "node %d: an offset of partition %d is above its end", r->node, r->index);
-    if (fx->appended || fx->flush)
+    if (fx->appended)
         flush_start(s, r);
     if (fx->propose)
         propose(s, r->node, &fx->proposal);

@@ -93,8 +93,7 @@ static void request_send(struct sim *s, int n, int leader, const struct fetcher_
                                     .leader_epoch = ask->at.leader_epoch,
                                     .fetch_offset = ask->at.fetch_offset,
                                     .last_fetched_epoch = ask->at.last_fetched_epoch,
-                                    .log_start_offset = ask->at.log_start_offset,
-                                    .pauses = ask->pauses};
+                                    .log_start_offset = ask->at.log_start_offset};
     }
     struct message *m = message_new(MSG_SESSION_FETCH, n, leader);
     m->id = in->number;
@@ -135,10 +134,8 @@ void sessions_step(struct sim *s, int n)
 
 static enum fetcher_outcome outcome_of(struct sim *s, const struct fetched *answer)
 {
-    static const enum fetcher_outcome flushing[] = {FETCHED_FLUSHING, FETCHED_FEW, FETCHED_GATHERED,
-                                                    FETCHED_LARGE};
     if (answer->records.size > 0 && !s->plan.write_caching)
-        return flushing[rng_below(&s->net, ARRAY_COUNT(flushing))];
+        return FETCHED_FLUSHING;
     bool moved =
         answer->records.size > 0 || answer->diverging_epoch >= 0 || answer->error_code != ERR_NONE;
     return moved ? FETCHED_MOVED : FETCHED_NEWS;

@@ -11,7 +11,6 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
-#include "replication/journal/ring.h"
 #include "replication/purges.h"
 #include "replication/reads.h"
 #include "replication/upkeep/repair.h"
@@ -19,9 +18,6 @@
 #define FETCH_VERSION   17 /* the first version with topic ids and the replica's epoch */
 #define BACKOFF_MS      50
 #define TIMEOUT_MORE_MS 5000
-#define HOLD_BYTES_MAX  (64 << 10) /* a larger answer belongs to a stream, which needs no hold */
-/* Below the journal's limit, so that an overloaded folder soon stops to write its bytes twice. */
-#define LARGE_BYTES (RING_FLUSH_BYTES_MAX / 2)
 
 struct flushes {
     VEC(struct fetcher_key) ended;
@@ -131,16 +127,8 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
 
 /* --- The answer --- */
 
-/* Of two answers in a row that the limit has cut, one has more than half of it. */
-static enum fetcher_outcome flushing_outcome(const struct peer *p, int64_t bytes)
-{
-    if (bytes > config_number(p->fetchers->parts.config, CONFIG_REPLICA_FETCH_BYTES) / 2)
-        return FETCHED_FULL;
-    return bytes > LARGE_BYTES ? FETCHED_LARGE : FETCHED_FLUSHING;
-}
-
 static enum fetcher_outcome partition_answered(struct peer *p, const struct fetcher_key *key,
-                                               int32_t leader_epoch, bool few,
+                                               int32_t leader_epoch,
                                                const struct fetch_partition_result *r)
 {
     struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
@@ -166,7 +154,6 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
     bool flush_pending;
     enum error_code err =
         replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
-    enum fetcher_outcome held = replica_is_gathered(replica) ? FETCHED_GATHERED : FETCHED_FEW;
     replica_unref(replica);
     if (err != ERR_NONE) {
         LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",
@@ -174,20 +161,11 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
         return FETCHED_FAILED;
     }
     if (flush_pending)
-        return few ? held : flushing_outcome(p, (int64_t)answer.records.size);
+        return FETCHED_FLUSHING;
     return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
                    answer.error_code != ERR_NONE
                ? FETCHED_MOVED
                : FETCHED_NEWS;
-}
-
-static size_t records_bytes(const struct fetch_response *r)
-{
-    size_t bytes = 0;
-    FOR_EACH (t, r->responses, r->responses_count)
-        FOR_EACH (part, t->partitions, t->partitions_count)
-            bytes += part->records.bytes.size;
-    return bytes;
 }
 
 /* A leader may answer pings, and still refuse fetches or lose large answers. */
@@ -221,7 +199,6 @@ static void answered(void *arg, int err, const void *response)
     enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
     outcome_note(p, err, code);
     bool take = fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
-    bool few = take && records_bytes(r) <= HOLD_BYTES_MAX;
     for (int i = 0; take && i < r->responses_count; i++)
         for (int k = 0; k < r->responses[i].partitions_count; k++) {
             const struct fetch_partition_result *part = &r->responses[i].partitions[k];
@@ -229,7 +206,7 @@ static void answered(void *arg, int err, const void *response)
             int32_t leader_epoch;
             if (fetcher_takes(p->fetcher, number, &key, &leader_epoch))
                 fetcher_taken(p->fetcher, &key,
-                              partition_answered(p, &key, leader_epoch, few, part), now_ms);
+                              partition_answered(p, &key, leader_epoch, part), now_ms);
         }
     poll_leader(p);
 }
@@ -267,7 +244,7 @@ static void asks_fill(const struct fetcher_request *next, int32_t bytes_max, str
         t->partitions[0].fetch_offset = ask->at.fetch_offset;
         t->partitions[0].last_fetched_epoch = ask->at.last_fetched_epoch;
         t->partitions[0].log_start_offset = ask->at.log_start_offset;
-        t->partitions[0].partition_max_bytes = ask->pauses ? 0 : bytes_max;
+        t->partitions[0].partition_max_bytes = bytes_max;
     }
 }
 

@@ -158,7 +158,7 @@ static void read_fill(struct request *req, const struct partition_read *read,
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
-/* Whether a follower only tells its position (replication/partition/fetcher.h). */
+/* Whether a follower only tells its position. Those of version 0.2 do so while they are busy. */
 static bool pauses(const struct fetch_state *st, const struct fetch_want *w)
 {
     return st->replica_id >= 0 && w->bytes_max == 0;

@@ -170,11 +170,11 @@ def test_followers_get_each_record_once(make_cluster):
     assert counted("replicationbytesout") / counted("bytesin") == pytest.approx(2, abs=0.02)
 
 
-def test_partitions_that_take_turns_lose_nothing_when_their_leader_dies(make_cluster):
-    """Node 3 finds more backlogs than it has turns, and its one thread syncs each by itself."""
+def test_many_backlogs_lose_nothing_when_their_leader_dies(make_cluster):
+    """Node 3 finds many backlogs, and its one thread syncs each by itself."""
     cluster = make_cluster(3, num_flush_threads=1, log_journal_bytes=0)
     partitions = 120
-    topic = cluster.create_topic("turns", partitions, min_insync_replicas="2")
+    topic = cluster.create_topic("backlogs", partitions, min_insync_replicas="2")
     cluster.stop(3)
     with Bulk(cluster.bootstrap(), topic, partitions, rate=300, linger_ms=1000) as load:
         until(lambda: len(load.acks) > 4 * partitions, 60, "a backlog")

@@ -105,13 +105,6 @@ static void records(struct bench *b, int32_t index, bool flushing)
     fetcher_taken(b->f, &k, flushing ? FETCHED_FLUSHING : FETCHED_MOVED, b->now_ms);
 }
 
-static void few_records(struct bench *b, int32_t index)
-{
-    struct fetcher_key k = key(index);
-    b->offsets[index] += 5;
-    fetcher_taken(b->f, &k, FETCHED_FEW, b->now_ms);
-}
-
 static void flushed(struct bench *b, int32_t index)
 {
     struct fetcher_key k = key(index);
@@ -149,80 +142,6 @@ static void partition_being_flushed_holds_up_only_itself(void **state)
     assert_string_equal(next(&b), "none");
     assert_true(answer(&b, 3));
     assert_string_equal(next(&b), "none"); /* request 4 waits; there is nothing to add */
-    bench_deinit(&b);
-}
-
-static void little_that_came_is_acknowledged_with_the_next_request(void **state)
-{
-    (void)state;
-    struct bench b;
-    bench_init(&b, 3);
-    open_session(&b);
-    assert_string_equal(next(&b), "9/1:");
-    assert_true(answer(&b, 2));
-    few_records(&b, 0);
-    few_records(&b, 1);
-    assert_string_equal(next(&b), "none");
-    flushed(&b, 0);
-    assert_string_equal(next(&b), "none");
-    flushed(&b, 1);
-    assert_string_equal(next(&b), "9/2: 0@5 1@5");
-    bench_deinit(&b);
-}
-
-static void slow_disk_holds_the_other_partitions_up_for_a_moment_only(void **state)
-{
-    (void)state;
-    struct bench b;
-    bench_init(&b, 2);
-    open_session(&b);
-    assert_string_equal(next(&b), "9/1:");
-    assert_true(answer(&b, 2));
-    few_records(&b, 0);
-    assert_string_equal(next(&b), "none");
-    int64_t pause_ms = fetcher_pause_ms(b.f, b.now_ms);
-    assert_in_range(pause_ms, 1, 5);
-    b.now_ms += pause_ms;
-    assert_string_equal(next(&b), "9/2: -0");
-    flushed(&b, 0);
-    assert_string_equal(next(&b), "9/3: 0@5");
-    bench_deinit(&b);
-}
-
-static void request_waits_for_no_flush_but_that_of_few_records(void **state)
-{
-    (void)state;
-    struct bench b;
-    bench_init(&b, 3);
-    open_session(&b);
-    assert_string_equal(next(&b), "9/1:");
-    assert_true(answer(&b, 2));
-    records(&b, 0, true);
-    assert_string_equal(next(&b), "9/2: -0");
-    assert_true(answer(&b, 3));
-    few_records(&b, 1);
-    assert_string_equal(next(&b), "none");
-    flushed(&b, 1);
-    assert_string_equal(next(&b), "9/3: 1@5"); /* partition 0 is still being flushed */
-    bench_deinit(&b);
-}
-
-static void flush_that_the_journal_gathers_is_awaited_for_longer(void **state)
-{
-    (void)state;
-    struct bench b;
-    struct fetcher_key second = key(1);
-    bench_init(&b, 3);
-    open_session(&b);
-    assert_string_equal(next(&b), "9/1:");
-    assert_true(answer(&b, 2));
-    few_records(&b, 0);
-    fetcher_taken(b.f, &second, FETCHED_GATHERED, b.now_ms);
-    b.now_ms += 5;
-    assert_string_equal(next(&b), "none");
-    assert_int_equal(fetcher_pause_ms(b.f, b.now_ms), 15);
-    b.now_ms += 15;
-    assert_string_equal(next(&b), "9/2: -0 -1");
     bench_deinit(&b);
 }
 
@@ -393,10 +312,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(session_is_opened_at_once_then_only_news_are_told),
         cmocka_unit_test(partition_being_flushed_holds_up_only_itself),
-        cmocka_unit_test(little_that_came_is_acknowledged_with_the_next_request),
-        cmocka_unit_test(slow_disk_holds_the_other_partitions_up_for_a_moment_only),
-        cmocka_unit_test(request_waits_for_no_flush_but_that_of_few_records),
-        cmocka_unit_test(flush_that_the_journal_gathers_is_awaited_for_longer),
         cmocka_unit_test(only_partition_keeps_its_session_while_it_is_flushed),
         cmocka_unit_test(records_are_taken_once_though_two_answers_bring_them),
         cmocka_unit_test(failed_partition_backs_off_alone),

@@ -68,45 +68,6 @@ static void watermark_waits_for_every_member_and_for_the_disk(void **state)
     partition_free(p);
 }
 
-static void paused(struct partition *p, int32_t replica, int64_t offset)
-{
-    struct partition_effects fx = {0};
-    struct follower_fetch f = {.replica = replica,
-                               .broker_epoch = 5,
-                               .leader_epoch = 3,
-                               .fetch_offset = offset,
-                               .last_fetched_epoch = -1,
-                               .pauses = true};
-    assert_int_equal(partition_follower_fetched(p, &f, 10, &fx), ERR_NONE);
-}
-
-static void the_leaders_flush_waits_only_while_a_pause_holds_the_watermark(void **state)
-{
-    (void)state;
-    struct partition *p = partition_open(1);
-    struct partition_effects fx = {0};
-    struct partition_state s = state_of(1, 3, 1, 2);
-    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
-    assert_int_equal(produce(p, -1), ERR_NONE);
-    paused(p, 3, 0);
-    assert_false(partition_flush_can_wait(p, 0)); /* 3 is not in the ISR */
-    paused(p, 2, 1);
-    assert_false(partition_flush_can_wait(p, 0)); /* 2 is ahead of this disk */
-    assert_int_equal(flush(partition_log(p)), ERR_NONE);
-    assert_int_equal(produce(p, -1), ERR_NONE);
-    assert_true(partition_flush_can_wait(p, 2999));
-    assert_false(partition_flush_can_wait(p, 3000));
-    assert_false(fx.flush);
-    assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
-    assert_true(fx.flush);
-    assert_false(partition_flush_can_wait(p, 0));
-    paused(p, 2, 1);
-    s = state_of(2, 4, 2, 2);
-    assert_int_equal(partition_apply(p, &s, 11, &fx), ERR_NONE);
-    assert_false(partition_flush_can_wait(p, 0));
-    partition_free(p);
-}
-
 static void a_fetch_of_another_epoch_proves_nothing(void **state)
 {
     (void)state;
@@ -717,7 +678,6 @@ int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
     const struct CMUnitTest tests[] = {
-        LOG_TEST(the_leaders_flush_waits_only_while_a_pause_holds_the_watermark),
         LOG_TEST(watermark_waits_for_every_member_and_for_the_disk),
         LOG_TEST(a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync),
         LOG_TEST(an_epoch_older_than_the_log_ended_where_the_log_begins),
