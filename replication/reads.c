@@ -76,8 +76,10 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
         return ERR_KAFKA_STORAGE_ERROR;
     *better = better_of(p, in);
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;
-    struct log_read_limits limits = {
-        .bytes_max = bytes_max, .at_least_one = in->at_least_one, .memory_max = in->memory_max};
+    struct log_read_limits limits = {.bytes_max = bytes_max,
+                                     .at_least_one = in->at_least_one,
+                                     .memory_max = in->memory_max,
+                                     .tells_end = in->tells_end};
     err = partition_read_within(p, in->offset, in->last_fetched_epoch, in->upto, limits, out);
     if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE && in->upto != READ_TO_LOG_END) {
         struct tier_wish wish = {in->offset,       in->upto,    bytes_max,
@@ -171,11 +173,7 @@ bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_po
         return false;
     mutex_lock(&r->lock);
     struct partition *p = r->partition;
-    bool follows = p != NULL && partition_leader(p) == leader &&
-                   partition_fetch_position(p, &out->fetch_offset, &out->last_fetched_epoch,
-                                            &out->leader_epoch);
-    if (follows)
-        out->log_start_offset = partition_stored_start_offset(p);
+    bool follows = p != NULL && partition_leader(p) == leader && partition_durable_position(p, out);
     mutex_unlock(&r->lock);
     return follows;
 }

@@ -38,7 +38,8 @@ struct replica_read {
     enum partition_read_upto upto;
     int32_t bytes_max;  /* below 0: no records, only offsets */
     bool at_least_one;  /* the first batch is returned even if it is larger than bytes_max */
-    int32_t memory_max; /* as in struct log_read_limits */
+    int32_t memory_max; /* both as in struct log_read_limits */
+    bool tells_end;
     /* The brokers near the consumer. If one of them is better for it than this leader, no records
      * are read. NULL: this replica answers. */
     const int32_t *near;
@@ -77,8 +78,8 @@ enum error_code replica_each_producer(struct replica *r,
                                       void (*each)(void *arg, const struct log_producer *p),
                                       void *arg) MUST_CHECK;
 
-/* Where a follower of this leader goes on. Returns false if the replica does not follow it, or
- * cannot fetch now. */
+/* How far a follower of this leader is. Returns false if the replica does not follow it, or is
+ * being truncated. */
 bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_position *out);
 
 /* A truncation holds the replica's lock while it waits for the disk. Network threads keep away from

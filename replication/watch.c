@@ -220,7 +220,7 @@ struct watch *replica_watch(struct replica *r, struct watcher *w,
         watch = mem_zalloc(sizeof(*watch));
         watch->watcher = watcher_ref(w);
         watch->follower = reader->fetch.replica;
-        watch->offset = reader->fetch.fetch_offset;
+        watch->offset = MAX(reader->fetch.fetch_offset, reader->fetch.sent_offset);
         list_push_back(watches, &watch->link);
     }
     mutex_unlock(&r->lock);

@@ -129,6 +129,9 @@
 /* A transaction may add a mirror's copy. Only its records are refused. */
 #define LEVEL_COPIES_IN_TXNS 5
 
+/* A follower asks for a stream of answers (replication/partition/fetcher.h). */
+#define LEVEL_STREAMS 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -134,4 +134,7 @@ enum mutant {
     MUTANT_HANDOVER_AWAITS_NOBODY = 190,   /* a leader is ready before its successor has all */
     MUTANT_HANDOVER_APPENDS = 191,         /* a leader appends during its handover */
     MUTANT_MOVE_WITHOUT_HANDOVER = 192,    /* a move removes the leader at once */
+    MUTANT_SENT_COUNTS = 200,              /* the high watermark moves by what was sent */
+    MUTANT_STREAM_UNCHECKED = 201,         /* a follower does not notice a lost answer */
+    MUTANT_STREAM_NEVER_RESTARTS = 202,    /* a leader goes on although its follower began anew */
 };

@@ -26,11 +26,14 @@ request
       partition_max_bytes   int32
       replica_directory_id  uuid               17+   tag=0 ignorable
       high_watermark        int64              18+   tag=1 default=9223372036854775807 ignorable
+      stream_wish           int8               17+   tag=10000 ignorable
   forgotten_topics_data     []forgotten_topic  7+
     topic                   string             7-12  ignorable
     topic_id                uuid               13+   ignorable
     partitions              []int32
   rack_id                   string             11+   ignorable
+  # Above 0: a follower wants a stream of answers (replication/partition/sender.h).
+  window_bytes              int32              17+   tag=10000 ignorable
 
 response
   throttle_time_ms            int32                        ignorable
@@ -59,8 +62,14 @@ response
         first_offset          int64
       preferred_read_replica  int32                  11+   default=-1
       records                 records                      nullable
+      # In a stream: where the leader has read, and where it will read next.
+      stream                  stream                 17+   tag=10000 ignorable
+        from_offset           int64                        default=-1
+        next_offset           int64                        default=-1
   node_endpoints              []node_endpoint        16+   tag=0 common
     node_id                   int32
     host                      string
     port                      int32
     rack                      string                       nullable default=null
+  # More answers to this request may follow.
+  goes_on                     bool                   17+   tag=10000 ignorable

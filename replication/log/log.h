@@ -176,6 +176,7 @@ struct log_read_limits {
     int32_t bytes_max;  /* the limit, except for at_least_one */
     bool at_least_one;  /* the first batch is returned even when larger than bytes_max (KIP-74) */
     int32_t memory_max; /* a range up to this size may be in memory instead of a file */
+    bool tells_end;     /* the read sets end_offset */
 };
 
 /* Tombstones and transaction markers that compaction has removed (log_purges.h). */
@@ -188,6 +189,7 @@ struct log_read {
     /* Size 0: there is nothing to read. release() returns the segment, on any thread. */
     struct file_range range;
     int64_t first_offset; /* base offset of the first batch */
+    int64_t end_offset;   /* of the last batch, with tells_end; 0: not known */
     int64_t tiered_end;   /* not 0: the range is from the store, and ends at this offset */
     bool unread;          /* these bytes were not read since the log was opened: see first_read.h */
     /* How often the log was truncated; a later truncation may have changed the bytes. */

@@ -107,6 +107,21 @@ static int take_range(struct segment *seg, int64_t start, int64_t stop, int32_t 
     return 0;
 }
 
+/* Returns the end offset of the last batch before `stop`, or 0 if its header cannot be read. */
+static int64_t last_end_offset(struct log *log, struct segment *seg, int64_t start, int64_t stop)
+{
+    struct batch_header h;
+    int64_t position;
+    for (uint64_t i = log->marks_end; seg == log_active(log) && i > log->marks_begin; i--) {
+        const struct log_mark *mark = &log->marks[(i - 1) % LOG_MARKS];
+        if (mark->position < stop)
+            return mark->last_offset + 1;
+    }
+    bool found = segment_boundary(seg, start, stop - 1, &position) == 0 &&
+                 segment_header_at(seg, position, &h) > 0;
+    return found ? batch_next_offset(&h) : 0;
+}
+
 static bool is_unread(const struct segment *seg, int64_t start, int64_t stop)
 {
     return start < seg->unread_size &&
@@ -148,6 +163,8 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     if (err != 0)
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;
+    if (limits->tells_end)
+        out->end_offset = last_end_offset(log, seg, start, start + out->range.size);
     out->truncations = log->truncations;
     out->purges = log_purges(log);
     out->unread = unread;

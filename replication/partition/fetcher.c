@@ -5,6 +5,7 @@
 
 #include "proto/base/list.h"
 #include "proto/base/map.h"
+#include "replication/partition/partition.h"
 
 #define REQUESTS_OUT_MAX 2
 #define EPOCH_NONE       -1
@@ -19,10 +20,13 @@ struct followed {
      * of. */
     bool unready;
     bool in_session; /* it is in the leader's session */
-    /* Number of the first request with `at`; NOT_ASKED: its position has changed since. */
+    bool streams;    /* as it asked last */
+    bool ahead;      /* its stream has brought records */
+    /* Number of the request with which it began; NOT_ASKED: it has to begin again. */
     int64_t asked_in;
-    int64_t resume_ms; /* it backs off until this time */
-    struct fetcher_position at;
+    int64_t next_offset;        /* where the leader goes on */
+    int64_t resume_ms;          /* it backs off until this time */
+    struct fetcher_position at; /* as it was told last */
 };
 
 struct fetcher {
@@ -39,6 +43,7 @@ struct fetcher {
     int32_t session_epoch; /* of the next request */
     bool opening;          /* a request that opens a session has no answer yet */
     bool refused;          /* the leader gave no session, so requests are sent without one */
+    bool streams;
 };
 
 struct fetcher *fetcher_new(int64_t backoff_ms)
@@ -58,6 +63,11 @@ void fetcher_free(struct fetcher *f)
     map_deinit(&f->partitions);
     map_deinit(&f->left);
     free(f);
+}
+
+void fetcher_stream(struct fetcher *f)
+{
+    f->streams = true;
 }
 
 static struct followed *followed_find(const struct fetcher *f, const struct fetcher_key *key)
@@ -131,32 +141,64 @@ struct building {
     fetcher_position_of *position_of;
     void *arg;
     struct list left_out; /* the leader may have to forget them */
+    bool stops;           /* one of them streams, and would fill the window */
 };
 
-static void ask(struct building *b, struct followed *p, const struct fetcher_position *at)
+static void ask(struct building *b, struct followed *p, const struct fetcher_position *at,
+                enum stream_wish wish)
 {
-    if (p->in_session && p->asked_in != NOT_ASKED && position_equal(&p->at, at))
-        return;
     p->at = *at;
-    p->in_session = true;
-    p->asked_in = b->out->number;
-    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, *at};
+    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, p->at, wish};
 }
 
-/* Asks for one partition, or leaves it out of this request. */
+static void begin(struct building *b, struct followed *p, const struct fetcher_position *at)
+{
+    p->in_session = true;
+    p->streams = b->out->streams && !at->throttled;
+    p->ahead = false;
+    p->asked_in = b->out->number;
+    p->next_offset = at->fetch_offset;
+    ask(b, p, at, p->streams ? STREAM_BEGINS : STREAM_NONE);
+}
+
+static bool is_asked(const struct followed *p)
+{
+    return p->in_session && p->asked_in != NOT_ASKED;
+}
+
+/* Whether the log is still the one that the leader continues. */
+static bool goes_on(const struct followed *p, const struct fetcher_position *at)
+{
+    return is_asked(p) && p->streams && !at->throttled && at->leader_epoch == p->at.leader_epoch &&
+           at->end_offset == p->next_offset && at->fetch_offset >= p->at.fetch_offset;
+}
+
+static void leave_out(struct building *b, struct followed *p)
+{
+    list_push_back(&b->left_out, &p->link);
+    b->stops = b->stops || (p->in_session && p->streams);
+}
+
+/* Tells the position of one partition, or leaves it out of this request. */
 static void look(struct building *b, struct followed *p)
 {
-    struct fetcher_position at;
+    struct fetcher_position at = {0};
     list_remove(&p->link);
     if (p->flushing || p->resume_ms > b->now_ms) {
-        list_push_back(&b->left_out, &p->link);
-    } else if (!b->position_of(b->arg, &p->key, &at)) {
-        p->unready = true;
+        leave_out(b, p);
+        return;
+    }
+    bool known = b->position_of(b->arg, &p->key, &at);
+    bool continues = known && goes_on(p, &at);
+    p->unready = !continues && (!known || at.end_offset > at.fetch_offset);
+    if (p->unready) {
         p->resume_ms = b->now_ms + b->f->backoff_ms;
-        list_push_back(&b->left_out, &p->link);
-    } else {
-        p->unready = false;
-        ask(b, p, &at);
+        leave_out(b, p);
+    } else if (continues) {
+        if (!position_equal(&p->at, &at))
+            ask(b, p, &at, STREAM_GOES_ON);
+    } else if (!is_asked(p) || p->ahead || !position_equal(&p->at, &at)) {
+        begin(b, p, &at);
     }
 }
 
@@ -180,8 +222,7 @@ static void look_at_changed(struct building *b)
 }
 
 /* Puts the partitions that were left out back into `changed`. With `told`, the leader is told to
- * forget them. A request is never sent only for that. They then stay in the session, because they
- * will be asked for soon. */
+ * forget them. Otherwise they stay in the session, because they will be asked for soon. */
 static void left_out_keep(struct building *b, bool told)
 {
     LIST_FOR_EACH (p, &b->left_out, struct followed, link) {
@@ -228,7 +269,8 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
                   struct arena *arena, struct fetcher_request *out)
 {
     *out = (struct fetcher_request){.number = f->last_number + 1};
-    if (f->out >= REQUESTS_OUT_MAX || f->opening || now_ms < f->resume_ms ||
+    bool limited = !f->streams || f->refused;
+    if ((limited && f->out >= REQUESTS_OUT_MAX) || f->opening || now_ms < f->resume_ms ||
         f->partitions.count == 0)
         return false;
     if (f->out > 0 && list_is_empty(&f->changed))
@@ -236,15 +278,17 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
     size_t count = candidates_count(f);
     out->asks = arena_need(arena, count * sizeof(*out->asks));
     out->forgotten = arena_need(arena, (count + f->left.count) * sizeof(*out->forgotten));
-    struct building b = {f, out, now_ms, position_of, arg, {0}};
+    struct building b = {f, out, now_ms, position_of, arg, {0}, false};
     bool session = f->session_id != 0;
+    out->streams = session && f->streams;
     list_init(&b.left_out);
     if (session)
         look_at_changed(&b);
     else
         look_at_all(&b);
-    /* While one request waits at the leader, a second one is only sent if it asks for something. */
-    bool send = out->asks_count > 0 || (f->out == 0 && any_fetchable(f, now_ms));
+    /* While one request waits at the leader, a second one is only sent if it has news. */
+    bool stops = b.stops || (out->streams && f->left.count > 0);
+    bool send = out->asks_count > 0 || ((f->out == 0 || stops) && any_fetchable(f, now_ms));
     left_out_keep(&b, send && session);
     if (!send)
         return false;
@@ -298,12 +342,31 @@ bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, in
     return true;
 }
 
+bool fetcher_pushed(const struct fetcher *f, int64_t number)
+{
+    return number >= f->session_since;
+}
+
+bool fetcher_ended(struct fetcher *f)
+{
+    return --f->out == 0;
+}
+
 bool fetcher_takes(const struct fetcher *f, int64_t number, const struct fetcher_key *key,
                    int32_t *leader_epoch)
 {
     const struct followed *p = followed_find(f, key);
     *leader_epoch = p ? p->at.leader_epoch : -1;
     return p != NULL && p->asked_in <= number;
+}
+
+bool fetcher_may_cut(struct fetcher *f, const struct fetcher_key *key)
+{
+    const struct followed *p = followed_find(f, key);
+    if (p != NULL && !p->ahead)
+        return true;
+    fetcher_taken(f, key, FETCHED_MOVED, 0);
+    return false;
 }
 
 void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetcher_outcome outcome,
@@ -321,10 +384,31 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
     changed(f, p);
 }
 
+void fetcher_appended(struct fetcher *f, const struct fetcher_key *key,
+                      const struct fetched *answer, struct fetcher_result result, int64_t now_ms)
+{
+    struct followed *p = followed_find(f, key);
+    bool records = answer->records.size > 0;
+    if (p != NULL && result.err == ERR_NONE && p->streams && answer->streamed) {
+        /* If the log does not end there, the next look at it will notice. */
+        p->next_offset = result.next_offset;
+        p->ahead = p->ahead || records || result.flushing;
+        if (!result.flushing) /* the log's start may have moved, too */
+            changed(f, p);
+    } else if (result.err != ERR_NONE) {
+        fetcher_taken(f, key, FETCHED_FAILED, now_ms);
+    } else if (result.flushing) {
+        fetcher_taken(f, key, FETCHED_FLUSHING, now_ms);
+    } else {
+        bool moved = records || answer->diverging_end_offset >= 0;
+        fetcher_taken(f, key, moved ? FETCHED_MOVED : FETCHED_NEWS, now_ms);
+    }
+}
+
 void fetcher_flushed(struct fetcher *f, const struct fetcher_key *key)
 {
     struct followed *p = followed_find(f, key);
-    if (p == NULL || (!p->flushing && !p->unready))
+    if (p == NULL || (!p->flushing && !p->unready && !p->ahead))
         return;
     p->flushing = false;
     if (p->unready)

@@ -1,17 +1,22 @@
 /*
  * Decides what to fetch from one leader, and when. This is the pure part of replica fetching.
  *
- *   ready --- asked ---> in the session --- records came ---> flushing --- on disk ---> ready
- *                          | an error                                                   ^
- *                          +--> backing off --------------------------------------------+
+ *   ready --- asked ---> in the session --- records of a stream ---> ahead --+ more records,
+ *    ^                     |                                          |  ^---+ flushes
+ *    +--- on disk here, ---+--- other records, a cut, an error <------+
+ *         or backed off
  *
  * All partitions that follow the same leader share one incremental fetch session (KIP-227). A fetch
- * from a new offset tells the leader that everything below it is on disk here. So a partition whose
- * records are not on disk yet is taken out of the session, while the others go on.
+ * offset tells the leader that everything below it is on disk here.
  *
- * At most two requests are sent and not answered. The first waits at the leader. The second brings
- * news, which ends the first one's wait (broker/handlers/records/fetch.c). So each partition is
- * acknowledged as soon as its own flush is done, and does not wait for others.
+ * In a stream, the leader answers the newest request again and again (sender.h). Each flush sends a
+ * new request with the durable offset, and the request before it gets no more answers. Whenever an
+ * answer does more than continue the log, the partition begins again: it ignores answers until all
+ * that it has is on disk, and it has told that position.
+ *
+ * Without a stream, a partition begins again after each answer with records. At most two requests
+ * are then sent and not answered. The first waits at the leader. The second brings news, which ends
+ * the first one's wait (broker/handlers/records/fetch.c).
  *
  * There are no threads, clocks or sockets here. The broker (broker/core/cluster/fetchers.c) and
  * tests run this same code.
@@ -22,6 +27,7 @@
 #include "proto/base/slice.h"
 #include "proto/errors.h"
 
+struct fetched;
 struct fetcher;
 
 struct fetcher_key {
@@ -33,34 +39,46 @@ struct fetcher_key {
 /* From where to fetch a partition. The caller provides it. */
 struct fetcher_position {
     int64_t fetch_offset;
+    int64_t end_offset; /* if it is larger, the records between are being flushed */
     int64_t log_start_offset;
     int32_t last_fetched_epoch;
     int32_t leader_epoch;
+    bool throttled; /* it asks for each answer by itself, also in a stream */
+};
+
+/* What a follower says about a partition. The numbers are on the wire. */
+enum stream_wish {
+    STREAM_NONE = 0,   /* as in Kafka: one answer with records, then it names the partition again */
+    STREAM_BEGINS = 1, /* it ignores what was sent before, and wants all from its position on */
+    STREAM_GOES_ON = 2 /* it tells only how much of what was sent is durable */
 };
 
 struct fetcher_ask {
     struct fetcher_key key;
     struct fetcher_position at;
+    enum stream_wish wish;
 };
 
 struct fetcher_request {
     int64_t number; /* identifies the request to fetcher_answered() and fetcher_takes() */
     int32_t session_id;
     int32_t session_epoch;
-    bool wait; /* the leader may hold the request until it has data */
+    bool wait;    /* the leader may hold the request until it has data */
+    bool streams; /* it may get many answers, or none */
     struct fetcher_ask *asks;
     int asks_count;
     struct fetcher_key *forgotten;
     int forgotten_count;
 };
 
-/* Returns false if the partition cannot be fetched now, because it does not follow this leader or
- * has records that are not on disk. It is asked again after the back-off. */
+/* Returns false if the partition cannot be fetched now. It is asked again after the back-off. */
 typedef bool fetcher_position_of(void *arg, const struct fetcher_key *key,
                                  struct fetcher_position *out);
 
 struct fetcher *fetcher_new(int64_t backoff_ms);
 void fetcher_free(struct fetcher *f);
+/* The leader can stream. */
+void fetcher_stream(struct fetcher *f);
 
 /* This partition follows the leader. If it did before, it keeps its state, but its position is
  * asked for again. */
@@ -81,20 +99,36 @@ int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms);
  * partition. */
 bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, int32_t session_id,
                       int64_t now_ms);
+/* The same for an answer of a stream after which more may come. */
+bool fetcher_pushed(const struct fetcher *f, int64_t number);
+/* A later request has ended this one of a stream. Returns true if none is left. */
+bool fetcher_ended(struct fetcher *f);
 /* Whether this answer is about the partition's present position. If not, its records are known
  * already. *leader_epoch is the epoch of the request. */
 bool fetcher_takes(const struct fetcher *f, int64_t number, const struct fetcher_key *key,
                    int32_t *leader_epoch);
+/* An answer may remove records. Returns false if the partition has got more since it began: the
+ * answer may then be about an earlier position. It is dropped, and the partition begins again. */
+bool fetcher_may_cut(struct fetcher *f, const struct fetcher_key *key);
 
 enum fetcher_outcome {
     FETCHED_NEWS,     /* no records, only the leader's offsets */
     FETCHED_MOVED,    /* records that count already, or a truncation: the position is new */
     FETCHED_FLUSHING, /* records that are being flushed */
-    FETCHED_FAILED /* an error: fetch it again after the back-off */
+    FETCHED_FAILED    /* an error: fetch it again after the back-off */
 };
 
 /* Tells what the caller did with a partition of an answer. */
 void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetcher_outcome outcome,
                    int64_t now_ms);
-/* Tells that a partition's flush is done. Without effect if the partition waited for none. */
+
+/* What came of an answer that removes no records. */
+struct fetcher_result {
+    enum error_code err; /* of partition_fetched() */
+    bool flushing;       /* fetcher_flushed() will follow */
+    int64_t next_offset; /* as the answer says, if it is streamed */
+};
+void fetcher_appended(struct fetcher *f, const struct fetcher_key *key,
+                      const struct fetched *answer, struct fetcher_result result, int64_t now_ms);
+/* Tells that a partition's flush is done. */
 void fetcher_flushed(struct fetcher *f, const struct fetcher_key *key);

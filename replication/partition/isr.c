@@ -117,17 +117,22 @@ bool isr_must_start_over(const struct partition *p, const struct follower *f)
 
 /* As in Apache Kafka, a follower was caught up at the time of this fetch if it asks for the
  * leader's end offset. If it asks for what was the end offset at its previous fetch, it was caught
- * up at that time. */
-void isr_note_fetch(struct partition *p, struct follower *f, int64_t fetch_offset, int64_t now_ms)
+ * up at that time. In a stream, several fetches come while that offset is on its way. It is then
+ * kept, or a follower under a steady load would never count as caught up. */
+void isr_note_fetch(struct partition *p, struct follower *f, const struct follower_fetch *fetch,
+                    int64_t now_ms)
 {
-    int64_t leader_end = log_end_offset(p->log);
-    if (fetch_offset >= leader_end)
+    int64_t leader_end = log_end_offset(p->log), offset = fetch->fetch_offset;
+    if (offset >= leader_end)
         f->caught_up_ms = MAX(f->caught_up_ms, now_ms);
-    else if (fetch_offset >= f->fetch_leader_end)
-        f->caught_up_ms = MAX(f->caught_up_ms, f->fetch_ms);
-    f->end_offset = fetch_offset;
+    else if (offset >= f->fetch_leader_end)
+        f->caught_up_ms = MAX(f->caught_up_ms, f->leader_end_ms);
+    f->end_offset = MUTANT(MUTANT_SENT_COUNTS) ? MAX(offset, fetch->sent_offset) : offset;
     f->fetch_ms = now_ms;
-    f->fetch_leader_end = leader_end;
+    if (offset >= f->fetch_leader_end || fetch->sent_offset < f->fetch_leader_end) {
+        f->fetch_leader_end = leader_end;
+        f->leader_end_ms = now_ms;
+    }
 }
 
 void partition_follower_stayed(struct partition *p, int32_t replica, int64_t offset,

@@ -9,6 +9,7 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/recovery/log_aside.h"
 #include "replication/log/recovery/log_doubt.h"
+#include "replication/partition/fetcher.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
@@ -253,11 +254,13 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
 }
 
 /* A follower that asks for the same records again may have refused them. They are checked then. */
-static void note_repeat(struct partition *p, struct follower *f, int64_t offset, int64_t now_ms)
+static void note_repeat(struct partition *p, struct follower *f, const struct follower_fetch *fetch,
+                        int64_t now_ms)
 {
+    int64_t offset = fetch->fetch_offset;
     if (offset != f->end_offset || offset >= f->fetch_leader_end || f->pauses) {
         f->stuck_ms = now_ms;
-    } else if (now_ms - f->stuck_ms >= FOLLOWER_STUCK_MS) {
+    } else if (fetch->sent_offset <= offset && now_ms - f->stuck_ms >= FOLLOWER_STUCK_MS) {
         f->stuck_ms = now_ms;
         log_doubt_offset(p->log, offset);
     }
@@ -313,9 +316,9 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         f->caught_up_ms = FOLLOWER_NEVER;
         return ERR_OFFSET_OUT_OF_RANGE;
     }
-    note_repeat(p, f, fetch->fetch_offset, now_ms);
+    note_repeat(p, f, fetch, now_ms);
     f->pauses = fetch->pauses;
-    isr_note_fetch(p, f, fetch->fetch_offset, now_ms);
+    isr_note_fetch(p, f, fetch, now_ms);
     isr_advance_watermark(p, now_ms, fx);
     handover_step(p, now_ms, fx);
     isr_expand(p, f, now_ms, fx);
@@ -432,7 +435,11 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     if (offset >= limits.end_offset || limits.bytes_max < 0 ||
         (limits.bytes_max == 0 && !limits.at_least_one))
         return ERR_NONE;
-    return log_read(p->log, offset, &limits, &out->log);
+    enum error_code err = log_read(p->log, offset, &limits, &out->log);
+    if (out->log.end_offset > 0)
+        out->end =
+            (struct read_end){out->log.end_offset, log_epoch_at(p->log, out->log.end_offset - 1)};
+    return err;
 }
 
 static enum error_code list_latest(const struct partition *p, enum partition_read_upto upto,
@@ -564,7 +571,8 @@ bool partition_is_idle_for(struct partition *p, const struct partition_reader *r
         return false;
     if (fetch->replica < 0)
         return fetch->fetch_offset >= p->high_watermark;
-    return fetch->fetch_offset == log_end_offset(p->log) && is_noted_in_sync(p, fetch);
+    return MAX(fetch->fetch_offset, fetch->sent_offset) == log_end_offset(p->log) &&
+           is_noted_in_sync(p, fetch);
 }
 
 struct partition_marks partition_marks(const struct partition *p)
@@ -588,6 +596,21 @@ bool partition_fetch_position(const struct partition *p, int64_t *fetch_offset,
         return false;
     /* The leader takes a fetch from an offset as proof that everything below it is on disk here. */
     return partition_durable_end_offset(p) >= *fetch_offset || MUTANT(MUTANT_FETCH_BEFORE_FLUSH);
+}
+
+bool partition_durable_position(const struct partition *p, struct fetcher_position *out)
+{
+    bool whole = partition_fetch_position(p, &out->fetch_offset, &out->last_fetched_epoch,
+                                          &out->leader_epoch);
+    out->end_offset = out->fetch_offset;
+    out->log_start_offset = partition_stored_start_offset(p);
+    if (!whole) {
+        out->fetch_offset = partition_durable_end_offset(p);
+        out->last_fetched_epoch = out->fetch_offset > log_start_offset(p->log)
+                                      ? log_epoch_at(p->log, out->fetch_offset - 1)
+                                      : -1;
+    }
+    return p->role == PARTITION_FOLLOWER && p->state.leader >= 0;
 }
 
 /* Call this before records from `offset` on are removed. If they were committed, the leader has
@@ -747,6 +770,12 @@ static void take_watermark(struct partition *p, int64_t high_watermark,
     }
 }
 
+bool fetched_cuts(const struct fetched *answer)
+{
+    return answer->error_code == ERR_OFFSET_OUT_OF_RANGE || answer->diverging_epoch >= 0 ||
+           answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+}
+
 enum error_code partition_fetched(struct partition *p, const struct fetched *answer, int64_t now_ms,
                                   struct partition_effects *fx)
 {
@@ -769,6 +798,9 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
         p->watermark_taken_early = false;
         return truncate_diverging(p, answer, now_ms, fx);
     }
+    if (answer->streamed && answer->from_offset != log_end_offset(p->log) &&
+        !MUTANT(MUTANT_STREAM_UNCHECKED))
+        return ERR_OFFSET_NOT_AVAILABLE;
 
     enum error_code err = append_fetched(p, answer->records, now_ms, fx);
     if (err != ERR_NONE)

@@ -23,6 +23,8 @@
 #include "proto/validate.h"
 #include "replication/log/log.h"
 
+struct fetcher_position;
+
 #define REPLICAS_MAX 32 /* the most replicas that a partition may have */
 
 /* Who may append to a partition. */
@@ -162,7 +164,7 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
 void partition_flushed(struct partition *p, int64_t now_ms, struct partition_effects *fx);
 
 /* What a follower's fetch request tells the leader. The follower has everything below fetch_offset
- * on its disk, because it flushes before it fetches again (unless write.caching is on). */
+ * on its disk (unless write.caching is on). */
 struct follower_fetch {
     int32_t replica;
     int64_t broker_epoch; /* -1: unknown */
@@ -172,6 +174,7 @@ struct follower_fetch {
     int64_t fetch_offset;
     int32_t last_fetched_epoch; /* -1: not given */
     int64_t log_start_offset;   /* the follower's own log start, as stored on its disk */
+    int64_t sent_offset;        /* how far a stream has sent; it proves nothing. 0: no stream */
     bool pauses;                /* it wants no records for now; older followers do that */
 };
 
@@ -216,8 +219,15 @@ int32_t partition_preferred_replica(const struct partition *p, int64_t offset, c
 
 enum partition_read_upto { READ_TO_LOG_END, READ_TO_HIGH_WATERMARK, READ_TO_LAST_STABLE };
 
+/* Where the records of a read end, as a follower that has them would say it. */
+struct read_end {
+    int64_t offset; /* 0: not known */
+    int32_t epoch;
+};
+
 struct partition_read {
     struct log_read log;
+    struct read_end end; /* only with the limit tells_end */
     int64_t high_watermark;
     int64_t last_stable_offset;
     int64_t log_start_offset;
@@ -305,6 +315,10 @@ void partition_follower_stayed(struct partition *p, int32_t replica, int64_t off
 bool partition_fetch_position(const struct partition *p, int64_t *fetch_offset,
                               int32_t *last_fetched_epoch, int32_t *leader_epoch);
 
+/* The same while records are being flushed: the position is then that of the durable ones. Returns
+ * false if this replica is not a follower. */
+bool partition_durable_position(const struct partition *p, struct fetcher_position *out);
+
 /* One partition of a Fetch answer. The follower truncates its log if the histories diverge, or
  * appends the records and takes over the log start and the high watermark. The high watermark is
  * taken over only after a truncation, and never above the end of this log. leader_epoch is the
@@ -320,7 +334,13 @@ struct fetched {
     /* With ERR_OFFSET_MOVED_TO_TIERED_STORAGE: where to begin. `records` are the producers' state
      * there. Not above 0: the leader did not tell. */
     int64_t tail_offset;
+    /* A stream's answer continues a log that ends at from_offset. If this log ends elsewhere,
+     * nothing is taken, and the error is ERR_OFFSET_NOT_AVAILABLE. */
+    bool streamed;
+    int64_t from_offset;
 };
+/* Whether the answer tells the follower to remove records, or to begin elsewhere. */
+bool fetched_cuts(const struct fetched *answer);
 enum error_code partition_fetched(struct partition *p, const struct fetched *answer, int64_t now_ms,
                                   struct partition_effects *fx) MUST_CHECK;
 

@@ -30,7 +30,8 @@ struct follower {
     int64_t log_start_offset; /* -1: unknown */
     int64_t caught_up_ms;     /* when it last had the leader's whole log; or FOLLOWER_NEVER */
     int64_t fetch_ms;         /* when it fetched last */
-    int64_t fetch_leader_end; /* the leader's end offset at that time */
+    int64_t fetch_leader_end; /* the leader's end offset at one of its last fetches, */
+    int64_t leader_end_ms;    /* which came at this time */
     int64_t stuck_ms; /* since when it asks for the same records, or when they were checked */
     int refusals;     /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
@@ -142,7 +143,8 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id);
  * while no election can count on it. */
 bool isr_must_start_over(const struct partition *p, const struct follower *f);
 /* Notes the position from which a follower fetched. */
-void isr_note_fetch(struct partition *p, struct follower *f, int64_t fetch_offset, int64_t now_ms);
+void isr_note_fetch(struct partition *p, struct follower *f, const struct follower_fetch *fetch,
+                    int64_t now_ms);
 /* Raises the high watermark as far as the maximal ISR allows. */
 void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition_effects *fx);
 /* Proposes to add a follower to the ISR, if the follower is in sync and no proposal is

@@ -118,8 +118,8 @@ set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 600)
 add_test(NAME sim_health_seeds COMMAND sim_health --seeds 1 60)
 set_tests_properties(sim_health_seeds PROPERTIES LABELS sim TIMEOUT 300)
 
-# In these seeds the followers use the real fetcher.
-add_test(NAME sim_sessions COMMAND sim --seeds 4000 60)
+# In these seeds the followers use the real fetcher, and in three of four the leaders stream.
+add_test(NAME sim_sessions COMMAND sim --seeds 4000 120)
 set_tests_properties(sim_sessions PROPERTIES LABELS sim TIMEOUT 300)
 
 # These seeds also change users, ACLs and tokens.
@@ -163,7 +163,8 @@ function(finds_mutants program)
 endfunction()
 finds_mutants(sim 1-4 2-11 3-48 4-221 5-44 6-73 7-1 8-364 10-1 11-1 13-1 15-45 16-1 17-1017 27-3
               29-6 31-140 32-49 33-4 35-51 36-11 37-7 38-86 42-5 48-70 49-138 51-23 53-29 54-130
-              55-210 75-7 90-1 91-75 92-1 93-21 94-114 95-26 96-3 98-1 190-3 191-3 192-7)
+              55-210 75-7 90-1 91-75 92-1 93-21 94-114 95-26 96-3 98-1 190-3 191-3 192-7
+              200-4001 201-4001 202-4013)
 finds_mutants(sim_files 41-53 43-53 50-61 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)

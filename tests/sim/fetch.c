@@ -51,7 +51,8 @@ static bool is_idle(const struct replica *r, const struct follower_fetch *fetch)
     return r->settled && partition_is_idle_for(r->partition, &reader);
 }
 
-struct message *fetch_answer(struct sim *s, struct replica *r, const struct message *m)
+struct message *fetch_answer(struct sim *s, struct replica *r, const struct message *m,
+                             const struct sender_part *stream, bool proves)
 {
     struct partition *p = r->partition;
     struct partition_effects fx = {0};
@@ -62,15 +63,17 @@ struct message *fetch_answer(struct sim *s, struct replica *r, const struct mess
     answer->incarnation = m->from_incarnation;
     struct log_read_limits limits = {.bytes_max = s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES,
                                      .at_least_one = true,
-                                     .memory_max = FETCH_BYTES};
+                                     .memory_max = FETCH_BYTES,
+                                     .tells_end = stream != NULL};
+    int64_t offset = stream != NULL ? stream->offset : m->fetch.fetch_offset;
+    int32_t epoch = stream != NULL ? stream->epoch : m->fetch.last_fetched_epoch;
     if (m->fetch.pauses)
         limits.bytes_max = -1;
     enum error_code err = partition_check_leader(p, m->fetch.leader_epoch);
     if (err == ERR_NONE)
-        err = partition_read_within(p, m->fetch.fetch_offset, m->fetch.last_fetched_epoch,
-                                    READ_TO_LOG_END, limits, &read);
-    if (err == ERR_NONE) {
-        copy_range(&s->nodes[r->node], &read.log.range, &answer->bytes);
+        err = partition_read_within(p, offset, epoch, READ_TO_LOG_END, limits, &read);
+    copy_range(&s->nodes[r->node], &read.log.range, &answer->bytes);
+    if (err == ERR_NONE && proves) {
         bool idle = is_idle(r, &m->fetch);
         err = partition_follower_fetched(p, &m->fetch, s->now_ms, &fx);
         if (idle &&
@@ -87,7 +90,10 @@ struct message *fetch_answer(struct sim *s, struct replica *r, const struct mess
                                        .high_watermark = partition_high_watermark(p),
                                        .log_start_offset = log_start_offset(partition_log(p)),
                                        .diverging_epoch = diverging ? read.diverging_epoch : -1,
-                                       .diverging_end_offset = read.diverging_end_offset};
+                                       .diverging_end_offset = read.diverging_end_offset,
+                                       .streamed = stream != NULL,
+                                       .from_offset = offset};
+    answer->end = answer->bytes.size > 0 ? read.end : (struct read_end){offset, epoch};
     return answer;
 }
 

@@ -350,7 +350,7 @@ static void take(struct sim *s, int n, struct message *m)
         return;
     switch (m->kind) {
     case MSG_FETCH:
-        post(s, fetch_answer(s, r, m));
+        post(s, fetch_answer(s, r, m, NULL, true));
         break;
     case MSG_FETCHED:
         fetch_take(s, r, m);

@@ -11,6 +11,7 @@
  */
 #pragma once
 
+#include "replication/partition/sender.h"
 #include "tests/sim/sim.h"
 
 #define WALL_MS (INT64_C(20000) * 24 * 3600 * 1000) /* the wall clock when the simulation begins */
@@ -48,7 +49,10 @@ void reports_step(struct sim *s, int n);
 /* fetch.c */
 void fetch_send(struct sim *s, struct replica *r);
 enum error_code fetch_append(struct sim *s, struct replica *r, struct message *m);
-struct message *fetch_answer(struct sim *s, struct replica *r, const struct message *m);
+/* With `stream`, it reads where that has ended. `proves`: the follower has just told its
+ * position. */
+struct message *fetch_answer(struct sim *s, struct replica *r, const struct message *m,
+                             const struct sender_part *stream, bool proves);
 void fetch_take(struct sim *s, struct replica *r, struct message *m);
 
 /* produce.c: answers waiting requests once their records are replicated, or cannot be. */

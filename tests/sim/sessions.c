@@ -1,5 +1,6 @@
-/* See sessions.h. This file stands for the connection and for the leader's fetch session. A leader
- * answers at once, for all partitions of the session. */
+/* See sessions.h. This file stands for the connection and for the leader's fetch session. Each
+ * answer has all partitions of the session. Unlike a real connection, it also loses single answers
+ * of a stream, and repeats some later. */
 #include "tests/sim/sessions.h"
 
 #include <stdlib.h>
@@ -9,18 +10,33 @@
 
 #define BACKOFF_MS 10
 #define TIMEOUT_MS 150
-
-struct session {
-    int32_t id, epoch;
-    bool has[PARTITIONS_MAX];
-    struct follower_fetch fetches[PARTITIONS_MAX];
-};
+#define WAIT_MS    40
+#define WINDOW     3000
+#define REPEATS    16 /* one of so many answers of a stream comes again */
 
 /* The bytes of MSG_SESSION_FETCH. */
 struct session_request {
-    struct session news;
-    bool forgets[PARTITIONS_MAX];
+    int32_t id, epoch;
+    bool streams;
+    bool names[PARTITIONS_MAX], forgets[PARTITIONS_MAX];
+    enum stream_wish wishes[PARTITIONS_MAX];
+    struct follower_fetch fetches[PARTITIONS_MAX];
     int64_t broker_epoch;
+};
+
+struct session {
+    int32_t id, epoch;
+    bool has[PARTITIONS_MAX]; /* after an error in a stream, it is false until it is named */
+    struct follower_fetch fetches[PARTITIONS_MAX];
+    struct sender sender;
+    struct sender_part parts[PARTITIONS_MAX];
+    /* The newest request. */
+    int64_t number, incarnation, broker_epoch;
+    int64_t end_ms; /* 0: it has its last answer */
+    int64_t answered_ms;
+    /* Answers that are not lost alone, since no later one would show it: those with an error, or
+     * with records outside a stream. Each answer has their number, before it and with it. */
+    int64_t needed;
 };
 
 /* What a node keeps for one other node. */
@@ -29,6 +45,8 @@ struct peer {
     struct fetcher *fetcher;
     int32_t epochs[PARTITIONS_MAX]; /* the leader epoch + 1; 0: not followed */
     int64_t sent, answered;         /* numbers of requests */
+    int64_t plain;                  /* the last one that is not for a stream */
+    int64_t needed;                 /* as in the session */
     int64_t heard_ms;
     /* As its leader. */
     struct session session;
@@ -40,6 +58,8 @@ static struct peer *peer_get(struct sim *s, int n, int other)
     if (*p == NULL) {
         *p = mem_zalloc(sizeof(**p));
         (*p)->fetcher = fetcher_new(BACKOFF_MS);
+        if (s->seed % 4 != 0)
+            fetcher_stream((*p)->fetcher);
     }
     return *p;
 }
@@ -75,20 +95,21 @@ void sessions_leave(struct sim *s, const struct replica *r)
 static bool position_of(void *node, const struct fetcher_key *key, struct fetcher_position *out)
 {
     struct partition *p = ((struct node *)node)->replicas[key->index].partition;
-    out->log_start_offset = log_stored_start_offset(partition_log(p));
-    return partition_fetch_position(p, &out->fetch_offset, &out->last_fetched_epoch,
-                                    &out->leader_epoch);
+    return partition_durable_position(p, out);
 }
 
 static void request_send(struct sim *s, int n, int leader, const struct fetcher_request *in)
 {
-    struct session_request out = {.news = {.id = in->session_id, .epoch = in->session_epoch},
+    struct session_request out = {.id = in->session_id,
+                                  .epoch = in->session_epoch,
+                                  .streams = in->streams,
                                   .broker_epoch = s->nodes[n].broker_epoch};
     FOR_EACH (key, in->forgotten, in->forgotten_count)
         out.forgets[key->index] = true;
     FOR_EACH (ask, in->asks, in->asks_count) {
-        out.news.has[ask->key.index] = true;
-        out.news.fetches[ask->key.index] =
+        out.names[ask->key.index] = true;
+        out.wishes[ask->key.index] = ask->wish;
+        out.fetches[ask->key.index] =
             (struct follower_fetch){.replica = n,
                                     .leader_epoch = ask->at.leader_epoch,
                                     .fetch_offset = ask->at.fetch_offset,
@@ -110,7 +131,7 @@ static void peer_step(struct sim *s, int n, int leader)
     FOR_EACH (r, s->nodes[n].replicas, s->plan.partitions) {
         bool follows = !r->offline && partition_leader(r->partition) == leader;
         follow(p, r->index, follows ? partition_leader_epoch(r->partition) + 1 : 0);
-        if (follows && !r->flushing)
+        if (follows) /* too often, which must do no harm */
             fetcher_flushed(p->fetcher, &(struct fetcher_key){.index = r->index});
     }
     while (p->answered < p->sent && s->now_ms - p->heard_ms > TIMEOUT_MS)
@@ -120,75 +141,178 @@ static void peer_step(struct sim *s, int n, int leader)
     arena_init(&arena, 0);
     if (fetcher_next(p->fetcher, s->now_ms, position_of, &s->nodes[n], &arena, &request)) {
         p->sent = request.number;
+        p->plain = request.streams ? p->plain : request.number;
+        p->needed = request.session_id != 0 ? p->needed : 0;
         request_send(s, n, leader, &request);
     }
     arena_deinit(&arena);
 }
 
-void sessions_step(struct sim *s, int n)
+static void part_take(struct sim *s, struct replica *r, struct fetcher *f, struct message *part)
 {
-    for (int leader = 0; s->plan.sessions && leader < s->plan.nodes; leader++)
-        if (leader != n)
-            peer_step(s, n, leader);
+    struct fetcher_key key = {.index = r->index};
+    bool cuts = fetched_cuts(&part->fetched);
+    if (cuts && !fetcher_may_cut(f, &key))
+        return;
+    struct fetcher_result result = {fetch_append(s, r, part), false, part->end.offset};
+    if (!s->nodes[r->node].up)
+        return;
+    result.flushing = part->bytes.size > 0 && !s->plan.write_caching;
+    if (cuts)
+        fetcher_taken(f, &key, result.err == ERR_NONE ? FETCHED_MOVED : FETCHED_FAILED, s->now_ms);
+    else
+        fetcher_appended(f, &key, &part->fetched, result, s->now_ms);
 }
 
-static enum fetcher_outcome outcome_of(struct sim *s, const struct fetched *answer)
+/* After the loss of an answer that must come, the later ones are ignored until the timeout breaks
+ * the connection. */
+static bool answer_counts(const struct sim *s, struct peer *p, const struct message *m)
 {
-    if (answer->records.size > 0 && !s->plan.write_caching)
-        return FETCHED_FLUSHING;
-    bool moved =
-        answer->records.size > 0 || answer->diverging_epoch >= 0 || answer->error_code != ERR_NONE;
-    return moved ? FETCHED_MOVED : FETCHED_NEWS;
+    if (m->repeated)
+        return m->id <= p->sent && fetcher_pushed(p->fetcher, m->id);
+    if (m->id <= p->answered || (p->answered < p->plain && m->id != p->answered + 1))
+        return false;
+    if (m->err == ERR_NONE && fetcher_pushed(p->fetcher, m->id)) {
+        if (m->offset != p->needed)
+            return false;
+        p->needed = m->end_offset;
+    }
+    p->heard_ms = s->now_ms;
+    for (; p->answered + 1 < m->id; p->answered++)
+        (void)fetcher_ended(p->fetcher);
+    if (m->goes_on)
+        return fetcher_pushed(p->fetcher, m->id);
+    return fetcher_answered(p->fetcher, ++p->answered, m->err, m->session_id, s->now_ms);
 }
 
-/* After a lost message, the later ones are ignored until the timeout breaks the connection. */
 static void answer_take(struct sim *s, int n, struct message *m)
 {
     struct peer *p = peer_get(s, n, m->from);
-    if (m->id != p->answered + 1)
+    if (!answer_counts(s, p, m))
         return;
-    p->heard_ms = s->now_ms;
-    if (!fetcher_answered(p->fetcher, ++p->answered, m->err, m->session_id, s->now_ms))
-        return;
-    FOR_EACH (r, s->nodes[n].replicas, s->plan.partitions) {
-        struct fetcher_key key = {.index = r->index};
-        struct message *part = m->parts[r->index];
-        if (part == NULL || r->offline ||
-            !fetcher_takes(p->fetcher, m->id, &key, &part->fetched.leader_epoch))
-            continue;
-        enum error_code err = fetch_append(s, r, part);
-        if (!s->nodes[n].up)
-            return;
-        fetcher_taken(p->fetcher, &key,
-                      err == ERR_NONE ? outcome_of(s, &part->fetched) : FETCHED_FAILED, s->now_ms);
+    for (int i = 0; i < s->plan.partitions && s->nodes[n].up; i++) {
+        struct replica *r = &s->nodes[n].replicas[i];
+        struct message *part = m->parts[i];
+        if (part != NULL && !r->offline &&
+            fetcher_takes(p->fetcher, m->id, &(struct fetcher_key){.index = i},
+                          &part->fetched.leader_epoch))
+            part_take(s, r, p->fetcher, part);
     }
 }
 
 /* --- The leader --- */
 
+static void repeat_later(struct sim *s, const struct message *m)
+{
+    struct message *copy = message_new(m->kind, m->from, m->to);
+    copy->id = m->id;
+    copy->incarnation = m->incarnation;
+    copy->repeated = true; /* it has no session, so it does not keep the order */
+    for (int i = 0; i < PARTITIONS_MAX; i++) {
+        if (m->parts[i] == NULL)
+            continue;
+        struct message *part = copy->parts[i] = message_new(MSG_FETCHED, m->from, m->to);
+        part->fetched = m->parts[i]->fetched;
+        part->end = m->parts[i]->end;
+        buffer_append_slice(&part->bytes, buffer_slice(&m->parts[i]->bytes));
+    }
+    post(s, copy);
+}
+
+/* Returns true if the answer must be sent now. */
+static bool part_read(struct sim *s, struct replica *r, struct session *session,
+                      struct message *answer, bool proves)
+{
+    struct sender_part *sent = &session->parts[r->index];
+    bool streams = session->sender.window_bytes > 0;
+    struct message m = {.from = answer->to, .fetch = session->fetches[r->index]};
+    m.fetch.broker_epoch = session->broker_epoch;
+    m.fetch.sent_offset = sent->streams ? sent->offset : 0;
+    m.fetch.pauses = streams && !sender_may_send(&session->sender, sent);
+    struct message *part = answer->parts[r->index] =
+        fetch_answer(s, r, &m, sent->streams ? sent : NULL, proves);
+    bool fails = part->fetched.error_code != ERR_NONE || fetched_cuts(&part->fetched);
+    if (!fails && part->bytes.size > 0)
+        sender_sent(&session->sender, sent, (int64_t)part->bytes.size, part->end);
+    session->needed += fails || (part->bytes.size > 0 && !sent->streams);
+    session->has[r->index] = !fails || !streams;
+    return fails || part->bytes.size > 0;
+}
+
+static void answer_send(struct sim *s, int n, int follower, bool proves)
+{
+    struct session *session = &peer_get(s, n, follower)->session;
+    struct message *answer = message_new(MSG_SESSION_FETCHED, n, follower);
+    answer->goes_on = s->now_ms < session->end_ms;
+    answer->offset = session->needed;
+    bool due = !answer->goes_on || s->now_ms >= session->answered_ms + WAIT_MS;
+    FOR_EACH (r, s->nodes[n].replicas, s->plan.partitions)
+        if (session->has[r->index] && !r->offline)
+            due = part_read(s, r, session, answer, proves) || due;
+    if (!due) {
+        message_free(answer);
+        return;
+    }
+    answer->end_offset = session->needed;
+    answer->id = session->number;
+    answer->session_id = session->id;
+    answer->incarnation = session->incarnation;
+    session->answered_ms = s->now_ms;
+    session->end_ms = answer->goes_on ? session->end_ms : 0;
+    if (answer->goes_on && !s->healing && rng_below(&s->net, REPEATS) == 0)
+        repeat_later(s, answer);
+    post(s, answer);
+}
+
+static void request_refuse(struct sim *s, int n, const struct message *m)
+{
+    struct message *answer = message_new(MSG_SESSION_FETCHED, n, m->from);
+    answer->err = ERR_INVALID_FETCH_SESSION_EPOCH;
+    answer->id = m->id;
+    answer->session_id = m->session_id;
+    answer->incarnation = m->from_incarnation;
+    post(s, answer);
+}
+
 static void request_take(struct sim *s, int n, struct message *m)
 {
     const struct session_request *in = (const void *)m->bytes.data;
     struct session *session = &peer_get(s, n, m->from)->session;
-    struct message *answer = message_new(MSG_SESSION_FETCHED, n, m->from);
-    if (in->news.id == 0)
+    if (in->id == 0) {
         *session = (struct session){.id = (int32_t)++s->order, .epoch = 1};
-    else if (in->news.id != session->id || in->news.epoch != session->epoch++)
-        answer->err = ERR_INVALID_FETCH_SESSION_EPOCH;
-    for (int i = 0; answer->err == ERR_NONE && i < s->plan.partitions; i++) {
-        struct replica *r = &s->nodes[n].replicas[i];
-        if (in->news.has[i])
-            session->fetches[i] = in->news.fetches[i];
-        session->has[i] = (session->has[i] || in->news.has[i]) && !in->forgets[i];
-        m->fetch = session->fetches[i];
-        m->fetch.broker_epoch = in->broker_epoch;
-        if (session->has[i] && !r->offline)
-            answer->parts[i] = fetch_answer(s, r, m);
+    } else if (in->id != session->id || in->epoch != session->epoch++) {
+        request_refuse(s, n, m);
+        return;
     }
-    answer->id = m->id;
-    answer->session_id = session->id;
-    answer->incarnation = m->from_incarnation;
-    post(s, answer);
+    for (int i = 0; i < s->plan.partitions; i++) {
+        const struct follower_fetch *at = &in->fetches[i];
+        if (in->names[i]) {
+            session->fetches[i] = *at;
+            sender_told(&session->sender, &session->parts[i], in->wishes[i], at->fetch_offset,
+                        at->last_fetched_epoch);
+        }
+        if (in->forgets[i]) {
+            sender_forget(&session->sender, &session->parts[i]);
+            session->parts[i] = (struct sender_part){0};
+        }
+        session->has[i] = (session->has[i] || in->names[i]) && !in->forgets[i];
+    }
+    session->sender.window_bytes = in->streams ? WINDOW : 0;
+    session->number = m->id;
+    session->incarnation = m->from_incarnation;
+    session->broker_epoch = in->broker_epoch;
+    session->end_ms = in->streams ? s->now_ms + WAIT_MS : 0;
+    answer_send(s, n, m->from, true);
+}
+
+void sessions_step(struct sim *s, int n)
+{
+    for (int other = 0; s->plan.sessions && other < s->plan.nodes; other++) {
+        if (other != n)
+            peer_step(s, n, other);
+        if (other != n && peer_get(s, n, other)->session.end_ms != 0)
+            answer_send(s, n, other, false);
+    }
 }
 
 void sessions_take(struct sim *s, int n, struct message *m)

@@ -163,6 +163,8 @@ struct message {
     struct follower_fetch fetch;
     struct fetched fetched;
     int32_t session_id;
+    bool goes_on, repeated; /* of a stream's answer: more may follow; it is a late copy */
+    struct read_end end;    /* of its records */
     struct message *parts[PARTITIONS_MAX]; /* of a session's answer; owned */
     struct buffer bytes;
     struct log_flush flush;

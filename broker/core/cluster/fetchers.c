@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
@@ -36,10 +37,11 @@ struct peer {
     bool stopped;
 };
 
-/* A request without an answer yet. */
+/* A request without its last answer. */
 struct fetch_call {
     struct peer *peer;
     int64_t number;
+    bool streams;
 };
 
 struct fetchers {
@@ -105,9 +107,8 @@ static void truncation_run(void *arg)
 }
 
 /* Takes over the reference. Meanwhile the fetcher leaves the partition out, as during a flush. */
-static enum fetcher_outcome truncation_start(struct peer *p, const struct fetcher_key *key,
-                                             struct replica *replica, const struct fetched *answer,
-                                             struct log_purges purges)
+static void truncation_start(struct peer *p, const struct fetcher_key *key, struct replica *replica,
+                             const struct fetched *answer, struct log_purges purges)
 {
     struct truncation *t = mem_alloc(sizeof(*t));
     *t = (struct truncation){
@@ -122,19 +123,14 @@ static enum fetcher_outcome truncation_start(struct peer *p, const struct fetche
     replica_mark_truncating(replica, true);
     work_queue_run(work_queue_for(p->fetchers->parts.net->offload, replica_dir(replica)),
                    truncation_run, t);
-    return FETCHED_FLUSHING;
+    fetcher_taken(p->fetcher, key, FETCHED_FLUSHING, clock_monotonic_ms());
 }
 
 /* --- The answer --- */
 
-static enum fetcher_outcome partition_answered(struct peer *p, const struct fetcher_key *key,
-                                               int32_t leader_epoch,
-                                               const struct fetch_partition_result *r)
+static struct fetched fetched_of(const struct fetch_partition_result *r, int32_t leader_epoch)
 {
-    struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
-    if (replica == NULL)
-        return FETCHED_FAILED;
-    struct fetched answer = {
+    return (struct fetched){
         .error_code = (enum error_code)r->error_code,
         .leader_epoch = leader_epoch,
         .records = r->records.bytes,
@@ -143,29 +139,49 @@ static enum fetcher_outcome partition_answered(struct peer *p, const struct fetc
         .diverging_epoch = r->diverging_epoch.epoch,
         .diverging_end_offset = r->diverging_epoch.end_offset,
         .tail_offset = r->snapshot_id.end_offset,
+        .streamed = r->stream.from_offset >= 0,
+        .from_offset = r->stream.from_offset,
     };
+}
+
+/* Takes over the reference. */
+static void partition_take(struct peer *p, const struct fetcher_key *key, struct replica *replica,
+                           int32_t leader_epoch, const struct fetch_partition_result *r)
+{
+    struct fetched answer = fetched_of(r, leader_epoch);
+    struct log_purges purges = {MAX(r->snapshot_id.end_offset, (int64_t)0), r->snapshot_id.epoch};
+    struct fetcher_result result = {.next_offset = r->stream.next_offset};
     replica_throttle_follower_got(p->fetchers->parts.throttle, key->topic_id, key->index,
                                   answer.records.size);
-    struct log_purges purges = {MAX(r->snapshot_id.end_offset, (int64_t)0), r->snapshot_id.epoch};
-    if (answer.error_code == ERR_OFFSET_OUT_OF_RANGE || answer.diverging_epoch >= 0 ||
-        answer.error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE ||
-        replica_may_be_cut(replica, &answer, purges))
-        return truncation_start(p, key, replica, &answer, purges);
-    bool flush_pending;
-    enum error_code err =
-        replica_fetched(p->fetchers->parts.replicas, replica, &answer, &flush_pending);
-    replica_unref(replica);
-    if (err != ERR_NONE) {
-        LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",
-                  key->index, p->node_id, error_name(err));
-        return FETCHED_FAILED;
+    bool cuts = fetched_cuts(&answer) || replica_may_be_cut(replica, &answer, purges);
+    if (!cuts) {
+        result.err =
+            replica_fetched(p->fetchers->parts.replicas, replica, &answer, &result.flushing);
+        fetcher_appended(p->fetcher, key, &answer, result, clock_monotonic_ms());
+    } else if (fetcher_may_cut(p->fetcher, key)) {
+        truncation_start(p, key, replica, &answer, purges);
+        return;
     }
-    if (flush_pending)
-        return FETCHED_FLUSHING;
-    return answer.records.size > 0 || answer.diverging_end_offset >= 0 ||
-                   answer.error_code != ERR_NONE
-               ? FETCHED_MOVED
-               : FETCHED_NEWS;
+    if (result.err != ERR_NONE)
+        LOG_DEBUG("a followed partition could not be fetched", "partition=%d leader=%d error=%s",
+                  key->index, p->node_id, error_name(result.err));
+    replica_unref(replica);
+}
+
+static void partitions_take(struct peer *p, int64_t number, const struct fetch_topic_result *t)
+{
+    FOR_EACH (part, t->partitions, t->partitions_count) {
+        struct fetcher_key key = {t->topic_id, part->partition_index, 0};
+        int32_t leader_epoch;
+        if (!fetcher_takes(p->fetcher, number, &key, &leader_epoch))
+            continue;
+        struct replica *replica =
+            replicas_find(p->fetchers->parts.replicas, key.topic_id, key.index);
+        if (replica != NULL)
+            partition_take(p, &key, replica, leader_epoch, part);
+        else
+            fetcher_taken(p->fetcher, &key, FETCHED_FAILED, clock_monotonic_ms());
+    }
 }
 
 /* A leader may answer pings, and still refuse fetches or lose large answers. */
@@ -182,6 +198,11 @@ static void outcome_note(const struct peer *p, int err, enum error_code code) ON
     }
 }
 
+static bool goes_on(const void *response)
+{
+    return ((const struct fetch_response *)response)->goes_on;
+}
+
 static void answered(void *arg, int err, const void *response)
 {
     thread_assert(&NET);
@@ -189,25 +210,27 @@ static void answered(void *arg, int err, const void *response)
     struct peer *p = call->peer;
     const struct fetch_response *r = response;
     int64_t number = call->number, now_ms = clock_monotonic_ms();
-    free(call);
+    bool last = err != 0 || !call->streams || !goes_on(r);
+    if (last)
+        free(call);
     if (p->stopped)
         return;
+    if (err == -ESTALE) {
+        if (fetcher_ended(p->fetcher))
+            event_active(p->timer, EV_TIMEOUT, 0);
+        return;
+    }
     if (err == 0)
         suspects_clear(p->fetchers->parts.suspects, p->node_id);
     else if (err == -ECONNRESET || err == -ECONNREFUSED || err == -EPIPE)
         suspects_note(p->fetchers->parts.suspects, p->node_id, now_ms);
     enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
     outcome_note(p, err, code);
-    bool take = fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
+    bool take =
+        last ? fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms)
+             : fetcher_pushed(p->fetcher, number);
     for (int i = 0; take && i < r->responses_count; i++)
-        for (int k = 0; k < r->responses[i].partitions_count; k++) {
-            const struct fetch_partition_result *part = &r->responses[i].partitions[k];
-            struct fetcher_key key = {r->responses[i].topic_id, part->partition_index, 0};
-            int32_t leader_epoch;
-            if (fetcher_takes(p->fetcher, number, &key, &leader_epoch))
-                fetcher_taken(p->fetcher, &key,
-                              partition_answered(p, &key, leader_epoch, part), now_ms);
-        }
+        partitions_take(p, number, &r->responses[i]);
     poll_leader(p);
 }
 
@@ -216,7 +239,8 @@ static void answered(void *arg, int err, const void *response)
 static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher_position *out)
 {
     struct peer *p = arg;
-    if (replica_throttle_follower_waits(p->fetchers->parts.throttle, key->topic_id, key->index))
+    if (replica_throttle_follower_waits(p->fetchers->parts.throttle, key->topic_id, key->index,
+                                        &out->throttled))
         return false;
     struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
     if (replica == NULL)
@@ -245,6 +269,7 @@ static void asks_fill(const struct fetcher_request *next, int32_t bytes_max, str
         t->partitions[0].last_fetched_epoch = ask->at.last_fetched_epoch;
         t->partitions[0].log_start_offset = ask->at.log_start_offset;
         t->partitions[0].partition_max_bytes = bytes_max;
+        t->partitions[0].stream_wish = (int8_t)ask->wish;
     }
 }
 
@@ -273,15 +298,22 @@ static void request_send(struct peer *p, struct arena *arena, const struct fetch
     in.max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
     in.min_bytes = 1;
     in.max_bytes = (int32_t)config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
+    in.window_bytes = next->streams ? in.max_bytes : 0;
     in.session_id = next->session_id;
     in.session_epoch = next->session_epoch;
     in.rack_id = SLICE("");
     asks_fill(next, (int32_t)config_number(c, CONFIG_REPLICA_FETCH_BYTES), arena, &in);
     forgotten_fill(next, arena, &in);
     struct fetch_call *call = mem_alloc(sizeof(*call));
-    *call = (struct fetch_call){p, next->number};
-    client_send(p->client, API_FETCH, FETCH_VERSION, &in, in.max_wait_ms + TIMEOUT_MORE_MS,
-                answered, call);
+    *call = (struct fetch_call){p, next->number, next->streams};
+    client_send_stream(
+        p->client, &(struct client_stream){.api_key = API_FETCH,
+                                           .version = FETCH_VERSION,
+                                           .message = &in,
+                                           .timeout_ms = (int64_t)in.max_wait_ms + TIMEOUT_MORE_MS,
+                                           .goes_on = next->streams ? goes_on : NULL,
+                                           .answered = answered,
+                                           .arg = call});
 }
 
 static void poll_leader(struct peer *p)
@@ -410,6 +442,8 @@ static void assignment_run(void *arg)
         const struct image_broker *leader = image_find_broker(news->img, p->node_id);
         if (leader != NULL)
             leader_connect(p, leader);
+        if (level_of(news->img) >= LEVEL_STREAMS)
+            fetcher_stream(p->fetcher);
         FOR_EACH (a, news->partitions.items, news->partitions.count) {
             if (a->follows)
                 fetcher_follow(p->fetcher, &a->key);

@@ -184,9 +184,10 @@ static unsigned follower_limits(struct replica_throttle *t, struct uuid topic_id
 }
 
 bool replica_throttle_follower_waits(struct replica_throttle *t, struct uuid topic_id,
-                                     int32_t partition)
+                                     int32_t partition, bool *limited)
 {
     unsigned limits = follower_limits(t, topic_id, partition);
+    *limited = limits != 0;
     return ((limits & 1u << LIMIT_FOLLOWER) && waits(t, LIMIT_FOLLOWER)) ||
            ((limits & 1u << LIMIT_MOVES) && waits(t, LIMIT_MOVES));
 }

@@ -23,9 +23,10 @@ void replica_throttle_free(struct replica_throttle *t);
 void replica_throttle_published(struct replica_throttle *t, struct image *img);
 
 /* For a follower. The first function returns true if this partition must wait before it is fetched
- * again. The second one counts the bytes that were fetched. */
+ * again, and tells whether it has a limit at all. The second one counts the bytes that were
+ * fetched. */
 bool replica_throttle_follower_waits(struct replica_throttle *t, struct uuid topic_id,
-                                     int32_t partition);
+                                     int32_t partition, bool *limited);
 void replica_throttle_follower_got(struct replica_throttle *t, struct uuid topic_id,
                                    int32_t partition, size_t bytes);
 

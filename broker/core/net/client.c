@@ -32,6 +32,7 @@ struct client_call {
     struct list link;
     struct exchange exchange;
     int64_t deadline_ms;
+    bool (*goes_on)(const void *response); /* NULL: it has exactly one answer */
     client_answered *answered;
     void *arg;
 };
@@ -482,22 +483,40 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
     write_some(c);
 }
 
+/* Returns the request that the frame answers, or NULL. Streams before it have ended. */
+static struct client_call *call_of_frame(struct client *c)
+{
+    int32_t correlation_id = (int32_t)wire_load(c->frame, 4);
+    while (!list_is_empty(&c->calls)) {
+        struct client_call *call = CONTAINER_OF(c->calls.next, struct client_call, link);
+        if (call->goes_on == NULL || call->exchange.correlation_id == correlation_id)
+            return call;
+        list_remove(&call->link);
+        call->answered(call->arg, -ESTALE, NULL);
+        free(call);
+    }
+    return NULL;
+}
+
 /* Decodes the complete frame and calls the request's callback. */
 static void answer(struct client *c)
 {
-    struct list *link = list_pop_front(&c->calls);
-    struct client_call *call = link ? CONTAINER_OF(link, struct client_call, link) : NULL;
+    struct client_call *call = call_of_frame(c);
     struct arena arena;
     int rc = -EBADMSG;
     arena_init(&arena, c->frame_size * ARENA_GROWTH_MAX + 65536);
     if (call != NULL) {
         void *response = arena_need(&arena, api_find(call->exchange.api_key)->response.struct_size);
         rc = exchange_decode(&call->exchange, slice_of(c->frame, c->frame_size), &arena, response);
+        bool last = rc != 0 || call->goes_on == NULL || !call->goes_on(response);
+        if (last)
+            list_remove(&call->link);
         c->last_error = rc;
         c->depth++;
         call->answered(call->arg, rc, rc == 0 ? response : NULL);
         c->depth--;
-        free(call);
+        if (last)
+            free(call);
     }
     arena_deinit(&arena);
     if (rc != 0 && !c->freed)
@@ -594,4 +613,10 @@ void client_send(struct client *c, int16_t api_key, int16_t version, const void 
      * returns. It does not ask the kernel first whether there is room, because there usually is. */
     if (c->fd >= 0 && !c->connecting)
         event_active(c->writable, EV_WRITE, 0);
+}
+
+void client_send_stream(struct client *c, const struct client_stream *s)
+{
+    client_send(c, s->api_key, s->version, s->message, s->timeout_ms, s->answered, s->arg);
+    CONTAINER_OF(c->calls.prev, struct client_call, link)->goes_on = s->goes_on;
 }

@@ -51,3 +51,15 @@ void client_log_nothing(struct client *c) ON(NET);
  * returns. */
 void client_send(struct client *c, int16_t api_key, int16_t version, const void *message,
                  int64_t timeout_ms, client_answered *answered, void *arg) ON(NET);
+
+/* A request with any number of answers. `answered` is called for each, until goes_on() is false for
+ * one, or there is an error. The error is -ESTALE when a later request gets an answer. */
+struct client_stream {
+    int16_t api_key, version;
+    const void *message;
+    int64_t timeout_ms;
+    bool (*goes_on)(const void *response);
+    client_answered *answered; /* it must not free the client */
+    void *arg;
+};
+void client_send_stream(struct client *c, const struct client_stream *s) ON(NET);

@@ -121,6 +121,15 @@ static void on_memory(evutil_socket_t fd, short what, void *arg)
     conn_unref(c);
 }
 
+static void output_sent(struct conn *c) ON(NET)
+{
+    if (c->closed || list_is_empty(&c->requests) || output_size(&c->output) > 0)
+        return;
+    struct request *last = CONTAINER_OF(c->requests.prev, struct request, link);
+    if (last->awaits_output)
+        (void)request_interrupt(last);
+}
+
 static void on_writable(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
@@ -129,6 +138,7 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
     conn_write(c);
     if (!c->closed && !c->closing && !over_bounds(c))
         reading_set(c, true);
+    output_sent(c);
 }
 
 static void address_text(const struct sockaddr_storage *ss, char *host, size_t size, int *port)

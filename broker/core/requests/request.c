@@ -66,6 +66,20 @@ struct request *request_new(struct conn *conn, uint8_t *frame, size_t size)
     return req;
 }
 
+struct request *request_repeat(const struct request *req)
+{
+    struct request *next = request_new(req->conn, NULL, 0);
+    next->api = req->api;
+    next->handler = req->handler;
+    next->header = req->header;
+    next->header.client_id = arena_copy(&next->arena, req->header.client_id);
+    next->in = arena_need(&next->arena, req->api->request.struct_size);
+    next->out = arena_need(&next->arena, req->api->response.struct_size);
+    req->api->request.init(next->in);
+    req->api->response.init(next->out);
+    return next;
+}
+
 static void frame_free(struct request *req)
 {
     if (req->frame == NULL)

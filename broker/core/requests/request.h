@@ -56,6 +56,7 @@ struct request {
     int outstanding;       /* callbacks that will still come */
     int64_t awaited_index; /* of the image whose roles it waits for now; 0: none */
     bool roles_awaited;
+    bool awaits_output;                      /* its wait ends when the connection has sent all */
     bool caught_up;                          /* catch_up.h: it runs for the second time */
     void (*with_roles)(struct request *req); /* for request_when_roles() */
     void (*again)(struct request *req);      /* for request_when_applied() */
@@ -95,6 +96,9 @@ void request_reply(struct request *req) ON(NET);
 void request_reply_silently(struct request *req, bool close) ON(NET);
 /* Sends these bytes as a frame, without a header. */
 void request_reply_bytes(struct request *req, struct slice bytes) ON(NET);
+/* Adds a request to the connection whose answer has the same header, as one more answer to `req`.
+ * Its `in` has only defaults. `req` must be the last one of its connection. */
+struct request *request_repeat(const struct request *req) ON(NET);
 /* Makes the answer nothing but this error. Returns false if the API has no error code for the whole
  * answer in this version. */
 bool request_set_error(struct request *req, enum error_code err) MUST_CHECK;

@@ -12,366 +12,37 @@
  * answered at once, so that the records that the follower has written to its disk are acknowledged
  * without delay. Records of that answer are left out of the next one.
  *
+ * A follower's request for a stream (replication/partition/sender.h) is not over with its answer. A
+ * successor takes its place, until the request's time is up or the follower sends the next one. The
+ * successor then ends without an answer.
+ *
  * A round does not wait for a disk (replication/cold_reads.h). A consumer's request runs again when
  * the missing pages are loaded. A follower's request goes on without those partitions, because
  * producers wait for its other ones. A round does not wait for the store either: the request is
  * parked until a load from there ends.
  */
-#include <stdlib.h>
-
-#include "broker/core/cluster/replica_throttle.h"
 #include "broker/core/config/node_settings.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/request_quota.h"
-#include "broker/handlers/records/fetch_sessions.h"
+#include "broker/handlers/records/fetch_read.h"
 #include "broker/handlers/records/leader_hint.h"
-#include "broker/handlers/records/read_replica.h"
 #include "broker/node.h"
 #include "coord/image/image_access.h"
 #include "proto/base/clock.h"
-#include "proto/base/order.h"
 #include "replication/cold_reads.h"
-#include "replication/tier_reads.h"
-#include "replication/upkeep/first_read.h"
 
-#define BY_ID_VERSION         13
-#define STORAGE_ERROR_VERSION 6 /* older clients do not look for another leader after it */
-#define NEW_LOGS_AWAITED      32
-#define ABORTED_SIZE          ((int64_t)16) /* size of an aborted transaction in the answer */
-#define COLD_READS_MAX        64  /* of a round; more would fill the disk's queue, and then wait */
-#define LOADS_USUAL           4   /* an index, the first batch, the last one, and the records */
-#define LOADS_MAX             16  /* then pages leave as they come, and the round waits for them */
-#define PAUSE_MS_MAX          500 /* for a consumer whose request has no memory to wait in */
-#define MEMORY_BYTES_MAX      (256 << 10) /* of a round; they are copied into the answer */
-#define PUT_OFF_MS            5 /* until a follower's request looks again at what it has put off */
-
-struct fetch_state {
-    struct fetch_plan plan;
-    struct fetch_partition_result *found; /* the results for plan.wants, in the same order */
-    struct replica **sources; /* in the same order: the replicas that were read; only in a round */
-    bool *put_off;            /* in the same order: there may be records, but not in this round */
-    int64_t *tier_loads;      /* in the same order: not -1 while the records come from the store */
-    int capacity;             /* of these four */
-    int loads;                /* how often the request has waited for the disk */
-    struct cold_reads *cold;  /* what it waits for now */
-    int64_t deadline_ms;
-    int32_t replica_id; /* -1: a consumer */
-    bool poses;         /* a client that may not be a replica; all its partitions are refused */
-    int64_t replica_epoch;
-    struct read_near near; /* brokers near the consumer */
-    struct quota_limit quota;
-    bool followed;    /* the follower's positions were noted in the first round */
-    bool interrupted; /* the same follower has sent its next request */
-};
-
-struct fetch_round {
-    struct watcher *watcher; /* the session's, with a reference; NULL: there is none */
-    int64_t bytes;
-    int32_t bytes_left, memory_bytes;
-    struct cold_reads *cold; /* NULL: there is nothing to load */
-    int cold_count;          /* partitions that were put off for the disk */
-    bool awaits_store;
-    /* A partition has news that must not wait: an error, a diverging epoch, a better replica, or a
-     * new watermark for a follower that consumers read from. */
-    bool failed;
-};
-
-static const struct image_topic *topic_of(const struct request *req, const struct fetch_want *w)
-{
-    if (req->image == NULL)
-        return NULL;
-    return req->header.api_version >= BY_ID_VERSION
-               ? image_find_topic_by_id(req->image, w->topic_id)
-               : image_find_topic(req->image, w->topic);
-}
+#define NEW_LOGS_AWAITED 32
+#define LOADS_USUAL      4   /* an index, the first batch, the last one, and the records */
+#define PAUSE_MS_MAX     500 /* for a consumer whose request has no memory to wait in */
+#define PUT_OFF_MS       5   /* until a follower's request looks again at what it has put off */
 
 /* Returns a reference, or NULL. */
 static struct replica *replica_of(const struct request *req, const struct fetch_want *w)
 {
-    const struct image_topic *topic = topic_of(req, w);
+    const struct image_topic *topic = fetch_topic_of(req, w);
     return topic ? replicas_find(req->node->replicas, topic->id, w->partition) : NULL;
-}
-
-/* --- Reading --- */
-
-static enum partition_read_upto read_upto(const struct request *req, const struct fetch_state *st)
-{
-    const struct fetch_request *in = req->in;
-    if (st->replica_id >= 0)
-        return READ_TO_LOG_END;
-    return in->isolation_level == 1 ? READ_TO_LAST_STABLE : READ_TO_HIGH_WATERMARK;
-}
-
-struct aborted_list {
-    VEC(struct fetch_aborted_transaction) items;
-};
-
-static void aborted_add(void *arg, int64_t producer_id, int64_t first_offset)
-{
-    struct aborted_list *list = arg;
-    struct fetch_aborted_transaction one = {.producer_id = producer_id,
-                                            .first_offset = first_offset};
-    vec_push(&list->items, one);
-}
-
-ORDER_BY(by_first_offset, struct fetch_aborted_transaction, first_offset)
-
-/* Takes over the list. It must be sorted by first offset, because clients read it along with the
- * records. */
-static void aborted_fill(struct request *req, struct aborted_list *list,
-                         struct fetch_partition_result *o)
-{
-    size_t count = list->items.count;
-    if (count > 0) {
-        o->aborted_transactions = fetch_aborted_transaction_array(&req->arena, (int32_t)count);
-        CHECK(o->aborted_transactions != NULL);
-        memcpy(o->aborted_transactions, list->items.items, sizeof(*list->items.items) * count);
-        qsort(o->aborted_transactions, count, sizeof(*o->aborted_transactions), by_first_offset);
-        o->aborted_transactions_count = (int32_t)count;
-    }
-    vec_deinit(&list->items);
-}
-
-static void read_fill(struct request *req, const struct partition_read *read,
-                      struct fetch_partition_result *o, struct fetch_round *round)
-{
-    o->high_watermark = read->high_watermark;
-    o->last_stable_offset = read->last_stable_offset;
-    o->log_start_offset = read->log_start_offset;
-    if (read->diverging) {
-        o->diverging_epoch.epoch = read->diverging_epoch;
-        o->diverging_epoch.end_offset = read->diverging_end_offset;
-        round->failed = true;
-        return;
-    }
-    if (read->log.range.size == 0)
-        return;
-    struct file_range *file = arena_need(&req->arena, sizeof(*file));
-    *file = read->log.range;
-    o->records.file = file;
-    int64_t aborted = MAX(o->aborted_transactions_count, 0) * ABORTED_SIZE;
-    round->failed = round->failed || read->log.tiered_end > 0; /* waiting would add nothing */
-    round->bytes += file->size;
-    round->memory_bytes += file->bytes != NULL ? file->size : 0;
-    round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
-}
-
-/* Whether a follower only tells its position. Those of version 0.2 do so while they are busy. */
-static bool pauses(const struct fetch_state *st, const struct fetch_want *w)
-{
-    return st->replica_id >= 0 && w->bytes_max == 0;
-}
-
-static struct follower_fetch position_of(const struct fetch_state *st, const struct fetch_want *w)
-{
-    return (struct follower_fetch){.replica = st->replica_id,
-                                   .broker_epoch = st->replica_epoch,
-                                   .leader_epoch = w->current_leader_epoch,
-                                   .fetch_offset = w->fetch_offset,
-                                   .last_fetched_epoch = w->last_fetched_epoch,
-                                   .log_start_offset = w->log_start_offset,
-                                   .pauses = pauses(st, w)};
-}
-
-static bool reads_any_role(const struct request *req, const struct fetch_state *st)
-{
-    return st->replica_id < 0 && req->header.api_version >= READ_REPLICA_VERSION;
-}
-
-static enum error_code follower_note(struct request *req, const struct fetch_state *st,
-                                     struct replica *r, const struct fetch_want *w)
-{
-    if (st->replica_id < 0 || st->followed)
-        return ERR_NONE;
-    struct follower_fetch position = position_of(st, w);
-    return replica_follower_fetched(req->node->replicas, r, &position);
-}
-
-static struct replica_read read_wanted(const struct request *req, const struct fetch_state *st,
-                                       const struct fetch_want *w, const struct fetch_round *round)
-{
-    const struct fetch_request *in = req->in;
-    return (struct replica_read){
-        .current_leader_epoch = w->current_leader_epoch,
-        .any_role = reads_any_role(req, st),
-        .offset = w->fetch_offset,
-        .last_fetched_epoch = w->last_fetched_epoch,
-        .upto = read_upto(req, st),
-        .bytes_max = MIN(w->bytes_max, round->bytes_left),
-        .at_least_one = round->bytes == 0,
-        .memory_max = MEMORY_BYTES_MAX - round->memory_bytes,
-        .near = st->near.ids,
-        .near_count = st->near.count,
-        .aborted = in->isolation_level == 1 ? aborted_add : NULL,
-    };
-}
-
-/* Counts an error. As in Kafka, errors that clients meet while leaders change are not counted. */
-static void failure_count(const struct replica *r, enum error_code err)
-{
-    if (err != ERR_NONE && err != ERR_UNKNOWN_TOPIC_OR_PARTITION && err != ERR_UNKNOWN_TOPIC_ID &&
-        err != ERR_NOT_LEADER_OR_FOLLOWER && err != ERR_UNKNOWN_LEADER_EPOCH &&
-        err != ERR_FENCED_LEADER_EPOCH && err != ERR_REPLICA_NOT_AVAILABLE &&
-        err != ERR_KAFKA_STORAGE_ERROR && err != ERR_OFFSET_OUT_OF_RANGE &&
-        err != ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
-        traffic_add(r->traffic, TRAFFIC_FETCHES_FAILED, 1);
-}
-
-/* Reads the plan's partition i as far as the page cache has it. */
-static enum error_code read_cached(const struct fetch_state *st, int i, struct replica *r,
-                                   struct replica_read *want, struct partition_read *read,
-                                   struct fetch_round *round)
-{
-    const struct fetch_want *w = &st->plan.wants[i];
-    int32_t *better = &st->found[i].preferred_read_replica;
-    if (st->loads >= LOADS_MAX)
-        return replica_read(r, want, read, better);
-    struct cold_terms terms = {.is_new = w->told_high_watermark >= 0 &&
-                                         w->fetch_offset >= w->told_high_watermark,
-                               .polls = st->replica_id >= 0};
-    if (!terms.is_new && round->cold_count > 0 &&
-        (round->cold_count >= COLD_READS_MAX ||
-         cold_reads_bytes(round->cold) >= round->bytes_left)) {
-        st->put_off[i] = true;
-        want->bytes_max = -1;
-    }
-    bool is_cold;
-    enum error_code err = cold_reads_try(&round->cold, r, want, terms, read, better, &is_cold);
-    st->put_off[i] = st->put_off[i] || is_cold;
-    round->cold_count += is_cold;
-    return err;
-}
-
-/* Tells a follower where the store ends. It gets the producers' state there in place of records. */
-static void tail_fill(struct request *req, struct replica *r, struct fetch_partition_result *o,
-                      struct fetch_round *round)
-{
-    struct buffer producers = {0};
-    if (round->bytes_left == 0 && round->bytes > 0)
-        return; /* it asks again */
-    o->snapshot_id.end_offset = replica_tail(r, &producers);
-    o->records.bytes = arena_copy(&req->arena, buffer_slice(&producers));
-    round->bytes += (int64_t)producers.size;
-    round->bytes_left -= (int32_t)MIN((size_t)round->bytes_left, producers.size);
-    buffer_deinit(&producers);
-}
-
-static enum error_code read_one(struct request *req, const struct fetch_state *st,
-                                const struct image_topic *topic, int i, struct fetch_round *round)
-{
-    const struct fetch_want *w = &st->plan.wants[i];
-    struct fetch_partition_result *o = &st->found[i];
-    struct replica *r;
-    enum error_code err = request_partition(req, topic, w->partition, &r);
-    if (err != ERR_NONE)
-        return err;
-    traffic_add(r->traffic, TRAFFIC_FETCHES, 1);
-    struct replica_throttle *throttle = req->node->replica_throttle;
-    struct aborted_list aborted = {0};
-    struct partition_read read = {0};
-    struct replica_read want = read_wanted(req, st, w, round);
-    want.arg = &aborted;
-    st->put_off[i] = replica_throttle_leader_waits(throttle, topic, w->partition, st->replica_id);
-    if (st->put_off[i] || w->was_sent || pauses(st, w))
-        want.bytes_max = -1;
-    err = follower_note(req, st, r, w);
-    if (err == ERR_OFFSET_OUT_OF_RANGE) { /* the follower needs the log's start, too */
-        want.bytes_max = -1;
-        err = replica_read(r, &want, &read, &o->preferred_read_replica);
-        err = err == ERR_NONE ? ERR_OFFSET_OUT_OF_RANGE : err;
-    } else if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
-        tail_fill(req, r, o, round);
-    } else if (err == ERR_NONE) {
-        err = read_cached(st, i, r, &want, &read, round);
-    }
-    st->tier_loads[i] = read.tier_pending ? read.tier_loads : -1;
-    round->awaits_store = round->awaits_store || read.tier_pending;
-    if (st->put_off[i])
-        aborted.items.count = 0;
-    round->failed = round->failed || o->preferred_read_replica >= 0;
-    aborted_fill(req, &aborted, o);
-    if (err == ERR_NONE && read.log.unread)
-        err = first_read_check(r, &read.log);
-    failure_count(r, err);
-    if (err == ERR_NONE)
-        st->sources[i] = r;
-    else
-        replica_unref(r);
-    /* A follower needs these offsets to find its new position. Clients do not get them, as in
-     * Kafka. */
-    if (err == ERR_NONE || (err == ERR_OFFSET_OUT_OF_RANGE && st->replica_id >= 0))
-        read_fill(req, &read, o, round);
-    /* Only Kafka's metadata log uses this field. Older followers ignore it. */
-    if (err == ERR_NONE && st->replica_id >= 0 && read.log.purges.end_offset > 0)
-        o->snapshot_id = (struct fetch_snapshot_id){.end_offset = read.log.purges.end_offset,
-                                                    .epoch = read.log.purges.count};
-    if (err == ERR_NONE)
-        replica_throttle_leader_sent(throttle, topic, w->partition, st->replica_id,
-                                     (size_t)read.log.range.size);
-    return err;
-}
-
-/* Returns true if the follower must get each new high watermark at once. Consumers that read from
- * it see records only up to the watermark that it knows. */
-static bool follower_wants_watermarks(const struct request *req, const struct fetch_state *st)
-{
-    return st->replica_id >= 0 && st->plan.kind == FETCH_INCREMENTAL &&
-           read_replica_is_selected(&req->node->config);
-}
-
-static void found_reset(struct request *req, int32_t index, struct fetch_partition_result *o)
-{
-    const struct fetch_request *in = req->in;
-    fetch_partition_result_init(o);
-    o->partition_index = index;
-    o->high_watermark = o->last_stable_offset = o->log_start_offset = -1;
-    o->records.bytes = SLICE("");
-    /* read_committed gets a list, read_uncommitted null. */
-    o->aborted_transactions_count = in->isolation_level == 1 ? 0 : -1;
-}
-
-/* Returns the error for a partition that the client may not read, or ERR_NONE. */
-static enum error_code want_check(struct request *req, const struct fetch_state *st,
-                                  const struct fetch_want *w, const struct image_topic *topic)
-{
-    thread_assert(&NET);
-    bool by_id = req->header.api_version >= BY_ID_VERSION;
-    bool deleted = w->was_known && st->replica_id < 0;
-    if (st->poses)
-        return ERR_TOPIC_AUTHORIZATION_FAILED;
-    if (topic == NULL && by_id)
-        return deleted ? ERR_NONE : ERR_UNKNOWN_TOPIC_ID;
-    if (st->replica_id >= 0)
-        return ERR_NONE;
-    return access_check(req, ACL_TOPIC, topic != NULL ? topic->name : w->topic, ACL_READ);
-}
-
-static void read_all(struct request *req, struct fetch_state *st, struct fetch_round *round)
-{
-    thread_assert(&NET);
-    bool watermarks = follower_wants_watermarks(req, st);
-    for (int i = 0; i < st->plan.count; i++) {
-        const struct fetch_want *w = &st->plan.wants[i];
-        const struct image_topic *topic = topic_of(req, w);
-        found_reset(req, w->partition, &st->found[i]);
-        st->put_off[i] = false;
-        enum error_code err = want_check(req, st, w, topic);
-        if (err == ERR_NONE)
-            err = read_one(req, st, topic, i, round);
-        if (err == ERR_KAFKA_STORAGE_ERROR && req->header.api_version < STORAGE_ERROR_VERSION)
-            err = ERR_NOT_LEADER_OR_FOLLOWER;
-        st->found[i].error_code = (int16_t)err;
-        if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION || err == ERR_UNKNOWN_TOPIC_ID)
-            st->found[i].aborted_transactions_count = 0; /* not null, as in Apache Kafka */
-        /* A DeleteRecords request waits until the follower has the new start. */
-        bool shortened = st->replica_id >= 0 && w->told_high_watermark >= 0 &&
-                         st->found[i].log_start_offset > w->told_log_start_offset;
-        round->failed = round->failed || err != ERR_NONE || shortened ||
-                        (watermarks && st->found[i].high_watermark > w->told_high_watermark);
-    }
-    st->followed = true;
 }
 
 /* Ends the use of the replicas that were read, and counts the bytes if they are sent. */
@@ -443,20 +114,83 @@ static void topics_fill(struct request *req, const struct fetch_state *st,
     }
 }
 
-/* Sets a watch on the plan's partition i, if neither the request nor the answer has news of it. */
+/* Sets a watch on the plan's partition i, if neither the request nor the answer has news of it. In
+ * a stream, it is enough that all its records are sent. */
 static struct watch *watch_if_idle(const struct request *req, const struct fetch_state *st, int i,
                                    struct watcher *watcher)
 {
     const struct fetch_want *w = &st->plan.wants[i];
     const struct fetch_partition_result *o = &st->found[i];
-    if (watcher == NULL || !w->may_idle || st->sources[i] == NULL || o->records.file != NULL ||
-        o->high_watermark != w->told_high_watermark)
+    bool known =
+        w->may_idle && o->records.file == NULL && o->high_watermark == w->told_high_watermark;
+    if (watcher == NULL || st->sources[i] == NULL || !(known || fetch_streams(st, w)))
         return NULL;
-    struct partition_reader reader = {.fetch = position_of(st, w),
-                                      .any_role = reads_any_role(req, st),
+    struct partition_reader reader = {.fetch = fetch_position_of(st, w),
+                                      .any_role = fetch_reads_any_role(req, st),
                                       .high_watermark = o->high_watermark,
                                       .log_start_offset = o->log_start_offset};
+    if (fetch_streams(st, w))
+        reader.fetch.sent_offset = o->stream.next_offset;
     return replica_watch(st->sources[i], watcher, &reader);
+}
+
+static struct fetch_news news_of(const struct request *req, const struct fetch_state *st, int i,
+                                 struct watcher *watcher)
+{
+    const struct fetch_partition_result *o = &st->found[i];
+    return (struct fetch_news){.error_code = (enum error_code)o->error_code,
+                               .high_watermark = o->high_watermark,
+                               .log_start_offset = o->log_start_offset,
+                               .records = o->records.file != NULL,
+                               .bytes = o->records.file != NULL ? o->records.file->size : 0,
+                               .end = st->ends[i],
+                               .watch = watch_if_idle(req, st, i, watcher),
+                               .must_tell = o->diverging_epoch.end_offset >= 0 ||
+                                            o->preferred_read_replica >= 0};
+}
+
+static void round_run(struct request *req);
+
+static void successor_run(struct request *req, void *arg)
+{
+    (void)arg;
+    thread_assert(&NET);
+    struct fetch_state *st = req->state;
+    struct fetch_response *out = req->out;
+    st->successor = false;
+    if (!req->abandoned && !st->interrupted) {
+        mutex_lock(&req->node->fetch_sessions_lock);
+        out->error_code =
+            (int16_t)fetch_sessions_go_on(req->node->fetch_sessions, &req->arena, &st->plan);
+        mutex_unlock(&req->node->fetch_sessions_lock);
+    }
+    if (req->abandoned || out->error_code != ERR_NONE)
+        request_reply(req);
+    else
+        round_run(req);
+}
+
+/* Sends an answer of a stream, and goes on with a successor. It proves no position again. */
+static void reply_and_go_on(struct request *req, const struct fetch_state *st)
+{
+    thread_assert(&NET);
+    const struct fetch_request *in = req->in;
+    struct request *next = request_repeat(req);
+    struct fetch_request *next_in = next->in;
+    struct fetch_state *next_st = next->state = arena_need(&next->arena, sizeof(*next_st));
+    next_in->min_bytes = MAX(in->min_bytes, 1);
+    next_in->max_bytes = in->max_bytes;
+    *next_st = (struct fetch_state){.plan = st->plan,
+                                    .deadline_ms = st->end_ms,
+                                    .end_ms = st->end_ms,
+                                    .successor = true,
+                                    .replica_id = st->replica_id,
+                                    .replica_epoch = st->replica_epoch,
+                                    .followed = true};
+    ((struct fetch_response *)req->out)->goes_on = true;
+    request_hold(next);
+    request_reply(req);
+    request_resume(next, successor_run, NULL);
 }
 
 static void answer(struct request *req, struct fetch_state *st, struct watcher *watcher)
@@ -465,19 +199,13 @@ static void answer(struct request *req, struct fetch_state *st, struct watcher *
     struct node *node = req->node;
     struct fetch_response *out = req->out;
     struct fetch_news *news = arena_need(&req->arena, sizeof(*news) * (size_t)st->plan.count);
+    int64_t now_ms = clock_monotonic_ms();
     for (int i = 0; i < st->plan.count; i++)
-        news[i] = (struct fetch_news){.error_code = (enum error_code)st->found[i].error_code,
-                                      .high_watermark = st->found[i].high_watermark,
-                                      .log_start_offset = st->found[i].log_start_offset,
-                                      .records = st->found[i].records.file != NULL,
-                                      .watch = watch_if_idle(req, st, i, watcher),
-                                      .must_tell = st->found[i].diverging_epoch.end_offset >= 0 ||
-                                                   st->found[i].preferred_read_replica >= 0};
+        news[i] = news_of(req, st, i, watcher);
     sources_release(st, true);
     mutex_lock(&node->fetch_sessions_lock);
-    enum error_code err =
-        fetch_sessions_end(node->fetch_sessions, &st->plan, news, st->replica_id >= 0,
-                           clock_monotonic_ms(), &out->session_id);
+    enum error_code err = fetch_sessions_end(node->fetch_sessions, &st->plan, news,
+                                             st->replica_id >= 0, now_ms, &out->session_id);
     mutex_unlock(&node->fetch_sessions_lock);
     out->error_code = (int16_t)err;
     if (err == ERR_NONE) {
@@ -486,7 +214,11 @@ static void answer(struct request *req, struct fetch_state *st, struct watcher *
     } else {
         reads_release(st);
     }
-    request_reply(req);
+    /* Behind another request, answers would pile up without being sent. */
+    if (err == ERR_NONE && st->plan.streams && now_ms < st->end_ms && req->conn->in_flight == 1)
+        reply_and_go_on(req, st);
+    else
+        request_reply(req);
 }
 
 /* Returns true if the consumer is over its quota. It then gets an empty answer and has to ask again
@@ -514,8 +246,6 @@ static void answer_empty(struct request *req, const struct fetch_state *st)
 
 /* --- Rounds --- */
 
-static void round_run(struct request *req);
-
 /* An ACL that was removed while a consumer's request was parked counts for it, too. So does the end
  * of its login. */
 static void round_again(struct request *req)
@@ -540,17 +270,18 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
 {
     thread_assert(&NET);
     enum waiter_kind kind = st->replica_id >= 0 ? WAIT_APPENDED_DATA : WAIT_COMMITTED_DATA;
-    bool watermarks = follower_wants_watermarks(req, st);
+    bool watermarks = fetch_wants_watermarks(req, st);
     for (int i = 0; i < st->plan.count; i++) {
         const struct fetch_want *w = &st->plan.wants[i];
         if (st->put_off[i])
             wait_ms = MIN(wait_ms, (int64_t)PUT_OFF_MS);
-        if (st->put_off[i] || w->was_sent || pauses(st, w))
+        if (fetch_gets_no_records(req, st, i))
             continue;                       /* its records would end the wait at once */
         struct replica *r = st->sources[i]; /* a round with an error is not parked */
         /* A consumer has seen everything below this watermark, and it was too little. A follower
-         * has everything below its position. */
-        int64_t seen = kind == WAIT_COMMITTED_DATA ? st->found[i].high_watermark : w->fetch_offset;
+         * has everything below its position, or is about to get it. */
+        int64_t seen =
+            kind == WAIT_COMMITTED_DATA ? st->found[i].high_watermark : fetch_read_offset(st, w);
         if (st->tier_loads[i] >= 0)
             request_await_data(req, r, WAIT_TIER_LOAD, st->tier_loads[i]);
         else
@@ -559,7 +290,7 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
             request_await_data(req, r, WAIT_COMMITTED_DATA, st->found[i].high_watermark);
     }
     sources_release(st, false);
-    if (watcher != NULL)
+    if (watcher != NULL && !req->awaits_output)
         request_await_watcher(req, watcher);
     request_when_any(req, wait_ms, round_again);
 }
@@ -588,6 +319,7 @@ static void plan_extend(struct request *req, struct fetch_state *st, struct fetc
         return;
     st->capacity = st->plan.capacity;
     st->found = arena_need(&req->arena, sizeof(*st->found) * (size_t)st->capacity);
+    st->ends = arena_need(&req->arena, sizeof(*st->ends) * (size_t)st->capacity);
     st->sources = arena_need(&req->arena, sizeof(struct replica *) * (size_t)st->capacity);
     st->put_off = arena_need(&req->arena, sizeof(bool) * (size_t)st->capacity);
     st->tier_loads = arena_need(&req->arena, sizeof(int64_t) * (size_t)st->capacity);
@@ -642,11 +374,16 @@ static void round_run(struct request *req)
     thread_assert(&NET);
     const struct fetch_request *in = req->in;
     struct fetch_state *st = req->state;
+    if (st->plan.streams && st->interrupted) {
+        request_reply_silently(req, false);
+        return;
+    }
+    req->awaits_output = st->plan.streams && output_size(&req->conn->output) > 0;
     int32_t most = bytes_most(req, st);
     int32_t enough = MIN(in->min_bytes, most - most / 8); /* whole batches rarely fill it */
     struct fetch_round round = {.bytes_left = most};
     plan_extend(req, st, &round);
-    read_all(req, st, &round);
+    fetch_read_all(req, st, &round);
     if (load_start(req, st, &round)) {
         watcher_unref(round.watcher);
         return;
@@ -692,7 +429,7 @@ static bool interrupt_former(struct request *req)
     if (st->replica_id < 0)
         return true;
     st->interrupted = true;
-    return request_interrupt(former);
+    return !st->successor && request_interrupt(former);
 }
 
 /* Whether to wait until this node has taken over its new roles. A follower does not wait while many
@@ -701,7 +438,7 @@ static bool role_is_coming(const struct request *req, const struct fetch_state *
 {
     int coming = 0, missing = 0;
     FOR_EACH (w, st->plan.wants, st->plan.count) {
-        if (!request_role_is_coming(req, topic_of(req, w), w->partition))
+        if (!request_role_is_coming(req, fetch_topic_of(req, w), w->partition))
             continue;
         struct replica *r = replica_of(req, w);
         coming++;
@@ -719,7 +456,7 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
     bool new_style = req->header.api_version >= 15;
     st->replica_id = new_style ? in->replica_state.replica_id : in->replica_id;
     st->replica_epoch = new_style ? in->replica_state.replica_epoch : -1;
-    st->deadline_ms = clock_monotonic_ms() + MAX(in->max_wait_ms, 0);
+    st->deadline_ms = st->end_ms = clock_monotonic_ms() + MAX(in->max_wait_ms, 0);
     /* The position of a replica moves the high watermark. */
     if (st->replica_id >= 0 && !access_is_replica(req, st->replica_id)) {
         st->poses = true;
@@ -738,6 +475,8 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
     mutex_unlock(&node->fetch_sessions_lock);
     if (err != ERR_NONE)
         return err;
+    if (st->plan.streams) /* requests that follow each other closely get an answer, too */
+        st->deadline_ms = st->plan.unanswered_ms + MAX(in->max_wait_ms, 0);
     if (st->replica_id < 0)
         st->quota = request_quota(req, QUOTA_FETCH);
     else

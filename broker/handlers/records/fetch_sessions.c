@@ -34,7 +34,9 @@ struct fetch_session {
     bool follower;
     int64_t created_ms;
     int64_t used_ms;
+    int64_t unanswered_ms;    /* as in struct fetch_plan; 0: the last request has an answer */
     struct fetch_terms terms; /* of the last request */
+    struct sender sender;     /* without a window, it is no stream */
     struct watcher *watcher;
     struct list active;
     int64_t turns;         /* the largest turn of a partition */
@@ -116,8 +118,11 @@ static void session_set(struct fetch_session *s, struct buffer *scratch,
     /* A follower has two requests under way. When it changes its offset, it ignores the answer for
      * the old one, and with it the watermark and the log start there. So the next answer must
      * report them again. A request does not end its wait for this. */
-    r->tell = s->follower;
+    r->tell = r->tell || (s->follower && want->wish != STREAM_GOES_ON);
+    struct sender_part sending = r->want.sending;
+    sender_told(&s->sender, &sending, want->wish, want->fetch_offset, want->last_fetched_epoch);
     r->want = *want;
+    r->want.sending = sending;
     r->want.topic = s->by_id ? SLICE_NULL : slice_of(r->topic, want->topic.size);
 }
 
@@ -128,6 +133,7 @@ static void session_forget(struct fetch_session *s, struct slice key)
         return;
     watch_end(r->watch);
     list_remove(&r->link);
+    sender_forget(&s->sender, &r->want.sending);
     s->bytes -= bytes_of(&r->want);
     free(r);
 }
@@ -188,6 +194,7 @@ static struct fetch_want want_of(const struct fetch_topic *t, const struct fetch
                                .last_fetched_epoch = p->last_fetched_epoch,
                                .log_start_offset = p->log_start_offset,
                                .bytes_max = p->partition_max_bytes,
+                               .wish = (enum stream_wish)p->stream_wish,
                                .told_high_watermark = -1};
 }
 
@@ -214,7 +221,8 @@ static void plan_reserve(struct fetch_plan *plan, struct arena *arena, int capac
     plan->capacity = capacity;
 }
 
-static void plan_add(struct fetch_plan *plan, struct arena *arena, const struct remembered *r)
+static void plan_add(struct fetch_plan *plan, struct arena *arena, const struct fetch_session *s,
+                     const struct remembered *r)
 {
     if (plan->count == plan->capacity)
         plan_reserve(plan, arena, 2 * plan->capacity + 1);
@@ -224,6 +232,8 @@ static void plan_add(struct fetch_plan *plan, struct arena *arena, const struct 
     want->told_log_start_offset = r->log_start_offset;
     want->was_known = r->was_known;
     want->turn = r->turn;
+    if (plan->streams)
+        want->was_sent = !sender_may_send(&s->sender, &want->sending);
     if (plan->by_id)
         return;
     bool same = plan->count > 1 && slice_equal(want[-1].topic, want->topic);
@@ -241,7 +251,7 @@ static void plan_from_session(struct fetch_session *s, struct arena *arena, stru
         count++;
     plan_reserve(plan, arena, count);
     LIST_FOR_EACH (r, &s->active, struct remembered, link)
-        plan_add(plan, arena, r);
+        plan_add(plan, arena, s, r);
     if (count > 1)
         qsort(plan->wants, (size_t)count, sizeof(*plan->wants), by_turn);
 }
@@ -322,11 +332,25 @@ enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fet
     }
     s->epoch = epoch_after(s->epoch);
     s->used_ms = now_ms;
+    plan->unanswered_ms = s->unanswered_ms = s->unanswered_ms != 0 ? s->unanswered_ms : now_ms;
     session_set_terms(s, terms);
     watcher_heard(s->watcher, now_ms); /* this counts only for partitions that are still idle */
+    s->sender.window_bytes = s->follower && terms->replica_id >= 0 ? in->window_bytes : 0;
     plan->kind = FETCH_INCREMENTAL;
+    plan->streams = s->sender.window_bytes > 0;
     plan->session_id = s->id;
     plan->epoch = s->epoch;
+    plan_from_session(s, arena, plan);
+    return ERR_NONE;
+}
+
+enum error_code fetch_sessions_go_on(struct fetch_sessions *fs, struct arena *arena,
+                                     struct fetch_plan *plan)
+{
+    struct fetch_session *s = map_find(&fs->sessions, MAP_KEY(plan->session_id));
+    plan->count = 0;
+    if (s == NULL || s->epoch != plan->epoch)
+        return s == NULL ? ERR_FETCH_SESSION_ID_NOT_FOUND : ERR_INVALID_FETCH_SESSION_EPOCH;
     plan_from_session(s, arena, plan);
     return ERR_NONE;
 }
@@ -339,7 +363,7 @@ struct watcher *fetch_sessions_extend(struct fetch_sessions *fs, struct arena *a
         return NULL;
     for (struct remembered *r; (r = watcher_take(s->watcher)) != NULL;) {
         activate(s, r);
-        plan_add(plan, arena, r);
+        plan_add(plan, arena, s, r);
     }
     return watcher_ref(s->watcher);
 }
@@ -439,25 +463,38 @@ static bool note(struct remembered *r, const struct fetch_news *n)
     return told;
 }
 
+/* Takes the partition out of the next plans, if it has a watch or waits for the follower. */
+static void rest(struct fetch_session *s, bool streams, struct remembered *r, struct fetch_news *n)
+{
+    if (n->watch != NULL && (!n->include || streams)) {
+        r->watch = n->watch;
+        n->watch = NULL;
+        watch_set_owner(r->watch, r);
+        list_remove(&r->link);
+    } else if (streams && (n->error_code != ERR_NONE || n->must_tell ||
+                           !sender_may_send(&s->sender, &r->want.sending))) {
+        list_remove(&r->link);
+    }
+}
+
 static void news_note(struct fetch_session *s, const struct fetch_plan *plan,
                       struct fetch_news *news)
 {
     struct buffer scratch = {0};
+    s->unanswered_ms = 0;
     for (int i = 0; i < plan->count; i++) {
         const struct fetch_want *want = &plan->wants[i];
         struct slice key = key_of(&scratch, want->topic, want->topic_id, s->by_id, want->partition);
         struct remembered *r = map_find(&s->partitions, key);
         news[i].include = r == NULL || note(r, &news[i]);
-        if (r != NULL)
-            r->want.was_sent = s->follower && news[i].records;
-        if (r != NULL && news[i].records)
+        if (r == NULL)
+            continue;
+        r->want.was_sent = s->follower && news[i].records;
+        if (r->want.was_sent)
+            sender_sent(&s->sender, &r->want.sending, news[i].bytes, news[i].end);
+        if (news[i].records)
             r->turn = ++s->turns;
-        if (!news[i].include && news[i].watch != NULL) {
-            r->watch = news[i].watch;
-            news[i].watch = NULL;
-            watch_set_owner(r->watch, r);
-            list_remove(&r->link);
-        }
+        rest(s, plan->streams, r, &news[i]);
     }
     buffer_deinit(&scratch);
 }

@@ -11,6 +11,9 @@
  * leave it out. It is active again when the watch fires, or when a request names it. So a request
  * costs what has changed, however many partitions its session has.
  *
+ * A follower's session may be a stream (replication/partition/sender.h). One request then has many
+ * plans. A partition that may get nothing more is left out of them until a request names it.
+ *
  * This module gets requests and the time, and returns plans and answers. The caller holds its own
  * lock around every call.
  *
@@ -28,6 +31,7 @@
 #include "proto/base/budget.h"
 #include "proto/errors.h"
 #include "proto/messages.h"
+#include "replication/partition/sender.h"
 #include "replication/watch.h"
 
 /* What a partition in a session counts for bytes_max, besides twice the name of its topic. */
@@ -60,10 +64,12 @@ struct fetch_want {
     int64_t told_log_start_offset;
     bool was_known; /* within the session, there was a topic of this id */
     bool may_idle;  /* it is in a session, and this request does not name it */
-    /* The last answer had its records, and this request of a follower does not name it. So the
-     * request left before they came, and the next one will name or forget the partition. */
+    /* It gets no records, because some are on their way to the follower. A later request will name
+     * or forget the partition. */
     bool was_sent;
-    int64_t turn; /* partitions with smaller numbers are served first */
+    enum stream_wish wish;
+    struct sender_part sending; /* it counts only in the plan of a stream */
+    int64_t turn;               /* partitions with smaller numbers are served first */
 };
 
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_OPENS, FETCH_INCREMENTAL };
@@ -72,8 +78,10 @@ enum fetch_kind { FETCH_SESSIONLESS, FETCH_OPENS, FETCH_INCREMENTAL };
 struct fetch_plan {
     enum fetch_kind kind;
     bool by_id;
-    int32_t session_id; /* of an incremental fetch */
-    int32_t epoch;      /* the session's epoch while this request is answered */
+    bool streams;
+    int32_t session_id;    /* of an incremental fetch */
+    int32_t epoch;         /* the session's epoch while this request is answered */
+    int64_t unanswered_ms; /* when the session's oldest request without an answer came */
     struct fetch_want *wants;
     int count;
     int capacity; /* of `wants` */
@@ -100,6 +108,11 @@ enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fet
                                      const struct fetch_terms *terms, int64_t now_ms,
                                      struct arena *arena, struct fetch_plan *plan) MUST_CHECK;
 
+/* Makes the next plan of a stream, in place of the one that was answered. *plan is a copy of that
+ * one. The errors are those of fetch_sessions_begin(). */
+enum error_code fetch_sessions_go_on(struct fetch_sessions *fs, struct arena *arena,
+                                     struct fetch_plan *plan) MUST_CHECK;
+
 /* Adds the partitions to an incremental plan whose watches have fired since. Returns a reference to
  * the session's watcher, or NULL if fetch_sessions_end() is going to fail. */
 struct watcher *fetch_sessions_extend(struct fetch_sessions *fs, struct arena *arena,
@@ -111,6 +124,8 @@ struct fetch_news {
     int64_t high_watermark;
     int64_t log_start_offset;
     bool records;
+    int32_t bytes;       /* of the records */
+    struct read_end end; /* of the records of a stream */
     bool must_tell;      /* the answer has a diverging epoch or a preferred replica */
     struct watch *watch; /* makes the partition idle; fetch_sessions_end() takes it. Or NULL */
     bool include;        /* set by fetch_sessions_end(): the partition belongs in the answer */

@@ -15,6 +15,7 @@ STRINGS = ("", "a b", "x" * 300)
 # These fields would only cause waiting, differ between brokers, or have a case of their own.
 SKIPPED = {"acks", "timeout_ms", "max_wait_ms", "min_bytes", "rebalance_timeout_ms", "replica_id",
            "replica_epoch", "session_epoch", "high_watermark", "transaction_timeout_ms"}
+SKIPPED |= {"stream_wish", "window_bytes"}  # Kafka does not have them
 OF_COORDINATORS = {"group_id", "transactional_id"}  # a changed id has another coordinator
 
 

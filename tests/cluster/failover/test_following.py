@@ -146,7 +146,7 @@ def test_a_follower_that_only_its_leader_throttles_catches_up(make_cluster):
 
 
 class Bulk(Load):
-    """After small answers, a follower would wait for its flush before it asks again."""
+    """Large records."""
 
     @staticmethod
     def text(number):

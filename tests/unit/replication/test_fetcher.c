@@ -7,18 +7,21 @@
 #include <cmocka.h>
 
 #include "replication/partition/fetcher.h"
+#include "replication/partition/partition.h"
 
 #define BACKOFF_MS 50
 #define PARTITIONS 4
 
 /* A follower's partitions 0..3 and their positions. In a request's text, "0@5" fetches partition 0
- * at offset 5, and "-1" forgets partition 1. */
+ * at offset 5, and "-1" forgets partition 1. A stream begins with "0>5", and goes on with "0=5". */
 struct bench {
     struct fetcher *f;
     struct arena arena;
     struct fetcher_request request;
     int64_t now_ms;
-    int64_t offsets[PARTITIONS]; /* -1: no position now */
+    int64_t offsets[PARTITIONS];   /* -1: no position now */
+    int64_t unflushed[PARTITIONS]; /* records after the offset */
+    int64_t start_offset;
     int32_t epochs[PARTITIONS];
     char text[128];
 };
@@ -32,6 +35,8 @@ static bool position_of(void *arg, const struct fetcher_key *k, struct fetcher_p
 {
     struct bench *b = arg;
     *out = (struct fetcher_position){.fetch_offset = b->offsets[k->index],
+                                     .end_offset = b->offsets[k->index] + b->unflushed[k->index],
+                                     .log_start_offset = b->start_offset,
                                      .leader_epoch = b->epochs[k->index],
                                      .last_fetched_epoch = -1};
     return b->offsets[k->index] >= 0;
@@ -70,8 +75,9 @@ static const char *next(struct bench *b)
     int size = snprintf(b->text, sizeof(b->text), "%d/%d%s:", r->session_id, r->session_epoch,
                         r->wait ? "" : "!");
     for (int i = 0; i < r->asks_count; i++)
-        size += snprintf(b->text + size, sizeof(b->text) - (size_t)size, " %d@%d",
-                         r->asks[i].key.index, (int)r->asks[i].at.fetch_offset);
+        size += snprintf(b->text + size, sizeof(b->text) - (size_t)size, " %d%c%d",
+                         r->asks[i].key.index, "@>="[r->asks[i].wish],
+                         (int)r -> asks[i].at.fetch_offset);
     for (int i = 0; i < r->forgotten_count; i++)
         size +=
             snprintf(b->text + size, sizeof(b->text) - (size_t)size, " -%d", r->forgotten[i].index);
@@ -108,6 +114,8 @@ static void records(struct bench *b, int32_t index, bool flushing)
 static void flushed(struct bench *b, int32_t index)
 {
     struct fetcher_key k = key(index);
+    b->offsets[index] += b->unflushed[index];
+    b->unflushed[index] = 0;
     fetcher_flushed(b->f, &k);
 }
 
@@ -307,6 +315,106 @@ static void newer_leader_epoch_is_told(void **state)
     bench_deinit(&b);
 }
 
+/* --- Streams --- */
+
+static void stream_open(struct bench *b)
+{
+    bench_init(b, 2);
+    fetcher_stream(b->f);
+    open_session(b);
+    for (int32_t i = 0; i < 2; i++)
+        records(b, i, false);
+    assert_string_equal(next(b), "9/1: 0>5 1>5");
+}
+
+/* An answer to request `number` brings five records, or does not fit the log. */
+static void streamed(struct bench *b, int64_t number, int32_t index, enum error_code err)
+{
+    struct fetcher_key k = key(index);
+    struct fetched part = {.records = SLICE("five"), .streamed = true};
+    assert_true(fetcher_pushed(b->f, number) && takes(b, number, index));
+    b->unflushed[index] += err == ERR_NONE ? 5 : 0;
+    struct fetcher_result result = {err, err == ERR_NONE, b->offsets[index] + b->unflushed[index]};
+    fetcher_appended(b->f, &k, &part, result, b->now_ms);
+}
+
+static void a_stream_brings_more_during_a_flush_and_only_what_is_durable_is_told(void **state)
+{
+    (void)state;
+    struct bench b;
+    stream_open(&b);
+    streamed(&b, 2, 0, ERR_NONE);
+    assert_string_equal(next(&b), "none");
+    flushed(&b, 0);
+    streamed(&b, 2, 0, ERR_NONE);
+    assert_string_equal(next(&b), "9/2: 0=10");
+    streamed(&b, 2, 0, ERR_NONE); /* it left before the leader had request 3 */
+    flushed(&b, 0);
+    assert_string_equal(next(&b), "9/3: 0=20");
+    bench_deinit(&b);
+}
+
+static void after_a_lost_answer_the_partition_begins_again_and_ignores_late_ones(void **state)
+{
+    (void)state;
+    struct bench b;
+    stream_open(&b);
+    streamed(&b, 2, 0, ERR_NONE);
+    streamed(&b, 2, 0, ERR_OFFSET_NOT_AVAILABLE);
+    assert_false(takes(&b, 2, 0));
+    assert_string_equal(next(&b), "9/2: -0");
+    b.now_ms += BACKOFF_MS;
+    assert_string_equal(next(&b), "none"); /* not all is on disk */
+    flushed(&b, 0);
+    assert_string_equal(next(&b), "9/3: 0>10");
+    assert_false(takes(&b, 3, 0));
+    assert_true(takes(&b, 4, 0) && takes(&b, 2, 1));
+    bench_deinit(&b);
+}
+
+static void an_answer_cuts_no_records_that_came_after_the_position_was_told(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct fetcher_key first = key(0), second = key(1);
+    stream_open(&b);
+    streamed(&b, 2, 0, ERR_NONE);
+    assert_false(fetcher_may_cut(b.f, &first));
+    assert_true(fetcher_may_cut(b.f, &second));
+    flushed(&b, 0);
+    assert_string_equal(next(&b), "9/2: 0>10");
+    assert_true(fetcher_may_cut(b.f, &first));
+    bench_deinit(&b);
+}
+
+static void an_answer_without_records_makes_it_look_at_its_position(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct fetcher_key first = key(0);
+    stream_open(&b);
+    b.start_offset = 3; /* its own retention has raised it */
+    fetcher_appended(b.f, &first, &(struct fetched){.streamed = true},
+                     (struct fetcher_result){.next_offset = 5}, b.now_ms);
+    assert_string_equal(next(&b), "9/2: 0=5");
+    assert_int_equal(b.request.asks[0].at.log_start_offset, 3);
+    bench_deinit(&b);
+}
+
+static void a_new_leader_epoch_ends_the_stream(void **state)
+{
+    (void)state;
+    struct bench b;
+    stream_open(&b);
+    streamed(&b, 2, 0, ERR_NONE);
+    flushed(&b, 0);
+    b.epochs[0] = 4;
+    assign(&b, 2);
+    assert_string_equal(next(&b), "9/2: 0>10");
+    assert_false(takes(&b, 2, 0));
+    bench_deinit(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -321,6 +429,11 @@ int main(void)
         cmocka_unit_test(partition_that_leaves_is_forgotten_and_the_session_goes_on),
         cmocka_unit_test(leader_that_gives_no_session_is_asked_for_everything),
         cmocka_unit_test(newer_leader_epoch_is_told),
+        cmocka_unit_test(a_stream_brings_more_during_a_flush_and_only_what_is_durable_is_told),
+        cmocka_unit_test(after_a_lost_answer_the_partition_begins_again_and_ignores_late_ones),
+        cmocka_unit_test(an_answer_cuts_no_records_that_came_after_the_position_was_told),
+        cmocka_unit_test(an_answer_without_records_makes_it_look_at_its_position),
+        cmocka_unit_test(a_new_leader_epoch_ends_the_stream),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -674,6 +674,55 @@ static void a_fetch_without_registration_does_not_count_under_a_later_one(void *
     partition_free(p);
 }
 
+/* Both followers are always three records behind. Only 3 is sent each record at once. */
+static void a_stream_under_a_steady_load_keeps_its_follower_in_sync(void **state)
+{
+    (void)state;
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 3);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    for (int64_t end = 1; !fx.propose && end < 100; end++) {
+        assert_int_equal(produce(p, -1), ERR_NONE);
+        for (int32_t replica = 2; replica <= 3; replica++) {
+            struct follower_fetch f = {.replica = replica,
+                                       .broker_epoch = 5,
+                                       .leader_epoch = 3,
+                                       .fetch_offset = MAX(end - 3, (int64_t)0),
+                                       .sent_offset = replica == 3 ? end : 0,
+                                       .last_fetched_epoch = -1};
+            assert_int_equal(partition_follower_fetched(p, &f, 100 * end, &fx), ERR_NONE);
+        }
+        partition_tick(p, 100 * end, &fx);
+    }
+    assert_true(fx.propose);
+    assert_int_equal(fx.proposal.isr_count, 2);
+    assert_int_equal(fx.proposal.isr[1], 3);
+    partition_free(p);
+}
+
+static void a_streamed_answer_counts_only_where_the_log_ends(void **state)
+{
+    (void)state;
+    struct partition *p = follower_from_6();
+    struct partition_effects fx = {0};
+    struct buffer bytes = {0};
+    build_batch(&bytes,
+                (struct batch_spec){.records = 1, .timestamp = 1, .base_offset = 8, .epoch = 1});
+    struct fetched answer = {.leader_epoch = 3,
+                             .records = buffer_slice(&bytes),
+                             .diverging_epoch = -1,
+                             .streamed = true,
+                             .from_offset = 7};
+    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_OFFSET_NOT_AVAILABLE);
+    assert_int_equal(log_end_offset(partition_log(p)), 8);
+    answer.from_offset = 8;
+    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
+    assert_int_equal(log_end_offset(partition_log(p)), 9);
+    buffer_deinit(&bytes);
+    partition_free(p);
+}
+
 int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
@@ -702,6 +751,8 @@ int main(void)
         LOG_TEST(a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less),
         LOG_TEST(a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for),
         LOG_TEST(a_fetch_without_registration_does_not_count_under_a_later_one),
+        LOG_TEST(a_stream_under_a_steady_load_keeps_its_follower_in_sync),
+        LOG_TEST(a_streamed_answer_counts_only_where_the_log_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
