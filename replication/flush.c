@@ -209,7 +209,7 @@ static bool flush_one(struct replica_entry *e)
     struct log *log = begin(e, &flush, true);
     if (log == NULL)
         return false;
-    int rc = log_flush_sync(log, &flush);
+    int rc = writer_sync_segments(replica_log_dir(e)->writer, log, &flush);
     wakeups_hold();
     mutex_lock(&e->base.lock);
     bool again = flush_finish(e, &flush, rc, false) && push(e);

@@ -55,6 +55,17 @@ void meter_synced(struct meter *m, int64_t began_us, int64_t now_us)
     mutex_unlock(&m->lock);
 }
 
+int64_t meter_quickest_us(struct meter *m, int64_t now_us)
+{
+    mutex_lock(&m->lock);
+    int64_t us = m->last_us;
+    FOR_EACH (span, m->spans, METER_SPANS)
+        if (now_us / SPAN_US - span->number < METER_SPANS)
+            us = MIN(us, span->quickest_us);
+    mutex_unlock(&m->lock);
+    return us;
+}
+
 struct folder_health meter_read(struct meter *m, int64_t now_us)
 {
     int64_t full_us = atomic_load(&m->full_us);
@@ -64,12 +75,9 @@ struct folder_health meter_read(struct meter *m, int64_t now_us)
         if (began_us != 0)
             health.stalled_ms = MAX(health.stalled_ms, (now_us - began_us) / 1000);
     }
+    health.sync_us = meter_quickest_us(m, now_us);
     mutex_lock(&m->lock);
-    health.sync_us = m->last_us;
     health.sync_age_ms = MAX(now_us - m->ended_us, (int64_t)0) / 1000;
-    FOR_EACH (span, m->spans, METER_SPANS)
-        if (now_us / SPAN_US - span->number < METER_SPANS)
-            health.sync_us = MIN(health.sync_us, span->quickest_us);
     mutex_unlock(&m->lock);
     return health;
 }

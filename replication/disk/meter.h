@@ -31,4 +31,6 @@ void meter_end(struct meter_call *call);
 void meter_synced(struct meter *m, int64_t began_us, int64_t now_us);
 /* Leaves `path` and `failed` empty. */
 struct folder_health meter_read(struct meter *m, int64_t now_us);
+/* As sync_us of struct folder_health. */
+int64_t meter_quickest_us(struct meter *m, int64_t now_us);
 struct folder_syncs meter_syncs(struct meter *m);

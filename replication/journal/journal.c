@@ -362,10 +362,10 @@ int journal_commit(struct journal *j, int64_t now_ms)
 
 /* --- Drains --- */
 
-void journal_write_behind(struct journal *j)
+void journal_write_behind(struct journal *j, int64_t bytes_min)
 {
     struct segment *seg = j->fullest;
-    if (seg == NULL || seg->piled_bytes < BEHIND_UNITS * j->ring.unit)
+    if (seg == NULL || seg->piled_bytes < MAX(BEHIND_UNITS * j->ring.unit, bytes_min))
         return;
     j->fullest = NULL;
     seg->piled_bytes = 0;

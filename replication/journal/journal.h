@@ -74,8 +74,9 @@ int journal_commit(struct journal *j, int64_t now_ms) MUST_CHECK;
 
 /* After a commit: may start to write the segment with the most new bytes to the disk. Otherwise
  * they would pile up in the page cache, and the journal's syncs would wait for all of them when the
- * kernel writes them at once. Under large commits it falls behind, and leaves them to the drain. */
-void journal_write_behind(struct journal *j);
+ * kernel writes them at once. Under large commits it falls behind, and leaves them to the drain.
+ * Fewer than bytes_min are not worth an operation of the disk. */
+void journal_write_behind(struct journal *j, int64_t bytes_min);
 
 /* As ring_drain_due_ms() and ring_drainers(). */
 int64_t journal_drain_due_ms(const struct journal *j);

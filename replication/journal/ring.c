@@ -66,11 +66,6 @@ int ring_drainers(const struct ring *r)
     return sixteenths < 8 ? 1 : MIN(4 << (sixteenths - 8), RING_DRAINERS_MAX);
 }
 
-bool ring_pays(int64_t bytes)
-{
-    return bytes > 0 && bytes <= RING_FLUSH_BYTES_MAX;
-}
-
 bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,
                 int64_t journal_bytes)
 {
@@ -79,11 +74,12 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
     return wanted > 0 && has_room && entries_a_second * (held ? 4 : 1) >= wanted;
 }
 
-bool ring_is_demanded(struct ring_demand *d, int32_t wanted, int64_t now_ms)
+bool ring_is_demanded(struct ring_demand *d, int flushes, int32_t wanted, int64_t now_ms)
 {
     if (now_ms - d->since_ms > DEMAND_MS)
         *d = (struct ring_demand){.since_ms = now_ms};
-    if (++d->flushes < wanted)
+    d->flushes += flushes;
+    if (d->flushes < wanted)
         return false;
     d->flushes = 0;
     return true;

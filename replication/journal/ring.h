@@ -1,6 +1,5 @@
 /*
- * The journal's decisions: which flushes it takes, where a block goes, and when room is used again.
- * Pure.
+ * The journal's decisions: where a block goes, and when room is used again. Pure.
  *
  *   | header |  free  | tail ... blocks that count ... head |  free  | limit
  *
@@ -40,11 +39,6 @@ int64_t ring_drain_due_ms(const struct ring *r);
  * unless room gets short. */
 int ring_drainers(const struct ring *r);
 
-#define RING_FLUSH_BYTES_MAX (40 << 10)
-
-/* Whether it is cheaper to write a flush of `bytes` twice than to sync its segment. */
-bool ring_pays(int64_t bytes);
-
 #define RING_PACE_MS 500
 
 /* Whether appends wait in memory (held.h) after a time in which the journal took
@@ -56,8 +50,8 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 /* Counts the flushes of a folder that has no journal yet. */
 struct ring_demand {
     int64_t since_ms;
-    int32_t flushes;
+    int64_t flushes;
 };
 
-/* Notes a flush that would pay. Returns true if `wanted` of them came within a few seconds. */
-bool ring_is_demanded(struct ring_demand *d, int32_t wanted, int64_t now_ms);
+/* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds. */
+bool ring_is_demanded(struct ring_demand *d, int flushes, int32_t wanted, int64_t now_ms);

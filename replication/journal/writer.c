@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
+#include "replication/journal/costs.h"
 #include "replication/journal/pause.h"
 #include "replication/journal/ring.h"
 #include "replication/log/log_journal.h"
@@ -27,12 +28,14 @@ struct writer {
     struct journal_counts counts;
     struct rest rest, pausing; /* without work, and between commits */
     atomic_bool hurried;
+    _Atomic int64_t sync_us; /* a copy of costs.sync_us */
 
     struct mutex lock; /* taken after a replica's lock, or alone */
     /* Guarded by lock. */
     struct journal *journal; /* NULL: not open yet; the thread sets it once */
     struct list queue;
     struct ring_demand demand;
+    struct costs costs;
     bool started, demanded, stopping;
     pthread_t thread;
 
@@ -73,6 +76,20 @@ static void wake(void *rest)
 
 /* --- Flushes --- */
 
+static bool pays(const struct writer *w, int64_t bytes)
+{
+    return costs_favour_journal(atomic_load(&w->sync_us), bytes);
+}
+
+static void costs_renew(struct writer *w)
+{
+    int64_t quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
+    mutex_lock(&w->lock);
+    costs_limit(&w->costs, quickest_us);
+    atomic_store(&w->sync_us, w->costs.sync_us);
+    mutex_unlock(&w->lock);
+}
+
 static void commit(struct writer *w)
 {
     int err = journal_commit(w->journal, clock_monotonic_ms());
@@ -91,7 +108,8 @@ static void commit(struct writer *w)
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
         replica_unref(&t->entry->base);
     vec_clear(&w->taken);
-    journal_write_behind(w->journal);
+    costs_renew(w);
+    journal_write_behind(w->journal, costs_sync_bytes(atomic_load(&w->sync_us)));
 }
 
 static void add(struct writer *w, struct replica_entry *e)
@@ -102,7 +120,7 @@ static void add(struct writer *w, struct replica_entry *e)
         return;
     }
     /* More may have been appended since it was queued. */
-    bool wanted = t.flush.mark != 0 && ring_pays(t.flush.end_position - t.flush.position);
+    bool wanted = t.flush.mark != 0 && pays(w, t.flush.end_position - t.flush.position);
     if (wanted && journal_add(w->journal, &t.flush)) {
         vec_push(&w->taken, t);
     } else {
@@ -271,7 +289,7 @@ static bool is_open(const struct writer *w) HOLDS(w->lock)
 bool writer_take(struct writer *w, struct replica_entry *e)
 {
     const struct log *log = partition_log(e->base.partition);
-    if (w == NULL || !log_may_journal(log) || !ring_pays(log_unflushed_bytes(log)))
+    if (w == NULL || !log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
         return false;
     mutex_lock(&w->lock);
     bool taken = is_open(w), first = list_is_empty(&w->queue);
@@ -286,7 +304,8 @@ bool writer_take(struct writer *w, struct replica_entry *e)
 static void demand(struct writer *w) HOLDS(w->lock)
 {
     int32_t wanted = w->dir->owner->options.journal.after_flushes;
-    if (w->stopping || !ring_is_demanded(&w->demand, wanted, clock_monotonic_ms()))
+    if (w->stopping ||
+        !ring_is_demanded(&w->demand, costs_weight(w->costs.sync_us), wanted, clock_monotonic_ms()))
         return;
     w->demanded = true;
     w->started = w->started || thread_start(&w->thread, &FLUSH, "journal", writer_run, w) == 0;
@@ -295,7 +314,7 @@ static void demand(struct writer *w) HOLDS(w->lock)
 
 void writer_prepare(struct writer *w, struct log *log)
 {
-    if (w == NULL || !ring_pays(log_unflushed_bytes(log)))
+    if (w == NULL || !pays(w, log_unflushed_bytes(log)))
         return;
     mutex_lock(&w->lock);
     if (w->journal == NULL)
@@ -304,6 +323,26 @@ void writer_prepare(struct writer *w, struct log *log)
     mutex_unlock(&w->lock);
     if (mark != 0)
         log_join_journal(log, mark);
+}
+
+int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush)
+{
+    if (w == NULL)
+        return log_flush_sync(log, flush);
+    mutex_lock(&w->lock);
+    costs_sync_began(&w->costs, clock_monotonic_us());
+    mutex_unlock(&w->lock);
+    int err = log_flush_sync(log, flush);
+    bool plain =
+        err == 0 && flush->segments_count == 1 && !flush->first && !flush->epochs && !flush->start;
+    int64_t now_us = clock_monotonic_us(),
+            quickest_us = meter_quickest_us(&w->dir->disk.meter, now_us);
+    mutex_lock(&w->lock);
+    costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
+                     quickest_us);
+    atomic_store(&w->sync_us, w->costs.sync_us);
+    mutex_unlock(&w->lock);
+    return err;
 }
 
 void writer_hurry(struct writer *w)

@@ -30,6 +30,8 @@ bool writer_take(struct writer *w, struct replica_entry *e) MUST_CHECK;
 /* A flush thread is about to flush the log. This may start the journal, and gives the log a mark.
  * The replica's lock is held. */
 void writer_prepare(struct writer *w, struct log *log);
+/* log_flush_sync() for a flush thread. It also measures what that costs (costs.h). */
+int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush) MUST_CHECK;
 /* Asks for a drain, because the journal keeps the files of deleted segments open. Any thread. */
 void writer_hurry(struct writer *w);
 

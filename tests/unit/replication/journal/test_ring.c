@@ -64,24 +64,15 @@ static void a_drain_is_due_when_it_is_half_full_or_old(void **state)
     assert_int_equal(ring_drainers(&r), RING_DRAINERS_MAX);
 }
 
-static void only_small_flushes_pay(void **state)
-{
-    (void)state;
-    assert_true(ring_pays(1024));
-    assert_false(ring_pays(0));
-    assert_true(ring_pays(40 << 10));
-    assert_false(ring_pays((40 << 10) + 1));
-}
-
 static void only_flushes_in_a_short_time_demand_a_journal(void **state)
 {
     (void)state;
     struct ring_demand d = {0};
     for (int i = 1; i < 100; i++)
-        assert_false(ring_is_demanded(&d, 3, i * 2500));
-    assert_false(ring_is_demanded(&d, 3, 1000000));
-    assert_false(ring_is_demanded(&d, 3, 1000001));
-    assert_true(ring_is_demanded(&d, 3, 1000002));
+        assert_false(ring_is_demanded(&d, 1, 3, i * 2500));
+    assert_false(ring_is_demanded(&d, 1, 3, 1000000));
+    assert_false(ring_is_demanded(&d, 1, 3, 1000001));
+    assert_true(ring_is_demanded(&d, 1, 3, 1000002));
 }
 
 static void no_bit_of_a_block_changes_unnoticed(void **state)
@@ -147,7 +138,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_block_never_takes_the_room_of_one_that_counts),
         cmocka_unit_test(a_drain_is_due_when_it_is_half_full_or_old),
-        cmocka_unit_test(only_small_flushes_pay),
         cmocka_unit_test(only_flushes_in_a_short_time_demand_a_journal),
         cmocka_unit_test(no_bit_of_a_block_changes_unnoticed),
         cmocka_unit_test(a_later_version_is_not_taken_for_damage),
