@@ -24,6 +24,7 @@ class Figures:
     syncs: float | None = None  # a second, on the mean node
     written: float | None = None  # bytes for a byte of a record, on the mean node
     usual_p50: float | None = None  # what the aim compares with
+    usual_mb_s: float | None = None  # the same; who carries a tenth less has missed it
 
 
 class Aim(NamedTuple):

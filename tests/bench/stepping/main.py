@@ -91,6 +91,8 @@ def verdict(aim: Aim, figures: Figures) -> str:
         times = figures.p50 / figures.usual_p50
         text = f"{times:.2f} times {figures.usual_p50:.1f} ≤ {aim.bound}"
         is_met = times <= aim.bound
+    if figures.usual_mb_s and figures.mb_s < 0.9 * figures.usual_mb_s:
+        text, is_met = "it carries less", False
     return f"{'met' if is_met else 'MISSED'}: {text}"
 
 
@@ -112,7 +114,7 @@ def measure(case: Case, binary: Path, library: Path, settings: dict[str, str],
 
 
 def report(name: str, build: int, library: Path, args: argparse.Namespace) -> None:
-    case, usual_p50 = CASES[name], None
+    case, usual_p50, usual_mb_s = CASES[name], None, None
     rows = [(name, args.set, None if args.model else case.aim)]
     if case.is_beside_no_journal:
         rows.insert(0, (f"{name}, no journal", args.set | {"log.journal.bytes": "0"}, None))
@@ -120,6 +122,7 @@ def report(name: str, build: int, library: Path, args: argparse.Namespace) -> No
         began_s = time.monotonic()
         f = measure(case, args.binary[build - 1], library, settings, args)
         f.usual_p50, usual_p50 = f.usual_p50 or usual_p50, f.p50
+        f.usual_mb_s, usual_mb_s = usual_mb_s, f.mb_s
         numbers = ((f.p50, 1), (f.p99, 1), (f.mb_s, 1), (f.read_mb_s, 1), (f.syncs, 0),
                    (f.written, 2))
         print_row(label, build, *("" if n is None else f"{n:.{digits}f}" for n, digits in numbers),
