@@ -165,6 +165,7 @@ static enum need need_of(struct comparison *c, struct compared *r, int64_t now_m
         return patient && r->in_sync ? NEED_PAUSE : give_up(r, VERDICT_BEHIND, a->end);
     case ERR_UNKNOWN_TOPIC_ID:
     case ERR_REPLICA_NOT_AVAILABLE:
+        patient = patient && !c->may_have_moved;
         return patient && r->in_sync ? NEED_PAUSE : give_up(r, VERDICT_OFFLINE, -1);
     case ERR_KAFKA_STORAGE_ERROR:
         return give_up(r, VERDICT_OFFLINE, -1);

@@ -73,6 +73,9 @@ struct comparison {
     bool confirming;         /* the search runs for the second time */
     int surveys;             /* repeated ones */
     int64_t patient_till_ms; /* how long replicas are waited for; 0: none is */
+    /* The caller may set it: the replicas are from old metadata, so one that is not there may have
+     * moved, and is not waited for. */
+    bool may_have_moved;
 };
 
 /* `id` is random. Add the replicas next, the leader first. */

@@ -93,9 +93,10 @@ static void ask_all(struct verifying *v, struct comparison *c)
 }
 
 static void compare(struct verifying *v, const struct metadata_topic_result *topic,
-                    const struct metadata_partition *p, struct comparison *c)
+                    const struct metadata_partition *p, bool is_old, struct comparison *c)
 {
     comparison_init(c, rng_system_uuid(), topic->topic_id, p->partition_index, false);
+    c->may_have_moved = is_old;
     if (p->leader_id >= 0)
         comparison_add(c, p->leader_id, true);
     FOR_EACH (id, p->replica_nodes, p->replica_nodes_count)
@@ -231,7 +232,7 @@ static bool verify_partition(struct verifying *v, const struct metadata_topic_re
     struct metadata_response m;
     struct comparison c;
     bool deleted = false;
-    compare(v, topic, p, &c);
+    compare(v, topic, p, true, &c);
     if (interrupts_seen() == 0 && may_have_moved(v, &c) &&
         cluster_metadata_again(v->cluster, &topic->name, 1, &m) && m.topics_count == 1) {
         deleted =
@@ -241,7 +242,7 @@ static bool verify_partition(struct verifying *v, const struct metadata_topic_re
             if (now->partition_index != p->partition_index)
                 continue;
             comparison_deinit(&c);
-            compare(v, topic, now, &c);
+            compare(v, topic, now, false, &c);
         }
     }
     v->status = interrupts_seen();

@@ -221,6 +221,21 @@ static void replicas_are_waited_for_only_so_long(void **state)
     assert_verdict(&c, 2, VERDICT_BEHIND, 120);
 }
 
+static void a_replica_that_may_have_moved_is_not_waited_for(void **state)
+{
+    (void)state;
+    struct comparison c;
+    comparison_init(&c, UUID_ZERO, UUID_ZERO, 0, false);
+    c.may_have_moved = true;
+    comparison_add(&c, 0, true);
+    assert_true(comparison_next(&c, 1));
+    comparison_answer(&c, c.replicas.items,
+                      &(struct checksum_replica_response){.error_code = ERR_REPLICA_NOT_AVAILABLE});
+    assert_false(comparison_next(&c, 1));
+    assert_int_equal(c.replicas.items[0].verdict, VERDICT_OFFLINE);
+    comparison_deinit(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +243,7 @@ int main(void)
         cmocka_unit_test(the_first_difference_is_found_also_where_a_replica_has_not_begun),
         cmocka_unit_test(a_value_whose_tombstone_was_missed_differs),
         cmocka_unit_test(replicas_are_waited_for_only_so_long),
+        cmocka_unit_test(a_replica_that_may_have_moved_is_not_waited_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
