@@ -8,6 +8,7 @@ import os
 import random
 import re
 import select
+import time
 
 import pytest
 
@@ -46,10 +47,13 @@ class Target:
             key["api_key"]: key["max_version"]
             for key in ask(self.witness, "ApiVersions", 0)["api_keys"]}
 
-    def topic_id(self):
-        """Creates the topic again, if a request has deleted it. The large Fetch keeps the witness
-        on the side thread."""
+    def stay_aside(self):
+        """A large request keeps the witness on the side thread for five seconds."""
         ask(self.witness, "Fetch", 12, replica_id=-1, forgotten_topics_data=[{"topic": LONG}] * 5)
+
+    def topic_id(self):
+        """Creates the topic again, if a request has deleted it."""
+        self.stay_aside()
         ask(self.witness, "CreateTopics", 7, timeout_ms=10000, topics=[
             {"name": MINE, "num_partitions": 1, "replication_factor": 1}])
         return ask(self.witness, "Metadata", 12, topics=[{"name": MINE}])["topics"][0]["topic_id"]
@@ -62,7 +66,11 @@ class Target:
     def watch(self, sock):
         """Asks on the same network thread until the socket has an answer. The wait is measured in
         the node's CPU time, which a busy machine does not change."""
+        renewed_s = time.monotonic()
         while True:
+            if time.monotonic() > renewed_s + 2:
+                self.stay_aside()
+                renewed_s = time.monotonic()
             before_s = self.watched.cpu_s()
             assert ask(self.witness, "Heartbeat", 0)
             self.waited_s = max(self.waited_s, self.watched.cpu_s() - before_s)
