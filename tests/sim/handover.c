@@ -31,6 +31,8 @@ void check_handover(struct sim *s, int index, const struct image_partition *old)
     if (from == NULL || to == NULL || from == to || from->role != PARTITION_LEADER ||
         from->state.leader_epoch != old->leader_epoch)
         return;
+    if (ids_contain(p->offline, p->offline_count, old->leader))
+        return; /* it has reported a failure, so the change was not planned */
     int64_t end = log_end_offset(from->log);
     /* A node may have been elected after it asked to stop, or have no follower in sync. */
     bool stops = image_find_broker(s->img, old->leader)->shutting_down;
