@@ -99,16 +99,9 @@ static int rights_check(struct own_topic *t, struct cluster *c)
     struct metadata_request in = {
         .topics = &name, .topics_count = 1, .include_topic_authorized_operations = true};
     struct metadata_response m;
-    int64_t deadline_ms = clock_monotonic_ms() + TIMEOUT_MS;
-    int16_t error;
-    do {
-        int status = cluster_ask(c, NULL, API_METADATA, 12, &in, &m);
-        if (status != STATUS_DONE)
-            return status;
-        error = m.topics_count == 1 ? m.topics->error_code : ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    } while (cluster_again(error, deadline_ms));
-    if (error != ERR_NONE)
-        return say_refused(error, SLICE_NULL, "topic " SLICE_FMT, SLICE_ARG(name.name));
+    int status = cluster_topic_await(c, &in, TIMEOUT_MS, &m);
+    if (status != STATUS_DONE)
+        return status;
     int32_t allowed = m.topics->topic_authorized_operations;
     if (allowed != NOT_TOLD && (allowed & 1 << ACL_DELETE) == 0)
         return say(STATUS_DENIED, "this user may not delete the topic, so nothing is written");

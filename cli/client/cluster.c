@@ -358,3 +358,19 @@ void topics_sort(struct metadata_response *m)
     if (m->topics_count > 0)
         qsort(m->topics, (size_t)m->topics_count, sizeof(*m->topics), topic_compare);
 }
+
+int cluster_topic_await(struct cluster *c, const struct metadata_request *in, int64_t timeout_ms,
+                        struct metadata_response *out)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
+    int16_t error;
+    do {
+        int status = cluster_ask(c, NULL, API_METADATA, 12, in, out);
+        if (status != STATUS_DONE)
+            return status;
+        error = out->topics_count == 1 ? out->topics->error_code : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    } while (cluster_again(error, deadline_ms));
+    if (error != ERR_NONE)
+        return say_refused(error, SLICE_NULL, "topic " SLICE_FMT, SLICE_ARG(in->topics->name));
+    return STATUS_DONE;
+}

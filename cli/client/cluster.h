@@ -76,6 +76,9 @@ struct pollfd *cluster_wait_us(const struct cluster *c, int input_fd, int64_t wa
 /* Waits before the same question is asked again. Returns false if the error is not a temporary one,
  * or if deadline_ms (clock_monotonic_ms) has come. */
 bool cluster_again(int16_t error_code, int64_t deadline_ms);
+/* Asks for the one topic of `in` until the first broker knows it, and reports a refusal. */
+int cluster_topic_await(struct cluster *c, const struct metadata_request *in, int64_t timeout_ms,
+                        struct metadata_response *out) MUST_CHECK;
 void pause_ms(int ms);
 /* Turns a command's words into an array of names. */
 struct slice *cluster_names(struct cluster *c, char **words, int count);

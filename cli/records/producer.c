@@ -44,16 +44,9 @@ static int topic_find(struct producer *p)
     struct metadata_request in = {
         .topics = &name, .topics_count = 1, .allow_auto_topic_creation = true};
     struct metadata_response m;
-    int64_t deadline_ms = clock_monotonic_ms() + CREATED_MS;
-    int16_t error;
-    do {
-        int status = cluster_ask(c, NULL, API_METADATA, 12, &in, &m);
-        if (status != STATUS_DONE)
-            return status;
-        error = m.topics_count == 1 ? m.topics->error_code : ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    } while (cluster_again(error, deadline_ms));
-    if (error != ERR_NONE)
-        return say_refused(error, SLICE_NULL, "topic " SLICE_FMT, SLICE_ARG(p->topic));
+    int status = cluster_topic_await(c, &in, CREATED_MS, &m);
+    if (status != STATUS_DONE)
+        return status;
     p->parts_count = m.topics->partitions_count;
     p->parts = mem_zalloc(sizeof(*p->parts) * (size_t)p->parts_count);
     for (int32_t i = 0; i < p->parts_count; i++) {
@@ -61,7 +54,7 @@ static int topic_find(struct producer *p)
         p->parts[i].leader = p->parts[i].asked = -1;
     }
     p->sticky = any_partition(p->parts_count);
-    int status = cluster_metadata(c, &p->topic, 1, &m); /* learns where the brokers are */
+    status = cluster_metadata(c, &p->topic, 1, &m); /* learns where the brokers are */
     return status == STATUS_DONE && m.topics_count == 1 ? leaders_take(p, m.topics) : status;
 }
 
