@@ -154,18 +154,10 @@ def harmed(harm, victim, new_rig):
         rig.start(cell.node)
     rig.wanted_down.clear()
     cell.heals()
-    healthy = [node for node in rig.ids() if node not in blamed]
-    cell.expect("no healthy node lost its roles", lambda: roles_lost(rig, healthy, harm))
+    healthy = "|".join(str(node) for node in rig.ids() if node not in blamed)
+    cell.expect("no healthy node lost its roles",
+                lambda: rig.logged(rf"({DEMOTED}|{FENCED}) node_id=({healthy})\b"))
     return cell.findings
-
-
-def roles_lost(rig, healthy, harm):
-    who = rf"node_id=({'|'.join(map(str, healthy))})\b"
-    if not harm.deaf:
-        return rig.logged(f"({DEMOTED}|{FENCED}) {who}")
-    return rig.logged(f"{DEMOTED} {who}") + [
-        line for node in healthy for line in rig.log(node).splitlines()
-        if re.search(f"fencing a broker {who}", line)]
 
 
 def nobody_leaves(cell, slow_nodes):

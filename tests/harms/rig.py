@@ -77,7 +77,6 @@ class Harm:
     mutual: bool = False  # it is between the node and its `partner`, and either may give way
     named: bool = False
     by_chance: bool = False  # luck, or the load of the machine, decides when the node is demoted
-    deaf: bool = False  # as the controller, the node may miss a healthy one for a whole session
 
 
 @functools.cache  # the controller may change between the cell's question and the harm's
@@ -119,7 +118,7 @@ HARMS = {
     "controller-port-out": Harm(cut(links_from, QUORUM_PORT), UNREACHED),
     "one-way": Harm(lambda rig, n: harms.dropped([(n, partner(rig, n))]), UNREACHED, mutual=True),
     "loss": Harm(lambda rig, n: harms.lossy(n, rig.ids()), f"{UNREACHED}|{SLOW}|packets",
-                 by_chance=True, deaf=True),
+                 by_chance=True),
     "dns-slow": Harm(killed_with_bad_names(delay_s=2), UNREACHED, ("controller",), named=True),
     "dns-fails": Harm(killed_with_bad_names(fails=True), UNREACHED, ("controller",), named=True),
 }
