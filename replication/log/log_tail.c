@@ -1,6 +1,8 @@
 /* Hands the producers' state to a log that does not get their batches. */
 #include "replication/log/log_tail.h"
 
+#include <errno.h>
+
 #include "replication/log/log_internal.h"
 
 void log_tail_producers(const struct log *log, int64_t offset, struct buffer *out)
@@ -58,4 +60,33 @@ enum error_code log_tail_begin(struct log *log, int64_t offset, struct slice pro
     vec_push(&log->snapshots, offset);
     err = log_rebuild_producers(log, INT64_MAX, now_ms);
     return err == 0 ? ERR_NONE : log_half_done(log, "rebuild producer state", err);
+}
+
+/* Snapshots are written without a sync, so an earlier power cut may have torn this one. */
+static void snapshot_renew(struct log *log, int64_t offset)
+{
+    struct buffer bytes = {0};
+    size_t i = 0;
+    log_tail_producers(log, offset, &bytes);
+    int err = snapshot_put(log, offset, buffer_slice(&bytes));
+    buffer_deinit(&bytes);
+    while (i < log->snapshots.count && log->snapshots.items[i] < offset)
+        i++;
+    if (err == 0 && (i == log->snapshots.count || log->snapshots.items[i] != offset))
+        vec_insert(&log->snapshots, i, offset);
+}
+
+void log_tail_keep_producers(struct log *log, int64_t offset)
+{
+    char path[FS_PATH_MAX];
+    struct producers stored = {0};
+    if (log->producers.by_id.count == 0)
+        return;
+    log_snapshot_path(log, offset, path);
+    int err = producers_load(&stored, log->fs, path);
+    producers_deinit(&stored);
+    if (err == -ENOENT || err == -EBADMSG)
+        snapshot_renew(log, offset);
+    else
+        (void)!fs_sync_path(log->fs, path);
 }

@@ -5,6 +5,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/waiting.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_tail.h"
 
 int log_delete_first(struct log *log, int64_t now_ms)
 {
@@ -64,16 +65,6 @@ static void roll_if_old(struct log *log, int64_t now_ms)
             LOG_WARN("could not roll segment", "dir=%s", log->dir);
 }
 
-/* A tiered log may keep very little. The snapshot where it will begin is then all that knows the
- * idle producers, so it has to be durable. Without it, they count as new ones. */
-static void keep_producers(const struct log *log)
-{
-    char path[FS_PATH_MAX];
-    log_snapshot_path(log, log->segments.items[1]->base_offset, path);
-    if (log->config.tier.enabled && log->producers.by_id.count > 0)
-        (void)!fs_sync_path(log->fs, path);
-}
-
 int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct log_expiry expiry)
 {
     if (log->failed)
@@ -90,7 +81,8 @@ int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct l
         if (reason == NULL || seg->end_offset > end_offset_max ||
             seg->end_offset > log->flushed_end_offset)
             break;
-        keep_producers(log);
+        if (log->config.tier.enabled)
+            log_tail_keep_producers(log, log->segments.items[1]->base_offset);
         int err = log_delete_first(log, now_ms);
         if (err != 0) {
             (void)log_disk_error(log, "delete segment", err);

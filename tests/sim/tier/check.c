@@ -272,8 +272,7 @@ void check_producer(struct world *w, int n)
     int64_t last = MIN(truth_end(w), log_end_offset(node->r.partition->log)) - 1;
     while (last >= 0 && w->truth.items[last].header.producer_id != RARE)
         last--;
-    /* A power cut may take a snapshot with it. */
-    if (node->never_crashed && !w->unclean && !w->switches && !disk_stopped(node->disk) &&
+    if (!w->unclean && !w->switches && !disk_stopped(node->disk) &&
         w->config.log.retention_ms < 0 && w->config.log.retention_bytes < 0 &&
         head_now(w).start_offset == 0 &&
         log_producer_last_offset(node->r.partition->log, RARE) < last)
