@@ -105,6 +105,18 @@ static int64_t held_until(const struct sim *s, const struct message *m)
     return until > s->now_ms ? until : 0;
 }
 
+/* Later entries stay behind a held one, even if the link is repaired early. */
+static void hold(struct sim *s, struct message *m, int64_t until_ms)
+{
+    m->at_ms = until_ms;
+    if (m->kind != MSG_ENTRY)
+        return;
+    s->nodes[m->to].entry_at_ms = MAX(s->nodes[m->to].entry_at_ms, until_ms);
+    FOR_EACH (other, s->messages.items, (ptrdiff_t)s->messages.count)
+        if ((*other)->kind == MSG_ENTRY && (*other)->to == m->to)
+            (*other)->at_ms = MAX((*other)->at_ms, until_ms);
+}
+
 struct message *next_message(struct sim *s)
 {
     size_t best = SIZE_MAX;
@@ -114,7 +126,7 @@ struct message *next_message(struct sim *s)
             continue;
         int64_t held = held_until(s, m);
         if (held > 0) {
-            m->at_ms = held;
+            hold(s, m, held);
             continue;
         }
         const struct message *b = best == SIZE_MAX ? NULL : s->messages.items[best];
