@@ -135,9 +135,29 @@ void journaling_check(struct sim *s, int n, const int64_t flushed[PARTITIONS_MAX
     disk_free(copy);
 }
 
+/* A start reads this, too. It finds the blocks by it if the header is torn. */
+static int64_t noted_id(const struct fs *fs)
+{
+    static const char key[] = " journal=";
+    char *text;
+    if (fs_read_text(fs, FOLDER_PATH "/meta.properties", &text, 4096) != 0)
+        return 0;
+    const char *at = strstr(text, key);
+    int64_t id = at != NULL ? strtoll(at + strlen(key), NULL, 10) : 0;
+    free(text);
+    return id;
+}
+
+static int note_nothing(void *arg, int64_t id)
+{
+    (void)arg, (void)id;
+    return 0;
+}
+
 void journaling_replay(struct disk *copy)
 {
     struct fs fs = disk_fs(copy);
-    struct journal_place place = {.fs = &fs, .dir = FOLDER_PATH, .unit = FOLDER_JOURNAL_UNIT};
-    CHECK(journal_replay(&place, 0) == 0);
+    struct journal_place place = {
+        .fs = &fs, .dir = FOLDER_PATH, .unit = FOLDER_JOURNAL_UNIT, .note = note_nothing};
+    CHECK(journal_replay(&place, noted_id(&fs)) == 0);
 }
