@@ -244,14 +244,16 @@ static bool is_intact(const struct log *log, struct segment *seg)
     return rc >= 0;
 }
 
-void folder_scrub(struct folder *f, const struct folder_replica *which)
+void folder_scrub(struct folder *f, const struct folder_replica *which, bool all)
 {
     struct replica_entry *e = find(f, which);
     if (e->base.partition == NULL)
         return;
     const struct log *log = partition_log(e->base.partition);
+    if (!all && !log->doubted)
+        return;
     for (size_t i = 0; i < log->segments.count && !replica_is_damaged(e); i++)
-        if (!is_intact(log, log->segments.items[i]))
+        if (log->doubted || !is_intact(log, log->segments.items[i]))
             e->repair.stage = REPAIR_HOPELESS;
     if (replica_is_damaged(e))
         replica_close_log(e, REPLICA_DAMAGED);

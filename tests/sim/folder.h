@@ -53,9 +53,9 @@ enum error_code folder_retry(struct folder *f, const struct folder_replica *whic
 bool folder_is_damaged(const struct folder *f, const struct folder_replica *which);
 /* Whether its log is created as soon as the metadata knows that it was not found. */
 bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which);
-/* Checks all batches. A replica with a bad one goes offline, and is copied anew; a broker would
- * first try to replace that batch alone. */
-void folder_scrub(struct folder *f, const struct folder_replica *which);
+/* A replica with a bad batch goes offline, and is copied anew; a broker would first try to replace
+ * that batch alone. Without `all`, only a batch counts that recovery has found. */
+void folder_scrub(struct folder *f, const struct folder_replica *which, bool all);
 /* Frees the partition after its log failed. */
 void folder_take_offline(struct folder *f, const struct folder_replica *which);
 /* Deletes a replica that this node no longer hosts. Returns false on a disk error. */

@@ -184,8 +184,7 @@ void replica_load(struct sim *s, struct replica *r)
 {
     struct folder_replica place = place_of(r, NULL);
     if (folder_has(s->nodes[r->node].folder, &place)) {
-        if (s->nodes[r->node].scrubs)
-            folder_scrub(s->nodes[r->node].folder, &place);
+        folder_scrub(s->nodes[r->node].folder, &place, s->nodes[r->node].scrubs);
         replica_open(s, r);
         return;
     }
