@@ -127,6 +127,8 @@ struct tls_socket *tls_socket_attach(SSL *ssl)
     BIO_set_data(bio, s);
     BIO_set_init(bio, 1);
     SSL_set_bio(ssl, bio, bio);
+    /* bio_write() takes every record. All records of one call then share OpenSSL's buffer. */
+    SSL_clear_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE);
     return s;
 }
 
@@ -156,11 +158,9 @@ bool tls_socket_encrypt(struct tls_socket *s, SSL *ssl, struct evbuffer *bytes)
     (void)buffer_reserve(&s->records, most + RECORD_FRAMES);
     s->collects = true;
     FOR_EACH (part, parts, count) {
-        size_t size = MIN(part->iov_len, most - s->plain);
-        for (size_t done = 0, taken = 0; good && done < size; done += taken) {
-            good = SSL_write_ex(ssl, (char *)part->iov_base + done, size - done, &taken) == 1;
-            s->plain += good ? taken : 0;
-        }
+        size_t size = MIN(part->iov_len, most - s->plain), taken = 0;
+        good = good && (size == 0 || SSL_write_ex(ssl, part->iov_base, size, &taken) == 1);
+        s->plain += good ? taken : 0;
     }
     s->collects = false;
     return good;
