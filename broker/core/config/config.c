@@ -225,6 +225,7 @@ void config_deinit(struct config *c)
         free(g->name);
         free(g->value);
         free(g->where);
+        free(g->unfilled);
     }
     vec_deinit(&c->given);
     *c = (struct config){0};

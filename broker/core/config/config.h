@@ -48,10 +48,12 @@ struct config_override {
 
 /* A setting as it was given. */
 struct config_given {
-    char *name;     /* owned; "log.retention.hours" */
-    char *value;    /* owned; config_apply() puts it into its usual form */
-    char *where;    /* owned; "server.properties:12", "KAFKA_LOG_RETENTION_HOURS" or "--set" */
-    bool is_filled; /* a config provider gave a part of the value, which may be a secret */
+    char *name;  /* owned; "log.retention.hours" */
+    char *value; /* owned; config_apply() puts it into its usual form */
+    char *where; /* owned; "server.properties:12", "KAFKA_LOG_RETENTION_HOURS" or "--set" */
+    /* Owned; the value with its ${…}, if a config provider gave a part of it, which may be a
+     * secret. */
+    char *unfilled;
 };
 
 #define LISTENERS_MAX 16
@@ -104,6 +106,10 @@ static inline const char *config_text(const struct config *c, enum config_key ke
 
 /* Returns the listener's own value (`listener.name.…`), or else the value for all listeners. */
 const char *config_listener_text(const struct config *c, const char *listener, enum config_key key);
+/* The same, but config providers are asked again, which may read files. The caller frees *text.
+ * Returns NULL, or why there is no value. */
+const char *config_listener_text_now(const struct config *c, const char *listener,
+                                     enum config_key key, char **text) MUST_CHECK;
 /* The listener that other brokers use. Call it after config_check(). */
 const struct listener_address *config_inter_broker(const struct config *c);
 /* Returns the value for one SASL mechanism of a listener, or else the listener's. */

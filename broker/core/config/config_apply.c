@@ -10,6 +10,27 @@
 #include "broker/core/config/folder_names.h"
 #include "proto/base/logging.h"
 
+/* The name of a listener may have any letter case. */
+static bool is_same_name(const char *a, const char *b)
+{
+    struct config_override x, y;
+    if (config_override_parse(a, &x) && config_override_parse(b, &y))
+        return x.key == y.key && strcasecmp(x.listener, y.listener) == 0 &&
+               strcmp(x.mechanism, y.mechanism) == 0;
+    return strcmp(a, b) == 0;
+}
+
+const struct config_given *config_given_for_listener(const struct config *c, const char *listener,
+                                                     enum config_key key)
+{
+    char own[256];
+    snprintf(own, sizeof(own), "listener.name.%s.%s", listener, config_name(key));
+    FOR_EACH (g, c->given.items, c->given.count)
+        if (is_same_name(g->name, own))
+            return g;
+    return config_given_find(c, config_name(key));
+}
+
 const struct config_given *config_given_find(const struct config *c, const char *name)
 {
     FOR_EACH (g, c->given.items, c->given.count)
@@ -30,16 +51,6 @@ const struct config_given *config_given_for(const struct config *c, enum config_
     return NULL;
 }
 
-/* The name of a listener may have any letter case. */
-static bool is_same_name(const char *a, const char *b)
-{
-    struct config_override x, y;
-    if (config_override_parse(a, &x) && config_override_parse(b, &y))
-        return x.key == y.key && strcasecmp(x.listener, y.listener) == 0 &&
-               strcmp(x.mechanism, y.mechanism) == 0;
-    return strcmp(a, b) == 0;
-}
-
 void config_give(struct config *c, const char *name, const char *value, const char *where)
 {
     struct config_given next = {
@@ -50,6 +61,7 @@ void config_give(struct config *c, const char *name, const char *value, const ch
         free(g->name);
         free(g->value);
         free(g->where);
+        free(g->unfilled);
         *g = next;
         return;
     }
@@ -69,7 +81,7 @@ int config_refuse_given(const struct config_given *g, bool secret, const char *r
     if (!secret && has_comment(g->value))
         right = "the value alone: a comment needs a line of its own";
     LOG_ERROR("bad configuration value", "key=%s value=\"%s\" right=\"%s\" where=%s", g->name,
-              secret || g->is_filled ? "[hidden]" : g->value, right, g->where);
+              secret || g->unfilled != NULL ? "[hidden]" : g->value, right, g->where);
     return -EINVAL;
 }
 

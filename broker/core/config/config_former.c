@@ -159,6 +159,6 @@ char *config_former_value(const struct config *c, const struct config_given *g,
     if (meaning == NULL)
         return empty_before(g, name);
     LOG_WARN(CONFIG_UNEXPECTED, "key=%s value=\"%s\" meaning=\"%s\" where=%s", g->name,
-             g->is_filled ? "[hidden]" : g->value, meaning, g->where);
+             g->unfilled != NULL ? "[hidden]" : g->value, meaning, g->where);
     return mem_strdup(value);
 }

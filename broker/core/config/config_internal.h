@@ -44,6 +44,9 @@ void config_reset(struct config *c);
 /* Adds a setting. It replaces an earlier one with the same name. */
 void config_give(struct config *c, const char *name, const char *value, const char *where);
 const struct config_given *config_given_find(const struct config *c, const char *name);
+/* The listener's own setting, or else the one for all listeners. */
+const struct config_given *config_given_for_listener(const struct config *c, const char *listener,
+                                                     enum config_key key);
 /* Returns the given setting that decides this key: the one whose name has the highest precedence.
  * NULL: none was given. */
 const struct config_given *config_given_for(const struct config *c, enum config_key key,

@@ -199,13 +199,12 @@ static int fill_in(const struct config *c, struct config_given *g)
     struct slice variable;
     const char *error =
         providers_fill_in(&(struct providers){given_find, c}, g->value, &out, &variable);
-    g->is_filled = !slice_is_null(variable);
     if (error != NULL) {
         LOG_ERROR("cannot fill in a setting",
                   "key=%s variable=\"" SLICE_FMT "\" reason=\"%s\" where=%s", g->name,
                   SLICE_ARG(variable), error, g->where);
-    } else if (g->is_filled) {
-        free(g->value);
+    } else if (!slice_is_null(variable)) {
+        g->unfilled = g->value;
         g->value = slice_to_text(slice_trim(buffer_slice(&out)));
     }
     buffer_deinit(&out);
@@ -215,7 +214,28 @@ static int fill_in(const struct config *c, struct config_given *g)
 int config_fill_in(struct config *c)
 {
     FOR_EACH (g, c->given.items, c->given.count)
-        if (!g->is_filled && !config_is_provider(g->name) && fill_in(c, g) < 0)
+        if (g->unfilled == NULL && !config_is_provider(g->name) && fill_in(c, g) < 0)
             return -EINVAL;
     return 0;
+}
+
+const char *config_listener_text_now(const struct config *c, const char *listener,
+                                     enum config_key key, char **text)
+{
+    const struct config_given *g = config_given_for_listener(c, listener, key);
+    if (g == NULL || g->unfilled == NULL) {
+        *text = slice_to_text(slice_from_text(config_listener_text(c, listener, key)));
+        return NULL;
+    }
+    struct buffer out = {0};
+    struct slice variable;
+    const char *error =
+        providers_fill_in(&(struct providers){given_find, c}, g->unfilled, &out, &variable);
+    struct slice value = slice_trim(buffer_slice(&out));
+    const char *first = config_listener_text(c, listener, key);
+    if (error == NULL && value.size == 0 && first != NULL && *first != '\0')
+        error = "it has become empty";
+    *text = error == NULL ? slice_to_text(value) : NULL;
+    buffer_deinit(&out);
+    return error;
 }

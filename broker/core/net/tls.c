@@ -11,12 +11,21 @@
 #include "proto/base/logging.h"
 #include "proto/base/thread.h"
 
-#define KEY_FILE "ssl.key.location"
+static const struct {
+    enum config_key key;
+    bool own; /* it is about this side's certificate */
+} PROVIDED[TLS_PROVIDED_COUNT] = {
+    {CONFIG_SSL_CHAIN, true},        {CONFIG_SSL_KEY, true},
+    {CONFIG_SSL_KEY_PASSWORD, true}, {CONFIG_SSL_KEYSTORE_PASSWORD, true},
+    {CONFIG_SSL_TRUSTED, false},     {CONFIG_SSL_TRUSTSTORE_PASSWORD, false}};
 
 static const char *value_of(const struct tls *t, const char *listener, enum config_key key)
 {
     const char *text = t->config != NULL ? config_listener_text(t->config, listener, key)
                                          : t->client.find(t->client.settings, config_name(key));
+    for (int i = 0; i < TLS_PROVIDED_COUNT; i++)
+        if (PROVIDED[i].key == key && t->provided[i] != NULL)
+            text = t->provided[i];
     return text != NULL && *text != '\0' ? text : NULL;
 }
 
@@ -32,7 +41,28 @@ static const char *shown_of(const struct tls *t, enum config_key key)
 
 const char *tls_path(const struct tls *t, enum config_key key)
 {
-    return key == CONFIG_SSL_KEYSTORE ? shown_of(t, key) : text_of(t, key);
+    bool own = key == CONFIG_SSL_KEYSTORE || key == CONFIG_SSL_KEY_FILE;
+    return own ? shown_of(t, key) : text_of(t, key);
+}
+
+int tls_provided_read(struct tls *t)
+{
+    int err = 0;
+    for (int i = 0; i < TLS_PROVIDED_COUNT; i++) {
+        const char *listener = PROVIDED[i].own ? t->shows : t->listener;
+        const char *was = value_of(t, listener, PROVIDED[i].key);
+        char *now;
+        const char *error = config_listener_text_now(t->config, listener, PROVIDED[i].key, &now);
+        if (error != NULL)
+            err = tls_refuse(t, PROVIDED[i].key, error, "a value from its config provider");
+        if (now == NULL)
+            continue;
+        if (strcmp(now, was != NULL ? was : "") != 0)
+            (PROVIDED[i].own ? t->taken.own : t->taken.trust)->size = -1;
+        free(t->provided[i]);
+        t->provided[i] = now;
+    }
+    return err;
 }
 
 static const char *name_of(const struct tls *t)
@@ -61,10 +91,9 @@ void tls_renewal_log(const struct tls *t)
     LOG_INFO("new certificates are in force", "listener=%s", name_of(t));
 }
 
-/* librdkafka has a client's key in a file of its own. */
 static const char *key_file_read(const struct tls *t, struct tls_pack *pack, const char *password)
 {
-    const char *path = t->config == NULL ? t->client.find(t->client.settings, KEY_FILE) : NULL;
+    const char *path = shown_of(t, CONFIG_SSL_KEY_FILE);
     struct tls_pack other = {0};
     const char *error = path != NULL ? tls_pack_from_file(&other, path, NULL, password) : NULL;
     if (other.key != NULL) {
@@ -73,7 +102,7 @@ static const char *key_file_read(const struct tls *t, struct tls_pack *pack, con
         other.key = NULL;
     }
     tls_pack_deinit(&other);
-    return error;
+    return error == NULL && path != NULL && pack->key == NULL ? "it has no key" : error;
 }
 
 /* Loads this side's certificate, its chain and its key. */
@@ -95,8 +124,13 @@ static int show(struct tls *t, SSL_CTX *context)
     } else {
         error = "it is not set";
     }
-    if (error == NULL && (chain == NULL || pack.key == NULL))
-        t->key_file_failed = (error = key_file_read(t, &pack, password)) != NULL;
+    /* On a node, one listener may have a whole keystore while the others have two files. A client's
+     * key file comes first, as in librdkafka. */
+    if (error == NULL && (pack.key == NULL || (t->config == NULL && chain == NULL)) &&
+        (error = key_file_read(t, &pack, password)) != NULL) {
+        tls_pack_deinit(&pack);
+        return tls_refuse(t, CONFIG_SSL_KEY_FILE, error, "a PEM file with the certificate's key");
+    }
     if (error == NULL && (pack.key == NULL || pack.count == 0))
         error = pack.key == NULL ? "it has no key" : "it has no certificate";
     if (error == NULL && (SSL_CTX_use_certificate(context, pack.certificates[0]) != 1 ||
@@ -106,10 +140,10 @@ static int show(struct tls *t, SSL_CTX *context)
         if (SSL_CTX_add1_chain_cert(context, pack.certificates[i]) != 1)
             error = "the certificate chain is not valid";
     tls_pack_deinit(&pack);
-    return error == NULL
-               ? 0
-               : tls_refuse(t, key, error,
-                            "a PEM or PKCS12 file with the certificate, its chain and its key");
+    return error == NULL ? 0
+                         : tls_refuse(t, key, error,
+                                      "a PEM or PKCS12 file with the certificate, its chain and "
+                                      "its key; or the key in ssl.key.location");
 }
 
 static int show_again(SSL_CTX *context, SSL_CTX *former)
@@ -376,7 +410,7 @@ const char *tls_new_for_client(struct tls_client client, struct tls **out, struc
     *out = t->context != NULL ? t : NULL;
     if (*out != NULL)
         return NULL;
-    const char *key = t->key_file_failed ? KEY_FILE : config_name(t->fault.key);
+    const char *key = config_name(t->fault.key);
     const char *path = strstr(key, ".location") != NULL ? client.find(client.settings, key) : NULL;
     /* By mistake, a path may hold the key itself, or the next setting with a password. */
     if (path != NULL && strpbrk(path, "=\n") == NULL && strstr(path, "-----") == NULL)
@@ -399,6 +433,8 @@ void tls_context_free(struct tls *t)
     if (t->watched)
         tls_renew_stop(t);
     SSL_CTX_free(t->context);
+    FOR_EACH (text, t->provided, TLS_PROVIDED_COUNT)
+        free(*text);
     mutex_deinit(&t->lock);
     free(t);
 }

@@ -20,8 +20,12 @@ struct tls_stamp {
 };
 
 struct tls_stamps {
-    struct tls_stamp own, trust[2]; /* the keystore; the truststore and the revocation lists */
+    struct tls_stamp own[2];   /* the keystore and the key */
+    struct tls_stamp trust[2]; /* the truststore and the revocation lists */
 };
+
+/* The settings that a config provider may take from files: certificates, keys and passwords. */
+#define TLS_PROVIDED_COUNT 6
 
 struct tls {
     const struct config *config; /* NULL: the settings are those of `client` */
@@ -35,14 +39,14 @@ struct tls {
     bool meets_nodes;     /* nodes connect here, too, and show their certificates */
     int verify_mode;      /* SSL_VERIFY_NONE: the peer's certificate does not say who it is */
     bool check_host;
-    bool key_file_failed; /* `fault` is about a client's ssl.key.location */
-    bool watched;         /* the thread below runs */
-    pthread_t watcher;    /* looks for renewed files; a disk may hang */
+    bool watched;      /* the thread below runs */
+    pthread_t watcher; /* looks for renewed files; a disk may hang */
     struct rest rest;
     struct tls *next; /* in the list of tls_renew.c */
     /* for the watcher, once it runs */
-    struct tls_stamps taken; /* of the files in use */
-    struct tls_fault fault;  /* the last one */
+    struct tls_stamps taken;            /* of the files in use */
+    char *provided[TLS_PROVIDED_COUNT]; /* owned; NULL: as the configuration has it */
+    struct tls_fault fault;             /* the last one */
     /* guarded by lock */
     struct mutex lock;
     SSL_CTX *context;
@@ -57,6 +61,9 @@ int tls_refuse(struct tls *t, enum config_key key, const char *why, const char *
 void tls_fault_log(const struct tls *t, const struct tls_fault *f);
 void tls_renewal_log(const struct tls *t);
 const char *tls_path(const struct tls *t, enum config_key key); /* NULL: it is not set */
+/* Asks the config providers again, and spoils t->taken where they have news. A value that cannot
+ * be read stays as it was: then it returns -EINVAL with t->fault. */
+int tls_provided_read(struct tls *t) MUST_CHECK;
 
 struct tls_stamps tls_stamps_read(const struct tls *t);
 void tls_renew_start(struct tls *t);

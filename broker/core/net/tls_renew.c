@@ -97,9 +97,10 @@ static bool shows_node(const struct tls *t)
 {
     const struct config *c = t->config;
     const char *of_node = config_listener_text(c, c->controller.name, CONFIG_SSL_KEYSTORE);
+    const char *own = tls_path(t, CONFIG_SSL_KEYSTORE);
     return c->controller.security_protocol == SECURITY_SSL &&
-           (t->connects ||
-            slice_equals_text(slice_from_text(of_node), tls_path(t, CONFIG_SSL_KEYSTORE)));
+           (t->connects || t->nodes ||
+            (own != NULL && slice_equals_text(slice_from_text(of_node), own)));
 }
 
 /* Returns why the new certificate would not work, or NULL. */
@@ -166,7 +167,8 @@ static struct tls_stamp stamp_of(const char *path)
 
 struct tls_stamps tls_stamps_read(const struct tls *t)
 {
-    return (struct tls_stamps){.own = stamp_of(tls_path(t, CONFIG_SSL_KEYSTORE)),
+    return (struct tls_stamps){.own = {stamp_of(tls_path(t, CONFIG_SSL_KEYSTORE)),
+                                       stamp_of(tls_path(t, CONFIG_SSL_KEY_FILE))},
                                .trust = {stamp_of(tls_path(t, CONFIG_SSL_TRUSTSTORE)),
                                          stamp_of(tls_path(t, CONFIG_SSL_REVOKED))}};
 }
@@ -174,7 +176,7 @@ struct tls_stamps tls_stamps_read(const struct tls *t)
 static void look(struct tls *t)
 {
     struct tls_stamps now = tls_stamps_read(t);
-    struct tls_fault fault = {0};
+    struct tls_fault fault = tls_provided_read(t) != 0 ? t->fault : (struct tls_fault){0};
     mutex_lock(&t->lock);
     SSL_CTX *former = t->context, *next = NULL; /* only this thread replaces it */
     mutex_unlock(&t->lock);

@@ -117,6 +117,43 @@ def test_a_renewal_that_would_not_work_is_refused_and_told(node):
     assert node.shown() != before and os.stat(node.own).st_mtime_ns == changed
 
 
+@pytest.mark.parametrize("named", ["as files", "by a provider"])
+def test_a_certificate_and_a_key_in_two_files_are_renewed(node, named):
+    folder = node.root.folder
+    certificate, key, trusted = folder / "tls.crt", folder / "tls.key", folder / "trusted.crt"
+
+    def split(kind, both, file):
+        openssl(kind, "-in", both, "-out", folder / "part")
+        replace(file, folder / "part")
+
+    split("x509", node.own, certificate)
+    split("pkey", node.own, key)
+    replace(trusted, node.root.file)
+    node.cluster.stop(1)
+    node.cluster.start(1, env=node.env | {
+        "as files": {
+            "KAFKA_SSL_KEYSTORE_LOCATION": str(certificate), "KAFKA_SSL_KEY_LOCATION": str(key),
+            "KAFKA_SSL_TRUSTSTORE_LOCATION": str(trusted)},
+        "by a provider": {
+            "KAFKA_CONFIG_PROVIDERS": "dir", "KAFKA_SSL_KEYSTORE_LOCATION": "",
+            "KAFKA_CONFIG_PROVIDERS_DIR_CLASS": "DirectoryConfigProvider",
+            "KAFKA_SSL_KEYSTORE_CERTIFICATE_CHAIN": f"${{dir:{folder}:tls.crt}}",
+            "KAFKA_SSL_KEYSTORE_KEY": f"${{dir:{folder}:tls.key}}",
+            "KAFKA_LISTENER_NAME_SSL_SSL_TRUSTSTORE_CERTIFICATES": f"${{dir:{folder}:trusted.crt}}"}
+    }[named])
+    before, renewed = node.shown(), node.root.sign("node-1")
+    other = Authority(folder / "other", "other")
+    stranger = other.sign("client")
+    assert not node.serves(stranger)
+    split("pkey", renewed, key)
+    replace(trusted, node.root.file, other.file)
+    until(lambda: node.refuses_renewal() == {1}, what="the refusal of a key alone")
+    until(lambda: node.serves(stranger), what="the second authority")
+    assert node.shown() == before
+    split("x509", renewed, certificate)
+    until(lambda: node.refuses_renewal() == {0} and node.shown() != before, what="the renewal")
+
+
 @pytest.mark.parametrize("trusted", ["root", "other"])
 def test_the_same_certificate_is_not_taken_without_its_chain(node, trusted):
     """Only clients use the listener. Its truststore need not know the node's own authority."""
