@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/base/logging.h"
 #include "replication/tier/job_internal.h"
 
 static const uint8_t MARK[] = "Millrace needs this file. Do not delete it.\n";
@@ -21,6 +22,24 @@ static int mark_put(const struct tier_hands *hands, struct store_call *call,
     return err;
 }
 
+/* Some buckets refuse to overwrite, and others keep each version. Brokers may write it together. */
+static int mark_put_once(const struct tier_hands *hands, struct store_call *call,
+                         struct tier_outcome *outcome)
+{
+    struct store_call look = {.size = -1};
+    struct tier_outcome refusal = {0};
+    memcpy(look.key, call->key, sizeof(look.key));
+    hands->call(hands->arg, STORE_GET, &look, 1);
+    int err = look.err != 0 ? mark_put(hands, call, &refusal) : 0;
+    if (err != 0 && look.err == -ENOENT)
+        hands->call(hands->arg, STORE_GET, &look, 1);
+    store_call_deinit(&look);
+    if (err == 0 || look.err == 0)
+        return 0;
+    *outcome = refusal;
+    return err;
+}
+
 static void store_key(const struct tier_options *options, struct slice id, char key[STORE_KEY_SIZE])
 {
     snprintf(key, STORE_KEY_SIZE, "%sstores/" SLICE_FMT, options->prefix, SLICE_ARG(id));
@@ -31,7 +50,34 @@ int tier_mark_store(const struct tier_hands *hands, const struct tier_options *o
 {
     struct store_call call = {0};
     store_key(options, id, call.key);
-    return mark_put(hands, &call, outcome);
+    return mark_put_once(hands, &call, outcome);
+}
+
+int tier_probe(const struct tier_hands *hands, const struct tier_options *options, struct slice id,
+               struct tier_outcome *outcome)
+{
+    struct store_call put = {0}, get = {.position = 9, .size = 10}, list = {0};
+    snprintf(list.key, sizeof(list.key), "%sprobes/" SLICE_FMT "/", options->prefix, SLICE_ARG(id));
+    snprintf(put.key, sizeof(put.key), "%.200sprobe", list.key);
+    memcpy(get.key, put.key, sizeof(get.key));
+    int err = mark_put_once(hands, &put, outcome);
+    if (err == 0 && (err = job_call(hands, STORE_GET, &get, outcome)) == 0)
+        err = job_call(hands, STORE_LIST, &list, outcome);
+    bool same =
+        slice_equal(buffer_slice(&get.bytes), slice_of(MARK + get.position, (size_t)get.size));
+    if (err == 0 && (!same || list.keys.count != 1)) {
+        snprintf(outcome->reason, sizeof(outcome->reason), "it does not %s what was just written",
+                 same ? "list" : "return");
+        err = -EIO;
+    }
+    if (err == 0)
+        hands->call(hands->arg, STORE_DELETE, &list, 1);
+    if (err == 0 && list.err != 0) /* a retention policy may allow it later */
+        LOG_WARN("the store refuses to delete", "reason=\"%s\" next=\"it grows until it does\"",
+                 list.reason);
+    store_call_deinit(&get);
+    store_call_deinit(&list);
+    return err;
 }
 
 int tier_check_store(const struct tier_hands *hands, const struct tier_options *options,
@@ -54,7 +100,7 @@ int tier_mark_generation(const struct tier_hands *hands, const struct tier_optio
     struct store_call call = {0};
     snprintf(call.key, sizeof(call.key), "%sgenerations/%" PRId64, options->prefix,
              options->generation);
-    return options->generation > 0 ? mark_put(hands, &call, outcome) : 0;
+    return options->generation > 0 ? mark_put_once(hands, &call, outcome) : 0;
 }
 
 int tier_count(const struct tier_hands *hands, const struct tier_options *options,

@@ -46,3 +46,7 @@ struct tier_topics {
 };
 int tier_sweep_topics(const struct tier_hands *hands, const struct tier_options *options,
                       struct tier_topics *topics, struct tier_outcome *outcome) MUST_CHECK;
+
+/* Tries all four calls, and a range, on an object of its own. A refused deletion is only logged. */
+int tier_probe(const struct tier_hands *hands, const struct tier_options *options, struct slice id,
+               struct tier_outcome *outcome) MUST_CHECK;

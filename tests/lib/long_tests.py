@@ -19,6 +19,8 @@ LONG = {
     "cluster_moving_from_kafka": (2, f"MILLRACE_SOURCE=kafka {MOVING}"),
     "cluster_moving_from_kafka_3_0": (2, f"MILLRACE_SOURCE=kafka-3.0 {MOVING}"),
     "store_garage": (1, "MILLRACE_S3=garage store/run -q"),
+    "store_seaweedfs": (1, "MILLRACE_S3=seaweedfs store/run -q test_faults.py test_restore.py"),
+    "store_rclone": (1, "MILLRACE_S3=rclone store/run -q test_faults.py test_restore.py"),
     "docker_testcontainers": (2, "docker/run --testcontainers"),
     # Other systems.
     "package_builds": (4, "python3 -B package/test_builds.py"),

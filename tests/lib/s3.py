@@ -31,19 +31,20 @@ api_bind_addr = "127.0.0.1:{port}"
 
 
 class Server:
-    """MinIO or Garage with one bucket. `programs` is what tests/lib/conda prints."""
+    """A server with one bucket. `programs` is what tests/lib/conda prints."""
 
     def __init__(self, folder, programs, kind="minio"):
         self.folder, self.kind, self.port = folder, kind, port_block()
-        self.program = f"{programs}/{kind}"
+        self.program = f"{programs}/{kind.replace('seaweedfs', 'weed')}"
         self.endpoint = f"http://127.0.0.1:{self.port}"
         self.process = None
 
     def __enter__(self):
         with contextlib.ExitStack() as undo:
             undo.push(self)
-            self._start_minio() if self.kind == "minio" else self._start_garage()
+            getattr(self, f"_start_{self.kind}")()
             until(lambda: self.ask("PUT", "")[0] in (200, 409), 60, "a bucket")
+            until(lambda: self.ask("PUT", "ready", bytes(4096))[0] == 200, 60, "an object")
             undo.pop_all()
         return self
 
@@ -62,6 +63,21 @@ class Server:
                     "--quiet", HOME=str(self.folder), MINIO_ROOT_USER=KEY_ID,
                     MINIO_ROOT_PASSWORD=SECRET, MINIO_SITE_REGION=REGION, MINIO_UPDATE="off",
                     MINIO_BROWSER="off", MINIO_CALLHOME_ENABLE="off")
+
+    def _start_rclone(self):
+        (self.folder / "data").mkdir()
+        self._start("serve", "s3", self.folder / "data", "--addr", f"127.0.0.1:{self.port}",
+                    "--auth-key", f"{KEY_ID},{SECRET}", HOME=str(self.folder))
+
+    def _start_seaweedfs(self):
+        names = [f"{part}.port{kind}" for part in ("s3", "master", "volume", "filer")
+                 for kind in ("", ".grpc")]
+        self._start("-logtostderr", "server", "-s3", f"-dir={self.folder}", "-ip=127.0.0.1",
+                    "-ip.bind=127.0.0.1", "-master.telemetry=false", "-s3.port.iceberg=0",
+                    "-master.volumeSizeLimitMB=64", "-volume.max=30", "-volume.minFreeSpace=0",
+                    *(f"-{name}={self.port + i}" for i, name in enumerate(names)),
+                    *(f"-{part}.localSocket={self.folder}/{part}.sock" for part in ("s3", "filer")),
+                    HOME=str(self.folder), AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)
 
     def _start_garage(self):
         file = self.folder / "garage.toml"

@@ -75,6 +75,12 @@ def test_what_is_wrong_without_asking_the_store_stops_the_start(start, changes, 
     assert SECRET not in str(failed.value)
 
 
+def test_the_endpoint_comes_from_the_environment(start):
+    """Without keys no node starts, so it sends nothing, whichever endpoint it takes."""
+    with pytest.raises(ScriptFailed, match="AWS_ENDPOINT_URL or the profile's endpoint_url must"):
+        start({"AWS_ENDPOINT_URL": "no URL"}, remote_storage_endpoint=None, **NO_KEYS)
+
+
 def test_a_redirect_is_not_followed_and_names_the_region(start, server):
     moved = Message(301, headers={"location": server.endpoint, "x-amz-bucket-region": "far-2"})
     with Web(lambda _: moved) as web:

@@ -59,16 +59,43 @@ static int check_clock(struct chore *c)
 static int propose_store(struct chore *c)
 {
     struct slice id = slice_from_text(c->t->own_id);
-    struct command_config_op op = {SLICE(TIER_STORES), CONFIG_APPEND, id};
+    struct command_config_op op = {
+        SLICE(TIER_STORES), slice_is_null(image_tier_store(c->img)) ? CONFIG_APPEND : CONFIG_SET,
+        id};
     struct buffer command = {0};
     /* The mark comes first, because it creates a folder store. It is harmless in any store. */
     int err = tier_mark_store(&c->t->hands, &c->options, id, &c->outcome);
+    if (err == 0)
+        err = tier_probe(&c->t->hands, &c->options, id, &c->outcome);
     if (err != 0 || (err = check_clock(c)) != 0 || (err = check_unused(c)) != 0)
         return err;
     command_encode_alter_resource(
         &command, &(struct alter_resource){RESOURCE_TIER, TIER_RESOURCE, false, &op, 1});
     (void)!tiers_submit(c->t, &command);
     return -ESTALE; /* the next image tells whose id counts */
+}
+
+static bool store_is_used(const struct image *img)
+{
+    FOR_EACH (topic, img->topics, img->topics_count)
+        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
+            if (p->tier != NULL && p->tier->start_offset < p->tier->end_offset)
+                return true;
+    return false;
+}
+
+/* It needs the operator's word, because a volume that is not mounted looks like a new store. */
+static int replace_store(struct chore *c, struct slice id)
+{
+    const char *named = config_text(c->t->parts.config, CONFIG_STORE_REPLACES);
+    if (named != NULL && slice_equals_text(id, named))
+        return propose_store(c);
+    snprintf(c->outcome.reason, sizeof(c->outcome.reason),
+             "remote.storage.url does not name the cluster's store, or that is not mounted. No "
+             "topic has records there: to "
+             "give it up, set remote.storage.replaces=" SLICE_FMT,
+             SLICE_ARG(id));
+    return -ENOENT;
 }
 
 static int count_commit(void *arg, int64_t number)
@@ -105,6 +132,8 @@ static int verify(struct chore *c)
     if (slice_is_null(id))
         return writes ? propose_store(c) : -ESTALE;
     int err = tier_check_store(&c->t->hands, &c->options, id, &c->outcome);
+    if ((err == -ENOENT || err == -ENODEV) && writes && !store_is_used(c->img))
+        return replace_store(c, id);
     if (err == 0 && writes)
         err = tier_mark_generation(&c->t->hands, &c->options, &c->outcome);
     return err == 0 && writes ? look_for_copy(c) : err;
@@ -176,6 +205,7 @@ static void chore_run(void *arg)
     else if (err == -ESTALE && !slice_is_null(image_tier_store(c->img)))
         t->verify_ms = now_ms + AGAIN_MS_MIN;
     t->verified = t->verified || err == 0;
+    snprintf(t->checked_id, sizeof(t->checked_id), SLICE_FMT, SLICE_ARG(image_tier_store(c->img)));
     if (err == -ESTALE)
         t->retry_ms = now_ms + AGAIN_MS_MIN;
     t->ownership_busy = false;
@@ -216,6 +246,10 @@ void ownership_tend(struct tiers *t, const struct image *before, const struct im
     if (named && (own == NULL || !uuid_equal(own->incarnation, t->parts.self->incarnation)))
         return;
     mutex_lock(&t->lock);
+    if (named && !slice_equals_text(image_tier_store(img), t->checked_id)) {
+        t->verified = false; /* another broker may have replaced the store */
+        t->verify_ms = 0;
+    }
     bool verifies = now_ms >= t->verify_ms;
     bool sweeps = t->verified && in_charge && now_ms >= t->topics_ms;
     bool may = now_ms >= t->retry_ms || (named && t->failures == 0);

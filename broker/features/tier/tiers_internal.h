@@ -41,8 +41,9 @@ struct tiers {
     struct tiers_calls calls[STORE_OPS];
     /* ownership.c, guarded by lock */
     bool ownership_busy;
-    bool verified;     /* the store is the cluster's, and knows this generation */
-    int64_t verify_ms; /* when that is checked again */
+    char checked_id[UUID_TEXT_SIZE]; /* of the store, in the last chore */
+    bool verified;                   /* the store is the cluster's, and knows this generation */
+    int64_t verify_ms;               /* when that is checked again */
     int64_t count;     /* the last one that this process has committed; belongs to the chore */
     int64_t topics_ms; /* when the objects of deleted topics are looked for */
     bool topics_again; /* a topic was deleted after that was set */

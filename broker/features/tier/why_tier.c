@@ -10,6 +10,8 @@ const struct log_rule TIER_LOG_EVENTS[] = {
      .details = "the store of tiered topics works again"},
     {"a copy of this cluster uses the same store", "disk", "broker",
      .details = "a copy of this cluster uses its store, so neither deletes anything there"},
+    {"the store refuses to delete", "disk", "broker",
+     .details = "it cannot delete in the store of tiered topics", .reason = "{reason}"},
     {"could not read from the store", "disk", "broker", .details = "it cannot read {key}",
      .reason = "{reason}"},
     {"records are neither in the store nor on the leader's disk", "disk", "topic", "{topic}",

@@ -83,6 +83,17 @@ bool address_set_host(struct bucket *b, const char *endpoint, const char *region
     return true;
 }
 
+bool address_move_bucket_to_host(struct bucket *b)
+{
+    char host[sizeof(b->host) + sizeof(b->name)];
+    if (b->host[0] == '[' || has_only(b->host, "0123456789.:") || !has_only(b->name, LOWER ".") ||
+        snprintf(host, sizeof(host), "%s.%s", b->name, b->host) >= (int)sizeof(b->host))
+        return false;
+    memcpy(b->host, host, strlen(host) + 1);
+    b->path[0] = '\0';
+    return true;
+}
+
 void address_of_sts(const char *endpoint, const char *region, char out[ADDRESS_SIZE])
 {
     if (endpoint != NULL)

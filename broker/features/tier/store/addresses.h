@@ -21,6 +21,8 @@ bool address_of_bucket(const char *url, struct bucket *out) MUST_CHECK;
 bool address_is_region(const char *region);
 /* Sets scheme, host and path. `endpoint` is https://HOST[:PORT] or http://…; NULL means AWS. */
 bool address_set_host(struct bucket *b, const char *endpoint, const char *region) MUST_CHECK;
+/* Makes BUCKET.HOST of an endpoint's HOST/BUCKET. Returns false if that is no host name. */
+bool address_move_bucket_to_host(struct bucket *b) MUST_CHECK;
 
 /* These take the values of AWS's variables; NULL: not set. */
 void address_of_sts(const char *endpoint, const char *region, char out[ADDRESS_SIZE]);

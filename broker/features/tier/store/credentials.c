@@ -268,7 +268,9 @@ static const char *choose(struct credentials *k, const struct config *c, const c
     if (profile_variable("AWS_WEB_IDENTITY_TOKEN_FILE") != NULL) {
         k->source = "the web identity";
         k->fetch = from_web_identity;
-        address_of_sts(profile_variable("AWS_ENDPOINT_URL_STS"), region, k->url);
+        char named[ADDRESS_SIZE];
+        address_of_sts(profile_endpoint("sts", "AWS_ENDPOINT_URL_STS", named, sizeof(named)),
+                       region, k->url);
         return profile_variable("AWS_ROLE_ARN") != NULL ? NULL : "AWS_ROLE_ARN is not set";
     }
     if (profile_variable("AWS_PROFILE") != NULL || profile_has("aws_access_key_id"))

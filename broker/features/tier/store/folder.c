@@ -273,7 +273,7 @@ static int run(struct pools *pools, enum pools_call kind, struct store_call *cal
     if (err == -ENOENT && !is_there(f)) {
         snprintf(call->reason, sizeof(call->reason),
                  "%.150s is not the cluster's store: it is empty, gone or not mounted", f->root);
-        return -EIO;
+        return -ENODEV;
     }
     if (err != 0)
         snprintf(call->reason, sizeof(call->reason), "%.150s: %s", f->root,

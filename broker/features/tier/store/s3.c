@@ -15,6 +15,7 @@
 
 #define KEY_LETTERS     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./"
 #define WRITE_BYTES     (256 << 10) /* libcurl gives 16 KiB at most; larger writes cost less */
+#define ENDPOINT_FORM   "https://HOST or http://HOST:PORT, without a path"
 #define TOKEN_SIZE      4096
 #define WHOLE_BYTES_MAX (4LL << 30) /* of an object whose size is not known, in a file */
 
@@ -63,12 +64,12 @@ static void get_restart(void *arg)
     d->call->bytes.size = d->bytes_before;
 }
 
+/* Some stores answer a range with 200. Its Content-Range tells what they send. */
 static bool is_right_range(const struct store_call *call, const struct web_answer *a)
 {
     char wanted[40];
     int size = snprintf(wanted, sizeof(wanted), "bytes %" PRId64 "-", call->position);
-    return call->size < 0 ? a->status == 200
-                          : a->status == 206 && strncmp(a->range, wanted, (size_t)size) == 0;
+    return call->size < 0 ? a->status == 200 : strncmp(a->range, wanted, (size_t)size) == 0;
 }
 
 static int download_write(struct download *d)
@@ -299,12 +300,13 @@ static void find_region(struct s3 *s, const struct config *c)
         snprintf(s->region, sizeof(s->region), "us-east-1");
 }
 
-static int read_settings(struct s3 *s, const struct config *c)
+static int read_address(struct s3 *s, const struct config *c)
 {
-    const char *url = config_text(c, CONFIG_STORE_URL), *why;
-    const char *endpoint = config_text(c, CONFIG_STORE_ENDPOINT);
-    const char *trusted = config_text(c, CONFIG_STORE_TRUSTED);
-    char reason[STORE_REASON_SIZE];
+    char named[ADDRESS_SIZE];
+    const char *url = config_text(c, CONFIG_STORE_URL);
+    const char *own = config_text(c, CONFIG_STORE_ENDPOINT);
+    const char *endpoint =
+        own != NULL ? own : profile_endpoint("s3", "AWS_ENDPOINT_URL_S3", named, sizeof(named));
     /* config_refuse() would show the password. */
     if (strchr(url, '@') != NULL || (endpoint != NULL && strchr(endpoint, '@') != NULL))
         return refuse("a URL must not have keys in it: set remote.storage.access.key.id and "
@@ -316,8 +318,41 @@ static int read_settings(struct s3 *s, const struct config *c)
     if (!address_is_region(s->region))
         return refuse("remote.storage.region or AWS_REGION is not a name such as eu-west-1");
     if (!address_set_host(&s->bucket, endpoint, s->region))
-        return config_refuse(c, CONFIG_STORE_ENDPOINT,
-                             "https://HOST or http://HOST:PORT, without a path");
+        return own != NULL ? config_refuse(c, CONFIG_STORE_ENDPOINT, ENDPOINT_FORM)
+                           : refuse("AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's "
+                                    "endpoint_url must be " ENDPOINT_FORM);
+    if (endpoint != NULL && config_number(c, CONFIG_STORE_PATH_STYLE) == 0 &&
+        !address_move_bucket_to_host(&s->bucket))
+        return config_refuse(c, CONFIG_STORE_PATH_STYLE,
+                             "true, because BUCKET.ENDPOINT is no host name");
+    return 0;
+}
+
+static int read_encryption(struct s3 *s, const struct config *c)
+{
+    const char *kind = config_text(c, CONFIG_STORE_SSE),
+               *key = config_text(c, CONFIG_STORE_SSE_KEY);
+    bool kms = kind != NULL && (strcmp(kind, "aws:kms") == 0 || strcmp(kind, "aws:kms:dsse") == 0);
+    if (kind != NULL && !kms && strcmp(kind, "AES256") != 0)
+        return config_refuse(c, CONFIG_STORE_SSE, "AES256, aws:kms or aws:kms:dsse");
+    if (key != NULL && (!kms || strlen(key) > 256 || key[strspn(key, KEY_LETTERS ":")] != '\0'))
+        return config_refuse(c, CONFIG_STORE_SSE_KEY,
+                             "a key's id, alias or ARN, with remote.storage.sse=aws:kms");
+    if (kind != NULL)
+        snprintf(s->sse, sizeof(s->sse), "x-amz-server-side-encryption:%s", kind);
+    if (key != NULL)
+        snprintf(s->sse_key, sizeof(s->sse_key), "x-amz-server-side-encryption-aws-kms-key-id:%s",
+                 key);
+    return 0;
+}
+
+static int read_settings(struct s3 *s, const struct config *c)
+{
+    const char *trusted = config_text(c, CONFIG_STORE_TRUSTED), *why;
+    char reason[STORE_REASON_SIZE];
+    int err = read_address(s, c);
+    if (err != 0 || (err = read_encryption(s, c)) != 0)
+        return err;
     if (trusted != NULL && access(trusted, R_OK) != 0)
         return config_refuse(c, CONFIG_STORE_TRUSTED, "a PEM file that can be read");
     struct web_settings settings = {.trusted = trusted,

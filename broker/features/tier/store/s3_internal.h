@@ -13,6 +13,7 @@ struct s3 {
     struct pools pools;
     struct bucket bucket;
     char region[ADDRESS_REGION_MAX + 2];
+    char sse[64], sse_key[320]; /* headers of each upload; "": none */
     int64_t timeout_ms;
     struct web *web;
     struct credentials *credentials;

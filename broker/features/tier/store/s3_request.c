@@ -92,7 +92,8 @@ static struct web_answer exchange(struct sending *x, bool fresh)
     arena_init(&a, 0);
     sigv4_time(clock_wall_ms() + x->ahead_ms, time);
     /* The signature covers an object through its MD5, which spares a second hash. */
-    if (strcmp(r->method, "PUT") != 0)
+    bool uploads = strcmp(r->method, "PUT") == 0;
+    if (!uploads)
         sigv4_hash(r->parts_count > 0 ? slice_of(r->parts->bytes, (size_t)r->parts->size)
                                       : SLICE(""),
                    payload);
@@ -112,7 +113,8 @@ static struct web_answer exchange(struct sending *x, bool fresh)
                     x->keys.token[0] != '\0'
                         ? text_of(arena_printf(&a, "x-amz-security-token:%s", x->keys.token))
                         : NULL,
-                    r->range},
+                    uploads && s->sse[0] != '\0' ? s->sse : NULL,
+                    uploads && s->sse_key[0] != '\0' ? s->sse_key : NULL, r->range},
         .give = body_read,
         .body = r,
         .body_bytes = x->body_bytes,
@@ -122,9 +124,9 @@ static struct web_answer exchange(struct sending *x, bool fresh)
         .timeout_ms = s->timeout_ms + (r->bytes + x->body_bytes) / BYTES_PER_MS_MIN,
         .fresh = fresh};
     sigv4_sign(
-        &(struct sigv4_request){r->method, path, query, web.headers, 5, payload, time, s->region},
+        &(struct sigv4_request){r->method, path, query, web.headers, 7, payload, time, s->region},
         &x->keys, &signature);
-    web.headers[6] = (const char *)signature.data;
+    web.headers[8] = (const char *)signature.data;
     struct web_answer answer = web_ask(s->web, &web);
     buffer_deinit(&signature);
     arena_deinit(&a);
@@ -180,11 +182,32 @@ static bool clock_adjusted(struct sending *x, const struct web_answer *a)
     return true;
 }
 
+#define IN_HOST                                                                                    \
+    "the store wants the bucket in the host name: set remote.storage.path.style.access=false"
+
+/* By the beginning of the code. NULL: the code alone does not tell the cause. */
+static const char *sentence_of(const char *code)
+{
+    static const char *const SENTENCES[][2] = {
+        {"NoSuchBucket", "the bucket does not exist: create it, or correct remote.storage.url"},
+        {"RequestTimeTooSkewed", "this node's clock differs too much from the store's"},
+        {"InvalidObjectState",
+         "the object is archived: restore it, and remove the lifecycle rule that archives"},
+        {"SecondLevelDomainForbidden", IN_HOST},
+        {"PathStyleDomainForbidden", IN_HOST},
+        {"RetentionPolicyNotMet", "the bucket's retention policy does not let the object go yet"},
+        {"KMS.", "the store cannot use its encryption key: check remote.storage.sse.kms.key.id"}};
+    for (size_t i = 0; i < ARRAY_COUNT(SENTENCES); i++)
+        if (strncmp(code, SENTENCES[i][0], strlen(SENTENCES[i][0])) == 0)
+            return SENTENCES[i][1];
+    return NULL;
+}
+
 /* The store's own message is never shown, because it may repeat a key. */
 static void explain(const struct sending *x, const struct web_answer *a, char *out, size_t size)
 {
     const struct s3 *s = x->s;
-    const char *source = credentials_source(s->credentials);
+    const char *source = credentials_source(s->credentials), *sentence = sentence_of(x->code);
     char region[sizeof(a->region)];
     if (!xml_text(buffer_slice(&a->body), "Region", region, sizeof(region)))
         memcpy(region, a->region, sizeof(region));
@@ -194,16 +217,17 @@ static void explain(const struct sending *x, const struct web_answer *a, char *o
     else if (a->status / 100 == 3)
         snprintf(out, size,
                  "it redirects: check remote.storage.region and remote.storage.endpoint");
-    else if (is(x, "NoSuchBucket"))
-        snprintf(out, size, "the bucket does not exist: create it, or correct remote.storage.url");
+    else if (sentence != NULL)
+        snprintf(out, size, "%s", sentence);
     else if (is(x, "InvalidAccessKeyId"))
         snprintf(out, size, "the store does not know the key id from %s", source);
     else if (is(x, "SignatureDoesNotMatch"))
         snprintf(out, size, "the secret key from %s is wrong", source);
     else if (strstr(x->code, "Token") != NULL)
         snprintf(out, size, "the session token from %s is wrong or has expired", source);
-    else if (is(x, "RequestTimeTooSkewed"))
-        snprintf(out, size, "this node's clock differs too much from the store's");
+    else if (a->status == 403 && strcmp(x->r->method, "PUT") == 0)
+        snprintf(out, size, "the key from %s is wrong or may not PUT, or a policy demands %s",
+                 source, s->sse[0] == '\0' ? "remote.storage.sse" : "another encryption");
     else if (a->status == 401 || a->status == 403)
         snprintf(out, size, "the key from %s is wrong, or may not %s here", source, x->r->method);
     else if (x->code[0] == '\0' && a->status < 429)

@@ -5,8 +5,10 @@
 
 #include <cmocka.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "broker/features/tier/store/addresses.h"
+#include "broker/features/tier/store/profile.h"
 #include "broker/features/tier/store/sigv4.h"
 #include "broker/features/tier/store/xml.h"
 #include "proto/base/vec.h"
@@ -60,6 +62,35 @@ static void credentials_are_asked_for_where_the_sdks_ask(void **state)
     assert_false(address_of_container(".example/x", NULL, url));
 }
 
+static const char *endpoint_with(const char *variable, const char *value)
+{
+    static char text[ADDRESS_SIZE];
+    setenv(variable, value, 1);
+    const char *found = profile_endpoint("s3", "AWS_ENDPOINT_URL_S3", text, sizeof(text));
+    return found != NULL ? found : "AWS";
+}
+
+static void the_endpoint_is_the_one_that_the_sdks_take(void **state)
+{
+    (void)state;
+    char path[32];
+    FILE *file = tmpfile();
+    fputs("[profile a]\nendpoint_url = of-a\n[profile b]\nservices = own\nendpoint_url = of-b\n"
+          "[services own]\ns3 =\n  endpoint_url = of-s3\nsts =\n  endpoint_url = of-sts\n",
+          file);
+    fflush(file);
+    snprintf(path, sizeof(path), "/dev/fd/%d", fileno(file));
+    clearenv();
+    setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null", 1);
+    assert_string_equal(endpoint_with("AWS_CONFIG_FILE", path), "AWS");
+    assert_string_equal(endpoint_with("AWS_PROFILE", "a"), "of-a");
+    assert_string_equal(endpoint_with("AWS_PROFILE", "b"), "of-s3");
+    assert_string_equal(endpoint_with("AWS_ENDPOINT_URL", "for-all"), "for-all");
+    assert_string_equal(endpoint_with("AWS_ENDPOINT_URL_S3", "for-s3"), "for-s3");
+    assert_string_equal(endpoint_with("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "True"), "AWS");
+    fclose(file);
+}
+
 static void a_query_is_encoded_as_it_is_signed(void **state)
 {
     (void)state;
@@ -92,6 +123,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots),
         cmocka_unit_test(credentials_are_asked_for_where_the_sdks_ask),
+        cmocka_unit_test(the_endpoint_is_the_one_that_the_sdks_take),
         cmocka_unit_test(a_query_is_encoded_as_it_is_signed),
         cmocka_unit_test(an_element_counts_only_if_it_is_whole_and_fits)};
     return cmocka_run_group_tests(tests, NULL, NULL);
