@@ -27,7 +27,7 @@ FROM ${BASE}
 COPY --from=build /libraries /tmp/libraries
 RUN apt-get update -qq \
     && DEBIAN_FRONTEND=noninteractive xargs apt-get install -y -qq --no-install-recommends \
-        netcat-openbsd libcurl4 ca-certificates libgssapi-krb5-2 \
+        netcat-openbsd curl libcurl4 ca-certificates libgssapi-krb5-2 \
         </tmp/libraries >/dev/null \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt /var/cache/debconf/*-old /var/log/apt \
         /var/log/dpkg.log /tmp/libraries \
@@ -36,7 +36,7 @@ RUN apt-get update -qq \
 COPY deploy/image /tmp/image
 RUN /tmp/image/install && rm -r /tmp/image
 COPY --from=build /millrace /usr/local/bin/millrace
-COPY deploy/docker-entrypoint deploy/docker-healthcheck /usr/local/bin/
+COPY deploy/docker-* /usr/local/bin/
 COPY --from=build /licenses /usr/share/doc/millrace/licenses
 COPY web/vendor/LICENSE /usr/share/doc/millrace/licenses/console
 USER millrace
