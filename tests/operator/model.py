@@ -1,0 +1,108 @@
+"""What the users were promised. Plain data: a backup's promise is a copy of it."""
+import dataclasses
+from dataclasses import field
+
+TIER, LOCAL = "remote.storage.enable", "local.retention.ms"
+
+
+@dataclasses.dataclass
+class Record:
+    partition: int
+    key: str
+    value: str  # no other record has it
+    write: int  # the number of the step that wrote it
+    atomic: bool  # that step was a transaction
+    offset: int | None = None  # known from the first read on
+
+
+@dataclasses.dataclass
+class Queue:
+    """The share group of one topic. Jobs are named by their values."""
+    settings: dict
+    waiting: set = field(default_factory=set)
+    may_repeat: set = field(default_factory=set)  # finished, but before a restore
+
+
+@dataclasses.dataclass
+class Topic:
+    number: int  # tells topics of one name apart
+    settings: dict
+    partitions: int = 2
+    records: list = field(default_factory=list)
+    offsets: dict = field(default_factory=dict)  # of its consumer group, by partition
+    queue: Queue | None = None
+    thinned: bool = False  # the operator has let records leave the disks
+
+    @property
+    def tiered(self):
+        return self.settings.get(TIER) == "true"
+
+    @property
+    def compacted(self):
+        return self.settings.get("cleanup.policy") == "compact"
+
+    def needed(self):
+        """The records that no compaction may remove."""
+        if not self.compacted:
+            return self.records
+        return list({(r.partition, r.key): r for r in self.records}.values())
+
+    def jobs(self):
+        return [r for r in self.needed() if r.value in self.queue.waiting]
+
+    def add(self, records):
+        self.records += records
+        if self.queue:
+            self.queue.waiting |= {r.value for r in records}
+
+    def let_jobs_repeat(self):
+        if self.queue:
+            self.queue.may_repeat = {r.value for r in self.records}
+
+
+@dataclasses.dataclass
+class Promises:
+    topics: dict = field(default_factory=dict)
+    users: set = field(default_factory=set)
+    acls: set = field(default_factory=set)  # the users who may read
+    quotas: dict = field(default_factory=dict)  # bytes a second, by user
+
+
+@dataclasses.dataclass
+class Backup:
+    number: int
+    promises: Promises
+    nodes: list  # of the cluster at that time
+    folders: dict  # by node, in the order in which they began
+    needs_store: set  # numbers of the topics whose records it does not all have
+    given_up: set = field(default_factory=set)  # those whose objects the operator deleted since
+
+
+class World:
+    def __init__(self, folder, avoided):
+        self.folder = folder
+        self.avoided = avoided  # keys of known.py
+        self.promises = Promises()
+        self.site = None  # takes the writes
+        self.copy = None  # mirrors it
+        self.lost = None  # was lost in a failover
+        self.lost_topics = {}  # the numbers of its topics that can follow again, by name
+        self.turned = False  # the copy has taken the writes before
+        self.backup = None
+        self.written = {}  # every committed record, by its topic's number and its value
+        self.counter = 0
+
+    @property
+    def topics(self):
+        return self.promises.topics
+
+    def sites(self):
+        return [site for site in (self.site, self.copy) if site]
+
+    def number(self):
+        self.counter += 1
+        return self.counter
+
+    def give_up_objects(self, topic):
+        if self.backup:
+            self.backup.given_up.add(topic.number)

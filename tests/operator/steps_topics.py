@@ -1,0 +1,107 @@
+"""Topics, their settings and their tier."""
+from model import LOCAL, TIER, Topic
+from sites import eventually
+from steps import step, topics, when
+from steps_clients import await_begun, write
+
+NAMES = ("orders", "mails")
+COMPACT = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01"}
+KINDS = {"plain": {}, "compacted": COMPACT, "tiered": {TIER: "true"},
+         "thin": {TIER: "true", LOCAL: "1"}, "tiered-compacted": {TIER: "true", **COMPACT}}
+
+
+def pairs(settings):
+    return [f"{key}={value}" for key, value in settings.items()]
+
+
+def note_settings(topic, settings):
+    topic.settings |= settings
+    topic.thinned |= topic.tiered and (topic.compacted or topic.settings.get(LOCAL) == "1")
+
+
+def change(w, name, settings):
+    w.site.ask("topic", "set", name, *pairs(settings))
+    note_settings(w.topics[name], settings)
+
+
+@step("always", lambda w: [(n, kind) for n in NAMES if n not in w.topics for kind in KINDS], 8,
+      lingers=True)
+def create(w, name, kind):
+    topic = w.topics[name] = Topic(w.number(), {})
+    w.site.do("topic", "create", name, "--if-not-exists", "-p", topic.partitions,
+              *(word for pair in pairs(KINDS[kind]) for word in ("-c", pair)))
+    note_settings(topic, KINDS[kind])
+    write(w, name)
+
+
+def remove(site, name):
+    def attempt():
+        if any(row["topic"] == name for row in site.ask("topic", "list")):
+            site.ask("topic", "delete", name, "-y")
+    eventually(attempt)
+
+
+@step("topics", topics(), 2, lingers=True)
+def delete(w, name):
+    """A copy keeps a deleted topic, until it is deleted there, too."""
+    if w.copy:
+        w.copy.partitions(name)
+    for site in w.sites():
+        remove(site, name)
+    w.give_up_objects(w.topics.pop(name))
+
+
+@step("topics", topics(lambda t: t.records and not t.compacted), 0.7, lingers=True)
+def empty(w, name):
+    w.site.do("topic", "empty", name, "-y")
+    w.topics[name].records = []
+    w.give_up_objects(w.topics[name])
+
+
+@step("topics", topics(lambda t: t.partitions < 3), 0.5)
+def grow(w, name):
+    topic = w.topics[name]
+    w.site.ask("topic", "grow", name, topic.partitions + 1)
+    topic.partitions += 1
+    if topic.queue:
+        await_begun(w, name)
+
+
+@step("topics", topics(), 0.5)
+def retain(w, name):
+    change(w, name, {"retention.ms": str(86400000 + w.number())})
+
+
+@step("topics", topics(lambda t: not t.compacted), 0.5, lingers=True)
+def compact(w, name):
+    change(w, name, COMPACT)
+    w.give_up_objects(w.topics[name])  # the manual asks for a new backup
+
+
+@step("tier", topics(lambda t: not t.tiered), 2, lingers=True)
+def tier_on(w, name):
+    change(w, name, {TIER: "true"})
+
+
+@step("tier", topics(lambda t: t.tiered), 0.7, lingers=True)
+def thin(w, name):
+    """Switches between keeping nothing and all on the disks."""
+    change(w, name, {LOCAL: "-2" if w.topics[name].settings.get(LOCAL) == "1" else "1"})
+
+
+@step("tier", topics(lambda t: t.tiered and not t.compacted), 2, lingers=True)
+def tier_off(w, name):
+    """This gives up what the operator has let leave the disks, once. It gives up nothing else."""
+    topic = w.topics[name]
+    change(w, name, {TIER: "false", "remote.log.delete.on.disable": "true"})
+    w.give_up_objects(topic)
+    if topic.thinned:
+        w.site.rest()
+        starts = [p["first_offset"] for p in w.site.partitions(name)]
+        topic.records = [r for r in topic.records if r.offset >= starts[r.partition]]
+        topic.thinned = False
+
+
+@step("always", when(lambda w: True), 0)
+def rest(w):
+    w.site.rest()
