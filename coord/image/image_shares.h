@@ -1,6 +1,6 @@
 /*
- * The share-partitions of the cluster: one row for each share group and partition. A row changes
- * only when the group begins to use the partition, and when its offsets are reset or deleted. It is
+ * The share-partitions of the cluster: one row for each share group and partition. A row gets a
+ * new epoch when the group begins to use the partition, and when its offsets are reset. It is
  * deleted with its topic or group. The state of the records is in the row's state partition.
  */
 #pragma once
@@ -17,7 +17,9 @@ struct image_share {
     /* The state epoch. It grows over the whole cluster and is never given out twice. State of
      * another epoch is void. */
     int64_t epoch;
-    int64_t start_offset; /* where the epoch begins, or SHARE_START_UNSET */
+    /* Where the queue begins if it has no stored state, or SHARE_START_UNSET. From
+     * LEVEL_QUEUE_STARTS on it follows the queue's start, some seconds behind. */
+    int64_t start_offset;
 };
 
 /* All rows, sorted by group, topic id and partition. */

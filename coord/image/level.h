@@ -129,6 +129,10 @@
 /* A transaction may add a mirror's copy. Only its records are refused. */
 #define LEVEL_COPIES_IN_TXNS 5
 
+/* The rows of queues follow their start offsets (NOTE_SHARE_STARTS). A partition that is added gets
+ * the queues of its topic at once. */
+#define LEVEL_QUEUE_STARTS 5
+
 /* A follower asks for a stream of answers (replication/partition/fetcher.h). */
 #define LEVEL_STREAMS 5
 

@@ -342,6 +342,18 @@ static void fields_put_shares(const struct codec *k, struct put_shares *c)
     }
 }
 
+static void fields_note_share_starts(const struct codec *k, struct note_share_starts *c)
+{
+    CODEC_FOR_EACH (k, start, c->starts, c->starts_count, 40) {
+        codec_slice(k, &start->group);
+        codec_uuid(k, &start->topic_id);
+        codec_i32(k, &start->partition);
+        codec_i32(k, &start->leader_epoch);
+        codec_i64(k, &start->state_epoch);
+        codec_i64(k, &start->start_offset);
+    }
+}
+
 static void fields_delete_shares(const struct codec *k, struct delete_shares *c)
 {
     codec_i32(k, &c->slot);

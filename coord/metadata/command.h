@@ -49,6 +49,7 @@
     X(PUT_GROUP_PARTS, 17, 3, put_group_parts, put_group_parts)                                    \
     X(PUT_SHARES, 18, 4, put_shares, put_shares)                                                   \
     X(DELETE_SHARES, 19, 4, delete_shares, delete_shares)                                          \
+    X(NOTE_SHARE_STARTS, 90, 5, note_share_starts, note_share_starts)                              \
     X(ALTER_RESOURCE, 20, 1, alter_resource, alter_resource)                                       \
     X(ALTER_REASSIGNMENT, 21, 1, alter_reassignment, alter_reassignment)                           \
     X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
@@ -367,6 +368,21 @@ struct put_shares {
     bool reset;
     struct command_share *shares;
     int32_t shares_count;
+};
+
+struct share_start {
+    struct slice group;
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+    int64_t state_epoch;
+    int64_t start_offset;
+};
+
+/* Sets the start offsets of share-partitions. Those with other epochs are left out. */
+struct note_share_starts {
+    struct share_start *starts;
+    int32_t starts_count;
 };
 
 /* Deletes a group's share-partitions of these topics. */

@@ -60,6 +60,26 @@ enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
     return err;
 }
 
+enum error_code apply_note_share_starts(struct apply *a, const struct note_share_starts *c)
+{
+    struct rows rows = {0};
+    FOR_EACH (s, c->starts, c->starts_count) {
+        const struct image_share *row =
+            image_find_share(a->m->img, s->group, s->topic_id, s->partition);
+        const struct image_topic *topic = image_find_topic_by_id(a->m->img, s->topic_id);
+        const struct image_partition *p = topic ? image_find_partition(topic, s->partition) : NULL;
+        if (row == NULL || row->epoch != s->state_epoch || p == NULL ||
+            p->leader_epoch != s->leader_epoch || s->start_offset < 0)
+            continue;
+        vec_push(&rows.list, *row);
+        rows.list.items[rows.list.count - 1].start_offset = s->start_offset;
+    }
+    if (rows.list.count > 0)
+        apply_put_rows(a, TABLE_share_partitions, rows.list.items, rows.list.count);
+    vec_deinit(&rows.list);
+    return ERR_NONE;
+}
+
 enum error_code apply_delete_shares(struct apply *a, const struct delete_shares *c)
 {
     enum error_code err = check_slot(a, c->slot, c->slot_epoch, c->group);

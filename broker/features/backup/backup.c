@@ -10,6 +10,7 @@
 #include "broker/features/backup/places.h"
 #include "broker/features/backup/tally.h"
 #include "broker/features/tier/store/store_open.h"
+#include "coord/image/topic_name.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/text/progress.h"
@@ -48,6 +49,7 @@ static int take_metadata(struct backup *b, int32_t node_id)
 {
     snprintf(b->unfinished, sizeof(b->unfinished), "%s/" BACKUP_METADATA ".unfinished", b->dir);
     struct noted_ends *ends = noted_ends_new(b->places.log_dirs.items, b->places.log_dirs.count);
+    noted_ends_read(ends, QUEUES_TOPIC);
     int64_t taken_ms = clock_wall_ms();
     int err = quorum_backup(b->places.quorum, b->unfinished);
     if (err == 0)

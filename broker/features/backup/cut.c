@@ -3,6 +3,7 @@
 #include "broker/features/backup/cut.h"
 
 #include "coord/image/image_mirrors.h"
+#include "coord/image/topic_name.h"
 
 #define CLOCKS_APART_MS  60000 /* the metadata may be from another machine than the log */
 #define FILE_TIME_LAG_MS 10    /* the kernel takes the times of files from a coarse clock */
@@ -113,6 +114,22 @@ static bool see_mirrored(struct cut *cut, const struct batch_header *h)
     return true;
 }
 
+bool cut_is_of_queues(const struct backup_log *log)
+{
+    return slice_equal(slice_from_text(log->topic), QUEUES_TOPIC);
+}
+
+/* end_before is exact if the metadata's node has this log, except in backups of older versions. */
+static bool is_surely_older(const struct cut *cut, const struct batch_header *h, int64_t written_ms)
+{
+    int64_t taken_ms = cut->metadata->taken_ms;
+    if (batch_next_offset(h) <= cut->end_before)
+        return true;
+    if (cut->same_node && written_ms + FILE_TIME_LAG_MS < taken_ms && h->max_timestamp < taken_ms)
+        return true;
+    return cut->end_before == 0 && h->max_timestamp < taken_ms - CLOCKS_APART_MS;
+}
+
 void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
 {
     if (cut->seen_bytes == 0)
@@ -121,6 +138,8 @@ void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
     cut->has_own = cut->has_own || (h->leader_epoch >= cut->log->own_epoch && !batch_is_control(h));
     if (!cut->decided && batch_is_transactional(h) && !see_mirrored(cut, h))
         see_transactional(cut, h, written_ms);
+    if (cut_is_of_queues(cut->log) && !is_surely_older(cut, h, written_ms))
+        cut->decided = true;
     if (!cut->decided && cut->unknown.count == 0) {
         cut->bytes = cut->seen_bytes;
         cut->end_offset = batch_next_offset(h);

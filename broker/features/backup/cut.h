@@ -5,6 +5,9 @@
  * One that is open would never end, and would block read_committed consumers. One that is committed
  * would lack its other partitions and its offsets. So the log is cut before them. What is cut off
  * was written after the metadata was taken. Logs without transactions stay whole.
+ *
+ * The state of queues is the other way round, like offsets: it must be older than every other log.
+ * Otherwise a job is finished, and its result is missing. So it keeps only what is surely older.
  */
 #pragma once
 
@@ -26,6 +29,7 @@ struct cut {
     int64_t bytes, end_offset; /* what is kept of the batches so far */
 };
 
+bool cut_is_of_queues(const struct backup_log *log);
 /* Call this for each batch of the log, in order. written_ms is the time of its file. */
 void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms);
 /* The marker of an ending transaction may be before the log's first batch. The first function says

@@ -343,14 +343,16 @@ static int restore_log(struct restoring *r, struct backup_log *log)
         err = keep_beginning(r, log, &copy, &p);
     if (err == 0 && !r->options->uncut)
         err = add_front(r, log, to, &p);
-    if (err != 0 || p.cut.bytes == p.copied.bytes || r->options->uncut)
+    bool of_queues = cut_is_of_queues(log);
+    if (err != 0 || p.cut.bytes == p.copied.bytes || (r->options->uncut && !of_queues))
         return err;
     progress_clear();
     if (cut_loses_keys(&p.cut, &p.copied))
         return keep_or_refuse(r, log);
-    printf("%s-%d ends at offset %" PRId64 ", not %" PRId64
-           ": a transaction there is newer than the metadata.\n",
-           log->topic, log->partition, p.cut.end_offset, p.copied.end_offset);
+    printf("%s-%d ends at offset %" PRId64 ", not %" PRId64 ": %s.\n", log->topic, log->partition,
+           p.cut.end_offset, p.copied.end_offset,
+           of_queues ? "jobs that may have ended after the first backup began come again"
+                     : "a transaction there is newer than the metadata");
     return place_report(log_copy_shorten(&fs_real, to, p.cut.bytes), "write", to);
 }
 

@@ -238,6 +238,7 @@ static bool follow(struct queue *q) HOLDS(q->lock)
     if (q->started) {
         update_send(q);
         charge_follow(q);
+        starts_follow(q);
     }
     if (q->phase == QUEUE_LEAVING && (queue_is_quiet(q) || clock_monotonic_ms() >= q->leave_ms)) {
         queue_end(q);
@@ -351,6 +352,16 @@ void queue_start(struct queue *q, int64_t offset)
     begin(q, &(struct share_update){.start_offset = offset}, true);
 }
 
+/* The log may have lost records together with the state. Those that replace them are new. */
+static void begin_without_state(struct queue *q) HOLDS(q->lock)
+{
+    struct replica *r = q->is_first ? NULL : queue_replica(q);
+    int64_t start = MIN(q->noted_start, r != NULL ? replica_view(r).log_end_offset : INT64_MAX);
+    replica_unref(r);
+    begin(q, &(struct share_update){.start_offset = MAX(start, (int64_t)0)},
+          start < q->noted_start);
+}
+
 static void on_loaded(void *arg, const struct share_update *state)
 {
     struct queue *q = arg;
@@ -359,8 +370,8 @@ static void on_loaded(void *arg, const struct share_update *state)
         q->phase = QUEUE_SERVING;
         if (state != NULL)
             begin(q, state, false);
-        else if (q->row.start_offset != SHARE_START_UNSET)
-            begin(q, &(struct share_update){.start_offset = q->row.start_offset}, false);
+        else if (q->noted_start != SHARE_START_UNSET)
+            begin_without_state(q);
         queue_settle(q);
     }
     mutex_unlock(&q->lock);

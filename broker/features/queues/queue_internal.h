@@ -25,6 +25,8 @@ struct queues {
     struct sessions *sessions;   /* constant */
     struct queue_states *states; /* constant */
     _Atomic bool draining;
+    _Atomic bool may_note; /* the cluster has LEVEL_QUEUE_STARTS */
+    _Atomic int note_need; /* how soon note_timer has to fire */
 
     struct mutex sync_lock;
     struct image *image; /* guarded by sync_lock; the newest that was applied */
@@ -36,7 +38,8 @@ struct queues {
     _Atomic int64_t image_index; /* the queues follow this image */
 
     /* `thread` only */
-    struct event *sync_timer;
+    struct event *sync_timer, *note_timer;
+    int64_t noted_ms;
     struct succession *succession;
 };
 
@@ -72,7 +75,9 @@ struct queue {
     int32_t leader_epoch;
     struct queue_settings settings; /* its header is owned */
     struct claim *claim;
-    bool started; /* `sp` is set */
+    int64_t noted_start; /* of the row in the newest image */
+    bool is_first;       /* no other leader has had this row */
+    bool started;        /* `sp` is set */
     struct share_partition sp;
     struct charge charge;
     struct list waits; /* struct queue_wait, in the order of their numbers */
@@ -140,6 +145,13 @@ int64_t queue_oldest_ms(struct queue *q) HOLDS(q->lock);
 bool queue_has_work(const struct queue *q) HOLDS(q->lock);
 /* Finds the start, or reads records. It takes a reference to the queue, and waits for the disk. */
 void queue_work(void *queue);
+
+/* --- starts.c --- */
+
+/* Arranges for a note, if the queue's start differs from that of its row. */
+void starts_follow(struct queue *q) HOLDS(q->lock);
+/* The callback of note_timer. */
+void starts_note(evutil_socket_t fd, short what, void *queues);
 
 /* --- queues.c --- */
 

@@ -8,6 +8,7 @@
 #include "broker/features/queues/state/queue_states.h"
 #include "broker/features/queues/succession.h"
 #include "coord/image/image_mirrors.h"
+#include "coord/image/level.h"
 #include "proto/base/clock.h"
 
 #define SYNC_MS       100 /* a queue that was fenced is loaded again after this time */
@@ -181,9 +182,12 @@ static bool row_follow(struct queues *s, const struct image *before, const struc
     if (is_new)
         q = queue_new(s, row, p->leader_epoch, s->image->index);
     mutex_lock(&q->lock);
+    q->noted_start = row->start_offset;
     queue_configure(q, settings);
-    if (is_new && has_no_predecessor(before, row, p))
+    if (is_new && has_no_predecessor(before, row, p)) {
+        q->is_first = true;
         queue_claim(q);
+    }
     bool awaits = q->phase == QUEUE_AWAITING;
     mutex_unlock(&q->lock);
     if (is_new) {
@@ -215,6 +219,7 @@ static void table_sync(struct queues *s, const struct image *before) HOLDS(s->sy
     struct queue_settings settings;
     bool awaits = false;
     int count;
+    atomic_store(&s->may_note, level_of(s->image) >= LEVEL_QUEUE_STARTS);
     all_follow(s, s->image);
     atomic_store(&s->image_index, s->image->index);
     const struct image_share *rows = image_shares(s->image, &count);
@@ -276,7 +281,8 @@ static void timers_start(void *arg)
     struct queues *s = arg;
     s->succession = succession_new(s);
     s->sync_timer = evtimer_new(s->thread->base, on_sync_timer, s);
-    CHECK(s->sync_timer != NULL);
+    s->note_timer = evtimer_new(s->thread->base, starts_note, s);
+    CHECK(s->sync_timer != NULL && s->note_timer != NULL);
 }
 
 static int queues_start(const struct services *parts, void **state)
@@ -320,7 +326,8 @@ static void timers_stop(void *arg)
     struct queues *s = arg;
     succession_stop(s->succession);
     event_free(s->sync_timer);
-    s->sync_timer = NULL;
+    event_free(s->note_timer);
+    s->sync_timer = s->note_timer = NULL;
 }
 
 static void queues_stop(void *state)

@@ -1,6 +1,7 @@
 """The stored state of queues: its topic, and what it survives."""
 import contextlib
 import select
+import shutil
 import subprocess
 
 from backups import millrace, restore
@@ -82,6 +83,17 @@ def test_partition_that_moves_away_from_its_home_keeps_its_state(shared):
         assert member.take().ranges == [(8, 8, 1)]
 
 
+def fill_home(busy, home):
+    """Works on 2000 records, again and again, so that the head of the home's log is deleted."""
+    for _ in range(80):
+        busy.reset(0)
+        with busy.member() as member:
+            member.take(2000)
+            assert member.ack((0, 1999, *[RELEASE, ACCEPT] * 1000)) == 0
+    with busy.cluster.connect(busy.cluster.leader(HOMES, home)) as conn:
+        assert api.list_offsets(conn, HOMES, EARLIEST, partition=home).offset > 0
+
+
 def test_state_survives_cuts_of_its_log_and_the_death_of_its_leader(shared):
     """A busy queue fills the home of an idle one, which has written nothing since."""
     idle = work(Queue(shared, "idle"))
@@ -90,13 +102,7 @@ def test_state_survives_cuts_of_its_log_and_the_death_of_its_leader(shared):
     set_topic(shared.bootstrap(), HOMES, "retention.ms", "1")  # it has no effect there
     busy = Queue(shared, "busy", topic=idle.topic)
     idle.produce(1992)
-    with shared.connect(shared.leader(HOMES, home)) as conn:
-        for _ in range(80):
-            busy.reset(0)
-            with busy.member() as member:
-                member.take(2000)
-                assert member.ack((0, 1999, *[RELEASE, ACCEPT] * 1000)) == 0
-        assert api.list_offsets(conn, HOMES, EARLIEST, partition=home).offset > 0
+    fill_home(busy, home)
     shared.kill(leader)
     shared.await_leader(idle.topic, other_than=leader)
     with idle.member() as member:
@@ -174,6 +180,52 @@ def test_restore_keeps_the_state(shared, tmp_path):
     restore(shared, backups)
     shared.await_isr(queue.topic, 3)
     check_work(queue)
+
+
+def noted_start(queue):
+    query = f"SELECT start_offset FROM share_partitions WHERE group_id='{queue.group}'"
+    return int(command(queue.cluster, "sql", query).stdout.split()[-1])
+
+
+def test_queue_whose_state_is_lost_begins_where_it_was(make_cluster):
+    cluster = make_cluster(1)
+    queue = Queue(cluster, "lost", replicas=1, start=None)
+    queue.produce(2)
+    with queue.member() as member:
+        until(lambda: member.fetch() and queue.start_and_lag() == (2, 0))
+        until(lambda: noted_start(queue) == 2, what="the first note")
+        queue.produce(6)
+        member.answer(member.take(3, exact=True))
+    until(lambda: noted_start(queue) == 5, 40, "a later note")
+    cluster.kill(1)
+    shutil.rmtree(cluster.data(1) / f"{HOMES}-0")
+    cluster.start(1)
+    until(lambda: elect_uncleanly(cluster, HOMES) is None or homes_of(cluster)[0].leader == 1)
+    with queue.member() as member:
+        assert member.take().offsets == [5, 6, 7]
+
+
+def test_restored_state_is_not_newer_than_the_first_backup(make_cluster, tmp_path):
+    """With four brokers, the first one lacks a state partition."""
+    cluster = make_cluster(4, auto_balance="false", auto_leader_rebalance_enable="false")
+    queue = Queue(cluster, "workers", 4, topic=cluster.create_topic("jobs", 4))
+    cluster.await_isr(HOMES, 3)
+    for p in range(4):
+        queue.produce(8, p)
+    backups = {node: tmp_path / str(node) for node in cluster.ids()}
+    millrace("backup", cluster, 1, backups[1])
+    home, place = next((n, p) for n, p in homes_of(cluster).items() if 1 not in p.replicas)
+    work_off = [BINARY, "queue", "consume", queue.group, "jobs", "-b", cluster.bootstrap(),
+                "--count", "32", "--timeout", "20000", "-f", "%p.%o "]
+    jobs = set(subprocess.check_output(work_off).split())
+    busy = Queue(cluster, "busy")
+    move(busy, place.replicas)
+    busy.produce(2000)
+    fill_home(busy, home)
+    for node in (2, 3, 4):
+        millrace("backup", cluster, node, backups[node])
+    restore(cluster, backups, *(word for b in backups.values() for word in ("--with", b)))
+    assert len(jobs) == 32 and set(subprocess.check_output(work_off).split()) == jobs
 
 
 def test_homes_follow_as_one_node_becomes_three_and_then_two(make_cluster):
