@@ -29,6 +29,8 @@ const struct topic_config group_configs[] = {
      INT32_MAX, NULL, "Shortest time between two assignments of the share group.", false},
     {"share.assignor.offload.enable", CONFIG_BOOLEAN, "true", "group.share.assignor.offload.enable",
      0, 0, NULL, "No effect in Millrace.", false},
+    {"share.assignment.wide", CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL,
+     "Whether each member of the share group gets all partitions, up to a limit.", true},
     {"share.auto.offset.reset", CONFIG_STRING, "latest", NULL, 0, 0, NULL,
      "Where a share group begins: latest, earliest, or by_duration: and a duration.", false},
     {"share.delay.header", CONFIG_STRING, "", NULL, 0, 0, NULL,

@@ -26,6 +26,7 @@ static struct group_share_event event_of(const struct kind_event *e)
             (int32_t)config_group_number(c, e->img, e->id, "share.heartbeat.interval.ms"),
         .assignment_interval_ms =
             (int32_t)config_group_number(c, e->img, e->id, "share.assignment.interval.ms"),
+        .wide = config_group_number(c, e->img, e->id, "share.assignment.wide") != 0,
         .size_max = (int32_t)config_number(c, CONFIG_SHARE_SIZE_MAX)};
 }
 

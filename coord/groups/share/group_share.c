@@ -93,6 +93,8 @@ static void follow(struct group_share *g, bool bump, const struct group_share_ev
     g->lacks = missing.count > 0;
     if (g->assignment_epoch != g->epoch && may_assign) {
         group_share_assign(g, e->img, &there);
+        if (e->wide)
+            group_share_widen(g, e->img, &there);
         g->assignment_epoch = g->epoch;
         g->assign_after_ms = there.count > 0 ? e->now_ms + e->assignment_interval_ms : 0;
         fx->changed = true;

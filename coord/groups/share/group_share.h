@@ -16,6 +16,7 @@
 
 #define SHARE_BLOB_VERSION 3
 #define SHARE_ASSIGNOR     "simple"
+#define SHARE_WIDE_MAX     2048 /* partitions of all members; each change of a member stores them */
 
 struct group_share_member {
     struct slice id;
@@ -52,6 +53,7 @@ struct group_share_event {
     int32_t heartbeat_ms;
     int32_t assignment_interval_ms;
     int32_t size_max;
+    bool wide; /* share.assignment.wide */
 };
 
 struct group_share_heartbeat {
@@ -94,3 +96,7 @@ int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms,
  * topics that `img` has. */
 void group_share_assign(struct group_share *g, const struct image *img,
                         const struct partition_set *all);
+/* Adds further partitions of their topics to the targets, so that a busy or dead member holds up no
+ * partition. Each member gets all, or its part of SHARE_WIDE_MAX. */
+void group_share_widen(struct group_share *g, const struct image *img,
+                       const struct partition_set *all);

@@ -143,3 +143,22 @@ void group_share_assign(struct group_share *g, const struct image *img,
     }
     free(outs);
 }
+
+void group_share_widen(struct group_share *g, const struct image *img,
+                       const struct partition_set *all)
+{
+    size_t at = 0; /* each member goes on where the one before has stopped */
+    FOR_EACH (m, g->members.items, g->members.count) {
+        struct partition_set wider = {0};
+        partition_set_copy(&wider, &m->target);
+        for (size_t i = 0; i < all->count && wider.count < SHARE_WIDE_MAX / g->members.count; i++) {
+            const struct set_partition *p = &all->items[at];
+            if (partition_set_find(&m->target, p->topic, p->index) == NULL &&
+                consumer_names_have(&m->topics, name_at(img, all, at)))
+                partition_set_push(&wider, p->topic, p->index, 0);
+            at = (at + 1) % all->count;
+        }
+        partition_set_sort(&wider);
+        partition_set_move(&m->target, &wider);
+    }
+}

@@ -19,6 +19,8 @@ INTENDED = [
     r"^produce step .*log_start_offset: 0, in Kafka -1",
     # If a group has only pending member ids, Apache Kafka reports either "Empty" or "Dead".
     r"^describe_groups step 1: ",
+    # Each member of a share group gets all partitions (share.assignment.wide).
+    r"^share_group_heartbeat step 12: .*3.*, in Kafka .*1",
     # The two clusters have different coordinators for the empty group id.
     r"^(delete_groups step 4|describe_groups step [67]|offset_fetch step 7): .*(16|'')",
     # Millrace's duration filter does not match an id that has no open transaction.

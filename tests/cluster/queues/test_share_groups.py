@@ -1,6 +1,9 @@
 """The coordinator of share groups: members, names, offsets and settings."""
+import subprocess
+
 import pytest
 
+from commands import BINARY
 from millrace_cluster import until
 from queue_member import OF_GROUP, Queue
 from raw import groups
@@ -62,7 +65,7 @@ def change(queue, kind, name, key, value):
 
 def test_c58_members_share_the_partitions_and_a_silent_one_is_removed(shared):
     queue = Queue(shared, "silent", 4, share_session_timeout_ms=2000,
-                  share_heartbeat_interval_ms=100)
+                  share_heartbeat_interval_ms=100, share_assignment_wide="false")
     one, other = Beating(queue, "one"), Beating(queue, "other")
     one.awaits(4)
     other.awaits(2)
@@ -73,6 +76,17 @@ def test_c58_members_share_the_partitions_and_a_silent_one_is_removed(shared):
     assert other.beat() == NO_MEMBER
     assert [m["member_id"] for m in described(queue)["members"]] == ["one"]
     assert one.beat(-1) == 0 and described(queue)["group_state"] == "Empty"
+
+
+def test_a_worker_gets_all_jobs_beside_members_that_take_none(shared):
+    queue = Queue(shared, "beside", 3)
+    for name in ("busy", "dead"):
+        assert Beating(queue, name).beat() == 0
+    for partition in range(3):
+        queue.produce(2, partition)
+    jobs = subprocess.check_output([BINARY, "queue", "consume", queue.group, queue.topic, "-c", "6",
+                                    "--timeout", "15000", "-b", shared.bootstrap()])
+    assert len(jobs.split()) == 6
 
 
 def test_members_keep_epoch_and_partitions_when_their_coordinator_dies(shared):

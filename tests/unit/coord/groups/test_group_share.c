@@ -28,7 +28,8 @@ static int world_new(void **state)
     kit_level(&w->kit, LEVEL_NOW);
     kit_brokers(&w->kit, 1);
     group_share_init(&w->g);
-    w->e = (struct group_share_event){GROUP, NULL, 1000000, SESSION_MS, BEAT_MS, 0, MEMBERS_MAX};
+    w->e = (struct group_share_event){GROUP,   NULL, 1000000,     SESSION_MS,
+                                      BEAT_MS, 0,    MEMBERS_MAX, false};
     return 0;
 }
 
@@ -269,6 +270,27 @@ static void every_partition_has_enough_members_and_few_move(void **state)
     }
 }
 
+static void wide_assignments_are_bounded_and_leave_no_partition_to_one_member(void **state)
+{
+    struct world *w = *state;
+    int holders[200] = {0};
+    w->e.wide = true;
+    assert_int_equal(kit_topic(&w->kit, "a", 200, 1), ERR_NONE);
+    assert_int_equal(kit_topic(&w->kit, "b", 1, 1), ERR_NONE);
+    assert_int_equal(beat_as(w, 0, 0, "b"), ERR_NONE);
+    for (int i = 1; i < MEMBERS_MAX; i++) {
+        assert_int_equal(beat_as(w, i, 0, "a"), ERR_NONE);
+        settle(w);
+        assert_int_equal(w->has[0].count, 1);
+        assert_int_equal(w->has[1].count, MIN(200, SHARE_WIDE_MAX / (i + 1)));
+    }
+    FOR_EACH (set, w->has + 1, MEMBERS_MAX - 1)
+        FOR_EACH (p, set->items, set->count)
+            holders[p->index]++;
+    FOR_EACH (count, holders, 200)
+        assert_in_range(*count, 8, 12);
+}
+
 static void members_get_only_their_own_topics(void **state)
 {
     struct world *w = *state;
@@ -332,6 +354,7 @@ int main(void)
         TEST(wrong_epochs_are_fenced_and_a_lost_answer_is_repeated),
         TEST(silent_members_are_removed_and_the_others_get_their_partitions),
         TEST(every_partition_has_enough_members_and_few_move),
+        TEST(wide_assignments_are_bounded_and_leave_no_partition_to_one_member),
         TEST(members_get_only_their_own_topics),
         TEST(another_coordinator_goes_on_without_a_new_epoch),
         TEST(durations_are_read_as_in_iso_8601),
