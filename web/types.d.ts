@@ -168,6 +168,8 @@ interface Depth {
   held: Measure;
   delayed: Measure;
   archiving: Measure;
+  blocked: Measure;
+  unread: Measure;
   oldest_seconds: Measure;
 }
 

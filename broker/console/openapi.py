@@ -249,8 +249,10 @@ route("POST groups/{group}/offsets", "reset", "Reset offsets, or show what that 
 
 # ---- queues
 
-DEPTH = {"lag": said(COUNT, "The sum of the next four."), "available": COUNT, "held": COUNT,
+DEPTH = {"lag": said(COUNT, "The sum of the next six."), "available": COUNT, "held": COUNT,
          "delayed": COUNT, "archiving": said(COUNT, "Records that wait for their dead letters."),
+         "blocked": said(COUNT, "Records that wait for an earlier one with their key."),
+         "unread": said(COUNT, "Records that their leader has not read yet."),
          "oldest_seconds": said(maybe(REAL), "The age of the oldest available or held record.")}
 QUEUE = {"name": TEXT, "state": word("Stable Empty Paused"), "members": INT,
          "dead_letters": said(maybe(TEXT), "Their topic."), "topics": many(TEXT), **DEPTH}

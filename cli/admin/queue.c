@@ -46,6 +46,8 @@ static void figures_json(struct buffer *b, const struct queue_row *rows, int32_t
     json_key_known(b, "held", sum.held);
     json_key_known(b, "delayed", sum.delayed);
     json_key_known(b, "archiving", sum.archiving);
+    json_key_known(b, "blocked", sum.blocked);
+    json_key_known(b, "unread", sum.unread);
     json_key_known(b, "oldest_age_ms", queue_age_ms(&sum, clock_wall_ms()));
 }
 
@@ -133,6 +135,10 @@ static void queue_print(struct cluster *c, const struct describe_queues_queue *q
         table_print(&t);
     else
         puts("It has no partitions.");
+    struct queue_row sum = queue_sums(rows, q->rows_count);
+    if (sum.blocked > 0 || sum.unread > 0)
+        printf("Blocked by their keys: %lld. Not read yet: %lld.\n", (long long)sum.blocked,
+               (long long)sum.unread);
     FOR_EACH (row, rows, q->rows_count)
         if (row->why.size > 0)
             line_print(arena_printf(&c->arena, "! " SLICE_FMT "-%d: " SLICE_FMT,

@@ -117,6 +117,8 @@ enum error_code check_offsets(struct apply *a, const struct commit_offsets *c);
 /* metadata_shares.c */
 /* Deletes the share-partitions of a group that was deleted. */
 void shares_forget_group(struct apply *a, struct slice group);
+/* Gives the topic's new partitions, from `first` on, the queues that its first partition has. */
+void shares_grow(struct apply *a, struct uuid topic_id, int32_t first);
 
 /* metadata_txns.c */
 void metadata_txns_free(struct metadata *m);

@@ -1,6 +1,8 @@
 /* Share-partitions: their beginning, reset and deletion. Below LEVEL_SHARE_GROUPS there are
  * none. */
 #include "coord/image/image_shares.h"
+#include "coord/image/level.h"
+#include "coord/image/topic_name.h"
 #include "coord/metadata/metadata_internal.h"
 
 #define SHARES_BYTES_MAX (64 << 20) /* of all rows with their groups' names; about a million */
@@ -9,25 +11,37 @@ struct rows {
     VEC(struct image_share) list;
 };
 
-static bool has_room(const struct image *img, struct slice group, size_t more)
+static size_t rows_bytes(const struct image *img)
 {
     int count;
     const struct image_share *all = image_shares(img, &count);
-    size_t bytes = more * (sizeof(*all) + group.size);
+    size_t bytes = 0;
     FOR_EACH (row, all, count)
         bytes += sizeof(*row) + row->group.size;
-    return bytes <= SHARES_BYTES_MAX;
+    return bytes;
+}
+
+static bool has_room(const struct image *img, struct slice group, size_t more)
+{
+    return rows_bytes(img) + more * (sizeof(struct image_share) + group.size) <= SHARES_BYTES_MAX;
 }
 
 /* State epochs come from the counter of producer ids. That one never repeats a number, also not
  * after a restore, which begins a new log. */
-static void rows_put(struct apply *a, struct rows *rows)
+static int64_t epoch_take(struct apply *a)
 {
-    FOR_EACH (row, rows->list.items, rows->list.count)
-        row->epoch = a->m->next_producer_id + 1;
+    int64_t epoch = a->m->next_producer_id + 1;
     a->m->next_producer_id += PRODUCER_ID_BLOCK;
     apply_changed(a,
                   (struct change){.kind = CHANGE_PRODUCER_IDS, .number = a->m->next_producer_id});
+    return epoch;
+}
+
+static void rows_put(struct apply *a, struct rows *rows)
+{
+    int64_t epoch = epoch_take(a);
+    FOR_EACH (row, rows->list.items, rows->list.count)
+        row->epoch = epoch;
     apply_put_rows(a, TABLE_share_partitions, rows->list.items, rows->list.count);
 }
 
@@ -58,6 +72,42 @@ enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
         rows_put(a, &rows);
     vec_deinit(&rows.list);
     return err;
+}
+
+static int32_t state_partition_near(const struct image *img, int32_t leader, int32_t otherwise)
+{
+    const struct image_topic *states = image_find_topic(img, QUEUES_TOPIC);
+    for (int32_t i = 0; states != NULL && i < states->partitions_count; i++)
+        if (states->partitions[i].replicas[0] == leader)
+            return i;
+    return otherwise;
+}
+
+void shares_grow(struct apply *a, struct uuid topic_id, int32_t first)
+{
+    int count;
+    const struct image *img = a->m->img;
+    const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
+    const struct image_share *all = image_shares(img, &count);
+    struct rows rows = {0};
+    size_t bytes = rows_bytes(img), more = (size_t)(topic->partitions_count - first);
+    FOR_EACH (old, all, level_of(img) >= LEVEL_QUEUE_STARTS ? count : 0) {
+        if (old->partition != 0 || !uuid_equal(old->topic_id, topic_id))
+            continue;
+        bytes += more * (sizeof(*old) + old->group.size);
+        if (bytes > SHARES_BYTES_MAX)
+            break; /* a heartbeat asks for the rest, and reports the refusal */
+        struct image_share row = {
+            .group = old->group, .topic_id = topic_id, .epoch = epoch_take(a)};
+        for (row.partition = first; row.partition < topic->partitions_count; row.partition++) {
+            row.state_partition = state_partition_near(
+                img, topic->partitions[row.partition].replicas[0], old->state_partition);
+            vec_push(&rows.list, row);
+        }
+    }
+    if (rows.list.count > 0)
+        apply_put_rows(a, TABLE_share_partitions, rows.list.items, rows.list.count);
+    vec_deinit(&rows.list);
 }
 
 enum error_code apply_note_share_starts(struct apply *a, const struct note_share_starts *c)

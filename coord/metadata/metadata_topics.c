@@ -321,6 +321,8 @@ enum error_code partitions_add(struct apply *a, const struct create_partitions *
                                      : rows + (size_t)i * (size_t)factor,
                         factor);
     placement_count(&a->m->placed, topic->partitions + first, c->count - first, 1);
-    partitions_started(a, topic->id);
+    struct uuid id = topic->id;
+    partitions_started(a, id);
+    shares_grow(a, id, first);
     return ERR_NONE;
 }

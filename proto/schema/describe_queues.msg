@@ -32,7 +32,7 @@ response
     loaded          bool    # false: the numbers below are not known now
     start_offset    int64   # this and lag are -1 before the first fetch
     end_offset      int64
-    lag             int64   # the sum of the next four
+    lag             int64   # the sum of the next four, and of the last two
     available       int64
     held            int64
     delayed         int64
@@ -49,3 +49,5 @@ response
     bad_due         int64
     late_due        int64
     why             string  # what the state or dead letters wait for; empty: nothing
+    blocked         int64   tag=0  # by an earlier record with their key
+    unread          int64   tag=1  # the leader has not read them yet

@@ -19,12 +19,14 @@ struct share_counts {
     int64_t late_due;  /* they are due only after retention.ms has deleted them */
 };
 
-/* lag = available + held + delayed + archiving. */
+/* lag = available + held + delayed + archiving + blocked + unread. */
 struct share_figures {
     int64_t start_offset;
     int64_t end_offset; /* the high watermark */
     int64_t lag;
-    int64_t available; /* also those that wait for their key, or whose due time is not read yet */
+    int64_t available; /* they wait only for a member */
+    int64_t blocked;   /* by an earlier record with their key */
+    int64_t unread;    /* their keys or due times are not known yet */
     int64_t held;
     int64_t delayed;   /* by backoff or by schedule */
     int64_t archiving; /* they wait for their dead letters */

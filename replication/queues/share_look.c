@@ -7,14 +7,16 @@
 #include "proto/text/position.h"
 #include "replication/queues/share_internal.h"
 
-#define SOON_MS     2000            /* a record that is due within this time gets its exact time */
-#define READY_LOCKS 4               /* so many times locks_max records are kept ready */
-#define TIME_MS_MAX 253402300799999 /* the end of the year 9999 */
+#define SOON_MS          2000 /* a record that is due within this time gets its exact time */
+#define READY_LOCKS      4    /* so many times locks_max records are kept ready */
+#define DELAYED_KEYS_MAX 1000000
+#define TIME_MS_MAX      253402300799999 /* the end of the year 9999 */
 
 static bool has_enough(const struct share_partition *sp)
 {
     return sp->read_and_ready >= READY_LOCKS * (int64_t)sp->rules.locks_max ||
-           sp->keys.count >= SHARE_KEYS_MAX;
+           (int64_t)sp->keys.count - sp->delayed >= SHARE_KEYS_MAX ||
+           sp->keys.count >= SHARE_KEYS_MAX + DELAYED_KEYS_MAX;
 }
 
 bool share_look_wanted(const struct share_partition *sp, struct share_look *look)

@@ -32,7 +32,9 @@ static void tally(struct share_partition *sp, const struct span *s, int64_t reco
         sp->archiving += records;
     else if (s->range.due_ms != 0)
         sp->delayed += records;
-    else if (!s->unread && !s->blocked && share_reads_records(&sp->rules))
+    else if (s->blocked)
+        sp->blocked += records;
+    else if (!s->unread && share_reads_records(&sp->rules))
         sp->read_and_ready += records;
 }
 
@@ -366,7 +368,7 @@ static void reread_all(struct share_partition *sp)
 {
     struct ranges old = sp->ranges;
     sp->ranges = (struct ranges){.seed = old.seed};
-    sp->held = sp->delayed = sp->archiving = sp->finished = sp->read_and_ready = 0;
+    sp->held = sp->delayed = sp->archiving = sp->finished = sp->blocked = sp->read_and_ready = 0;
     sp->sleep_until_ms = 0;
     sp->looks++;
     keys_deinit(&sp->keys);
@@ -546,11 +548,15 @@ struct share_figures share_figures(const struct share_partition *sp, int64_t end
     int64_t lag = end - sp->start_offset - sp->finished;
     int64_t asleep =
         sp->sleep_until_ms != 0 ? end - MIN(end, MAX(sp->sleep_offset, sp->handed_end)) : 0;
+    int64_t rest = lag - sp->held - sp->delayed - asleep - sp->archiving - sp->blocked;
+    int64_t available = share_reads_records(&sp->rules) ? MIN(sp->read_and_ready, rest) : rest;
     return (struct share_figures){
         .start_offset = sp->start_offset,
         .end_offset = end_offset,
         .lag = lag,
-        .available = lag - sp->held - sp->delayed - asleep - sp->archiving,
+        .available = available,
+        .blocked = sp->blocked,
+        .unread = rest - available,
         .held = sp->held,
         .delayed = sp->delayed + asleep,
         .archiving = sp->archiving,

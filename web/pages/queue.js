@@ -170,6 +170,8 @@ function numbers({ dead_letters: letters, partitions, ...queue }) {
       Members: count(queue.members),
       "Dead letters": letters && link("topic", { name: letters }, letters),
       "Waiting for their letters": count(queue.archiving),
+      "Waiting for their keys": count(queue.blocked),
+      "Not read yet": count(queue.unread),
     }),
     stuck &&
       html`<p class="note warning">${stuck.topic}-${stuck.partition}: ${stuck.waits_for}</p>`,

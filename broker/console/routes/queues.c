@@ -21,6 +21,8 @@ static void figures_put(struct buffer *b, const struct queue_row *rows, int32_t 
     put_count(b, "held", sum.held);
     put_count(b, "delayed", sum.delayed);
     put_count(b, "archiving", sum.archiving);
+    put_count(b, "blocked", sum.blocked);
+    put_count(b, "unread", sum.unread);
     put_real(b, "oldest_seconds", (double)queue_age_ms(&sum, clock_wall_ms()) / 1000);
 }
 

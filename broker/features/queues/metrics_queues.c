@@ -7,7 +7,7 @@
 #include "proto/base/ids.h"
 #include "proto/text/queue_sums.h"
 
-enum value { LAG, AVAILABLE, HELD, DELAYED, ARCHIVING, AGE, PAUSED, VALUES_COUNT };
+enum value { LAG, AVAILABLE, HELD, DELAYED, ARCHIVING, BLOCKED, UNREAD, AGE, PAUSED, VALUES_COUNT };
 
 static const struct metric_family VALUES[VALUES_COUNT] = {
     [LAG] = {"millrace_queue_lag", "gauge", "Records that the share group has not finished."},
@@ -16,6 +16,9 @@ static const struct metric_family VALUES[VALUES_COUNT] = {
     [DELAYED] = {"millrace_queue_delayed", "gauge", "Records that wait for their due time."},
     [ARCHIVING] = {"millrace_queue_archiving", "gauge",
                    "Records that wait for their dead letters."},
+    [BLOCKED] = {"millrace_queue_blocked", "gauge",
+                 "Records that wait for an earlier one with their key."},
+    [UNREAD] = {"millrace_queue_unread", "gauge", "Records that their leader has not read yet."},
     [AGE] = {"millrace_queue_oldest_age_seconds", "gauge",
              "Age of the oldest record that is available or held. 0 if there is none."},
     [PAUSED] = {"millrace_queue_paused", "gauge", "1 if the share group is paused."},
@@ -82,7 +85,7 @@ static struct metric_table sums_table(const struct survey_part *p)
         struct queue_row sum = queue_sums(chosen.items, (int32_t)chosen.count);
         struct topic_sums s = {first,
                                {sum.lag, sum.available, sum.held, sum.delayed, sum.archiving,
-                                queue_age_ms(&sum, clock_wall_ms()),
+                                sum.blocked, sum.unread, queue_age_ms(&sum, clock_wall_ms()),
                                 config_group_number(p->from->config, survey_image(p->survey),
                                                     first->group, "share.paused")}};
         sums[table.rows++] = s;

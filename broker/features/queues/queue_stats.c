@@ -168,6 +168,8 @@ static struct queue_row row_of(const struct queue_figures *f)
                               .held = r->held,
                               .delayed = r->delayed,
                               .archiving = r->archiving,
+                              .blocked = r->blocked,
+                              .unread = r->unread,
                               .oldest_ms = f->oldest_ms,
                               .crowded = r->crowded,
                               .accepted = r->counts.accepted,

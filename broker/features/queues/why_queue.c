@@ -38,6 +38,13 @@ static void depth_tell(struct why *w, const struct why_queue *q, const struct qu
             "It is a share group with %s to finish: %lld available, %lld held, %lld delayed.",
             why_counted(w, sum->lag, "record"), (long long)sum->available, (long long)sum->held,
             (long long)sum->delayed);
+    if (sum->blocked > 0)
+        why_more(w, " Earlier records with the same key hold up %lld.", (long long)sum->blocked);
+    if (sum->unread > 0)
+        why_more(w,
+                 " The leaders have not read %lld yet: they look only some way ahead, and not past "
+                 "an open transaction.",
+                 (long long)sum->unread);
     if (sum->archiving > 0)
         why_more(w, " The rest waits for dead letters.");
     if (age_ms > 0)
@@ -45,8 +52,6 @@ static void depth_tell(struct why *w, const struct why_queue *q, const struct qu
                  why_duration(w, age_ms));
     if (sum->available > 0 && slice_equals_text(w->group_state, "Empty"))
         why_more(w, " It has no member to take them.");
-    else if (sum->available > 0 && sum->held > 0 && q->shows_settings && q->settings->by_key)
-        why_more(w, " With share.ordering=key, a record waits for earlier ones with its key.");
 }
 
 /* Returns true if it has said something. */

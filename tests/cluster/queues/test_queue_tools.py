@@ -10,6 +10,7 @@ from metrics import scrape, value
 from millrace_cluster import SLOWER, until
 from queue_member import ACCEPT, REJECT, RELEASE, Queue
 from raw import api as raw
+from raw.records import now_ms
 
 DEPTH = ("lag", "available", "held", "delayed", "archiving")
 
@@ -121,6 +122,19 @@ def test_every_view_has_the_same_depth_on_every_broker(shared):
             hour = api.get("queues/deep/history")
             return tuple(hour[name][-1] for name in DEPTH[1:] if hour["times"])
         until(lambda: last_step() == wanted[1:], 40, "the history")
+
+
+def test_available_are_only_jobs_that_a_worker_can_take(shared):
+    queue = Queue(shared, "keyed", share_ordering="key", share_delay_header="due")
+    subprocess.run([BINARY, "produce", queue.topic, "-K:", "-H", f"due={now_ms() + 3600000}",
+                    "-b", shared.bootstrap()], check=True, text=True,
+                   input="".join(f"{n}:x\n" for n in range(80000)))
+    queue.produce(5, keys=[b"same"] * 5)
+    with queue.member() as member:
+        assert member.take().offsets == [80000]
+        shown = described(queue)
+        assert (*depth(shown), shown["blocked"], shown["unread"]) == (80005, 0, 1, 80000, 0, 4, 0)
+        assert "same key hold up 4." in run(shared, "why", "group", queue.group)
 
 
 def test_a_queue_is_paused_and_resumed_and_the_events_say_by_whom(shared):

@@ -106,8 +106,8 @@ def test_an_added_partition_begins_at_its_first_record(shared):
     assert queue.call("CreatePartitions", 3, timeout_ms=10000, topics=[
         {"name": queue.topic, "count": 2, "assignments": None}])["results"][0]["error_code"] == 0
     queue.produce(3, partition=1)
+    until(lambda: all_offsets(queue) == [(-1, -1), (0, 3)], what="a lag without members")
     Beating(queue, "one").awaits(2)
-    until(lambda: all_offsets(queue) == [(-1, -1), (0, 3)])
 
 
 def test_offsets_are_reset_and_deleted_only_without_members(shared):

@@ -49,7 +49,8 @@ static void figures_check(struct world *w)
     }
     EXPECT(w,
            got.held == of[SHARE_ACQUIRED] && got.archiving == of[SHARE_ARCHIVING] &&
-               got.available + got.delayed == of[SHARE_AVAILABLE] && got.available >= 0 &&
+               got.available + got.delayed + got.blocked + got.unread == of[SHARE_AVAILABLE] &&
+               got.blocked >= 0 && got.unread >= 0 && got.available >= 0 &&
                (got.delayed == delayed || w->sp.sleep_until_ms != 0),
            "the figures are wrong");
     w->counters[COUNT_crowded] += got.crowded;
