@@ -10,6 +10,7 @@
 #include "broker/core/config/cordons.h"
 #include "broker/core/config/node_settings.h"
 #include "broker/core/requests/catch_up.h"
+#include "broker/core/requests/config_letters.h"
 #include "broker/core/requests/config_own.h"
 #include "broker/core/requests/named.h"
 #include "broker/core/requests/submissions.h"
@@ -261,7 +262,8 @@ static enum error_code check_group(struct request *req, const struct config_chan
                                    char reason[200])
 {
     struct alter_resource change = narrow(c);
-    return config_check_group(req->parts->config, req->image, &change, reason);
+    enum error_code err = config_check_group(req->parts->config, req->image, &change, reason);
+    return err == ERR_NONE ? config_check_letters(req, c, reason) : err;
 }
 
 static enum error_code check_client_metrics(const struct config_change *c, char reason[200])

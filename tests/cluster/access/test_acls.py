@@ -34,6 +34,8 @@ ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_it
                  "test_who_may_alter_the_cluster_ends_any_token_but_extends_none",
              ("describe_transactions", "to see it"): "test_hidden_topics_of_a_transaction",
              ("share_group_describe", "of its members"): "test_hidden_topics_of_a_queue",
+             ("alter_configs", "for dead letters"): "test_dead_letters_need_rights",
+             ("incremental_alter_configs", "for dead letters"): "test_dead_letters_need_rights",
              ("share_acknowledge", ""): "test_acknowledgements_need_the_group_and_the_topic",
              ("describe_queues", "to see it"): "test_hidden_topics_of_a_queue",
              ("describe_queues", "to see settings"): "test_hidden_topics_of_a_queue",
@@ -318,6 +320,39 @@ def test_hidden_topics_of_a_group(world):
         assert (found["error_code"], len(found["members"])) == (err, members)
         assert all(m["subscribed_topic_names"] == [TOPIC] for m in found["members"])
     world.ask_as_admin("ConsumerGroupHeartbeat", group_id=group, member_epoch=-1, **member)
+
+
+@pytest.mark.parametrize("call", ["AlterConfigs", "IncrementalAlterConfigs"])
+def test_dead_letters_need_rights(world, call):
+    def settings(kind, name, **values):
+        return [{"resource_type": kind, "resource_name": name, "configs": [
+            {"name": f"errors.deadletterqueue.{key.replace('_', '.')}", "value": value}
+            for key, value in values.items()]}]
+
+    def refused(*rights, **values):
+        world.allow(("ALTER_CONFIGS", "GROUP", call), *rights)
+        answer = world.ask(call, 1, resources=settings(32, call, **values))["responses"][0]
+        assert answer["error_code"] in (0, 29), answer
+        return answer["error_message"] or ""
+
+    def create_topics(value):
+        world.ask_as_admin("IncrementalAlterConfigs",
+                           resources=settings(4, "", auto_create_topics_enable=value))
+    assert world.ask_as_admin("AlterShareGroupOffsets", group_id=call, topics=[
+        {"topic_name": TOPIC, "partitions": [{"partition_index": 0}]}])["error_code"] == 0
+    write, create = (("WRITE", "TOPIC", "dlq.x"), ("CREATE", "TOPIC", "dlq.x"))
+    copies = {"topic_name": "dlq.x", "copy_record_enable": "TRUE"}
+    assert "WRITE" in refused(topic_name="dlq.x")
+    create_topics("true")
+    assert "CREATE" in refused(write, topic_name="dlq.x")
+    assert not refused(write, create, topic_name="dlq.x")
+    create_topics("false")
+    assert "READ" in refused(write, **copies)
+    assert not refused(write, ("READ", "TOPIC", TOPIC), **copies)
+    assert not refused(**copies), "what is stored needs no right"
+    assert "READ" in refused(("WRITE", "TOPIC", "dlq.y"), **{**copies, "topic_name": "dlq.y"})
+    assert not refused(topic_name="")
+    world.ask_as_admin("DeleteGroups", groups_names=[call])
 
 
 def test_hidden_topics_of_a_queue(world):
