@@ -117,6 +117,14 @@ groups:
           summary: "The dead letters of {{ $labels.group }} cannot be written."
           description: The records are kept until retention ends. millrace why group says why.
 
+      - alert: MillraceQueueLosesRecords
+        expr: >
+          sum by (job) (increase(millrace_queue_records_total{event=~"dropped|discarded"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Records of a queue have ended without an accept or a dead letter.
+          description: millrace events --kind queue names the group and the cause.
+
       - alert: MillraceGroupStuck
         expr: >
           sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum) > 0

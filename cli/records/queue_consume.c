@@ -23,6 +23,7 @@
 #define MODE_EXACT     1 /* record_limit (KIP-1206) */
 
 enum { GAP, ACCEPT, RELEASE, REJECT, RENEW };
+enum { SHELL_CANNOT_RUN = 126, SHELL_NOT_FOUND = 127 };
 
 struct worker {
     struct cluster *cluster;
@@ -217,6 +218,9 @@ static int command_run(struct worker *w, const struct delivery *d, const struct 
         say(STATUS_DONE, SLICE_FMT "-%d, offset %lld, delivery %d: status %d, %s",
             SLICE_ARG(record->topic), record->partition, (long long)record->offset,
             record->delivery, rc, rc == EX_DATAERR ? "rejected" : "released");
+    if (rc == SHELL_CANNOT_RUN || rc == SHELL_NOT_FOUND)
+        w->status = say(STATUS_REFUSED, "the command cannot be run. The worker stops, so that it "
+                                        "does not use up the deliveries of all records");
     w->printer.printed_ms = clock_monotonic_ms();
     w->reader.stopped = --w->printer.left == 0;
     return rc == 0 ? ACCEPT : rc == EX_DATAERR ? REJECT : RELEASE;

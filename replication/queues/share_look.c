@@ -160,6 +160,7 @@ void share_looked(struct share_partition *sp, const struct share_look *look, str
     struct reading r = {.sp = sp, .wall_ms = time.wall_ms};
     if (look->number != sp->looks)
         return;
+    sp->saw_gaps |= look->saw_gaps;
     if (look->notes.count > 0) {
         r.note = look->notes.items;
         r.notes_end = r.note + look->notes.count;

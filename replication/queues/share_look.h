@@ -31,6 +31,7 @@ struct share_look {
     /* The reader lowers it. Offsets below it without a note have no record for a member. */
     int64_t end_offset;
     int64_t number;
+    bool saw_gaps;                /* the reader has seen that compaction removed records */
     VEC(struct share_note) notes; /* sorted; the caller's */
 };
 

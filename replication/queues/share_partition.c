@@ -121,6 +121,7 @@ static int64_t delay_ms(const struct share_rules *rules, int deliveries, uint64_
 
 static void give_up(struct share_partition *sp, const struct span *held, enum share_cause cause)
 {
+    sp->counts.discarded += sp->rules.dead_letters ? 0 : span_size(held);
     if (!sp->rules.dead_letters)
         share_finish(sp, held);
     else
@@ -239,6 +240,7 @@ static void answer_span(struct share_partition *sp, const struct span *held, int
         share_finish(sp, held);
         break;
     case SHARE_GAP:
+        sp->saw_gaps = true;
         share_finish(sp, held);
         break;
     case SHARE_RELEASE:

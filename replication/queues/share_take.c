@@ -96,6 +96,7 @@ bool share_take_batch(struct share_partition *sp, struct share_take *t,
     while (!t->full && (more = ranges_find(&sp->ranges, t->offset, SPAN_READY, &s)) &&
            s.range.first_offset < MIN(batch->end_offset, t->horizon)) {
         if (s.range.first_offset < records_from) {
+            sp->saw_gaps |= s.range.first_offset < batch->first_offset;
             s = span_until(s, records_from);
             if (!MUTANT(MUTANT_SHARE_HOLES_STAY))
                 share_finish(sp, &s);

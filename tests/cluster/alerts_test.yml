@@ -77,10 +77,16 @@ tests:
         values: 3x20
       - series: millrace_queue_archiving{job="millrace",group="busy"}
         values: 0 1 0 2 2 0 1 1 0 4 0 1 1 0 2 1 0 1 1 0
+      - series: millrace_queue_records_total{job="millrace",event="dropped"}
+        values: 0x10 3x10
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 17m
         exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceQueueLosesRecords", alertstate="firing", job="millrace",
+              severity="warning"}
+            value: 1
           - labels: >-
               ALERTS{alertname="MillraceQueueBehind", alertstate="firing", group="slow",
               job="millrace", severity="warning"}

@@ -227,7 +227,7 @@ static int64_t next_step_ms(const struct queue *q) HOLDS(q->lock)
         at_ms = MIN(at_ms, q->leave_ms);
     if (!list_is_empty(&q->waits))
         at_ms = MIN(at_ms, CONTAINER_OF(q->waits.next, struct queue_wait, link)->deadline_ms);
-    return at_ms;
+    return MIN(at_ms, losses_due_ms(q));
 }
 
 /* Returns false if the queue does not serve. */
@@ -239,6 +239,7 @@ static bool follow(struct queue *q) HOLDS(q->lock)
         update_send(q);
         charge_follow(q);
         starts_follow(q);
+        losses_tell(q);
     }
     if (q->phase == QUEUE_LEAVING && (queue_is_quiet(q) || clock_monotonic_ms() >= q->leave_ms)) {
         queue_end(q);
@@ -469,6 +470,7 @@ void queue_end(struct queue *q)
     if (q->phase == QUEUE_GONE)
         return;
     q->phase = QUEUE_GONE;
+    losses_tell(q);
     if (q->claim != NULL)
         claim_close(q->claim);
     q->claim = NULL;

@@ -90,6 +90,11 @@ struct queue {
     enum error_code log_error; /* the last one in the background */
     bool working;              /* queue_work() runs */
 
+    /* guarded by lock: the losses that were logged */
+    struct share_counts told;
+    bool told_gaps;
+    int64_t tell_after_ms;
+
     /* guarded by lock: the log, as it was last seen */
     int64_t high_watermark;
     int64_t readable_end;
@@ -145,6 +150,12 @@ int64_t queue_oldest_ms(struct queue *q) HOLDS(q->lock);
 bool queue_has_work(const struct queue *q) HOLDS(q->lock);
 /* Finds the start, or reads records. It takes a reference to the queue, and waits for the disk. */
 void queue_work(void *queue);
+
+/* --- losses.c --- */
+
+/* When losses_tell() has something to log. INT64_MAX: it has nothing. */
+int64_t losses_due_ms(const struct queue *q) HOLDS(q->lock);
+void losses_tell(struct queue *q) HOLDS(q->lock);
 
 /* --- starts.c --- */
 

@@ -112,6 +112,9 @@ static int notes_read(struct looking *l, struct batches *b)
             break;
         if (wanted)
             notes_add(l, &b->header);
+        look->saw_gaps |=
+            batch.first_offset > end ||
+            (wanted && b->header.records_count < batch.end_offset - batch.first_offset);
         end = batch.end_offset;
     }
     look->end_offset = MIN(look->end_offset, end);

@@ -16,6 +16,12 @@ const struct log_rule QUEUES_LOG_EVENTS[] = {
      "a record was delivered at once", .reason = "its header has no time"},
     {"a record is due only after retention may have deleted it", "queue", "group", "{group}",
      .details = "a record is due only after retention may have deleted it"},
+    {"unfinished records of a queue were deleted", "queue", "group", "{group}",
+     .details = "retention or DeleteRecords removed unfinished records: {records}"},
+    {"a queue gave up records without dead letters", "queue", "group", "{group}",
+     .details = "records were given up without dead letters: {records}"},
+    {"a queue skips offsets that compaction has removed", "queue", "group", "{group}",
+     .details = "compaction removed records before they were delivered"},
     {0},
 };
 

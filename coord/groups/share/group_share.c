@@ -31,6 +31,7 @@ void group_share_deinit(struct group_share *g)
     FOR_EACH (m, g->members.items, g->members.count)
         member_deinit(m);
     vec_deinit(&g->members);
+    consumer_names_free(&g->awaited);
 }
 
 /* --- Epochs --- */
@@ -41,30 +42,38 @@ static void epoch_begin(struct group_share *g, struct group_effects *fx)
     fx->changed = true;
 }
 
-/* A partition that was added to a topic of the group begins at 0. Its first records would be
- * skipped by share.auto.offset.reset=latest. */
-static void topic_sort_out(const struct group_share_event *e, const struct image_topic *topic,
-                           struct partition_set *there, struct partition_set *missing)
+/* A partition that is newer than the subscription begins at 0. Its first records would be skipped
+ * by share.auto.offset.reset=latest. Returns false if that setting decides. */
+static bool topic_sort_out(const struct group_share_event *e, const struct image_topic *topic,
+                           bool awaited, struct partition_set *there, struct partition_set *missing)
 {
     size_t there_before = there->count, missing_before = missing->count;
     for (int32_t i = 0; i < topic->partitions_count; i++)
         partition_set_push(image_find_share(e->img, e->group, topic->id, i) ? there : missing,
                            topic->id, i, 0);
-    for (size_t i = missing_before; there->count == there_before && i < missing->count; i++)
+    if (awaited || there->count > there_before)
+        return true;
+    for (size_t i = missing_before; i < missing->count; i++)
         missing->items[i].epoch = SHARE_START_UNSET;
+    return false;
 }
 
 /* Finds the partitions of the members' topics, with and without a share-partition. */
-static void partitions_find(const struct group_share *g, const struct group_share_event *e,
+static void partitions_find(struct group_share *g, const struct group_share_event *e,
                             struct partition_set *there, struct partition_set *missing)
 {
     struct map seen = {0};
+    VEC(struct slice) awaited = {0};
     FOR_EACH (m, g->members.items, g->members.count)
         FOR_EACH (name, m->topics.items, m->topics.count) {
             const struct image_topic *topic = image_find_topic(e->img, *name);
-            if (topic != NULL && map_put(&seen, *name, m) == NULL)
-                topic_sort_out(e, topic, there, missing);
+            if (map_put(&seen, *name, m) == NULL &&
+                (topic == NULL ||
+                 topic_sort_out(e, topic, consumer_names_have(&g->awaited, *name), there, missing)))
+                vec_push(&awaited, *name);
         }
+    consumer_names_set(&g->awaited, awaited.items, (int32_t)awaited.count);
+    vec_deinit(&awaited);
     map_deinit(&seen);
     partition_set_sort(there);
 }
@@ -132,8 +141,10 @@ static void member_remove(struct group_share *g, size_t at, struct group_effects
 {
     member_deinit(&g->members.items[at]);
     vec_remove(&g->members, at);
-    if (g->members.count == 0)
+    if (g->members.count == 0) {
         g->assign_after_ms = 0; /* the next member has nobody to wait for */
+        consumer_names_free(&g->awaited);
+    }
     epoch_begin(g, fx);
 }
 
@@ -289,7 +300,7 @@ const char *group_share_state_name(const struct group_share *g)
 
 size_t group_share_bytes(const struct group_share *g)
 {
-    size_t bytes = sizeof(*g);
+    size_t bytes = sizeof(*g) + consumer_names_bytes(&g->awaited);
     FOR_EACH (m, g->members.items, g->members.count)
         bytes += sizeof(*m) + MEMBER_BYTES + m->rack.size + m->client_id.size +
                  consumer_names_bytes(&m->topics) +

@@ -8,7 +8,7 @@ from commands import BINARY
 from console_api import Api
 from metrics import scrape, value
 from millrace_cluster import SLOWER, until
-from queue_member import ACCEPT, REJECT, RELEASE, Queue
+from queue_member import ACCEPT, GAP, REJECT, RELEASE, Queue
 from raw import api as raw
 from raw.records import now_ms
 
@@ -72,6 +72,28 @@ def test_a_command_keeps_its_record_beyond_the_lock_and_can_reject(shared):
     assert said.splitlines() == [
         "0 1", "1 1", "millrace: slow-0, offset 1, delivery 1: status 65, rejected"]
     assert depth(described(queue)) == (0, 0, 0, 0, 0)
+
+
+def test_a_worker_whose_command_is_missing_stops(shared):
+    queue = Queue(shared, "mistyped")
+    queue.produce(3)
+    assert "cannot be run" in run(shared, "queue", "consume", queue.group, queue.topic, "-c", 15,
+                                  "--exec", "./no-such-command", status=1)
+    assert depth(described(queue)) == (3, 3, 0, 0, 0)
+
+
+def test_jobs_that_end_without_an_accept_or_a_letter_leave_an_event(shared):
+    deleted = Queue(shared, "emptied")
+    deleted.produce(3)
+    for group, answer in (("refusing", REJECT), ("compacted", GAP)):
+        with Queue(shared, group, topic=deleted.topic).member() as member:
+            member.answer(member.take(), answer)
+    run(shared, "topic", "empty", deleted.topic, "--yes")
+    for event in ("emptied: retention or DeleteRecords removed unfinished records: 3",
+                  "refusing: records were given up without dead letters: 3",
+                  "compacted: compaction removed records"):
+        until(lambda: described(deleted) and event in run(shared, "events", "--kind", "queue"),
+              what=event)
 
 
 def test_mistakes_are_named(shared):

@@ -110,6 +110,16 @@ def test_an_added_partition_begins_at_its_first_record(shared):
     Beating(queue, "one").awaits(2)
 
 
+def test_a_topic_that_is_created_anew_under_a_member_begins_at_its_first_record(shared):
+    queue = Queue(shared, "purged", start=None)
+    member = Beating(queue, "one")
+    member.awaits(1)
+    queue.call("DeleteTopics", 6, timeout_ms=10000, topics=[{"name": queue.topic}])
+    shared.create_topic(queue.topic)
+    queue.produce(3)
+    until(lambda: member.beat() == 0 and all_offsets(queue) == [(0, 3)])
+
+
 def test_offsets_are_reset_and_deleted_only_without_members(shared):
     queue = Queue(shared, "reset", 3)
     for partition in range(3):

@@ -153,7 +153,7 @@ static void added_partitions_begin_at_zero_and_deleted_topics_go(void **state)
     assert_int_equal(kit_topic(&w->kit, "a", 1, 1), ERR_NONE);
     settle(w);
     assert_int_equal(w->has[0].count, 1);
-    assert_int_equal(row(w, "a", 0)->start_offset, SHARE_START_UNSET);
+    assert_int_equal(row(w, "a", 0)->start_offset, 0);
 }
 
 static void state_epochs_never_repeat(void **state)

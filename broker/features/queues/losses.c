@@ -1,0 +1,39 @@
+/* Logs the records that end without an accept and without a dead letter. The lines become events,
+ * which outlast the leader and its counters. */
+#include "broker/features/queues/queue_internal.h"
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+
+#define APART_MS 60000
+
+int64_t losses_due_ms(const struct queue *q)
+{
+    const struct share_counts *c = &q->sp.counts;
+    bool untold = c->dropped > q->told.dropped || c->discarded > q->told.discarded ||
+                  (q->sp.saw_gaps && !q->told_gaps);
+    return untold ? q->tell_after_ms : INT64_MAX;
+}
+
+void losses_tell(struct queue *q)
+{
+    const struct share_counts *c = &q->sp.counts;
+    int64_t due_ms = losses_due_ms(q);
+    if (due_ms == INT64_MAX || (q->phase != QUEUE_GONE && due_ms > clock_monotonic_ms()))
+        return;
+    struct replica *r = queue_replica(q);
+    struct slice topic = r != NULL ? r->topic : SLICE("-");
+#define WHERE "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d"
+#define HERE  SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition
+    if (c->dropped > q->told.dropped)
+        LOG_WARN("unfinished records of a queue were deleted", WHERE " records=%ld", HERE,
+                 (long)(c->dropped - q->told.dropped));
+    if (c->discarded > q->told.discarded)
+        LOG_WARN("a queue gave up records without dead letters", WHERE " records=%ld", HERE,
+                 (long)(c->discarded - q->told.discarded));
+    if (q->sp.saw_gaps && !q->told_gaps)
+        LOG_WARN("a queue skips offsets that compaction has removed", WHERE, HERE);
+    replica_unref(r);
+    q->told = *c;
+    q->told_gaps = q->sp.saw_gaps;
+    q->tell_after_ms = clock_monotonic_ms() + APART_MS;
+}
