@@ -57,6 +57,8 @@ void barrier_wait(const struct barrier *b, struct net_thread *thread, void (*don
         w->open++;
         peers_ask(b->peers, thread, img, &question);
     }
+    /* A broker that was unregistered applies no further image. */
+    bool applies = img != NULL && image_find_broker(img, b->node_id) != NULL;
     image_unref(img);
-    wiring_await(b->wiring, in.index, applied_here, w);
+    wiring_await(b->wiring, applies ? in.index : -1, applied_here, w);
 }

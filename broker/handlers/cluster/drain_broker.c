@@ -82,6 +82,15 @@ static void unregister_submit(struct request *req, int32_t node_id,
     submit(req, COMMAND(unregister_broker, &c), out);
 }
 
+/* If this broker itself is unregistered, its requests keep the image from before. */
+static bool is_registered(const struct request *req, int32_t node_id)
+{
+    struct image *newest = quorum_image(req->node->quorum);
+    bool registered = image_find_broker(newest, node_id) != NULL;
+    image_unref(newest);
+    return registered && image_find_broker(req->image, node_id) != NULL;
+}
+
 HANDLER(drain_broker)
 {
     thread_assert(&NET);
@@ -89,7 +98,7 @@ HANDLER(drain_broker)
         return;
     char reason[200] = "";
     const struct image *img = req->image;
-    bool registered = img != NULL && image_find_broker(img, in->broker_id) != NULL;
+    bool registered = img != NULL && is_registered(req, in->broker_id);
     bool wanted = img != NULL && drain_is_wanted(img, in->broker_id);
     enum error_code err = ERR_NONE;
     out->partitions_left = img != NULL ? drain_left(img, in->broker_id) : 0;

@@ -133,3 +133,10 @@ def test_only_an_empty_folder_takes_a_fully_drained_id(make_cluster):
         cluster.start_only(2)
     until(lambda: cluster.active(1) == {1, 2}, what="the new broker")
     until(lambda: carried(cluster, topic, 2) > 0, what="replicas for it")
+
+
+def test_a_broker_answers_its_own_drain(make_cluster):
+    cluster = make_cluster(4)
+    said = subprocess.check_output([BINARY, "cluster", "drain", "4", "-b", cluster.address(4)],
+                                   text=True, timeout=60)
+    assert "is unregistered" in said
