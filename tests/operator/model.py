@@ -73,8 +73,8 @@ class Backup:
     number: int
     promises: Promises
     nodes: list  # of the cluster at that time
-    folders: dict  # by node, in the order in which they began
-    needs_store: set  # numbers of the topics whose records it does not all have
+    folders: dict = field(default_factory=dict)  # by node, in the order in which they began
+    needs_store: set = field(default_factory=set)  # numbers of topics that it has only in part
     given_up: set = field(default_factory=set)  # those whose objects the operator deleted since
 
 
@@ -88,13 +88,18 @@ class World:
         self.lost = None  # was lost in a failover
         self.lost_topics = {}  # the numbers of its topics that can follow again, by name
         self.turned = False  # the copy has taken the writes before
-        self.backup = None
+        self.backup = None  # of single nodes
+        self.saved = None  # the last backup of the whole cluster
+        self.kept = {}  # deleted topics that can come back, by name
         self.written = {}  # every committed record, by its topic's number and its value
         self.counter = 0
 
     @property
     def topics(self):
         return self.promises.topics
+
+    def has_topics(self):
+        return self.topics or self.backup or self.saved or self.kept
 
     def sites(self):
         return [site for site in (self.site, self.copy) if site]

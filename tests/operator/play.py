@@ -40,7 +40,7 @@ def drawn(seed, length):
         taken = []
         for _ in range(length):
             names = [name for name, step in sorted(STEPS.items()) if step.subject in subjects and
-                     possible(world, name)] if world.topics or world.backup else ["create"]
+                     possible(world, name)] if world.has_topics() else ["create"]
             weights = [STEPS[name].weight / 4 ** taken.count(name) for name in names]
             taken.append(last := chance.choices(names, weights)[0])
             yield chance.choice(sorted(possible(world, last)))
@@ -49,8 +49,14 @@ def drawn(seed, length):
     return plan
 
 
-def given(texts):
-    return lambda world: (text for text in texts if text in possible(world, name_of(text)))
+def given(texts, may_skip=False):
+    def plan(world):
+        for text in texts:
+            if text in possible(world, name_of(text)):
+                yield text
+            elif not may_skip:
+                raise Finding("steps", f"{text} is not possible here")
+    return plan
 
 
 @dataclasses.dataclass
@@ -107,7 +113,7 @@ def shorten(run, options):
         end = len(run.steps)
         while end > 1 and time.monotonic() < deadline:
             at = max(end - size, 1)
-            shorter = play(given(run.steps[:at] + run.steps[end:]), options)
+            shorter = play(given(run.steps[:at] + run.steps[end:], may_skip=True), options)
             if shorter.finding and shorter.finding.kind == run.finding.kind:
                 run = shorter
             end = min(at, len(run.steps))

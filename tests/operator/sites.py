@@ -54,9 +54,11 @@ def millrace(*words, text=""):
 
 
 @functools.cache
-def offers(word):
-    """Whether this version's help has the word."""
-    return word in millrace("help").stdout
+def offers(command):
+    """Whether this version has the command."""
+    done = subprocess.run([BINARY, *command.split(), "--help"], text=True, capture_output=True,
+                          check=False)
+    return done.stdout.startswith(f"millrace {command} ")
 
 
 def rows(done):

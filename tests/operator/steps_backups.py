@@ -5,10 +5,10 @@ import shutil
 
 from compare import read, records, some
 from model import Backup
-from sites import Refused, eventually, expect, millrace, rows
+from sites import Refused, eventually, expect, millrace, offers, rows
 from steps import step, when
 from steps_clients import finish_jobs
-from steps_topics import remove
+from steps_topics import delete, remove
 
 
 def has_all(folders, name, topic):
@@ -44,8 +44,9 @@ def back_up(w, first, how):
                        if topic.tiered and not has_all(folders.values(), name, topic)})
 
 
-def rebuild(site, nodes, restores):
+def rebuild(w, nodes, restores):
     """Runs `restore` with these words on these nodes. After a refusal the old disks return."""
+    site = w.site
     site.end()
     disks = site.data(1).parent
     old = disks.rename(disks.with_name("old"))
@@ -58,23 +59,36 @@ def rebuild(site, nodes, restores):
         site.start(*site.nodes)
         raise
     shutil.rmtree(old)
-    site.nodes = list(nodes)
+    site.nodes, w.kept = list(nodes), {}
     for node in restores:
         site.start(node)
     site.start(*nodes)
     return "".join(done.stdout + done.stderr for done in said)
 
 
-def take_newer(w, name, topic):
+def take_newer(w, backup, name, topic):
     """A restore may bring later records, too. From now on they are promised."""
-    written = w.written[topic.number]
+    written = w.written.get(topic.number, {})
     newer = [dataclasses.replace(written[row["value"]], offset=None) for row in read(w.site, name)
-             if row["value"] in written and written[row["value"]].write > w.backup.number]
+             if row["value"] in written and written[row["value"]].write > backup.number]
     writes = {r.write for r in newer if r.atomic}
     torn = {r.value for r in written.values() if r.write in writes} - {r.value for r in newer}
     expect(topic.compacted or not torn, "records", f"transactions in {name} lack {some(torn)}")
     records(w.site, name, dataclasses.replace(topic, records=topic.records + newer))
     topic.add(newer)
+
+
+def go_back(w, backup, exact):
+    w.promises = copy.deepcopy(backup.promises)
+    for name, topic in list(w.topics.items()):
+        if topic.number in backup.needs_store & backup.given_up:
+            remove(w.site, name)
+            del w.topics[name]
+            continue
+        if topic.tiered and not exact:
+            w.site.rest()
+            eventually(lambda: take_newer(w, backup, name, topic))
+        topic.let_jobs_repeat()
 
 
 def may_restore(w):
@@ -86,17 +100,8 @@ def restore(w):
     backup = w.backup
     first, *others = backup.folders.values()
     options = ["--first", first, *(word for other in others for word in ("--with", other))]
-    rebuild(w.site, backup.nodes, {n: [folder, *options] for n, folder in backup.folders.items()})
-    w.promises = copy.deepcopy(backup.promises)
-    for name, topic in list(w.topics.items()):
-        if topic.number in backup.needs_store & backup.given_up:
-            remove(w.site, name)
-            del w.topics[name]
-            continue
-        if topic.tiered:
-            w.site.rest()
-            eventually(lambda: take_newer(w, name, topic))
-        topic.let_jobs_repeat()
+    rebuild(w, backup.nodes, {n: [folder, *options] for n, folder in backup.folders.items()})
+    go_back(w, backup, exact=False)
 
 
 @step("backups", lambda w: [(n,) for n in w.site.nodes if n <= w.site.size and may_restore(w)],
@@ -104,9 +109,50 @@ def restore(w):
 def restore_from_store(w, node):
     """Topics without a tier come back empty, and the command has to say so."""
     w.site.rest()
-    said = rebuild(w.site, w.site.nodes, {node: [f"file://{w.site.store}"]})
+    said = rebuild(w, w.site.nodes, {node: [f"file://{w.site.store}"]})
     for name, topic in w.topics.items():
         if not topic.tiered:
             expect(name in said, "silence", f"{name} comes back empty, but: {said}")
             topic.records, topic.offsets = [], dict.fromkeys(topic.offsets, 0)
         topic.let_jobs_repeat()
+
+
+# ---- backups of the whole cluster
+
+def vault(w):
+    return w.site.dir / "vault", "--store-config", w.site.file(1)
+
+
+@step("backups", when(lambda w: offers("backup create")), 3)
+def save(w):
+    w.site.ask("backup", "create", *vault(w), "--keep", 1)
+    w.saved = Backup(w.number(), copy.deepcopy(w.promises), list(w.site.nodes))
+
+
+@step("backups", lambda w: [(n, how) for n in w.saved.nodes for how in ("exact", "newest")
+                            if n <= w.site.size] if w.saved and may_restore(w) else [], 2,
+      lingers=True)
+def restore_saved(w, node, how):
+    """Unless it is refused, `newest` also brings the later records of tiered topics."""
+    w.site.rest()
+    before = {topic.number: topic for topic in w.topics.values()}
+    rebuild(w, w.saved.nodes, {node: [vault(w)[0], *["--at", "now"] * (how == "exact")]})
+    if w.backup:
+        w.backup.given_up |= w.backup.needs_store
+    go_back(w, w.saved, exact=how == "exact")
+    for name, topic in w.topics.items():
+        was = before.get(topic.number)
+        if how == "newest" and was and was.tiered and topic.tiered:
+            lost = {r.value for r in was.needed()} - {r.value for r in topic.records}
+            expect(not lost, "silence", f"{name} lacks {some(lost)} that the store had")
+
+
+@step("backups", lambda w: [(name,) for name in w.saved.promises.topics]
+      if w.saved and not (w.copy or w.lost) else [], 2, lingers=True)
+def restore_topic(w, name):
+    if name in w.topics:
+        delete(w, name)
+    w.site.ask("topic", "restore", name, *vault(w))
+    topic = w.topics[name] = copy.deepcopy(w.saved.promises.topics[name])
+    topic.number = w.number()
+    topic.let_jobs_repeat()

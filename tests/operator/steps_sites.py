@@ -14,7 +14,7 @@ def users_copy(w):
 @step("sites", when(lambda w: w.topics and not w.copy and not w.lost, 1, 3), 6)
 def mirror(w, size):
     w.copy = Site(w.folder, "west" if w.site.name == "east" else "east", size)
-    w.turned = False
+    w.turned, w.kept = False, {}
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
     w.copy.do("mirror", "create", w.site.name, "--source", w.site.bootstrap())
@@ -33,7 +33,8 @@ def prepare(w):
 
 
 def turn(w):
-    w.site, w.copy, w.backup, w.turned = w.copy, w.site, None, True
+    w.site, w.copy, w.turned = w.copy, w.site, True
+    w.backup = w.saved = None
     for name, topic in w.topics.items():
         if "tiers" in w.avoided:
             there = eventually(lambda: w.site.settings("topic", name))

@@ -1,6 +1,6 @@
 """Topics, their settings and their tier."""
 from model import LOCAL, TIER, Topic
-from sites import eventually
+from sites import eventually, offers
 from steps import step, topics, when
 from steps_clients import await_begun, write
 
@@ -49,6 +49,27 @@ def delete(w, name):
     for site in w.sites():
         remove(site, name)
     w.give_up_objects(w.topics.pop(name))
+
+
+def keep_deleted(site, time_ms):
+    site.do("config", "set", "broker", "default", f"deleted.topic.retention.ms={time_ms}")
+
+
+@step("topics", lambda w: topics()(w) if offers("topic undelete") and not (w.copy or w.lost)
+      else [], 2, lingers=True)
+def delete_by_mistake(w, name):
+    keep_deleted(w.site, 86400000)
+    remove(w.site, name)
+    keep_deleted(w.site, 0)
+    w.kept[name] = w.topics.pop(name)
+
+
+@step("topics", lambda w: [(name,) for name in w.kept], 3, lingers=True)
+def undelete(w, name):
+    w.site.ask("topic", "undelete", name, *["--replace"] * (name in w.topics))
+    if name in w.topics:
+        w.give_up_objects(w.topics[name])
+    w.topics[name] = w.kept.pop(name)
 
 
 @step("topics", topics(lambda t: t.records and not t.compacted), 0.7, lingers=True)
