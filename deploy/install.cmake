@@ -38,7 +38,8 @@ install(FILES ${CMAKE_BINARY_DIR}/completion.zsh RENAME _millrace
 install(FILES README.md docker-compose.yml DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs deploy DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING
   REGEX "\\.(md|svg|webp|properties|json|ya?ml)$"
-  REGEX "/deploy/(debian|image|__pycache__)$" EXCLUDE)
+  REGEX "/deploy/(debian|helm|image|__pycache__)$" EXCLUDE)
+install(DIRECTORY deploy/helm DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
 # Released versions installed these below deploy/, so those paths lead to them.
 set(LINKS ${CMAKE_BINARY_DIR}/doc-links)
 file(MAKE_DIRECTORY ${LINKS})

@@ -1,11 +1,13 @@
-# For clients outside of Kubernetes. They must reach each broker by a name of its own, so each pod
-# has a load balancer: millrace-0.kafka.example:9094, and so on.
+# Rendered from the Helm chart by ./render. README.md says how to use it.
+# For clients outside of Kubernetes. They must reach each broker at an address of its own.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: millrace-outside
 data:
   OUTSIDE_DOMAIN: kafka.example
+  OUTSIDE_HOST: "{pod}.{domain}"
+  OUTSIDE_PORT: "9094"
 ---
 apiVersion: v1
 kind: Service
@@ -17,7 +19,7 @@ spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: millrace-0}
   ports:
-    - {name: outside, port: 9094}
+    - {name: outside, port: 9094, targetPort: 9094}
 ---
 apiVersion: v1
 kind: Service
@@ -29,7 +31,7 @@ spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: millrace-1}
   ports:
-    - {name: outside, port: 9094}
+    - {name: outside, port: 9094, targetPort: 9094}
 ---
 apiVersion: v1
 kind: Service
@@ -41,4 +43,4 @@ spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: millrace-2}
   ports:
-    - {name: outside, port: 9094}
+    - {name: outside, port: 9094, targetPort: 9094}
