@@ -23,6 +23,7 @@ LONG = {
     "store_rclone": (1, "MILLRACE_S3=rclone store/run -q test_faults.py test_restore.py"),
     "docker_testcontainers": (2, "docker/run --testcontainers"),
     # Other systems.
+    "kubernetes_pods": (2, "kubernetes/run pods -q"),
     "package_builds": (4, "python3 -B package/test_builds.py"),
     "package_libraft": (4, "python3 -B package/test_libraft.py"),
     "package_arm64": (4, "MILLRACE_BUILD_DIR={gcc} package/arm64"),
