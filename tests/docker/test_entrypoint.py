@@ -192,6 +192,11 @@ class Arguments(Container):
     def test_other_commands_are_run(self):
         self.assertEqual(self.run_entrypoint("echo", "hi").stdout, "hi\n")
 
+    def test_a_dash_stands_for_the_file_of_the_node(self):
+        for command in ("cluster status", "tier verify", "config", "backup", "restore"):
+            self.assertEqual(self.run_entrypoint(*command.split(), "-").stdout,
+                             f"run: {command} {self.environment['MILLRACE_CONFIG']}\n")
+
     def test_settings_are_handed_on(self):
         for args in (("--set", "a=b"), ("server", "--set", "a=b")):
             first = self.run_entrypoint(*args, **CLUSTER).stdout.splitlines()[0]
