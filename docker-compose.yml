@@ -1,30 +1,24 @@
-# Three nodes of Millrace, and a fourth broker to scale to:
+# A cluster of three to nine Millrace brokers. docs/container.md has the details.
 #
-#   docker compose up -d                            clients on the host: 127.0.0.1:9092,9093,9094
-#   docker compose --profile scale up -d broker-4   … and 9095
-#   docker compose down                             (down --volumes deletes the data)
+#   docker compose up -d                      start three brokers
+#   docker compose run --rm cli topic list    the command line, logged in as admin
+#   deploy/compose add                        add a broker; `remove` drains and removes one
+#   docker compose down                       stop; with --volumes, also delete the data
 #
-# Other containers join the network `millrace` and use broker-1:19092,broker-2:19092,broker-3:19092;
-# Prometheus scrapes broker-1:9644, broker-2:9644, broker-3:9644 there.
-# Clients on other machines: MILLRACE_HOST=<this host's name> MILLRACE_BIND=0.0.0.0.
+#   clients on this machine             127.0.0.1:9092, 9093, 9094, …
+#   clients in the network `millrace`   broker-1:19092, broker-2:19092, …
+#   the console and metrics             http://127.0.0.1:9644, 9652 or 9653
+#   the password of admin     docker compose exec broker-1 cat /etc/millrace/secrets/admin.password
 #
-# Clients use TLS and log in, and ACLs are on. This prints the settings of the user admin:
+# Set a variable for one `up`, and it is remembered. If `up` fails: docker compose logs secrets
 #
-#   docker compose exec broker-1 cat /etc/millrace/secrets/admin.properties
-#
-# The console takes the same password: http://127.0.0.1:9644 (another port: MILLRACE_CONSOLE).
-#
-# With MILLRACE_SECURITY=off, everybody may do everything without TLS. A cluster that last ran
-# without logins stays so until MILLRACE_SECURITY=on. See docs/security.md.
-#
-# With MILLRACE_TIER=on, topics can keep older records in a volume that all brokers share. It stays
-# on from then on. See docs/tiers.md.
+#   MILLRACE_SECURITY=off                       no TLS, no logins: everybody may do everything
+#   MILLRACE_TIER=on                            topics can keep older records in a shared volume
+#   MILLRACE_HOST=NAME MILLRACE_BIND=0.0.0.0    for clients on other machines
 
 x-image: &image
   image: ${MILLRACE_IMAGE:-millrace}
-  build:
-    context: .
-    dockerfile: deploy/Dockerfile
+  build: {context: ., dockerfile: deploy/Dockerfile}
 
 x-broker: &broker
   <<: *image
@@ -33,15 +27,8 @@ x-broker: &broker
   networks: [millrace]
   restart: unless-stopped
   stop_grace_period: 60s
-  healthcheck: # it answers a Metadata request and knows a controller
-    test: [CMD, docker-healthcheck]
-    interval: 5s
-    timeout: 4s
-    retries: 3
-    start_period: 30s
-  logging:
-    driver: json-file
-    options: {max-size: 10m, max-file: "3"}
+  healthcheck: {test: [CMD, docker-healthcheck], interval: 5s, timeout: 4s, start_period: 30s}
+  logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-environment: &environment
   KAFKA_PROCESS_ROLES: broker,controller
@@ -54,6 +41,10 @@ x-environment: &environment
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_NUM_PARTITIONS: 6
 
+x-added: &added
+  <<: *environment
+  KAFKA_PROCESS_ROLES: broker
+
 services:
   broker-1:
     <<: *broker
@@ -61,8 +52,7 @@ services:
     environment:
       <<: *environment
       KAFKA_NODE_ID: 1
-      KAFKA_ADVERTISED_LISTENERS:
-        INSIDE://broker-1:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9092
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-1:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9092
     ports: ["${MILLRACE_BIND:-127.0.0.1}:9092:9092", "127.0.0.1:${MILLRACE_CONSOLE:-9644}:9644"]
     volumes: [data-1:/var/lib/millrace, "secrets-1:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
@@ -72,9 +62,8 @@ services:
     environment:
       <<: *environment
       KAFKA_NODE_ID: 2
-      KAFKA_ADVERTISED_LISTENERS:
-        INSIDE://broker-2:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9093
-    ports: ["${MILLRACE_BIND:-127.0.0.1}:9093:9092"]
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-2:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9093
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9093:9092", "127.0.0.1:${MILLRACE_CONSOLE_2:-9652}:9644"]
     volumes: [data-2:/var/lib/millrace, "secrets-2:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
   broker-3:
@@ -83,94 +72,114 @@ services:
     environment:
       <<: *environment
       KAFKA_NODE_ID: 3
-      KAFKA_ADVERTISED_LISTENERS:
-        INSIDE://broker-3:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9094
-    ports: ["${MILLRACE_BIND:-127.0.0.1}:9094:9092"]
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-3:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9094
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9094:9092", "127.0.0.1:${MILLRACE_CONSOLE_3:-9653}:9644"]
     volumes: [data-3:/var/lib/millrace, "secrets-3:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
-  broker-4:
-    <<: *broker
-    profiles: [scale]
-    hostname: broker-4
-    environment:
-      <<: *environment
-      KAFKA_PROCESS_ROLES: broker
-      KAFKA_NODE_ID: 4
-      KAFKA_ADVERTISED_LISTENERS:
-        INSIDE://broker-4:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9095
-    ports: ["${MILLRACE_BIND:-127.0.0.1}:9095:9092"]
-    volumes: [data-4:/var/lib/millrace, "secrets-4:/etc/millrace/secrets:ro", tier:/mnt/tier]
+  cli:
+    <<: *image
+    profiles: [cli]
+    entrypoint: [millrace]
+    environment: {XDG_CONFIG_HOME: /etc/millrace/secrets/.config, MILLRACE_PROFILE: admin}
+    networks: [millrace]
+    healthcheck: {disable: true}
+    volumes: ["secrets-1:/etc/millrace/secrets:ro"]
 
-  # Runs before the brokers, and ends. It gives each its certificate and the settings for logins.
+  # Runs deploy/docker-setup before the brokers, and ends. It stores the choices, writes each
+  # broker's certificate and settings, and restarts the brokers whose settings have changed.
   secrets:
     <<: *image
+    entrypoint: [docker-setup]
     user: root
     network_mode: none
     healthcheck: {disable: true}
-    environment:
-      SECURITY: ${MILLRACE_SECURITY:-}
-      TIER: ${MILLRACE_TIER:-}
-      HOST: ${MILLRACE_HOST:-127.0.0.1}
+    environment: [
+      MILLRACE_SECURITY, MILLRACE_TIER, MILLRACE_HOST, MILLRACE_BIND, MILLRACE_BIND_GIVEN,
+      MILLRACE_IMAGE, MILLRACE_CONSOLE, MILLRACE_CONSOLE_2, MILLRACE_CONSOLE_3,
+      "PATH=/usr/local/bin:/usr/bin:/bin:/volumes/project/deploy"] # older images lack the script
     working_dir: /volumes
     tmpfs: /var/lib/millrace # else each run leaves an empty volume behind
-    volumes:
-      - secrets:/volumes/secrets
-      - secrets-1:/volumes/secrets/node-1
-      - secrets-2:/volumes/secrets/node-2
-      - secrets-3:/volumes/secrets/node-3
-      - secrets-4:/volumes/secrets/node-4
-      - data-1:/volumes/data-1
-      - data-2:/volumes/data-2
-      - data-3:/volumes/data-3
-      - tier:/volumes/tier
-    entrypoint: [sh, -euc]
-    command:
-      - |
-        any() { [ -e "$$1" ]; }
-        if any data-?/quorum && ! any data-?/.secured; then usual=off; else usual=on; fi
-        case $${SECURITY:-$$usual} in
-        off)
-          echo "Everybody may do everything. MILLRACE_SECURITY=on changes that: docs/security.md"
-          rm -f data-?/.secured
-          map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
-          settings="listener.security.protocol.map=$$map
-            $${SECURITY:+http.console.open=true}" ;;
-        on)
-          millrace secrets secrets $$(for n in 1 2 3 4; do echo "$$n@broker-$$n,$$HOST"; done)
-          for data in data-?; do chown millrace: "$$data"; touch "$$data/.secured"; done
-          for node in secrets/node-?; do cp secrets/admin.* "$$node"; done
-          settings="listener.security.protocol.map=INSIDE:SASL_SSL,OUTSIDE:SASL_SSL,CONTROLLER:SSL
-            ssl.keystore.location=/etc/millrace/secrets/node.pem
-            ssl.truststore.location=/etc/millrace/secrets/authority.pem
-            sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
-            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-            super.users=User:admin
-            create.users=$$(cat secrets/node-1/first-users)" ;;
-        *) echo "MILLRACE_SECURITY is on or off, not $$SECURITY"; exit 1 ;;
-        esac
-        if [ "$${TIER:-off}" = on ] || any tier/incoming; then
-          chown millrace: tier
-          settings="$$settings
-            remote.log.storage.system.enable=true
-            remote.storage.url=file:///mnt/tier"
-        elif [ "$${TIER:-off}" != off ]; then
-          echo "MILLRACE_TIER is on or off, not $$TIER"; exit 1
-        fi
-        for node in secrets/node-?; do echo "$$settings" >"$$node/server.properties"; done
-        chown -R millrace: secrets/node-?
+    volumes: [
+      .:/volumes/project, # for .env
+      data-1:/volumes/data-1, data-2:/volumes/data-2, data-3:/volumes/data-3,
+      data-4:/volumes/data-4, data-5:/volumes/data-5, data-6:/volumes/data-6,
+      data-7:/volumes/data-7, data-8:/volumes/data-8, data-9:/volumes/data-9,
+      tier:/volumes/tier, secrets:/volumes/secrets, secrets-1:/volumes/secrets/node-1,
+      secrets-2:/volumes/secrets/node-2, secrets-3:/volumes/secrets/node-3,
+      secrets-4:/volumes/secrets/node-4, secrets-5:/volumes/secrets/node-5,
+      secrets-6:/volumes/secrets/node-6, secrets-7:/volumes/secrets/node-7,
+      secrets-8:/volumes/secrets/node-8, secrets-9:/volumes/secrets/node-9]
+
+  # The brokers that can be added. They differ only in their numbers.
+  broker-4:
+    <<: *broker
+    profiles: [broker-4, scale]
+    hostname: broker-4
+    environment:
+      <<: *added
+      KAFKA_NODE_ID: 4
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-4:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9095
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9095:9092"]
+    volumes: [data-4:/var/lib/millrace, "secrets-4:/etc/millrace/secrets:ro", tier:/mnt/tier]
+
+  broker-5:
+    <<: *broker
+    profiles: [broker-5]
+    hostname: broker-5
+    environment:
+      <<: *added
+      KAFKA_NODE_ID: 5
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-5:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9096
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9096:9092"]
+    volumes: [data-5:/var/lib/millrace, "secrets-5:/etc/millrace/secrets:ro", tier:/mnt/tier]
+
+  broker-6:
+    <<: *broker
+    profiles: [broker-6]
+    hostname: broker-6
+    environment:
+      <<: *added
+      KAFKA_NODE_ID: 6
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-6:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9097
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9097:9092"]
+    volumes: [data-6:/var/lib/millrace, "secrets-6:/etc/millrace/secrets:ro", tier:/mnt/tier]
+
+  broker-7:
+    <<: *broker
+    profiles: [broker-7]
+    hostname: broker-7
+    environment:
+      <<: *added
+      KAFKA_NODE_ID: 7
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-7:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9098
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9098:9092"]
+    volumes: [data-7:/var/lib/millrace, "secrets-7:/etc/millrace/secrets:ro", tier:/mnt/tier]
+
+  broker-8:
+    <<: *broker
+    profiles: [broker-8]
+    hostname: broker-8
+    environment:
+      <<: *added
+      KAFKA_NODE_ID: 8
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-8:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9099
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9099:9092"]
+    volumes: [data-8:/var/lib/millrace, "secrets-8:/etc/millrace/secrets:ro", tier:/mnt/tier]
+
+  broker-9:
+    <<: *broker
+    profiles: [broker-9]
+    hostname: broker-9
+    environment:
+      <<: *added
+      KAFKA_NODE_ID: 9
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://broker-9:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:9100
+    ports: ["${MILLRACE_BIND:-127.0.0.1}:9100:9092"]
+    volumes: [data-9:/var/lib/millrace, "secrets-9:/etc/millrace/secrets:ro", tier:/mnt/tier]
 
 networks:
-  millrace:
-    name: millrace
+  millrace: {name: millrace}
 
-volumes:
-  data-1:
-  data-2:
-  data-3:
-  data-4:
-  secrets:
-  secrets-1:
-  secrets-2:
-  secrets-3:
-  secrets-4:
-  tier:
+volumes: {
+  tier, data-1, data-2, data-3, data-4, data-5, data-6, data-7, data-8, data-9, secrets, secrets-1,
+  secrets-2, secrets-3, secrets-4, secrets-5, secrets-6, secrets-7, secrets-8, secrets-9}

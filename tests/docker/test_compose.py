@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Checks docker-compose.yml as Compose parses it, without an engine.
 
-The tests check what the three nodes share, what must differ, and that every setting exists.
+The tests check what the nodes share, what must differ, and that every setting exists. They also run
+deploy/docker-setup in a folder that stands for its volumes.
 """
+import fcntl
 import json
 import os
 import pathlib
@@ -29,10 +31,13 @@ def compose_commands():
     return found
 
 
-def services(command, *profile):
+def services(command, folder, **variables):
+    """All services, with the .env of `folder`."""
+    shutil.copy(os.path.join(ROOT, "docker-compose.yml"), folder)
     environment = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE", "COMPOSE"))}
-    text = subprocess.run([*command, *profile, "config"], cwd=ROOT, env=environment, check=True,
-                          capture_output=True, text=True).stdout
+    profiles = [f"--profile=broker-{n}" for n in range(4, 10)]
+    text = subprocess.run([*command, "-p", "test", *profiles, "config"], cwd=folder, check=True,
+                          env={**environment, **variables}, capture_output=True, text=True).stdout
     parsed = subprocess.run(["/usr/bin/python3", "-c", AS_JSON], input=text, check=True,
                             capture_output=True, text=True).stdout
     return json.loads(parsed)["services"]
@@ -57,26 +62,28 @@ class Compose(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.four = services(cls.command, "--profile", "scale")
-        cls.secrets = cls.four.pop("secrets")
-        cls.three = {name: s for name, s in cls.four.items() if "profiles" not in s}
+        found = services(cls.command, cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.secrets = found["secrets"]
+        cls.nine = {name: s for name, s in found.items() if name.startswith("broker-")}
+        cls.three = {name: s for name, s in cls.nine.items() if "profiles" not in s}
 
-    def test_three_nodes_and_a_fourth_in_the_profile_scale(self):
+    def test_three_nodes_and_six_in_profiles(self):
         self.assertEqual(sorted(self.three), ["broker-1", "broker-2", "broker-3"])
-        self.assertEqual(sorted(set(self.four) - set(self.three)), ["broker-4"])
-        self.assertEqual(self.four["broker-4"]["profiles"], ["scale"])
+        self.assertEqual(self.nine["broker-4"]["profiles"], ["broker-4", "scale"])
+        for name in (f"broker-{n}" for n in range(5, 10)):
+            self.assertEqual(self.nine[name]["profiles"], [name])
 
     def test_each_has_its_own_number_volume_port_and_a_health_check(self):
-        nodes = self.four.values()
+        nodes = self.nine.values()
         for values in ([n["environment"]["KAFKA_NODE_ID"] for n in nodes],
                          [str(n["volumes"]) for n in nodes],
                          [published_port(n)[0] for n in nodes]):
-            self.assertEqual(len(set(map(str, values))), 4)
+            self.assertEqual(len(set(map(str, values))), 9)
         for node in nodes:
             self.assertIn("docker-healthcheck", str(node["healthcheck"]["test"]))
 
     def test_what_is_advertised_leads_back_to_the_node(self):
-        for name, node in self.four.items():
+        for name, node in self.nine.items():
             settings = node["environment"]
             bound, told = (addresses(settings[key]) for key in
                            ("KAFKA_LISTENERS", "KAFKA_ADVERTISED_LISTENERS"))
@@ -87,7 +94,7 @@ class Compose(unittest.TestCase):
             self.assertNotIn("CONTROLLER", told)
 
     def test_all_name_the_same_three_voters(self):
-        voters = {n["environment"]["KAFKA_CONTROLLER_QUORUM_VOTERS"] for n in self.four.values()}
+        voters = {n["environment"]["KAFKA_CONTROLLER_QUORUM_VOTERS"] for n in self.nine.values()}
         self.assertEqual(len(voters), 1)
         named = re.findall(r"(\d+)@(broker-\d+):(\d+)", voters.pop())
         for number, host, port in named:
@@ -99,18 +106,40 @@ class Compose(unittest.TestCase):
     def test_every_setting_is_one_of_the_server(self):
         with open(os.path.join(ROOT, "broker/core/config/config.def"), encoding="utf-8") as f:
             keys = set(re.findall(r'\(\w+, "([^"]+)"', f.read()))
-        for node in self.four.values():
+        for node in self.nine.values():
             for name in node["environment"]:
                 self.assertIn(name[len("KAFKA_"):].lower().replace("_", "."), keys)
 
+    def set_up(self, volumes, same_container=False, **variables):
+        """Runs the service `secrets` in a folder, without chown. Returns the nodes' settings."""
+        if not same_container:
+            (volumes / "env-is-written").unlink(missing_ok=True)
+        script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }; . "$0"'
+        subprocess.run(["bash", "-c", script, f"{ROOT}/deploy/docker-setup"], cwd=volumes,
+                       check=True, capture_output=True, text=True,
+                       env={**variables, **{k: os.environ[k] for k in ("PATH", "MILLRACE")}})
+        (text,) = {(volumes / f"secrets/node-{n}/server.properties").read_text()
+                   for n in range(1, 10)}
+        return text
+
+    def up(self, volumes, **variables):
+        """The same with the variables that Compose gives it. Returns the broker 1 of this run."""
+        found = services(self.command, volumes / "project", **variables)
+        self.set_up(volumes, **{k: str(v) for k, v in found["secrets"]["environment"].items() if v})
+        return found["broker-1"]
+
+    def refusal(self, step, volumes, **variables):
+        def files():
+            return {path: path.read_bytes() for path in volumes.glob("*/**/*") if path.is_file()}
+
+        before = files()
+        with self.assertRaises(subprocess.CalledProcessError) as caught:
+            step(volumes, **variables)
+        self.assertEqual(files(), before)
+        return caught.exception.stderr
+
     def is_closed(self, volumes, security="", tier=""):
-        """Runs the service `secrets` in a folder, without chown. Returns whether security is on."""
-        script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }\n' + self.secrets["command"][0]
-        subprocess.run([*self.secrets["entrypoint"], script.replace("$$", "$")], cwd=volumes,
-                       check=True, stdout=subprocess.DEVNULL,
-                       env={**os.environ, **self.secrets["environment"], "SECURITY": security,
-                            "TIER": tier})
-        (text,) = {(volumes / f"secrets/node-{n}/server.properties").read_text() for n in "1234"}
+        text = self.set_up(volumes, MILLRACE_SECURITY=security, MILLRACE_TIER=tier)
         return "PLAINTEXT" not in text and "authorizer.class.name" in text
 
     def new_volumes(self):
@@ -124,6 +153,7 @@ class Compose(unittest.TestCase):
         self.assertTrue(self.is_closed(volumes))
         (volumes / "data-2/quorum").mkdir()
         shutil.rmtree(volumes / "secrets")
+        shutil.copytree(self.new_volumes() / "secrets", volumes / "secrets")
         self.assertTrue(self.is_closed(volumes))
         self.assertFalse(self.is_closed(volumes, "off"))
 
@@ -142,11 +172,67 @@ class Compose(unittest.TestCase):
             self.is_closed(volumes, "off", tier)
             return "file:///mnt/tier" in (volumes / "secrets/node-4/server.properties").read_text()
 
-        self.assertEqual([has_tier(how) for how in ("", "on", "off")], [False, True, False])
+        self.assertEqual([has_tier(how) for how in ("", "on", "", "off")],
+                         [False, True, True, False])
         (volumes / "tier/incoming").mkdir()
         self.assertTrue(has_tier(""))
-        for node in self.four.values():
+        for node in self.nine.values():
             self.assertIn("/mnt/tier", str(node["volumes"]))
+        self.assertIn("stays on", self.refusal(self.set_up, volumes, MILLRACE_TIER="off"))
+
+    def test_the_console_is_open_from_when_that_was_asked_for(self):
+        volumes = self.new_volumes()
+        (volumes / "data-2/quorum").mkdir()
+        self.assertEqual(["console.open=true" in self.set_up(volumes, MILLRACE_SECURITY=how)
+                          for how in ("", "off", "")], [False, True, True])
+
+    def test_only_a_new_cluster_keeps_deleted_topics_for_a_day(self):
+        new, old = self.new_volumes(), self.new_volumes()
+        self.set_up(new, MILLRACE_SECURITY="off")
+        for volumes in (new, old):
+            (volumes / "data-1/quorum").mkdir()
+        self.assertIn("deleted.topic.retention.ms=86400000", self.set_up(new))
+        self.assertNotIn("deleted.topic", self.set_up(old))
+
+    def test_a_certificate_keeps_its_hosts(self):
+        volumes = self.new_volumes()
+        for host in ("kafka.example", "[::1]", "127.0.0.2", ""):
+            self.set_up(volumes, MILLRACE_HOST=host)
+        text = subprocess.check_output(["openssl", "x509", "-noout", "-ext", "subjectAltName",
+                                        "-in", volumes / "secrets/node-4/node.pem"], text=True)
+        self.assertEqual(set(re.findall(r"(?:DNS|Address):([^,\s]+)", text)), {
+            "broker-4", "localhost", "127.0.0.1", "127.0.0.2", "kafka.example", "0:0:0:0:0:0:0:1"})
+
+    def test_addresses_are_remembered_but_never_publish_a_new_open_cluster(self):
+        volumes, later = self.new_volumes(), self.new_volumes()
+        first = self.up(volumes, MILLRACE_HOST="kafka.example", MILLRACE_BIND="0.0.0.0",
+                        MILLRACE_CONSOLE="9000", MILLRACE_IMAGE="other:1", MILLRACE_SECURITY="off")
+        self.assertEqual(self.up(volumes), first)
+        shutil.copytree(volumes / "project", later / "project", dirs_exist_ok=True)
+        self.assertIn("MILLRACE_BIND=127.0.0.1",
+                      self.refusal(self.up, later, MILLRACE_SECURITY="off"))
+        self.up(later, MILLRACE_SECURITY="off", MILLRACE_BIND="0.0.0.0")
+
+    def test_only_changed_values_are_written_to_env(self):
+        volumes = self.new_volumes()
+        env = volumes / "project/.env"
+        self.set_up(volumes, MILLRACE_SECURITY="off")
+        self.assertFalse(env.exists())
+        own = '# mine\nA="b c"\nMILLRACE_HOST="a" # why\nMILLRACE_IMAGE=m:${TAG}\n'
+        env.write_text(own + "export MILLRACE_SECURITY=off")
+        self.set_up(volumes, MILLRACE_SECURITY="on", MILLRACE_HOST="a", MILLRACE_IMAGE="m:1")
+        self.assertEqual(env.read_text(), own + "export MILLRACE_SECURITY=on\n")
+        env.write_text("MILLRACE_HOST=edited")
+        self.set_up(volumes, same_container=True, MILLRACE_HOST="a")
+        self.assertEqual(env.read_text(), "MILLRACE_HOST=edited")
+
+    def test_a_change_that_cannot_reach_a_running_broker_is_refused(self):
+        volumes = self.new_volumes()
+        (volumes / "data-4/quorum").mkdir()
+        fcntl.flock(self.enterContext(open(volumes / "data-4/quorum/lock", "wb")), fcntl.LOCK_EX)
+        self.assertFalse(self.is_closed(volumes))
+        self.assertIn("stop && MILLRACE_SECURITY=on docker compose up -d",
+                      self.refusal(self.set_up, volumes, MILLRACE_SECURITY="on"))
 
 
 def main():

@@ -1,0 +1,144 @@
+"""The cluster of docker-compose.yml on a private engine, and its clients."""
+import contextlib
+import json
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+from engine import ROOT, Failure, provided, run, say, until
+
+
+class Cluster:
+    def __init__(self, engine, program):
+        """`program` is Compose 1.29, or a later one, which becomes `docker compose`."""
+        self.engine = engine
+        self.login = []  # options of kcat
+        self.host = "127.0.0.1"
+        self.dir = pathlib.Path(tempfile.mkdtemp(dir=engine.dir))
+        self.environment = {**engine.environment, "DOCKER_CONFIG": str(self.dir)}
+        version = run(program, "version", "--short").strip()
+        self.command = "docker-compose" if version.startswith("1.") else "docker compose"
+        if self.command == "docker compose":
+            (self.dir / "cli-plugins").mkdir()
+            (self.dir / "cli-plugins/docker-compose").symlink_to(program)
+        self.check_out(ROOT)
+        say(f"with Compose {version}")
+
+    def check_out(self, source):
+        """The cluster runs in a copy of the files, because it writes .env beside them."""
+        shutil.copy(f"{source}/docker-compose.yml", self.dir)
+        shutil.copytree(f"{source}/deploy", self.dir / "deploy", dirs_exist_ok=True)
+
+    def shell(self, lines):
+        """Runs commands as a user types them."""
+        return run(*self.engine.enter(), "bash", "-eo", "pipefail", "-O", "expand_aliases", "-c",
+                   lines.replace("docker compose", self.command), cwd=self.dir,
+                   env=self.environment, stdin=subprocess.DEVNULL, timeout_s=600)
+
+    def become_admin(self):
+        authority, password = (
+            self.shell(f"docker compose exec -T broker-1 cat /etc/millrace/secrets/{name}").strip()
+            for name in ("authority.pem", "admin.password"))
+        self.login = ["-Xsecurity.protocol=SASL_SSL", f"-Xssl.ca.pem={authority}",
+                      "-Xsasl.mechanism=SCRAM-SHA-512", "-Xsasl.username=admin",
+                      f"-Xsasl.password={password}"]
+
+    def cli(self, words):
+        return self.shell(f"docker compose run --rm -T cli {words}")
+
+    def starts(self):
+        """When each of the first three brokers was started."""
+        return self.engine.docker("inspect", "-f", "{{.State.StartedAt}}",
+                                  *map(self.container, (1, 2, 3))).split()
+
+    def container(self, number):
+        found = self.engine.docker("ps", "-a", "-q", "--filter",
+                                   f"label=com.docker.compose.service=broker-{number}")
+        return found.strip()
+
+    def await_healthy(self, *numbers):
+        def healthy():
+            states = [self.engine.docker("inspect", "-f", "{{.State.Health.Status}}",
+                                         self.container(n)).strip() for n in numbers]
+            return all(state == "healthy" for state in states)
+        try:
+            until(f"brokers {numbers} healthy", 90, healthy)
+        except Failure as failure:
+            raise Failure(f"{failure}\n{self.logs(numbers)}") from None
+        say(f"healthy: {' '.join(map(str, numbers))}")
+
+    def logs(self, numbers=(1, 2, 3)):
+        return "\n".join(
+            f"--- broker {n}\n" + subprocess.run(
+                ["docker", "logs", "--tail", "30", self.container(n)], env=self.engine.environment,
+                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
+            for n in numbers)
+
+    def host_kcat(self, *words, **options):
+        return run(*self.engine.enter(), "kcat", "-b", "127.0.0.1:9092,127.0.0.1:9094", *words,
+                   *self.login, timeout_s=60, **options)
+
+    def container_kcat(self, *words, **options):
+        return self.engine.docker("run", "--rm", "-i", "--network", "millrace", "--entrypoint",
+                                  "kcat", "millrace-quick", "-b", "broker-1:19092,broker-3:19092",
+                                  *words, *self.login, timeout_s=60, **options)
+
+    def metadata(self, kcat, *words):
+        return json.loads(kcat("-L", "-J", *words))
+
+
+def consume(kcat, topic):
+    return kcat("-t", topic, "-C", "-o", "beginning", "-e", "-q").split()
+
+
+def expect(what, found, wanted):
+    if found != wanted:
+        raise Failure(f"{what}: {str(found)[:500]}, expected {str(wanted)[:500]}")
+    say(what)
+
+
+def numbered(prefix, count=300):
+    return [f"{prefix}{i}" for i in range(count)]
+
+
+class Load:
+    """A producer on the host that numbers its records. At the end, each must be there once."""
+
+    def __init__(self, cluster, topic):
+        self.cluster, self.topic = cluster, topic
+        self.process = subprocess.Popen(
+            [*cluster.engine.enter(), provided("lib/venv"), f"{ROOT}/tests/docker/numbering.py",
+             topic, *(option[2:] for option in cluster.login)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def answer(self):
+        line = self.process.stdout.readline()
+        if not line:
+            raise Failure("the producer gave up")
+        return int(line)
+
+    def gap_ms(self):
+        print(file=self.process.stdin, flush=True)
+        return self.answer()
+
+    @contextlib.contextmanager
+    def step(self, name):
+        self.gap_ms()
+        yield
+        say(f"{name}: the longest gap was {self.gap_ms()} ms")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        try:
+            if failure is None:
+                self.process.stdin.close()
+                count = self.answer()
+                expect(f"each of {count} records is there once",
+                       sorted(map(int, consume(self.cluster.host_kcat, self.topic))),
+                       list(range(count)))
+        finally:
+            self.process.kill()
+            self.process.wait()

@@ -1,0 +1,202 @@
+"""A private Docker engine, and the images that the tests run on it."""
+import os
+import re
+import shutil
+import signal
+import subprocess
+import time
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+BASE = os.environ.get("BASE", "")
+SUITE = "trixie"
+IMAGE_BYTES_MAX = 120 * 1000 * 1000
+LEFT_OUT = ("doc", "man", "info", "locale", "lintian", "linda")
+SKIPPED = 77
+MIRROR_BROKEN = re.compile(r"Failed to fetch[^\n]*|Unable to fetch[^\n]*|Couldn't download[^\n]*|"
+                           r"Failed getting release file[^\n]*|Temporary failure resolving[^\n]*")
+TOOLS = ("dockerd", "docker", "debootstrap", "iptables", "ip", "nsenter", "kcat")
+
+
+class Skip(Exception):
+    """This machine cannot run the test; the message says why."""
+
+
+class Failure(Exception):
+    """The test has failed."""
+
+
+def say(text):
+    print(f"[{time.monotonic() - STARTED:5.0f} s] {text}", flush=True)
+
+
+STARTED = time.monotonic()
+
+
+def run(*command, timeout_s=1800, **options):
+    """Standard output of a command that has to succeed."""
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, timeout=timeout_s, **options)
+    except subprocess.TimeoutExpired as late:
+        printed = ((late.stdout or b"") + (late.stderr or b"")).decode(errors="replace")
+        raise Failure(f"{late}\n{printed[-3000:]}") from None
+    if done.returncode != 0:
+        raise Failure(f"{' '.join(command)}\n{done.stdout[-3000:]}{done.stderr[-3000:]}")
+    return done.stdout
+
+
+def download(step):
+    """Runs step(), which needs the Debian mirror. Skips the test after three broken downloads."""
+    for left in (2, 1, 0):
+        try:
+            return step()
+        except Failure as failure:
+            broken = MIRROR_BROKEN.search(str(failure))
+            if broken is None:
+                raise
+            if left == 0:
+                raise Skip(f"the Debian mirror breaks off: {broken.group()}") from None
+            say(f"the mirror broke off, once more: {broken.group()}")
+
+
+def until(what, timeout_s, attempt):
+    """The first true result of attempt()."""
+    deadline = time.monotonic() + timeout_s
+    while True:
+        result = attempt()
+        if result:
+            return result
+        if time.monotonic() > deadline:
+            raise Failure(f"not within {timeout_s} s: {what}")
+        time.sleep(0.2)
+
+
+class Engine:
+    """A dockerd with all its state in one folder, outside or inside the network namespace."""
+
+    def __init__(self, folder):
+        self.dir = folder
+        self.namespace = f"millrace-docker-{os.getpid()}"
+        self.process = None
+        self.environment = {**os.environ, "DOCKER_HOST": f"unix://{folder}/socket",
+                            "DOCKER_BUILDKIT": "0", "COMPOSE_PROJECT_NAME": "millrace-test"}
+        for name in [n for n in self.environment if n.startswith("MILLRACE")]:
+            del self.environment[name]
+
+    def start(self, inside):
+        command = ["dockerd", "--data-root", f"{self.dir}/data", "--exec-root", f"{self.dir}/exec",
+                   "--host", f"unix://{self.dir}/socket", "--pidfile", f"{self.dir}/pid"]
+        if not os.path.isdir("/run/systemd/system"):
+            # Otherwise all containers together get the CPU share of one process of another test.
+            command.append("--cgroup-parent=/")
+        command = self.enter() + command if inside else \
+            command + ["--bridge=none", "--iptables=false"]
+        command = ["unshare", "--mount", *command] # its mounts disappear when it exits
+        with open(f"{self.dir}/dockerd.log", "ab") as log:
+            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+        deadline = time.monotonic() + 60
+        while subprocess.run(["docker", "info"], env=self.environment,
+                             capture_output=True).returncode != 0:
+            if self.process.poll() is not None or time.monotonic() > deadline:
+                with open(f"{self.dir}/dockerd.log", encoding="utf-8") as log:
+                    raise Skip(f"no Docker engine runs here: {log.read().strip()[-300:]}")
+            time.sleep(0.2)
+
+    def stop(self):
+        if self.process is not None:
+            self.process.send_signal(signal.SIGTERM)
+            try:
+                self.process.wait(90)
+            except subprocess.TimeoutExpired:
+                self.process.kill()
+                self.process.wait()
+            self.process = None
+
+    def enter(self):
+        return ["nsenter", f"--net=/run/netns/{self.namespace}"]
+
+    def docker(self, *words, **options):
+        return run("docker", *words, env=self.environment, **options)
+
+    def remove(self):
+        self.stop()
+        subprocess.run(["ip", "netns", "del", self.namespace], capture_output=True)
+
+
+def check_machine():
+    if os.geteuid() != 0:
+        raise Skip("a Docker engine needs root")
+    download(lambda: run(os.path.join(ROOT, "deploy", "install"), "--docker"))
+    missing = [tool for tool in TOOLS if shutil.which(tool) is None]
+    if missing:
+        raise Skip(f"not installed: {' '.join(missing)}")
+    probe = subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True, text=True)
+    if probe.returncode != 0:
+        raise Skip(f"no new namespaces on this machine (CAP_SYS_ADMIN): {probe.stderr.strip()}")
+
+
+def mirror():
+    """The Debian mirror that this machine uses."""
+    targets = run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME) $(COMPONENT)",
+                  "Created-By: Packages")
+    for line in targets.splitlines():
+        uri, _codename, component = line.split()
+        if component == "main" and uri.rstrip("/").endswith("/debian"):
+            return uri
+    raise Skip("this machine's apt sources have no Debian mirror for debootstrap")
+
+
+def slim(root):
+    """Removes what Debian's -slim images leave out, and makes dpkg exclude it from now on."""
+    with open(f"{root}/etc/dpkg/dpkg.cfg.d/slim", "w", encoding="ascii") as f:
+        f.writelines(f"path-exclude /usr/share/{name}/*\n" for name in LEFT_OUT)
+        f.write("force-unsafe-io\n")  # as in those images: dpkg does not sync each file
+    for name in LEFT_OUT:
+        shutil.rmtree(f"{root}/usr/share/{name}", ignore_errors=True)
+    for name in ("var/cache/apt", "var/lib/apt/lists"):
+        shutil.rmtree(f"{root}/{name}", ignore_errors=True)
+
+
+def build(engine, options):
+    base = BASE or "millrace-test-base"
+    if not BASE:
+        root = f"{engine.dir}/base"
+
+        def bootstrap():
+            shutil.rmtree(root, ignore_errors=True)
+            run("debootstrap", "--variant=minbase", SUITE, root, mirror())
+
+        download(bootstrap)
+        slim(root)
+        say("base image made by debootstrap")
+        with subprocess.Popen(["tar", "-C", root, "-c", "."], stdout=subprocess.PIPE) as tar:
+            engine.docker("import", "-", base, stdin=tar.stdout)
+        shutil.rmtree(root)
+    download(lambda: engine.docker("build", "--network", "host", "--build-arg", f"BASE={base}",
+                                   *options, "-t", "millrace", "-f", "deploy/Dockerfile", ".",
+                                   cwd=ROOT))
+    size = int(engine.docker("image", "inspect", "-f", "{{.Size}}", "millrace"))
+    say(f"image built, {size / 1e6:.0f} MB")
+    if size > IMAGE_BYTES_MAX:
+        raise Failure(f"the image has {size} bytes, at most {IMAGE_BYTES_MAX}")
+    if engine.docker("run", "--rm", "--network", "none", "millrace", "id", "-u").strip() == "0":
+        raise Failure("the image runs as root")
+
+
+def quick_image(engine, name, binary, deploy=f"{ROOT}/deploy"):
+    """Makes an image around a program that is already built."""
+    with open(f"{deploy}/Dockerfile", encoding="utf-8") as f:
+        lines = re.findall(r"^(?:USER|WORKDIR|VOLUME|ENTRYPOINT|CMD) .*", f.read(), re.M)
+    with subprocess.Popen([f"{ROOT}/tests/docker/quick-image", binary, deploy],
+                          stdout=subprocess.PIPE) as tar:
+        engine.docker("import", *(f"--change={line}" for line in lines), "-", name,
+                      stdin=tar.stdout)
+    if tar.returncode != 0:
+        raise Failure(f"no image of {binary}")
+
+
+def provided(script, *words):
+    """The path that a script of tests/ prints after it has installed something."""
+    done = subprocess.run([f"{ROOT}/tests/{script}", *words], capture_output=True, text=True)
+    if done.returncode != 0:
+        raise (Skip if done.returncode == SKIPPED else Failure)(done.stderr.strip())
+    return done.stdout.strip()

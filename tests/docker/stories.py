@@ -1,0 +1,216 @@
+"""What users do with docker-compose.yml. Each story begins without volumes."""
+import pathlib
+import re
+import sys
+
+from composed import Load, consume, expect, numbered
+from engine import ROOT, run, say, until
+
+HOST = "127.0.0.2"  # reachable only if MILLRACE_BIND counts, and in no certificate by default
+OUTSIDE = f"MILLRACE_HOST={HOST} MILLRACE_BIND=0.0.0.0"
+CONSOLES = {1: 9644, 2: 9652, 3: 9653}
+GET = "import http.client as h, sys; c = h.HTTPConnection(sys.argv[1]); " \
+      "c.request('GET', '/api/v1/topics'); print(c.getresponse().status)"
+
+# ---- steps --------------------------------------------------------------------------------------
+
+
+def start(cluster, variables=""):
+    cluster.shell(f"{OUTSIDE} {variables} docker compose up -d")
+    cluster.host = HOST
+    cluster.await_healthy(1, 2, 3)
+    if "SECURITY=off" not in variables:
+        cluster.become_admin()
+
+
+def holders(cluster, topic):
+    (found,) = cluster.metadata(cluster.host_kcat, "-t", topic)["topics"]
+    return {replica["id"] for p in found["partitions"] for replica in p["isrs"]}
+
+
+def expect_brokers(cluster, count):
+    expect(f"clients are told {count} brokers at the host's address",
+           sorted(b["name"] for b in cluster.metadata(cluster.host_kcat)["brokers"]),
+           [f"{cluster.host}:{9092 + n}" for n in range(count)])
+
+
+def expect_consoles(cluster, dead=None):
+    expect("the consoles answer", {
+        int(run(*cluster.engine.enter(), sys.executable, "-c", GET, f"127.0.0.1:{port}"))
+        for n, port in CONSOLES.items() if n != dead}, {401 if cluster.login else 200})
+
+
+def plain_up_changes_nothing(cluster):
+    before = cluster.starts()
+    cluster.shell("docker compose up -d")
+    expect("an `up` without variables restarts nothing", cluster.starts(), before)
+
+
+def clients_inside_and_outside(cluster):
+    def seen(kcat):
+        return sorted(b["name"] for b in cluster.metadata(kcat)["brokers"])
+
+    expect("clients on the host are told the published ports", seen(cluster.host_kcat),
+           [f"{cluster.host}:{port}" for port in (9092, 9093, 9094)])
+    expect("clients in containers are told the names of the services",
+           seen(cluster.container_kcat), ["broker-1:19092", "broker-2:19092", "broker-3:19092"])
+    out, inside = numbered("out"), numbered("in")
+    cluster.host_kcat("-t", "both", "-P", "-X", "acks=all", input="\n".join(out))
+    expect("a container reads what the host wrote",
+           sorted(consume(cluster.container_kcat, "both")), sorted(out))
+    cluster.container_kcat("-t", "both", "-P", "-X", "acks=all", input="\n".join(inside))
+    expect("the host reads what a container wrote", sorted(consume(cluster.host_kcat, "both")),
+           sorted(out + inside))
+
+
+def scale(cluster):
+    cluster.shell("docker compose --profile scale up -d broker-4")
+    cluster.await_healthy(4)
+
+    def used(topic):
+        topics = cluster.metadata(cluster.host_kcat, "-t", topic)["topics"]
+        partitions = [p for t in topics for p in t["partitions"]]
+        return partitions and any(r["id"] == 4 for p in partitions for r in p["replicas"])
+
+    until("broker 4 has a replica of a new topic", 30, lambda: used("after-scaling"))
+    until("broker 4 is given replicas of what was there before", 60, lambda: used("both"))
+    say("broker 4 has replicas of a new topic and of an old one")
+    sent = numbered("four")
+    cluster.host_kcat("-t", "after-scaling", "-P", "-X", "acks=all", input="\n".join(sent))
+    expect("the old topic has lost nothing", len(consume(cluster.host_kcat, "both")), 600)
+    expect("records in the new topic", sorted(consume(cluster.host_kcat, "after-scaling")),
+           sorted(sent))
+
+
+def kill(cluster, load, number):
+    container = cluster.container(number)
+    cluster.engine.docker("exec", container, "docker-entrypoint", "cluster", "restart-check", "-",
+                          "--wait", timeout_s=120)
+    with load.step(f"kill broker {number}"):
+        cluster.engine.docker("kill", container)
+    expect_consoles(cluster, dead=number)
+    with load.step(f"start broker {number}"):
+        cluster.engine.docker("start", container)
+        cluster.await_healthy(number)
+
+
+def switch_tier_on(cluster, load):
+    with load.step("switch the tier on"):
+        cluster.shell("MILLRACE_TIER=on docker compose up -d")
+    cluster.cli("topic create tiered --config remote.storage.enable=true")
+    cluster.shell("docker compose exec -T broker-2 docker-entrypoint tier verify -")
+
+
+def add(cluster, load, number):
+    with load.step(f"add broker {number}"):
+        cluster.shell("deploy/compose add")
+        until(f"broker {number} is filled", 120, lambda: number in holders(cluster, load.topic))
+    expect_brokers(cluster, number)
+
+
+def remove(cluster, load, number):
+    with load.step(f"remove broker {number}"):
+        cluster.shell("deploy/compose remove")
+    expect_brokers(cluster, number - 1)
+
+
+def end(cluster):
+    cluster.shell("docker compose down --volumes")
+    expect("nothing is left after down --volumes",
+           cluster.engine.docker("volume", "ls", "-q") + cluster.engine.docker("ps", "-aq"), "")
+
+
+# ---- stories ------------------------------------------------------------------------------------
+
+
+def readme(cluster):
+    """The lines of README.md. Then that cluster is secured while it runs."""
+    text = pathlib.Path(ROOT, "README.md").read_text(encoding="utf-8")
+    lines = re.search(r"## Kill a node.*\n\n((?:    .*\n)+)", text)[1]
+    printed = cluster.shell(lines)
+    say(printed)
+    expect("the README's lines read everything", re.findall(r"^\d+$", printed, re.M), ["1000"])
+    until("broker 4 is filled", 60, lambda: 4 in holders(cluster, "numbers"))
+    expect_consoles(cluster)
+    cluster.shell("MILLRACE_SECURITY=on docker compose up -d")
+    cluster.become_admin()
+    expect_consoles(cluster)
+    expect("an open cluster is closed with its records",
+           sorted(map(int, consume(cluster.host_kcat, "numbers"))), list(range(1, 1001)))
+
+
+def secured(cluster):
+    start(cluster)
+    clients_inside_and_outside(cluster)
+    scale(cluster)
+    expect_brokers(cluster, 4)
+    with Load(cluster, "load") as load:
+        controller = cluster.metadata(cluster.host_kcat)["controllerid"]
+        kill(cluster, load, controller)
+        kill(cluster, load, controller % 3 + 1)
+        remove(cluster, load, 4)
+        switch_tier_on(cluster, load)
+        plain_up_changes_nothing(cluster)
+        with load.step("stop and start all"):
+            cluster.shell("docker compose stop && docker compose up -d")
+
+
+def grow_and_shrink(cluster, variables=""):
+    start(cluster, variables)
+    with Load(cluster, "load") as load:
+        for number in (4, 5, 6):
+            add(cluster, load, number)
+        for number in range(1, 7):
+            kill(cluster, load, number)
+        switch_tier_on(cluster, load)
+        for number in (6, 5, 4):
+            remove(cluster, load, number)
+        plain_up_changes_nothing(cluster)
+        add(cluster, load, 4)
+
+
+def upgrade(cluster, variables=""):
+    """The last release makes the volumes, with its own file and image."""
+    cluster.check_out(f"{cluster.engine.dir}/before")
+    variables += " MILLRACE_IMAGE=millrace-before"
+    start(cluster, variables)
+    cluster.shell(f"{OUTSIDE} {variables} docker compose --profile scale up -d broker-4")
+    cluster.await_healthy(4)
+    cluster.check_out(ROOT)
+    with Load(cluster, "load") as load:
+        with load.step("the new file with the old image"):
+            cluster.shell("deploy/compose up")
+        with load.step("upgrade"):
+            cluster.shell("MILLRACE_IMAGE=millrace deploy/compose up")
+            cluster.cli("cluster upgrade --yes")
+        cluster.shell("docker compose start")  # it must not bring the old choices back
+        plain_up_changes_nothing(cluster)
+        expect_consoles(cluster)
+        add(cluster, load, 5)
+
+
+def nine(cluster):
+    """A change is refused while a broker is dead. The command in the message then works."""
+    start(cluster, "MILLRACE_SECURITY=off")
+    cluster.host_kcat("-t", "kept", "-P", input="kept")
+    said = cluster.shell("docker compose kill broker-2\n"
+                         "! MILLRACE_SECURITY=on docker compose up -d || exit 1\n"
+                         "docker compose logs --no-color secrets 2>&1")
+    expect_consoles(cluster, dead=2)
+    cluster.shell(re.search(r"Nothing was changed.*run: (.*)", said)[1])
+    cluster.become_admin()
+    until("admin can log in", 60, lambda: "kept" in cluster.cli("topic list || true"))
+    for _ in range(6):
+        cluster.shell("deploy/compose add")
+    expect_brokers(cluster, 9)
+    cluster.cli("topic create wide --partitions 18")
+    with Load(cluster, "wide") as load, load.step("nine brokers"):
+        expect("all have replicas", holders(cluster, "wide"), set(range(1, 10)))
+
+
+SHORT = {"readme": readme, "secured": secured}
+LONG = {"grow-secured": grow_and_shrink,
+        "grow-open": lambda cluster: grow_and_shrink(cluster, "MILLRACE_SECURITY=off"),
+        "upgrade-open": lambda cluster: upgrade(cluster, "MILLRACE_SECURITY=off"),
+        "upgrade-secured": upgrade,
+        "nine": nine}
