@@ -33,9 +33,11 @@ static const struct option RESTART_CHECK[] = {{0, "json", NULL, "print one JSON 
 
 /* --- options of a client's commands --- */
 
-static const struct option TOPIC_LIST[] = {{'i', "internal", NULL, "include internal topics"},
-                                           {'n', "names", NULL, "print only the names"},
-                                           {0}};
+static const struct option TOPIC_LIST[] = {
+    {'i', "internal", NULL, "include internal topics"},
+    {0, "deleted", NULL, "list deleted topics, and until when they can come back"},
+    {'n', "names", NULL, "print only the names"},
+    {0}};
 static const struct option DOCTOR[] = {
     {0, "bundle", "FILE", "write a new file for a bug report, without secrets or records"}, {0}};
 static const struct option GROUP_LIST[] = {{'n', "names", NULL, "print only the names"}, {0}};
@@ -48,6 +50,16 @@ static const struct option TOPIC_CREATE[] = {
     {0}};
 static const struct option DRY_RUN[] = {{0, "dry-run", NULL, "only check the request"}, {0}};
 static const struct option YES[] = {{'y', "yes", NULL, "do not ask for confirmation"}, {0}};
+static const struct option TOPIC_UNDELETE[] = {
+    {0, "as", "NEW", "give it another name"},
+    {0, "replace", NULL, "delete the topic that has the name now"},
+    {0, "id", "ID", "which one, if several have this name (default: the last)"},
+    {0, "dry-run", NULL, "only check whether it can come back"},
+    {0}};
+static const struct option TOPIC_PURGE[] = {
+    {0, "id", "ID", "only this one (default: all deleted topics of this name)"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
 static const struct option TOPIC_EMPTY[] = {
     {0, "dry-run", NULL, "only count the records, by their offsets"},
     {'y', "yes", NULL, "do not ask for confirmation"},
@@ -331,6 +343,10 @@ const struct cli_command COMMAND_TABLE[] = {
      run_topic_empty, CONNECTED},
     {"topic", "delete", "TOPIC ...", 1, MANY, YES, "Deletes topics with all their records.",
      run_topic_delete, CONNECTED},
+    {"topic", "undelete", "NAME", 1, 1, TOPIC_UNDELETE, "Brings a deleted topic back.",
+     run_topic_undelete, CONNECTED},
+    {"topic", "purge", "NAME", 1, 1, TOPIC_PURGE, "Removes a deleted topic for good.",
+     run_topic_purge, CONNECTED},
     {"group", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists groups, or those with TEXT in the name.",
      run_group_list, CONNECTED},
     {"group", "describe", "GROUP ...", 1, MANY, NULL, "Shows members, offsets and lag.",

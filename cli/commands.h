@@ -26,6 +26,9 @@ int run_topic_create(struct cluster *c, const struct args *a);
 int run_topic_set(struct cluster *c, const struct args *a);
 int run_topic_grow(struct cluster *c, const struct args *a);
 int run_topic_delete(struct cluster *c, const struct args *a);
+int run_topic_list_deleted(struct cluster *c, const struct args *a);
+int run_topic_undelete(struct cluster *c, const struct args *a);
+int run_topic_purge(struct cluster *c, const struct args *a);
 /* Reads all --config options, and leaves room for `more` settings. */
 int topic_configs_read(struct cluster *c, const struct args *a, int32_t more,
                        struct create_topics_topic *topic);

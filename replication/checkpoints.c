@@ -235,22 +235,27 @@ static void note_made(struct replica_entry *e)
     }
 }
 
+struct checkpointed checkpoint_of_log(struct partition *p)
+{
+    struct log *log = partition_log(p);
+    int64_t start = log_start_offset(log), first = log_first_base_offset(log);
+    int64_t recovery_point = log_tell_recovery_point(log);
+    return (struct checkpointed){.first_offset = recovery_point > first ? first : -1,
+                                 .recovery_point = recovery_point,
+                                 .high_watermark = partition_high_watermark(p),
+                                 .log_start = start > first ? start : 0,
+                                 .cleaned_offset = log_cleaned_offset(log)};
+}
+
 void checkpoint_note(struct replica_entry *e)
 {
     if (e->checkpointed.made_in != e->log_dir)
         note_made(e);
-    struct partition *p = e->base.partition;
-    struct log *log = partition_log(p);
-    int64_t start = log_start_offset(log), first = log_first_base_offset(log);
-    int64_t recovery_point = log_tell_recovery_point(log);
+    struct checkpointed now = checkpoint_of_log(e->base.partition);
+    now.made_ms = e->checkpointed.made_ms;
+    now.made_in = e->checkpointed.made_in;
+    e->checkpointed = now;
     e->start_unnoted = false;
-    e->checkpointed = (struct checkpointed){.made_ms = e->checkpointed.made_ms,
-                                            .made_in = e->checkpointed.made_in,
-                                            .first_offset = recovery_point > first ? first : -1,
-                                            .recovery_point = recovery_point,
-                                            .high_watermark = partition_high_watermark(p),
-                                            .log_start = start > first ? start : 0,
-                                            .cleaned_offset = log_cleaned_offset(log)};
 }
 
 void checkpoints_forget(struct log_dir *dir)

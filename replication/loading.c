@@ -28,7 +28,9 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_start.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/replicas_internal.h"
+#include "replication/upkeep/shelf.h"
 
 #define THREADS_A_DIR     2 /* default of num.recovery.threads.per.data.dir */
 #define THREADS_A_DIR_MAX 64
@@ -104,7 +106,9 @@ static enum error_code check_start(const struct fs *fs, const char *path,
     return whole == 0 ? ERR_CORRUPT_MESSAGE : ERR_KAFKA_STORAGE_ERROR;
 }
 
-static enum error_code open_log(struct replica_entry *e, const struct partition_config *config)
+/* `settled`: the log comes from the shelf, and needs no recovery. */
+static enum error_code open_log(struct replica_entry *e, const struct partition_config *config,
+                                bool settled)
 {
     struct replicas *rs = e->owner;
     struct log_dir *dir = replica_log_dir(e);
@@ -122,8 +126,8 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
         return fs_is_short(rc) ? ERR_REPLICA_NOT_AVAILABLE : ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = check_start(dir->fs, path, said);
     if (err == ERR_NONE)
-        err = log_open(path, dir->fs, &log_config, e->base.topic_id, clean, said->recovery_point,
-                       clock_wall_ms(), &log);
+        err = log_open(path, dir->fs, &log_config, e->base.topic_id, clean || settled,
+                       said->recovery_point, clock_wall_ms(), &log);
     if (err != ERR_NONE)
         return err;
     err = log_restore(log, said->log_start, said->cleaned_offset);
@@ -150,7 +154,14 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
 
 enum error_code replica_open_log(struct replica_entry *e, const struct partition_config *config)
 {
-    enum error_code err = open_log(e, config);
+    bool whole = true, settled = false;
+    int rc = e->shelved == SHELF_THERE ? shelf_take(e, &whole, &settled) : 0;
+    if (rc != 0)
+        return fs_is_short(rc) || rc == -ENOTEMPTY ? ERR_REPLICA_NOT_AVAILABLE
+                                                   : ERR_KAFKA_STORAGE_ERROR;
+    enum error_code err = open_log(e, config, settled);
+    if (err == ERR_NONE && !whole)
+        (void)!log_note_loss(partition_log(e->base.partition));
     if (err == ERR_NONE) {
         e->disk_error = 0;
         replica_enter(e, REPLICA_ONLINE);
@@ -437,7 +448,7 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
         !line_parse(key, map_find(&dir->lines[CHECKPOINT_IDS], key), &topic, &index, &id))
         return;
     struct replica_key replica = replica_key(id, index);
-    if (map_find(&l->table, MAP_KEY(replica)) != NULL ||
+    if (map_find(&l->table, MAP_KEY(replica)) != NULL || shelf_has(l->rs, id, index) ||
         belongs_to_another(l->rs, dir, topic, index, id))
         return;
     struct replica_entry *e = replica_entry_new(l->rs, log_dir, topic, id, index);
@@ -471,6 +482,8 @@ static int folder_found(void *arg, const char *name)
         vec_push(&dir->names, mem_strdup(name));
     } else if (name_ends_with(name, FUTURE_FOLDER)) {
         vec_push(&dir->futures, mem_strdup(name));
+    } else if (name_ends_with(name, SHELF_FOLDER)) {
+        shelf_found(rs, dir->index, name);
     } else if (name_ends_with(name, DELETED_FOLDER)) {
         char path[FS_PATH_MAX];
         snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir->index].path, name);

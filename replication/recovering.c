@@ -12,6 +12,7 @@
 #include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas_internal.h"
+#include "replication/upkeep/shelf.h"
 
 /* --- Missing logs --- */
 
@@ -20,7 +21,7 @@ void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_
 {
     struct replica *found = replicas_find(rs, topic_id, index);
     replica_unref(found);
-    if (found != NULL || replicas_any_dir_failed(rs))
+    if (found != NULL || shelf_has(rs, topic_id, index) || replicas_any_dir_failed(rs))
         return; /* a failed folder may have it: see may_be_elsewhere() */
     struct replica_entry *e =
         replica_entry_new(rs, replicas_choose_dir(rs, topic_id, index), topic, topic_id, index);
@@ -65,15 +66,21 @@ static void report_epochs(const struct log *log, struct log_report *out)
         out->epochs[out->epochs_count++] = newest[--count];
 }
 
+void replica_report_offsets(struct partition *p, struct log_report *out)
+{
+    const struct log *log = partition_log(p);
+    out->start_offset = MIN(partition_start_offset(p), log_end_offset(log));
+    out->end_offset = log_end_offset(log);
+    report_epochs(log, out);
+}
+
 static void report_open(const struct replica_entry *e, struct log_report *out)
 {
     const struct log *log = partition_log(e->base.partition);
     out->condition = e->write_caching                                       ? LOG_UNSYNCED
                      : e->doubtful || replica_is_damaged(e) || log->doubted ? LOG_DOUBTFUL
                                                                             : LOG_WHOLE;
-    out->start_offset = MIN(partition_start_offset(e->base.partition), log_end_offset(log));
-    out->end_offset = log_end_offset(log);
-    report_epochs(log, out);
+    replica_report_offsets(e->base.partition, out);
 }
 
 /* No other thread uses the folder of a damaged replica, so it is read without the lock. */
@@ -98,10 +105,10 @@ bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
     *out = (struct log_report){.node_id = rs->options.node_id, .condition = LOG_UNREADABLE};
     struct replica *r = replicas_find(rs, topic_id, index);
     if (r == NULL)
-        return true;
+        return !shelf_has(rs, topic_id, index) || replicas_any_dir_failed(rs);
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
-    bool known = !e->lacks_role && !loan_hides(e);
+    bool known = !e->lacks_role && !loan_hides(e) && e->shelved != SHELF_GOING;
     bool damaged =
         known && r->partition == NULL && replica_is_damaged(e) && !replica_log_dir(e)->failed;
     int64_t cleaned_offset = e->checkpointed.cleaned_offset;

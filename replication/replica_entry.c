@@ -83,14 +83,14 @@ int replica_retire_folder(struct replica_entry *e, const char *path)
  * yet. */
 static int give_up_name(struct replica_entry *e) HOLDS(e->base.lock)
 {
-    char path[FS_PATH_MAX], aside[FS_PATH_MAX];
+    char path[FS_PATH_MAX], aside[FS_PATH_MAX] = "";
     if (e->state == REPLICA_RETIRED)
         return 0;
-    if (e->loan.kind != LOAN_NONE)
+    if (e->loan.kind != LOAN_NONE || e->shelved == SHELF_GOING)
         return -EBUSY;
     replica_folder(e, path);
     int err = moves_retire(e);
-    if (err == 0)
+    if (err == 0 && e->shelved == SHELF_NONE)
         err = e->kept_aside ? partition_folder_keep(e->owner->fs, path, aside)
                             : replica_retire_folder(e, path);
     if (err == 0 && e->kept_aside && aside[0] != '\0')
@@ -128,7 +128,7 @@ static void held_give_up(const struct log *log)
 static void entry_free(struct replica_entry *e)
 {
     mutex_lock(&e->base.lock);
-    int err = state_is_removed(e->state) ? give_up_name(e) : 0;
+    int err = state_is_removed(e->state) && e->shelved != SHELF_GOING ? give_up_name(e) : 0;
     mutex_unlock(&e->base.lock);
     if (err != 0)
         LOG_WARN("could not remove a log folder", "topic=%s partition=%d error=\"%s\"", e->topic,

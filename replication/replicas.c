@@ -14,9 +14,11 @@
 #include "proto/records.h"
 #include "replication/journal/writer.h"
 #include "replication/log/log_journal.h"
+#include "replication/recovering.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/disk_moves.h"
 #include "replication/upkeep/remover.h"
+#include "replication/upkeep/shelf.h"
 
 #define REPLICAS_CACHED 32 /* so few stay in the processor's cache */
 
@@ -132,6 +134,7 @@ static void replicas_free(struct replicas *rs)
         work_queue_free(dir->cleaner);
     }
     work_queue_free(rs->measurer);
+    shelf_free(rs->shelf);
     loading_free(rs->loading);
     MAP_FOR_EACH (entry, &rs->table)
         replica_unref(&((struct replica_entry *)entry->value)->base);
@@ -184,6 +187,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     mutex_init_brief(&rs->lock);
     mutex_init(&rs->busy_lock);
     rs->measurer = work_queue_new("strays", 1);
+    rs->shelf = shelf_new();
     rs->ticking = true;
     traffics_init(&rs->traffics);
     for (int i = 0; i < rs->dirs_count; i++) {
@@ -444,15 +448,18 @@ static enum error_code entry_create(struct replicas *rs, struct slice topic, str
     return ERR_NONE;
 }
 
+/* Whether the metadata counts on this node's log. A partition that was just created has none. */
+static bool is_counted(const struct replicas *rs, const struct partition_state *state)
+{
+    return state->partition_epoch != 0 &&
+           (state->eligible || ids_contain(state->isr, state->isr_count, rs->options.node_id));
+}
+
 /* Whether the replica may be in a log folder that has failed. That is likely if this node is in the
- * ISR or ELR and its log was not found. An empty log must not take its place. A partition that was
- * just created has no log anywhere yet. */
+ * ISR or ELR and its log was not found. An empty log must not take its place. */
 static bool may_be_elsewhere(const struct replicas *rs, const struct partition_state *state)
 {
-    bool created = state->partition_epoch == 0;
-    bool counted =
-        state->eligible || ids_contain(state->isr, state->isr_count, rs->options.node_id);
-    return counted && !created && replicas_any_dir_failed(rs);
+    return is_counted(rs, state) && replicas_any_dir_failed(rs);
 }
 
 static bool is_removed(struct replica_entry *e)
@@ -463,10 +470,24 @@ static bool is_removed(struct replica_entry *e)
     return removed;
 }
 
+/* Finds the replica of a topic that was deleted. If it is gone, no empty log may pass for it. */
+static struct replica_entry *entry_return(struct replicas *rs, struct slice topic,
+                                          struct uuid topic_id, int32_t index,
+                                          const struct partition_state *state)
+{
+    shelf_offer(rs, topic, topic_id, index);
+    if (state->undeleted.was_deleted && is_counted(rs, state))
+        replicas_expect(rs, topic, topic_id, index, false);
+    struct replica *found = replicas_find(rs, topic_id, index);
+    return found != NULL ? ENTRY(found) : NULL;
+}
+
 enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct uuid topic_id,
                                int32_t index, const struct partition_state *state,
                                const struct partition_config *config)
 {
+    if (!shelf_await(rs, topic, topic_id, index))
+        return ERR_REPLICA_NOT_AVAILABLE;
     struct replica *found = replicas_find(rs, topic_id, index);
     struct replica_entry *e = found ? ENTRY(found) : NULL;
     enum error_code err = ERR_NONE;
@@ -478,6 +499,8 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
             return ERR_REPLICA_NOT_AVAILABLE;
         e = NULL;
     }
+    if (e == NULL)
+        e = entry_return(rs, topic, topic_id, index, state);
     if (e == NULL && may_be_elsewhere(rs, state))
         err = ERR_KAFKA_STORAGE_ERROR;
     else if (e == NULL)
@@ -635,8 +658,9 @@ static void close_loaded(struct replicas *rs)
         work_queue_stop(dir->keeper);
         work_queue_stop(dir->roles);
     }
-    flush_stop(rs);
     remover_stop(rs);
+    shelf_stop(rs->shelf);
+    flush_stop(rs);
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         work_queue_stop(dir->remover);
     rest_deinit(&rs->rest);

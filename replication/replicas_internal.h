@@ -10,6 +10,7 @@
 #include "proto/base/prefetch.h"
 #include "proto/base/vec.h"
 #include "proto/base/work_queue.h"
+#include "proto/log_report.h"
 #include "replication/disk/disk.h"
 #include "replication/loan.h"
 #include "replication/log/files/file_cache.h"
@@ -75,8 +76,9 @@ struct replica_entry {
     VEC(char *) folders; /* its renamed folders, which will be deleted */
     bool brought;        /* constant: somebody put its folder here after a clean stop */
     bool kept_aside;     /* on removal, its folder is kept as *-stray */
-    int wanted_dir;      /* the log folder to which it shall move; -1: none */
-    struct move *move;   /* its copy in another log folder; NULL: none. Only the mover writes it */
+    enum { SHELF_NONE, SHELF_GOING, SHELF_THERE } shelved; /* its folder: upkeep/shelf.h */
+    int wanted_dir;    /* the log folder to which it shall move; -1: none */
+    struct move *move; /* its copy in another log folder; NULL: none. Only the mover writes it */
     /* The log folder that it has left, where its old folder still has its name; -1: none. */
     int former_dir;
     int64_t tier_loads; /* how many of its loads from the store have ended */
@@ -182,6 +184,7 @@ struct replicas {
     struct map table;  /* struct replica_key -> struct replica_entry, each with a reference */
 
     struct traffics traffics;
+    struct shelf *shelf; /* constant */
 
     struct loading *loading;    /* NULL: loading is done */
     _Atomic bool load_canceled; /* no further log shall be opened */
@@ -297,6 +300,8 @@ void replica_drop_unsynced(struct replica_entry *e);
 
 /* recovering.c. Whether replica_recover() would use the disk. */
 bool replica_may_recover(const struct replica_entry *e, const struct partition_state *state);
+/* Fills in the offsets and epochs of a report. */
+void replica_report_offsets(struct partition *p, struct log_report *out);
 /* Gives an offline replica a log again, as far as its state allows. The replica's lock is held. */
 enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
                                 const struct partition_config *config)
@@ -398,6 +403,8 @@ struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic
                                    struct uuid topic_id);
 /* Updates e->checkpointed from the open log. The replica's lock is held. */
 void checkpoint_note(struct replica_entry *e);
+/* What the checkpoints would say about this log, but for the fields that identify it. */
+struct checkpointed checkpoint_of_log(struct partition *p);
 void checkpoints_forget(struct log_dir *dir);
 /* Writes the checkpoint files that have changed, in every log folder. Returns whether all are
  * up to date now. */

@@ -11,7 +11,7 @@ struct role {
     struct replica_entry *entry; /* with a reference */
     struct partition_state state;
     struct partition_config config;
-    struct buffer tier_index, commits; /* of the state */
+    struct buffer tier_index, commits, markers; /* of the state */
 };
 
 static enum error_code take(struct replica_entry *e, const struct partition_state *state,
@@ -51,6 +51,7 @@ static void role_run(void *arg)
     replica_unref(&e->base);
     buffer_deinit(&role->tier_index);
     buffer_deinit(&role->commits);
+    buffer_deinit(&role->markers);
     free(role);
 }
 
@@ -61,6 +62,9 @@ static void role_start(struct replica_entry *e, const struct partition_state *st
     *role = (struct role){.entry = e, .state = *state, .config = *config};
     buffer_append_slice(&role->tier_index, state->tier.index);
     buffer_append_slice(&role->commits, state->mirror.commits);
+    FOR_EACH (m, state->undeleted.markers, state->undeleted.markers_count)
+        buffer_append(&role->markers, m, sizeof(*m));
+    role->state.undeleted.markers = (const void *)role->markers.data;
     role->state.tier.index = buffer_slice(&role->tier_index);
     role->state.mirror.commits = buffer_slice(&role->commits);
     atomic_fetch_add(&e->refs, 1);

@@ -9,6 +9,7 @@
 #include "replication/log/files/partition_metadata.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/remover.h"
+#include "replication/upkeep/shelf.h"
 
 #define STRAY_FOLDER "-stray"
 
@@ -25,6 +26,10 @@ static void sort_out(void *arg, struct replica *r)
     enum folder_fate fate = s->fate(s->arg, r->topic_id, r->index);
     if (fate == FOLDER_SERVED)
         return;
+    if (fate == FOLDER_KEPT && !ENTRY(r)->brought) {
+        shelf_put(ENTRY(r)->owner, r->topic_id, r->index);
+        return;
+    }
     bool kept = fate == FOLDER_UNKNOWN || ENTRY(r)->brought;
     mutex_lock(&r->lock);
     ENTRY(r)->kept_aside |= kept;
@@ -33,6 +38,15 @@ static void sort_out(void *arg, struct replica *r)
     if (!kept && fate == FOLDER_DELETED)
         (void)map_put(&s->deleted, MAP_KEY(r->topic_id), s);
     (void)replica_remove(ENTRY(r));
+}
+
+static enum folder_fate fate_on_shelf(void *arg, struct uuid topic_id, int32_t index)
+{
+    struct sorting *s = arg;
+    enum folder_fate fate = s->fate(s->arg, topic_id, index);
+    if (fate == FOLDER_DELETED)
+        (void)map_put(&s->deleted, MAP_KEY(topic_id), s);
+    return fate;
 }
 
 static bool was_deleted(void *arg, struct uuid topic_id)
@@ -45,6 +59,7 @@ void strays_sort_out(struct replicas *rs,
                      void *arg)
 {
     struct sorting s = {.fate = fate, .arg = arg};
+    shelf_sort_out(rs, fate_on_shelf, &s);
     replicas_each(rs, sort_out, &s);
     strays_delete(rs, was_deleted, &s);
     map_deinit(&s.deleted);

@@ -9,7 +9,8 @@
 
 enum folder_fate {
     FOLDER_SERVED,  /* the metadata has the replica on this node */
-    FOLDER_DELETED, /* the cluster deleted its topic */
+    FOLDER_KEPT,    /* its topic is deleted, and may come back (upkeep/shelf.h) */
+    FOLDER_DELETED, /* the cluster deleted its topic for good */
     FOLDER_MOVED,   /* the cluster moved the replica away */
     /* The folder may come from a backup or another cluster, or the metadata may be older. */
     FOLDER_UNKNOWN

@@ -95,6 +95,15 @@ interface Partitions extends List<Partition> {
   brokers: { id: number; state: Broker["state"]; leaders: Measure; replicas: Measure }[];
 }
 
+interface DeletedTopic {
+  name: string;
+  id: string;
+  size_bytes: number;
+  deleted: string;
+  until: string;
+  problem: string | null;
+}
+
 interface Topic extends Traffic {
   name: string;
   partitions: number;

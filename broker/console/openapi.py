@@ -180,6 +180,15 @@ route("DELETE topics/{topic}", "topic_delete", "Delete a topic")
 route("GET topics/{topic}/settings", "topic_settings", "A topic's settings", thing(items=many(thing(
     name=TEXT, value=maybe(TEXT), source=word("topic broker cluster file default"),
     default=maybe(TEXT), sensitive=BOOL, documentation=maybe(TEXT)))))
+WHICH = {"id": said(TEXT, "Without it, the topic of this name that was deleted last.")}
+route("GET deleted-topics", "deleted_topics", "List deleted topics that are still kept", page(thing(
+    name=TEXT, id=TEXT, partitions=INT, size_bytes=INT, deleted=TIME, until=TIME,
+    problem=said(maybe(TEXT), "Why it cannot come back now."))), query=PAGING)
+route("POST deleted-topics/{topic}/undelete", "topic_undelete", "Bring a deleted topic back",
+      body=form("", **WHICH, new_name=TEXT, **DRY,
+                replace=said(BOOL, "Deletes the topic that has the name now.")))
+route("DELETE deleted-topics/{topic}", "topic_purge", "Remove a deleted topic for good",
+      query=WHICH)
 route("GET partitions", "partitions", "List partitions, and the brokers that they are on",
       page(PARTITION, version=said(OFFSET, "Grows when the metadata changes."),
            brokers=many(thing(id=INT, state=BROKER_STATE, leaders=COUNT, replicas=COUNT))),

@@ -56,6 +56,8 @@ static void list_row(struct table *t, const struct metadata_topic_result *topic)
 
 int run_topic_list(struct cluster *c, const struct args *a)
 {
+    if (arg(a, "deleted") != NULL)
+        return run_topic_list_deleted(c, a);
     const char *text = a->words.count > 0 ? a->words.items[0] : "";
     struct metadata_response m;
     struct table t = {.heads = "TOPIC|>PARTITIONS|>REPLICAS|STATE"};

@@ -116,6 +116,16 @@ int own_topic_create(struct own_topic *t, struct cluster *c)
 
 /* --- removing --- */
 
+/* Nobody wants these records back. If this fails, the cluster purges them later. */
+static void purge(struct own_topic *t, struct cluster *c, struct channel *channel)
+{
+    struct alter_deleted_topic_request in = {
+        .topic = t->wanted.name, .new_name = SLICE(""), .purges = true};
+    struct alter_deleted_topic_response out;
+    if (channel_version(channel, API_ALTER_DELETED_TOPIC, 0) == 0)
+        (void)!channel_ask(channel, API_ALTER_DELETED_TOPIC, 0, &in, &c->arena, &out, ASK_MS);
+}
+
 /* Asks on a new connection. The old ones may have timed out, or may wait for an answer. */
 static int16_t remove_at(struct own_topic *t, struct cluster *c, struct cluster_node *node)
 {
@@ -128,6 +138,9 @@ static int16_t remove_at(struct own_topic *t, struct cluster *c, struct cluster_
     int rc = version < 0 ? 0
                          : channel_ask(node->stream, API_DELETE_TOPICS, version, &in, &c->arena,
                                        &out, ASK_MS);
+    if (version >= 0 && rc == 0 && out.responses_count == 1 &&
+        out.responses->error_code == ERR_NONE)
+        purge(t, c, node->stream);
     cluster_stream_close(node);
     if (version < 0)
         return ERR_UNSUPPORTED_VERSION;

@@ -30,7 +30,7 @@ struct dump {
     struct buffer scratch, line;
 };
 
-/* The folder's name is TOPIC-N, or TOPIC-N.ID-stray. The id has no dot. */
+/* The folder's name is TOPIC-N, TOPIC-N.ID-stray or TOPIC-N.ID-deleted. The id has no dot. */
 static void name_read(struct dump *d, const char *path)
 {
     size_t size = strlen(path);
@@ -39,7 +39,8 @@ static void name_read(struct dump *d, const char *path)
     const char *slash = memrchr(path, '/', size), *name = slash != NULL ? slash + 1 : path;
     size -= (size_t)(name - path);
     const char *dot = memrchr(name, '.', size);
-    if (dot != NULL && size > 6 && memcmp(name + size - 6, "-stray", 6) == 0)
+    if (dot != NULL && size > 8 &&
+        (memcmp(name + size - 6, "-stray", 6) == 0 || memcmp(name + size - 8, "-deleted", 8) == 0))
         size = (size_t)(dot - name);
     const char *dash = memrchr(name, '-', size);
     d->topic = slice_of(name, dash != NULL ? (size_t)(dash - name) : size);

@@ -14,6 +14,9 @@
 #define ROOM_WAIT_MS   100 /* between two checks of a full disk */
 #define ROOM_BYTES_MIN (64 << 10)
 
+#define FROM_PARTITION_ON                                                                          \
+    " partition, committed_offset, leader_epoch, metadata, commit_time_ms, expire_time_ms"
+
 static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_BEGIN] = "BEGIN IMMEDIATE",
     [DATABASE_COMMIT] = "COMMIT",
@@ -21,6 +24,23 @@ static const char *const statements[DATABASE_STATEMENTS] = {
         "DELETE FROM removals WHERE number <= (SELECT max(number) FROM removals) - ?",
     [DATABASE_DELETE_TOPIC_OFFSETS] =
         "DELETE FROM group_offsets WHERE topic IN (SELECT value FROM json_each(?))",
+    /* It takes {"name": "id"}. */
+    [DATABASE_KEEP_OFFSETS] =
+        "WITH kept AS (SELECT key AS topic, value AS id FROM json_each(?) LIMIT -1)"
+        " INSERT OR REPLACE INTO deleted_offsets SELECT id, -1, group_id," FROM_PARTITION_ON
+        " FROM group_offsets CROSS JOIN kept USING(topic)"
+        " UNION ALL SELECT id, producer_id, group_id," FROM_PARTITION_ON
+        " FROM txn_offsets CROSS JOIN kept USING(topic)",
+    [DATABASE_RETURN_OFFSETS] =
+        "INSERT OR REPLACE INTO group_offsets SELECT group_id, ?2," FROM_PARTITION_ON
+        " FROM deleted_offsets WHERE topic=?1 AND producer_id<0",
+    [DATABASE_RETURN_PENDING_OFFSETS] =
+        "INSERT OR REPLACE INTO txn_offsets SELECT producer_id, group_id, ?2," FROM_PARTITION_ON
+        " FROM deleted_offsets WHERE topic=?1 AND producer_id>=0",
+    [DATABASE_COMMIT_KEPT_OFFSETS] = "UPDATE OR REPLACE deleted_offsets SET producer_id=-1"
+                                     " WHERE producer_id=? AND commit_time_ms>=0",
+    [DATABASE_DELETE_KEPT_OFFSETS] =
+        "DELETE FROM deleted_offsets WHERE producer_id=? AND producer_id>=0",
     [DATABASE_OUTDATE_PENDING_OFFSET] =
         "UPDATE txn_offsets SET commit_time_ms=-1 WHERE group_id=? AND topic=? AND partition=?",
     [DATABASE_DELETE_PENDING_OFFSET] =

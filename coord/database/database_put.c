@@ -197,6 +197,25 @@ static void end_txn_offsets(struct database *s, const struct change *c)
     DATABASE_DELETE(s, txn_offsets, DB_INT(c->number));
 }
 
+static void end_kept_offsets(struct database *s, const struct change *c)
+{
+    if (c->offset != TXN_OFFSETS_END_ABORT)
+        DATABASE_RUN(s, COMMIT_KEPT_OFFSETS, DB_INT(c->number));
+    DATABASE_RUN(s, DELETE_KEPT_OFFSETS, DB_INT(c->number));
+}
+
+static void release_kept_offsets(struct database *s, const struct change *c)
+{
+    char text[UUID_TEXT_SIZE];
+    uuid_to_text(c->topic_id, text);
+    struct database_value id = DB_TEXT(slice_from_text(text));
+    if (!slice_is_null(c->topic)) {
+        DATABASE_RUN(s, RETURN_OFFSETS, id, DB_TEXT(c->topic));
+        DATABASE_RUN(s, RETURN_PENDING_OFFSETS, id, DB_TEXT(c->topic));
+    }
+    DATABASE_DELETE(s, deleted_offsets, id);
+}
+
 static void put_slot(struct database *s, const struct image *img, int64_t slot)
 {
     CHECK(slot >= 0 && slot < COORDINATOR_SLOTS);
@@ -236,12 +255,33 @@ static bool is_of_deleted_topic(const struct change *c)
     return c->kind == CHANGE_OFFSET_GONE && slice_is_null(c->key);
 }
 
+static void keep_offsets(struct database *s, const struct change *c, const struct change *end)
+{
+    struct buffer ids = {0};
+    struct map named = {0}; /* a later topic of the same name has no offsets yet */
+    for (char id[UUID_TEXT_SIZE]; c < end; c++) {
+        if (!is_of_deleted_topic(c) || map_put(&named, c->topic, s) != NULL ||
+            uuid_is_zero(c->topic_id))
+            continue;
+        uuid_to_text(c->topic_id, id);
+        buffer_printf(&ids, "%c\"" SLICE_FMT "\":\"%s\"", ids.size == 0 ? '{' : ',',
+                      SLICE_ARG(c->topic), id);
+    }
+    if (ids.size > 0) {
+        buffer_printf(&ids, "}");
+        DATABASE_RUN(s, KEEP_OFFSETS, DB_TEXT(buffer_slice(&ids)));
+    }
+    map_deinit(&named);
+    buffer_deinit(&ids);
+}
+
 /* Deleting a topic's offsets reads all offsets. So topics that are deleted one after the other
  * share one statement, which takes their names as JSON; topic names need no escapes. Returns the
  * first change that was not written. */
 static const struct change *put_deleted_topics(struct database *s, const struct change *c,
                                                const struct change *end, const struct image *img)
 {
+    const struct change *first = c;
     bool pending_too = c->number != 0;
     struct buffer names = {0};
     for (; c < end; c++) {
@@ -254,6 +294,7 @@ static const struct change *put_deleted_topics(struct database *s, const struct 
             break;
     }
     buffer_printf(&names, "]");
+    keep_offsets(s, first, c);
     DATABASE_RUN(s, DELETE_TOPIC_OFFSETS, DB_TEXT(buffer_slice(&names)));
     if (pending_too)
         DATABASE_RUN(s, DELETE_TOPIC_PENDING_OFFSETS, DB_TEXT(buffer_slice(&names)));

@@ -17,7 +17,8 @@ void database_groups_touched(struct database *s, const struct changes *changes, 
         /* An offset of a transaction counts, because the same entry may commit it. */
         if (c->kind == CHANGE_GROUP || c->kind == CHANGE_GROUP_HEAD || c->kind == CHANGE_OFFSET ||
             c->kind == CHANGE_OFFSET_GONE || c->kind == CHANGE_TXN_OFFSET ||
-            c->kind == CHANGE_OFFSETS_LOWERED)
+            c->kind == CHANGE_OFFSETS_LOWERED ||
+            (c->kind == CHANGE_OFFSETS_KEPT && !slice_is_null(c->topic)))
             vec_push(&out->list, c->key);
         else if (c->kind == CHANGE_TXN_OFFSETS_END)
             producer_groups_add(s, c->number, arena, out);

@@ -6,12 +6,13 @@ struct image_diff image_diff_begin(const struct image *from, const struct image 
     return (struct image_diff){.from = from, .to = to, .all = all};
 }
 
-/* Below 0: `before` comes first, and was deleted. Above 0: `after` comes first, and is new. */
+/* Below 0: `before` comes first, and was deleted. Above 0: `after` comes first, and is new.
+ * A topic that was undeleted under another name is both. */
 static int order_of(const struct image_topic *before, const struct image_topic *after)
 {
     if (before == NULL || after == NULL)
         return before == NULL ? 1 : -1;
-    if (uuid_equal(before->id, after->id))
+    if (uuid_equal(before->id, after->id) && slice_equal(before->name, after->name))
         return 0;
     return slice_compare(before->name, after->name) <= 0 ? -1 : 1;
 }

@@ -136,6 +136,9 @@
 /* A follower asks for a stream of answers (replication/partition/fetcher.h). */
 #define LEVEL_STREAMS 5
 
+/* A deleted topic is kept for a while, and can come back. A topic can forbid its deletion. */
+#define LEVEL_UNDELETE 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

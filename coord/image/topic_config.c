@@ -340,3 +340,9 @@ bool topic_config_list_has(const struct image *img, const struct image_topic *to
     }
     return false;
 }
+
+bool topic_config_is_shown(const struct topic_config *config, const struct image_topic *topic)
+{
+    return strcmp(config->name, TOPIC_DELETE_ENABLE) != 0 ||
+           !slice_is_null(image_topic_config(topic, SLICE(TOPIC_DELETE_ENABLE)));
+}

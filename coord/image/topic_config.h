@@ -4,7 +4,7 @@
  *
  *   topic's own  >  cluster-wide (dynamic)  >  this node's file (static)  >  built-in default
  *
- * Names, types and defaults are those of Apache Kafka 4.4. Only write.caching is our own.
+ * Names, types and defaults are those of Apache Kafka 4.4. Only those with `ours` are not.
  */
 #pragma once
 
@@ -51,6 +51,11 @@ struct topic_config {
 extern const struct topic_config topic_configs[]; /* sorted by name */
 extern const int topic_configs_count;
 
+#define TOPIC_DELETE_ENABLE "delete.topic.enable"
+
+/* Whether clients are shown this setting. TOPIC_DELETE_ENABLE is shown only where it is set,
+ * because the brokers' setting of that name decides otherwise. */
+bool topic_config_is_shown(const struct topic_config *config, const struct image_topic *topic);
 /* NULL when there is no such topic setting. */
 const struct topic_config *topic_config_find(struct slice name);
 /* Finds a topic setting by the name of a broker setting. log.retention.hours gives retention.ms,

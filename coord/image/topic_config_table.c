@@ -21,6 +21,8 @@ const struct topic_config topic_configs[] = {
      "Compression level when the broker compresses with zstd.", false},
     {"delete.retention.ms", CONFIG_LONG, "86400000", "log.cleaner.delete.retention.ms", 0, I64_MAX,
      NULL, "How long a compacted topic keeps tombstones.", false},
+    {TOPIC_DELETE_ENABLE, CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL,
+     "With false, no client can delete this topic.", true},
     {"errors.deadletterqueue.group.enable", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
      "Whether share groups may use this topic for records that they could not process.", false},
     {"file.delete.delay.ms", CONFIG_LONG, "60000", "log.segment.delete.delay.ms", 0, I64_MAX, NULL,

@@ -164,6 +164,27 @@ static void fields_delete_topic(const struct codec *k, struct delete_topic *c)
     codec_uuid(k, &c->topic_id);
 }
 
+static void fields_delete_and_keep(const struct codec *k, struct delete_and_keep *c)
+{
+    codec_uuid(k, &c->topic_id);
+    codec_i64(k, &c->time_ms);
+    codec_i64(k, &c->until_ms);
+}
+
+static void fields_purge_topic(const struct codec *k, struct purge_topic *c)
+{
+    codec_uuid(k, &c->topic_id);
+    codec_i64(k, &c->deleted_index);
+}
+
+static void fields_undelete_topic(const struct codec *k, struct undelete_topic *c)
+{
+    codec_uuid(k, &c->topic_id);
+    codec_i64(k, &c->deleted_index);
+    codec_slice(k, &c->name);
+    fields_delete_and_keep(k, &c->replaced);
+}
+
 static void fields_create_partitions(const struct codec *k, struct create_partitions *c)
 {
     codec_slice(k, &c->topic);

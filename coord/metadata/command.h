@@ -38,6 +38,9 @@
     X(UNREGISTER_BROKER, 6, 1, unregister_broker, broker_change)                                   \
     X(CREATE_TOPIC, 7, 1, create_topic, create_topic)                                              \
     X(DELETE_TOPIC, 8, 1, delete_topic, delete_topic)                                              \
+    X(DELETE_AND_KEEP, 82, 5, delete_and_keep, delete_and_keep)                                    \
+    X(UNDELETE_TOPIC, 80, 5, undelete_topic, undelete_topic)                                       \
+    X(PURGE_TOPIC, 81, 5, purge_topic, purge_topic)                                                \
     X(CREATE_PARTITIONS, 9, 1, create_partitions, create_partitions)                               \
     X(ALTER_CONFIGS, 10, 1, alter_configs, alter_configs)                                          \
     X(ALTER_PARTITION, 11, 1, alter_partition, alter_partition)                                    \
@@ -162,6 +165,26 @@ struct create_topic {
 
 struct delete_topic {
     struct uuid topic_id;
+};
+
+/* Deletes a topic so that it can come back (image_deleted.h). With until_ms 0 it cannot. */
+struct delete_and_keep {
+    struct uuid topic_id;
+    int64_t time_ms, until_ms;
+};
+
+/* Removes a deleted topic for good. ERR_UNKNOWN_TOPIC_ID unless it is kept since this deletion. */
+struct purge_topic {
+    struct uuid topic_id;
+    int64_t deleted_index;
+};
+
+/* Brings a deleted topic back. The submitter has checked that its replicas still exist. */
+struct undelete_topic {
+    struct uuid topic_id;
+    int64_t deleted_index;
+    struct slice name;
+    struct delete_and_keep replaced; /* the topic that has this name now; a zero id: none */
 };
 
 struct create_partitions {

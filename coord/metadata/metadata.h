@@ -40,6 +40,8 @@ enum change_kind {
     CHANGE_TXN,             /* transactional id in `key`, its state in `value` (null: deleted) */
     CHANGE_TXN_OFFSET,      /* as CHANGE_OFFSET, pending until producer `number` ends its txn */
     CHANGE_TXN_OFFSETS_END, /* pending offsets of producer `number`: see enum txn_offsets_end */
+    CHANGE_OFFSETS_KEPT,    /* those of the deleted topic_id go to `topic`, or with null away */
+    CHANGE_KEPT_TXN_END,    /* as CHANGE_TXN_OFFSETS_END, for the offsets of deleted topics */
     CHANGE_ROW              /* `row` of the LIST `number`, which the image has or has no more */
 };
 
@@ -52,7 +54,7 @@ enum txn_offsets_end {
 
 struct change {
     enum change_kind kind;
-    struct uuid topic_id;
+    struct uuid topic_id; /* CHANGE_OFFSET_GONE: unless it is zero, the offsets are kept for it */
     struct uuid incarnation;
     int32_t node_id;
     int32_t partition;
@@ -143,3 +145,11 @@ enum error_code metadata_check_alter_resource(const struct image *img,
 enum error_code metadata_check_alter_reassignment(const struct image *img,
                                                   const struct alter_reassignment *c,
                                                   char reason[200]) MUST_CHECK;
+
+/* Whether the topic's settings allow that it is deleted. */
+enum error_code metadata_check_delete_topic(const struct image *img,
+                                            const struct image_topic *topic,
+                                            char reason[200]) MUST_CHECK;
+enum error_code metadata_check_undelete_topic(const struct image *img,
+                                              const struct undelete_topic *c,
+                                              char reason[200]) MUST_CHECK;

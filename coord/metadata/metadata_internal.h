@@ -70,6 +70,17 @@ void removal_note(struct apply *a, struct uuid topic_id, int32_t partition, int3
 /* CREATE_PARTITIONS, also for a topic that follows a mirror. */
 enum error_code partitions_add(struct apply *a, const struct create_partitions *c);
 
+/* metadata_deleted.c */
+struct txn;
+/* Keeps what the topic needs to come back. It is about to be deleted. */
+void deleted_keep(struct apply *a, const struct delete_and_keep *c);
+/* The topic is deleted, and will not come back. */
+void deleted_purge(struct apply *a, struct uuid id);
+/* Notes the markers that deleted topics miss of a transaction, if that is ending. */
+void deleted_note_txn(struct apply *a, const struct txn *t);
+/* Repeats the last change, a CHANGE_TXN_OFFSETS_END, for the offsets of deleted topics. */
+void deleted_end_offsets(struct apply *a);
+
 /* metadata_mirrors.c */
 struct wire_writer;
 void topic_mirror_digest(const struct image_topic *topic, struct wire_writer *w);

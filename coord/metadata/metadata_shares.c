@@ -155,4 +155,11 @@ void shares_forget_group(struct apply *a, struct slice group)
     int count;
     const struct image_share *own = image_shares_of(a->m->img, group, &count);
     apply_remove_rows(a, TABLE_share_partitions, own, (size_t)count);
+    struct rows kept = {0};
+    const struct image_share *all = image_rows(a->m->img, TABLE_deleted_shares, &count);
+    FOR_EACH (row, all, count)
+        if (slice_equal(row->group, group))
+            vec_push(&kept.list, *row);
+    apply_remove_rows(a, TABLE_deleted_shares, kept.list.items, kept.list.count);
+    vec_deinit(&kept.list);
 }

@@ -1,4 +1,5 @@
 /* Topics: creation, more partitions, deletion. */
+#include "coord/image/image_deleted.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_config_set.h"
@@ -197,7 +198,7 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
     enum error_code err = check_create(a->m->img, c, a->reason);
     if (err != ERR_NONE)
         return err;
-    if (uuid_is_zero(c->topic_id) || image_find_topic_by_id(a->m->img, c->topic_id) != NULL)
+    if (uuid_is_zero(c->topic_id) || image_keeps_topic(a->m->img, c->topic_id))
         return refuse(a->reason, ERR_INVALID_REQUEST, "The topic id is zero or taken");
     int32_t count = wanted_partitions(a->m->img, c);
     int factor = wanted_replicas(a->m->img, c);
@@ -231,26 +232,49 @@ void removal_note(struct apply *a, struct uuid topic_id, int32_t partition, int3
 }
 
 /* Otherwise groups would begin at these offsets in a new topic of the same name. */
-static void delete_topic_offsets(struct apply *a, struct slice name)
+static void delete_topic_offsets(struct apply *a, struct uuid id, struct slice name)
 {
     apply_changed(a, (struct change){.kind = CHANGE_OFFSET_GONE,
+                                     .topic_id = image_keeps_topic(a->m->img, id) ? id : UUID_ZERO,
                                      .key = SLICE_NULL,
                                      .topic = name,
                                      .number = level_of(a->m->img) >= LEVEL_OFFSETS_OF_TOPICS});
 }
 
+enum error_code metadata_check_delete_topic(const struct image *img,
+                                            const struct image_topic *topic, char reason[200])
+{
+    if (topic_config_number(img, topic, TOPIC_DELETE_ENABLE, NULL) != 0)
+        return ERR_NONE;
+    return refuse(reason, ERR_TOPIC_DELETION_DISABLED,
+                  "The topic has " TOPIC_DELETE_ENABLE "=false. Remove that setting first");
+}
+
 enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c)
+{
+    return apply_delete_and_keep(a, &(struct delete_and_keep){.topic_id = c->topic_id});
+}
+
+enum error_code apply_delete_and_keep(struct apply *a, const struct delete_and_keep *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
     if (topic == NULL)
         return refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
+    if (level_of(a->m->img) >= LEVEL_UNDELETE &&
+        metadata_check_delete_topic(a->m->img, topic, a->reason) != ERR_NONE)
+        return ERR_TOPIC_DELETION_DISABLED;
     struct slice name = arena_copy(a->arena, topic->name);
     placement_count(&a->m->placed, topic->partitions, topic->partitions_count, -1);
     struct uuid id = c->topic_id;
+    if (c->until_ms != 0)
+        deleted_keep(a, c);
     image_remove_topic(apply_image(a), id);
 #define TABLE(table, sql, put, load, digest, grows, deleted, ...) deleted
 #define ON_DELETE(code)                                           code;
+#define ON_PURGE(code)
 #include "coord/image/tables.def"
+    if (c->until_ms == 0)
+        deleted_purge(a, id);
     return ERR_NONE;
 }
 

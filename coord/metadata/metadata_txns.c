@@ -40,8 +40,10 @@ static void answer(struct apply *a, const struct txn_answer *answer)
 static enum error_code settle(struct apply *a, const struct txn *t, int64_t producer_id,
                               const struct txn_answer *out)
 {
-    if (out->changed)
+    if (out->changed) {
         store(a, t);
+        deleted_note_txn(a, t);
+    }
     if (out->offsets != TXN_OFFSETS_KEEP) {
         bool commits = out->offsets == TXN_OFFSETS_COMMIT || MUTANT(MUTANT_ABORTED_OFFSETS_COUNT);
         apply_changed(a, (struct change){.kind = CHANGE_TXN_OFFSETS_END,
@@ -49,6 +51,7 @@ static enum error_code settle(struct apply *a, const struct txn *t, int64_t prod
                                          .offset = !commits            ? TXN_OFFSETS_END_ABORT
                                                    : commits_newest(a) ? TXN_OFFSETS_END_NEWEST
                                                                        : TXN_OFFSETS_END_COMMIT});
+        deleted_end_offsets(a);
     }
     if (out->error_code != ERR_NONE && !out->changed)
         return out->error_code;

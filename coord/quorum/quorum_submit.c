@@ -147,7 +147,7 @@ static int32_t partitions_of(struct quorum *q, struct slice command)
 {
     int kind = command.size > 0 ? command.data[0] : 0;
     if (kind != COMMAND_CREATE_TOPIC && kind != COMMAND_CREATE_PARTITIONS &&
-        kind != COMMAND_DELETE_TOPIC)
+        kind != COMMAND_DELETE_TOPIC && kind != COMMAND_DELETE_AND_KEEP)
         return 0;
     struct command c;
     struct arena arena;
@@ -161,7 +161,8 @@ static int32_t partitions_of(struct quorum *q, struct slice command)
     if (kind == COMMAND_CREATE_PARTITIONS)
         return MAX(c.create_partitions.count, 1);
     struct image *img = metadata_image(q->metadata);
-    const struct image_topic *topic = image_find_topic_by_id(img, c.delete_topic.topic_id);
+    const struct image_topic *topic = image_find_topic_by_id(
+        img, kind == COMMAND_DELETE_TOPIC ? c.delete_topic.topic_id : c.delete_and_keep.topic_id);
     int32_t count = topic != NULL ? topic->partitions_count : 0;
     image_unref(img);
     return count;

@@ -81,6 +81,8 @@ static enum error_code become_leader(struct partition *p, int64_t now_ms,
         err = log_begin_epoch(p->log, p->state.leader_epoch);
     if (err == ERR_NONE)
         err = mirror_after_leading(p, fx);
+    if (err == ERR_NONE && writes)
+        err = undeleted_after_leading(p, fx);
     isr_reset(p, now_ms);
     p->proposal_retry_ms = now_ms;
     LOG_INFO("became leader",
@@ -141,6 +143,7 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
         isr_update(p, &before);
     }
     p->state.mirror.commits = SLICE_NULL;
+    p->state.undeleted = (struct partition_undeleted){0};
     if (p->role == PARTITION_LEADER)
         isr_advance_watermark(p, now_ms, fx);
     if (!p->leaving || state->leader != before.leader)

@@ -20,6 +20,7 @@
 
 #include "proto/base/thread.h"
 #include "proto/handover.h"
+#include "proto/missed_marker.h"
 #include "proto/validate.h"
 #include "replication/log/log.h"
 
@@ -64,6 +65,14 @@ struct partition_successor {
     int32_t node_id;
 };
 
+/* Only partition_apply() reads the markers. They are sorted by leader epoch. */
+struct partition_undeleted {
+    bool was_deleted; /* and its topic came back */
+    const struct missed_marker *markers;
+    int markers_count;
+    int64_t wall_ms;
+};
+
 /* The controller's decision about a partition, copied from the metadata image. */
 struct partition_state {
     int32_t leader; /* -1: none */
@@ -79,6 +88,7 @@ struct partition_state {
      * These bits may change while both epochs stay the same. */
     uint32_t absent;
     struct partition_successor successor;
+    struct partition_undeleted undeleted;
     struct partition_tier tier;        /* it changes while both epochs stay the same */
     struct partition_mirroring mirror; /* this, too */
 };

@@ -160,3 +160,7 @@ bool isr_maximal_has(const struct partition *p, int32_t node_id);
 /* Proposes the same ISR with a verdict. No proposal may be unsettled. */
 void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int64_t now_ms,
                          struct partition_effects *fx);
+
+/* partition_undeleted.c. The leader's epoch has begun. */
+enum error_code undeleted_after_leading(struct partition *p,
+                                        struct partition_effects *fx) MUST_CHECK;

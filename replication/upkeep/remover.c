@@ -15,12 +15,16 @@ struct removal {
     char *folder;
 };
 
+bool remover_has_time(const struct replicas *rs)
+{
+    int64_t until_ms = atomic_load(&rs->removes_until_ms);
+    return until_ms == 0 || clock_monotonic_ms() < until_ms;
+}
+
 static void removal_run(void *arg)
 {
     struct removal *r = arg;
-    int64_t until_ms = atomic_load(&r->dir->owner->removes_until_ms);
-    bool in_time = until_ms == 0 || clock_monotonic_ms() < until_ms;
-    int err = in_time ? log_remove_folder(r->dir->fs, r->folder) : 0;
+    int err = remover_has_time(r->dir->owner) ? log_remove_folder(r->dir->fs, r->folder) : 0;
     if (err != 0)
         LOG_WARN("could not delete a log folder",
                  "dir=%s error=\"%s\" next=\"it is deleted at the next start\"", r->folder,

@@ -6,6 +6,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 struct replicas;
 
 /* Deletes `folder`, which is in a log folder, later. While the logs are not loaded, it is deleted
@@ -13,3 +15,4 @@ struct replicas;
 void remover_add(struct replicas *rs, char *folder);
 /* The node stops: no deletion begins later than two seconds from now. */
 void remover_stop(struct replicas *rs);
+bool remover_has_time(const struct replicas *rs);

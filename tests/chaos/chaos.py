@@ -247,7 +247,9 @@ def one_round(args, seed, seconds, folder):
     """Returns (number of faults, findings)."""
     around = Surroundings(seed, args.surroundings)
     network = Network(range(1, around.count() + 2))
-    cluster = Nodes(folder, network, args.binary, around.command, around.count() + 1, **BUSY)
+    kept_ms = 0 if "clocks" in around.names else 1000  # wrong clocks put purges off
+    cluster = Nodes(folder, network, args.binary, around.command, around.count() + 1, **BUSY,
+                    deleted_topic_retention_ms=kept_ms)
     cluster.named = "dns" in around.names
     print(f"seed {seed}: {around.count()} nodes, with {around}, {seconds:.0f} s of faults",
           flush=True)
@@ -260,6 +262,8 @@ def one_round(args, seed, seconds, folder):
         wrong = [*history.check(), *unequal_replicas(cluster)]
         history.report(healed)
         if not wrong:
+            until(lambda: not any(list(cluster.data(node).glob("*-delete*"))
+                                  for node in cluster.everyone()), what="the last purge")
             nodes_of = homes(cluster)
             for node in cluster.everyone():
                 cluster.stop(node)

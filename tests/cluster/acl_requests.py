@@ -259,6 +259,9 @@ REQUESTS = {
     "alter_mirror": case(action="pause", mirror="x"),
     "describe_mirrors": case(),
     "mirror_facts": case(),
+    "alter_deleted_topic": {
+        "": Case(lambda t: {"topic": t["name"], "purges": True, "validate_only": True}),
+        "to undelete": Case(lambda t: {"topic": t["name"], "validate_only": True})},
     "redrive_shares": of_topic(lambda t: {"group_id": MINE, "topic_id": t["topic_id"]},
                                exists=True),
 }

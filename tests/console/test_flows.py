@@ -82,6 +82,16 @@ def test_a_topic_is_configured_grown_emptied_and_deleted(tab, nodes):
     assert not nodes.seen_by(1, "brief")
     tab.excuse("status of 404")  # The page may ask for the topic once more.
 
+    tab.open("topics", tab="deleted", filter="brief")
+    tab.shows("can come back")
+    tab.begin("Undelete", {"Name": "brief-again"})
+    tab.confirm("Undelete")
+    with nodes.connect(nodes.leader("brief-again")) as conn:
+        assert api.delete_topics(conn, ["brief-again"]) == {"brief-again": 0}
+    tab.begin("Purge", within=tab.row("brief-again"))
+    tab.confirm("Purge")
+    tab.shows("No deleted topic matches")
+
 
 def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
     cluster = make_cluster(3, auto_leader_rebalance_enable="false", auto_balance="false")

@@ -248,7 +248,7 @@ BANNED_OUTSIDE = [ # calls, the files that may use them, what to use elsewhere
     (r"bufferevent_\w+", r"broker/core/http/", "recv into a buffer of the frame's size"),
     (r"pthread_create|pthread_mutex_\w+", r"proto/base/", "proto/base/thread.h"),
     (r"sem_wait", r"proto/base/", "semaphore_wait"),
-    (r"pthread_cond_(timed)?wait", r"proto/base/|.*/(s3_request|quorum|loan|file_cache)\.c$",
+    (r"pthread_cond_(timed)?wait", r"proto/base/|.*/(s3_request|quorum|loan|shelf|file_cache)\.c$",
      "proto/base/work_queue.h, or struct rest"),
     (r"[\w.>-]*curl_(easy|multi)_\w+", r"broker/core/net/web\.c$", "broker/core/net/web.h"),
     (r"gettimeofday|time|sleep", r"proto/base/", "proto/base/clock.h"),

@@ -1,8 +1,15 @@
 // All topics, and the dialog for a new one.
-import { href, send } from "../lib/data.js";
+import { href, route, send } from "../lib/data.js";
 import { Action, Field, numberOf, pairsOf } from "../lib/forms.js";
-import { Filter, PagedTable } from "../lib/list.js";
+import { Filter, PagedTable, tabs } from "../lib/list.js";
 import { badge, bytes, count, Heading, html, link, rate, tagged } from "../lib/view.js";
+import { DeletedTopics } from "./topic/deleted.js";
+
+/** @type {[string, string][]} */
+const TABS = [
+  ["", "Current"],
+  ["deleted", "Deleted"],
+];
 
 /** @param {Topic} topic */
 const title = ({ name, compacted }) =>
@@ -32,7 +39,11 @@ async function create(values) {
   return `Topic ${name} was created.`;
 }
 
+const CurrentTopics = () => html`<${PagedTable} path="topics" noun="topic" columns=${COLUMNS}
+  order="name" empty="There are no topics yet." />`;
+
 export default function Topics() {
+  const { tab, filter } = route().query;
   const optional = { type: "number", min: 1, placeholder: "default" };
   return html`
     <${Heading} title="Topics">
@@ -47,6 +58,6 @@ export default function Topics() {
           placeholder="cleanup.policy=compact" />
       <//>
     <//>
-    <${PagedTable} path="topics" noun="topic" columns=${COLUMNS} order="name"
-      empty="There are no topics yet." />`;
+    ${tabs("tab", TABS, { filter })}
+    <${tab === "deleted" ? DeletedTopics : CurrentTopics} />`;
 }

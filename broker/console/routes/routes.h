@@ -14,6 +14,7 @@ route_run route_cluster, route_brokers, route_drain, route_restart_check;
 route_run route_history, route_clients;
 route_run route_topics, route_topic, route_topic_settings;
 route_run route_topic_create, route_topic_change, route_topic_delete;
+route_run route_deleted_topics, route_topic_undelete, route_topic_purge;
 route_run route_partitions, route_elect, route_move;
 route_run route_messages, route_tail, route_download, route_send, route_messages_delete;
 route_run route_groups, route_group, route_group_delete, route_reset;

@@ -1,11 +1,13 @@
 /* Compares this node's folders with what the metadata has removed. */
 #include "broker/core/cluster/leftovers.h"
 
+#include "coord/image/image_deleted.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "replication/strays.h"
+#include "replication/upkeep/shelf.h"
 
 struct key {
     struct uuid topic_id;
@@ -13,6 +15,7 @@ struct key {
 };
 
 struct known {
+    struct replicas *rs;
     const struct image *before, *img;
     int32_t node_id;
     struct map removed; /* struct key -> any pointer */
@@ -34,8 +37,7 @@ static bool was_removed(const struct known *k, struct uuid topic_id, int32_t ind
 static bool was_deleted(void *arg, struct uuid topic_id)
 {
     const struct known *k = arg;
-    return image_find_topic_by_id(k->before, topic_id) != NULL &&
-           image_find_topic_by_id(k->img, topic_id) == NULL;
+    return image_keeps_topic(k->before, topic_id) && !image_keeps_topic(k->img, topic_id);
 }
 
 static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
@@ -45,22 +47,38 @@ static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
     const struct image_partition *p = t ? image_find_partition(t, index) : NULL;
     if (p != NULL && ids_contain(p->replicas, p->replicas_count, k->node_id))
         return FOLDER_SERVED;
-    if (!was_removed(k, topic_id, t != NULL ? index : -1))
+    if (image_find_deleted(k->img, topic_id) != NULL)
+        return FOLDER_KEPT;
+    if (k->before != NULL ? !image_keeps_topic(k->before, topic_id)
+                          : !was_removed(k, topic_id, t != NULL ? index : -1))
         return FOLDER_UNKNOWN;
     return t != NULL ? FOLDER_MOVED : FOLDER_DELETED;
+}
+
+/* Its topic may have been undeleted under another name. It gets that one by way of the shelf. */
+static void check_name(void *arg, struct replica *r)
+{
+    const struct known *k = arg;
+    const struct image_topic *t = image_find_topic_by_id(k->img, r->topic_id);
+    if (t != NULL && !slice_equal(t->name, r->topic))
+        shelf_put(k->rs, r->topic_id, r->index);
 }
 
 void leftovers_sort_out(struct replicas *rs, struct quorum *quorum, const struct image *img,
                         int32_t node_id)
 {
-    struct known k = {.img = img, .node_id = node_id};
+    struct known k = {.rs = rs, .img = img, .node_id = node_id};
     if (quorum_each_removal(quorum, node_id, removal_found, &k) != 0)
         LOG_WARN("could not read which topics were deleted", "next=\"their folders are kept\"");
     strays_sort_out(rs, fate_of, &k);
+    replicas_each(rs, check_name, &k);
     map_deinit(&k.removed);
 }
 
-void leftovers_delete(struct replicas *rs, const struct image *before, const struct image *img)
+void leftovers_delete(struct replicas *rs, const struct image *before, const struct image *img,
+                      int32_t node_id)
 {
-    strays_delete(rs, was_deleted, &(struct known){.before = before, .img = img});
+    struct known k = {.before = before, .img = img, .node_id = node_id};
+    shelf_sort_out(rs, fate_of, &k);
+    strays_delete(rs, was_deleted, &k);
 }

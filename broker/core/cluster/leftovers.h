@@ -13,5 +13,6 @@ struct replicas;
 /* Sorts out the logs that were found at the start, by the first complete image. */
 void leftovers_sort_out(struct replicas *rs, struct quorum *quorum, const struct image *img,
                         int32_t node_id);
-/* Topics of `before` were deleted: this deletes what was set aside of them. */
-void leftovers_delete(struct replicas *rs, const struct image *before, const struct image *img);
+/* Topics of `before` may be gone for good: this deletes what was kept or set aside of them. */
+void leftovers_delete(struct replicas *rs, const struct image *before, const struct image *img,
+                      int32_t node_id);

@@ -14,6 +14,7 @@
 #include "broker/core/config/topic_settings.h"
 #include "coord/image/best_log.h"
 #include "coord/image/demotion.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/image_diff.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
@@ -23,6 +24,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "replication/recovering.h"
+#include "replication/upkeep/shelf.h"
 
 /* Topics with a replica that could not be created or opened, because the name of its folder was
  * still in use or the disk was full. They are applied again after a pause, which is doubled each
@@ -136,7 +138,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     struct replicas *replicas = w->parts.replicas;
     struct partition_config config = w->defaults;
     bool by_logs = level_of(img) >= LEVEL_LOGS_COMPARED;
-    int64_t wall_ms = topic->mirror != NULL ? self_wall_ms(w->parts.self) : 0;
+    bool undeleted = image_find_undeleted(img, topic->id) != NULL;
+    int64_t wall_ms = topic->mirror != NULL || undeleted ? self_wall_ms(w->parts.self) : 0;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
     fetchers_note_topic(w->parts.fetchers, before, topic);
@@ -154,6 +157,10 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         state_of(img, p, self, by_logs, &state);
         state.absent = partition_absent(img, topic, i);
         state.mirror = mirroring_of(img, topic, i, wall_ms);
+        state.undeleted =
+            (struct partition_undeleted){.was_deleted = undeleted, .wall_ms = wall_ms};
+        state.undeleted.markers =
+            image_missed_markers(img, topic->id, i, &state.undeleted.markers_count);
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
         if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))
@@ -217,20 +224,40 @@ static void topic_remove(struct wiring *w, const struct image_topic *t)
             replicas_remove(w->parts.replicas, t->id, k);
 }
 
+/* Ends the roles of deleted topics that may come back, or have done so under another name. Returns
+ * whether any topic was deleted. */
+static bool topics_shelve(struct wiring *w, const struct image *img)
+{
+    bool any = false;
+    struct image_diff diff = image_diff_begin(w->applied, img, false);
+    while (image_diff_next(&diff)) {
+        if (diff.after != NULL)
+            continue;
+        any = true;
+        fetchers_note_topic(w->parts.fetchers, diff.before, NULL);
+        bool kept = image_keeps_topic(img, diff.before->id);
+        for (int32_t i = 0; kept && i < diff.before->partitions_count; i++)
+            shelf_put(w->parts.replicas, diff.before->id, i);
+    }
+    return any;
+}
+
 /* Applies the topics that have changed, or `all`. Deletions come last, because they take long. But
  * images in between were skipped, so a new topic may need the folder names of a deleted one. */
 static void topics_apply(struct wiring *w, struct image *img, bool all)
 {
     VEC(const struct image_topic *) deleted = {0};
-    bool any_deleted = false;
+    bool any_deleted =
+        w->applied != NULL && (topics_shelve(w, img) || w->applied->lists[TABLE_deleted_topics] !=
+                                                            img->lists[TABLE_deleted_topics]);
     struct image_diff diff = image_diff_begin(w->applied, img, all);
     while (image_diff_next(&diff)) {
         if (diff.after != NULL) {
             topic_apply(w, img, diff.after, diff.before);
             continue;
         }
-        fetchers_note_topic(w->parts.fetchers, diff.before, NULL);
-        any_deleted = true;
+        if (image_keeps_topic(img, diff.before->id))
+            continue;
         if (image_find_topic(img, diff.before->name) != NULL)
             topic_remove(w, diff.before);
         else
@@ -241,7 +268,7 @@ static void topics_apply(struct wiring *w, struct image *img, bool all)
         topic_remove(w, *topic);
     vec_deinit(&deleted);
     if (any_deleted)
-        leftovers_delete(w->parts.replicas, w->applied, img);
+        leftovers_delete(w->parts.replicas, w->applied, img, w->parts.self->id);
 }
 
 static bool broker_configs_changed(const struct image *a, const struct image *b)

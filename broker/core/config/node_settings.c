@@ -28,6 +28,7 @@ static const enum config_key DYNAMIC[] = {
     CONFIG_TIER_FETCH_WAIT_MS,
     CONFIG_TIER_LIST_WAIT_MS,
     CONFIG_PRODUCER_EXPIRATION_MS, /* topic_settings.h */
+    CONFIG_DELETED_RETENTION_MS,   /* features/undelete */
     CONFIG_CONSUMER_ASSIGNMENT_MS,
     CONFIG_SHARE_ASSIGNMENT_MS,
     CONFIG_STREAMS_ASSIGNMENT_MS, /* config_groups.h */

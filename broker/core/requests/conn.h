@@ -93,6 +93,7 @@ struct conn {
     struct net_thread *thread;
     unsigned turn;                   /* number of the connection; it decides the thread */
     const struct listener *listener; /* the listener that the client connected to */
+    int64_t first_produce_index;     /* of the image at its first Produce; 0: there was none */
     int fd;
     struct event *readable;
     struct event *writable;

@@ -30,6 +30,8 @@ bool proxy_serves(int16_t api_key)
         API_DESCRIBE_GROUPS,
         API_CREATE_TOPICS,
         API_DELETE_TOPICS,
+        API_LIST_DELETED_TOPICS,
+        API_ALTER_DELETED_TOPIC,
         API_DELETE_RECORDS,
         API_REDRIVE_SHARES,
         API_CREATE_ACLS,

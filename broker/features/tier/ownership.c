@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/features/tier/tiers_internal.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/image_diff.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
@@ -215,24 +216,35 @@ static void chore_run(void *arg)
     free(c);
 }
 
+static void lost_add(struct tiers *t, struct uuid id, int64_t now_ms)
+{
+    int64_t until_ms = now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS);
+    mutex_lock(&t->lock);
+    while (t->lost.count > 0 && t->lost.items[0].until_ms < now_ms)
+        vec_remove(&t->lost, 0);
+    vec_push(&t->lost, ((struct lost_topic){id, until_ms}));
+    t->topics_ms = MIN(t->topics_ms, until_ms);
+    t->topics_again = true;
+    mutex_unlock(&t->lock);
+}
+
 /* Topics that were deleted before this process began need no note: its first search waits, too. */
 static void note_lost(struct tiers *t, const struct image *before, const struct image *img,
                       int64_t now_ms)
 {
-    int64_t until_ms = now_ms + config_number(t->parts.config, CONFIG_TIER_DELETE_DELAY_MS);
     struct image_diff diff = image_diff_begin(before, img, false);
     while (before != img && image_diff_next(&diff)) {
         if (diff.after != NULL || (diff.before->partitions[0].tier == NULL &&
                                    !image_topic_is_tiered(before, diff.before)))
             continue;
-        mutex_lock(&t->lock);
-        while (t->lost.count > 0 && t->lost.items[0].until_ms < now_ms)
-            vec_remove(&t->lost, 0);
-        vec_push(&t->lost, ((struct lost_topic){diff.before->id, until_ms}));
-        t->topics_ms = MIN(t->topics_ms, until_ms);
-        t->topics_again = true;
-        mutex_unlock(&t->lock);
+        lost_add(t, diff.before->id, now_ms);
     }
+    int count = 0;
+    const struct deleted_topic *kept =
+        before != NULL && before != img ? image_deleted_topics(before, &count) : NULL;
+    FOR_EACH (row, kept, count)
+        if (row->tiered && !image_keeps_topic(img, row->id))
+            lost_add(t, row->id, now_ms);
 }
 
 void ownership_tend(struct tiers *t, const struct image *before, const struct image *img)

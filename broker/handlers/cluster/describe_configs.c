@@ -74,7 +74,7 @@ static void topic_fill(struct request *req, const struct image_topic *topic,
     o->configs = describe_configs_config_array(&req->arena, topic_configs_count);
     for (int i = 0; i < topic_configs_count; i++) {
         const struct topic_config *tc = &topic_configs[i];
-        if (!asked_for(in, slice_from_text(tc->name)))
+        if (!asked_for(in, slice_from_text(tc->name)) || !topic_config_is_shown(tc, topic))
             continue;
         struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
         int count = topic_config_layers(req->image, topic, tc, &node, layers);

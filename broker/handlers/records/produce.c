@@ -9,6 +9,7 @@
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/handlers/records/leader_hint.h"
 #include "broker/node.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 #include "replication/reads.h"
@@ -453,9 +454,30 @@ static void produce_with_new_image(struct request *req)
     handle_produce(req);
 }
 
+/* An undeleted topic keeps its id. If it got another name, a producer may still take the id for
+ * that of the former name. It asks for metadata when its connection is closed. */
+static bool may_mistake_id(struct request *req, const struct produce_request *in)
+{
+    if (req->header.api_version < 13 || req->image == NULL)
+        return false;
+    if (req->conn->first_produce_index == 0)
+        req->conn->first_produce_index = req->image->index;
+    FOR_EACH (t, in->topic_data,
+              req->image->lists[TABLE_undeleted_topics] ? in->topic_data_count : 0) {
+        const struct undeleted_topic *row = image_find_undeleted(req->image, t->topic_id);
+        if (row != NULL && row->renamed_index > req->conn->first_produce_index)
+            return true;
+    }
+    return false;
+}
+
 HANDLER(produce)
 {
     thread_assert(&NET);
+    if (may_mistake_id(req, in)) {
+        request_refuse(req, "it writes to a topic that was undeleted under another name");
+        return;
+    }
     if (all_closing(req, in) && !req->roles_awaited && any_partition(req, in, is_ours)) {
         request_when_changed(req, handle_produce);
         return;

@@ -34,13 +34,16 @@ static void configs_fill(struct request *req, const struct image *img, const str
         return;
     }
     o->configs = create_topics_config_result_array(&req->arena, topic_configs_count);
-    o->configs_count = topic_configs_count;
+    o->configs_count = 0;
     for (int i = 0; i < topic_configs_count; i++) {
         struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
+        if (!topic_config_is_shown(&topic_configs[i], t))
+            continue;
+        struct create_topics_config_result *shown = &o->configs[o->configs_count++];
         topic_config_layers(img, t, &topic_configs[i], &node, layers);
-        o->configs[i].name = slice_from_text(topic_configs[i].name);
-        o->configs[i].value = arena_copy(&req->arena, layers[0].value);
-        o->configs[i].config_source = (int8_t)layers[0].source;
+        shown->name = slice_from_text(topic_configs[i].name);
+        shown->value = arena_copy(&req->arena, layers[0].value);
+        shown->config_source = (int8_t)layers[0].source;
     }
 }
 

@@ -5,9 +5,11 @@
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/core/requests/submissions.h"
+#include "broker/features/undelete/purger.h"
 #include "broker/node.h"
 #include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
+#include "coord/metadata/metadata.h"
 
 #define VERSION_BY_ID  6
 #define STRICT_VERSION 5 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
@@ -85,6 +87,12 @@ static void delete_one(struct request *req, struct submissions *all, const struc
     if (o->error_code == ERR_NONE)
         o->error_code =
             (int16_t)topic_allows(topic_kind_of(topic), TOPIC_DELETE, &o->error_message);
+    char reason[200];
+    if (o->error_code == ERR_NONE &&
+        metadata_check_delete_topic(req->image, topic, reason) != ERR_NONE) {
+        o->error_code = ERR_TOPIC_DELETION_DISABLED;
+        o->error_message = arena_printf(&req->arena, "%s", reason);
+    }
     if (o->error_code == ERR_NONE)
         o->error_code =
             (int16_t)request_count_partitions(req, STRICT_VERSION, topic->partitions_count);
@@ -94,8 +102,12 @@ static void delete_one(struct request *req, struct submissions *all, const struc
         return;
     o->name = topic->name;
     o->topic_id = topic->id;
-    struct delete_topic c = {.topic_id = topic->id};
-    submissions_add(req, all, COMMAND(delete_topic, &c), &o->error_code, &o->error_message);
+    struct delete_topic now = {.topic_id = topic->id};
+    struct delete_and_keep later = purger_plan(req->parts->services, req->image, topic);
+    submissions_add(req, all,
+                    later.until_ms != 0 ? COMMAND(delete_and_keep, &later)
+                                        : COMMAND(delete_topic, &now),
+                    &o->error_code, &o->error_message);
 }
 
 static bool all_exist(const struct request *req, int32_t count)

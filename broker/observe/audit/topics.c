@@ -28,6 +28,27 @@ AUDIT(delete_topics)
     }
 }
 
+static void id_add(struct audit *a, const char *key, struct uuid id)
+{
+    char text[UUID_TEXT_SIZE];
+    uuid_to_text(id, text);
+    if (!uuid_is_zero(id))
+        audit_add(&a->change, "%s=%s", key, text);
+}
+
+AUDIT(alter_deleted_topic)
+{
+    if (in->validate_only)
+        return;
+    audit_add(&a->change, "action=%s", in->purges ? "purge" : "undelete");
+    id_add(a, "id", out->topic_id);
+    id_add(a, "replaces", out->replaced_id);
+    if (in->new_name.size > 0)
+        audit_add(&a->change, "as=" SLICE_FMT, SLICE_ARG(in->new_name));
+    audit_entry(a, out->error_code, "topic", in->topic,
+                in->purges ? "a deleted topic of this name was purged" : "it was undeleted");
+}
+
 AUDIT(create_partitions)
 {
     for (int i = 0; i < out->results_count && !in->validate_only; i++) {

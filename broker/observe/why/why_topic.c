@@ -2,8 +2,10 @@
 #include "broker/observe/why/why.h"
 
 #include "coord/image/demotion.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/offline.h"
 #include "proto/base/ids.h"
+#include "proto/base/time_text.h"
 
 #define TRANSACTION_MS 60000 /* the producers' default of transaction.timeout.ms */
 
@@ -257,6 +259,22 @@ static void state_tell(struct why *w, const struct why_span *s)
         retention_tell(w, s);
 }
 
+static void deleted_tell(struct why *w, struct slice name)
+{
+    char until[32];
+    int count;
+    int64_t until_ms = 0;
+    const struct deleted_topic *rows = image_deleted_topics(w->img, &count);
+    FOR_EACH (row, rows, count)
+        if (slice_equal(row->name, name))
+            until_ms = MAX(until_ms, row->until_ms);
+    time_text(until_ms, until);
+    if (until_ms > 0)
+        why_say(w, WHY_FACT,
+                "A deleted topic of this name is kept until %s. See millrace topic undelete.",
+                until);
+}
+
 enum error_code why_topic(struct why *w, struct slice name, int32_t partition)
 {
     const struct image_topic *topic = image_find_topic(w->img, name);
@@ -265,6 +283,7 @@ enum error_code why_topic(struct why *w, struct slice name, int32_t partition)
     if (topic == NULL) {
         why_say(w, WHY_PROBLEM, "The topic does not exist any more.");
         why_cite(w, (struct why_filter){.kinds = "topic"}, 2);
+        deleted_tell(w, name);
         return ERR_NONE;
     }
     struct why_span s = {topic, MAX(partition, 0),

@@ -26,6 +26,9 @@ CHANGING = {"metadata", "delete_topics", "delete_groups", "offset_delete"}
 TOPIC, MISSING = "mine", "mine-missing"
 # Needs that require special state, each with the test that covers it.
 ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_its_name_to_who_may",
+             ("list_deleted_topics", ""): "test_an_undelete_gives_nobody_more_to_read",
+             ("alter_deleted_topic", "to see which ACL is in the way"):
+                 "test_an_undelete_gives_nobody_more_to_read",
              ("list_events", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("explain", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("list_events", "to see producers"): "test_hidden_producers_in_events",
@@ -215,6 +218,29 @@ def test_an_id_tells_its_name_to_who_may(world):
         result = world.ask("DeleteTopics", 6, timeout_ms=1000, topics=[
             {"name": None, "topic_id": world.ids[TOPIC]}])["responses"][0]
         assert (result["error_code"], result["name"]) == (29, shown)
+
+
+def test_an_undelete_gives_nobody_more_to_read(world):
+    def undelete(*needs, **fields):
+        world.allow(("DELETE", "TOPIC", "wages"), ("CREATE", "TOPIC", "*"), *needs)
+        answer = world.ask("AlterDeletedTopic", 0, topic="wages", validate_only=True, **fields)
+        return answer["error_message"] or answer["error_code"]
+
+    read_all = ("READ", "TOPIC", "*")
+    world.allow(read_all, ("READ", "TOPIC", "wages", DENY))
+    world.ask_as_admin("CreateTopics", timeout_ms=10000, topics=[
+        {"name": "wages", "num_partitions": 1, "replication_factor": 1}])
+    world.ask_as_admin("DeleteTopics", timeout_ms=10000, topics=[{"name": "wages"}])
+    for who, count in (CLIENTS[0], 1), (OTHER_USER, 0):
+        assert len(world.ask("ListDeletedTopics", 0, who, text="wages")["topics"]) == count
+    assert undelete() == undelete(read_all, ("READ", "TOPIC", "x", DENY), new_name="x") == 0
+    assert "somebody could read" in undelete(read_all)
+    assert "somebody could read" in undelete(("READ", "TOPIC", "x"), new_name="x")
+    assert "User:ANONYMOUS could" in undelete(read_all, ("DESCRIBE", "CLUSTER", "kafka-cluster"))
+    assert undelete(new_name=TOPIC, replaces=True) == ERRORS["TOPIC"]
+    create_acls(world.admin, acl("bob", "ALL", "TOPIC", "wages"))
+    assert "somebody could read" in undelete()
+    world.allow()
 
 
 def test_who_may_alter_the_cluster_ends_any_token_but_extends_none(world):

@@ -45,6 +45,8 @@ def commit(group):
 CHANGES = {
     "create_topics": ({"topics": [new_topic("new")]}, "topic new", "partitions=1", "NONE"),
     "delete_topics": ({"topics": [{"name": "old"}], "timeout_ms": 9000}, "topic old", "", "NONE"),
+    "alter_deleted_topic": ({"topic": "never"}, "topic never", "action=undelete",
+                            "UNKNOWN_TOPIC_OR_PARTITION"),
     "create_partitions": ({"timeout_ms": 9000, "topics": [
         {"name": TOPIC, "count": 3, "assignments": None}]}, "topic orders", "partitions=3", "NONE"),
     "delete_records": ({"timeout_ms": 9000, "topics": partition()}, "topic orders", "0=0", "NONE"),

@@ -82,7 +82,7 @@ def test_records_that_a_new_cluster_finds_are_set_aside(make_cluster):
 
 
 def test_records_of_a_deleted_topic_that_are_put_back_are_set_aside(make_cluster):
-    cluster = make_cluster(1)
+    cluster = make_cluster(1, deleted_topic_retention_ms=1)
     data, backup = filled(cluster, "gone"), cluster.dir / "backup"
     shutil.copytree(data / "gone-0", backup)
     cluster.start(1)

@@ -24,7 +24,7 @@ def delete(cluster, topics):
 
 
 def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(make_cluster):
-    cluster = make_cluster(3, auto_balance="false")
+    cluster = make_cluster(3, auto_balance="false", log_segment_delete_delay_ms=1)
     gone = [f"gone-{number}" for number in range(200)]
     specs = [api.topic_spec(name, -1, -1, assignments=[(0, [3, 1])])
              for name in [*gone, "moved", "stays"]]
@@ -56,7 +56,8 @@ def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(make_clus
     assert "broker 3 keeps 2.1 kB of records in folders that end with -stray" in told
 
 
-def test_what_was_set_aside_of_a_topic_goes_with_the_topic(cluster):
+def test_what_was_set_aside_of_a_topic_goes_with_the_topic(make_cluster):
+    cluster = make_cluster(3, deleted_topic_retention_ms=1)
     for topic in "now", "later", "stays":
         cluster.create_topic(topic)
         write(cluster, topic)

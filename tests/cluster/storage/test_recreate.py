@@ -22,7 +22,7 @@ def produce(cluster, topic, keys):
 
 
 def test_a_node_that_was_away_takes_the_new_topic_and_deletes_the_old_one(make_cluster):
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, deleted_topic_retention_ms=1)
     topic = cluster.create_topic("again", 1)
     produce(cluster, topic, ["old"] * 100)
     cluster.kill(3)

@@ -65,7 +65,8 @@ function remove({ name }) {
     return `Topic ${name} was deleted.`;
   }
   return html`<${Action} label="Delete" title="Delete ${name}" kind="danger" run=${run}>
-    <p>This deletes the topic with all its records. It cannot be undone.</p>
+    <p>This deletes the topic with all its records. It can be undeleted only for the time of
+      deleted.topic.retention.ms.</p>
     <${Field} label="Type the topic's name to confirm" name="typed" required />
   <//>`;
 }

@@ -1,6 +1,7 @@
 /* Finds the source's topics, and creates them here with the same ids. */
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
@@ -89,7 +90,7 @@ static bool create_all(struct mirror_task *task, const struct metadata_topic_res
         if (settings[i] == NULL)
             continue;
         if (uuid_is_zero(*id) || map_find(&removed, MAP_KEY(*id)) != NULL ||
-            image_find_topic_by_id(task->img, *id) != NULL)
+            image_keeps_topic(task->img, *id))
             *id = rng_system_uuid();
         c.create.configs = settings_wanted(task, NULL, settings[i], &c.create.configs_count);
         if (metadata_check_create_topic(task->img, &c.create, reason) != ERR_NONE)

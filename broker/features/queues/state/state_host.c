@@ -3,6 +3,7 @@
 
 #include "broker/features/queues/folder_work.h"
 #include "broker/features/queues/state/state_topic.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
@@ -67,6 +68,8 @@ static bool has_row(void *arg, const struct state_key *key, int64_t epoch)
 {
     const struct image_share *row =
         image_find_share(arg, key->group, key->topic_id, key->partition);
+    if (row == NULL)
+        row = image_find_deleted_share(arg, key->group, key->topic_id, key->partition);
     return row != NULL && row->epoch == epoch;
 }
 
@@ -171,8 +174,10 @@ static struct hosted *hosted_find(struct state_host *host, const struct image_to
 void state_host_applied(struct state_host *host, struct image *img)
 {
     const struct image_topic *t = state_topic_find(img);
-    bool same_rows = host->swept != NULL && host->swept->lists[TABLE_share_partitions] ==
-                                                img->lists[TABLE_share_partitions];
+    bool same_rows =
+        host->swept != NULL &&
+        host->swept->lists[TABLE_share_partitions] == img->lists[TABLE_share_partitions] &&
+        host->swept->lists[TABLE_deleted_shares] == img->lists[TABLE_deleted_shares];
     for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
         struct hosted *h = hosted_find(host, t, i);
         if (h != NULL && !h->loading && !same_rows)

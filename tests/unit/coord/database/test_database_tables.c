@@ -1,5 +1,6 @@
 /* What follows from tables.def, with rows in the tables. */
 #include "coord/database/database_internal.h"
+#include "coord/image/image_deleted.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
 #include "stored_kit.h"
@@ -108,6 +109,33 @@ static void only_its_removal_is_left_of_a_deleted_topic(void **state)
     assert_false(mentions(n, "name<>'removals'", "copied"));
 }
 
+static int64_t keep(struct node *n, struct uuid id)
+{
+    OK(delete_and_keep, id, 1, 2);
+    return image_find_deleted(kit_image(&n->k), id)->deleted_index;
+}
+
+/* It fails if a topic gets a column that deleted_content.c lacks. */
+static void a_kept_topic_has_all_its_rows_again_or_none_after_its_purge(void **state)
+{
+    const char *same = "name NOT IN ('cluster', 'streams', 'partitions', 'undeleted_topics')";
+    struct node *n = *state;
+    struct buffer before = content(n, same);
+    int64_t first = keep(n, TIERED);
+    assert_false(mentions(n, "name NOT LIKE 'deleted_%'", "tiered"));
+    OK(undelete_topic, .topic_id = TIERED, .deleted_index = first, .name = SLICE("tiered"));
+    struct buffer after = content(n, same);
+    assert_true(slice_equal(buffer_slice(&before), buffer_slice(&after)));
+
+    int64_t second = keep(n, TIERED);
+    assert_int_equal(RUN(n, purge_topic, TIERED, first), ERR_UNKNOWN_TOPIC_ID);
+    OK(purge_topic, TIERED, second);
+    assert_true(mentions(n, "name='removals'", "tiered"));
+    assert_false(mentions(n, "name LIKE '%deleted_%'", "CREATE"));
+    buffer_deinit(&before);
+    buffer_deinit(&after);
+}
+
 static void topics_that_are_deleted_together_read_the_offsets_once(void **state)
 {
     struct node *n = *state;
@@ -131,6 +159,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(rows_and_digest_keep_their_form, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_its_removal_is_left_of_a_deleted_topic, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_kept_topic_has_all_its_rows_again_or_none_after_its_purge,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(topics_that_are_deleted_together_read_the_offsets_once,
                                         set_up, tear_down),
     };

@@ -1,0 +1,96 @@
+/* See verdict.h. */
+#include "broker/features/undelete/verdict.h"
+
+#include "coord/image/best_log.h"
+#include "proto/base/vec.h"
+
+/* --- Replicas --- */
+
+static struct slice partition_problem(const struct image *img, const struct image_partition *p,
+                                      int32_t index, struct arena *arena)
+{
+    bool whole = false;
+    int32_t silent = -1;
+    FOR_EACH (r, p->reports, p->reports_count)
+        whole = whole || (r->condition == LOG_WHOLE && partition_has_member(p, r->node_id));
+    if (whole && best_log(img, p, false) != NULL)
+        return SLICE("");
+    FOR_EACH (id, p->replicas, p->replicas_count)
+        if (partition_find_report(p, *id) == NULL && image_find_broker(img, *id) != NULL &&
+            (whole || partition_has_member(p, *id)))
+            silent = *id;
+    if (silent >= 0)
+        return arena_printf(arena, "partition %d needs broker %d, which does not answer", index,
+                            silent);
+    return arena_printf(arena, "no running broker has all records of partition %d any more", index);
+}
+
+struct slice verdict_on_replicas(const struct image *img, const struct image_topic *topic,
+                                 struct arena *arena)
+{
+    struct slice problem = SLICE("");
+    for (int32_t i = 0; i < topic->partitions_count && problem.size == 0; i++)
+        problem = partition_problem(img, &topic->partitions[i], i, arena);
+    return problem;
+}
+
+/* --- Readers --- */
+
+static bool is_for_reads(const struct acl *acl, enum acl_permission permission)
+{
+    return acl->permission == permission &&
+           (acl->operation == ACL_READ || acl->operation == ACL_ALL);
+}
+
+static bool is_one_user(struct slice principal)
+{
+    return !slice_equals_text(principal, "User:*") &&
+           slice_equals_text(slice_of(principal.data, MIN(principal.size, strlen("User:"))),
+                             "User:");
+}
+
+/* Whether one of the rules says this of all clients that `who` means. */
+static bool covers(const struct access_rules *rules, enum acl_permission permission,
+                   const struct acl *who)
+{
+    FOR_EACH (acl, rules->acls, rules->count)
+        if (is_for_reads(acl, permission) &&
+            (slice_equal(acl->principal, who->principal) ||
+             slice_equals_text(acl->principal, "User:*")) &&
+            (slice_equal(acl->host, who->host) || slice_equals_text(acl->host, "*")))
+            return true;
+    return false;
+}
+
+/* Returns the ACL of a principal that gains by `allow`, or NULL. */
+static const struct acl *find_gain(const struct access_rules *before,
+                                   const struct access_rules *now, const struct acl *allow)
+{
+    if (!is_for_reads(allow, ACL_ALLOW) || covers(now, ACL_DENY, allow))
+        return NULL;
+    if (!covers(before, ACL_ALLOW, allow))
+        return allow;
+    FOR_EACH (deny, before->acls, before->count) {
+        bool other = is_one_user(deny->principal) && is_one_user(allow->principal) &&
+                     !slice_equal(deny->principal, allow->principal);
+        if (is_for_reads(deny, ACL_DENY) && !other && !covers(now, ACL_DENY, deny))
+            return deny;
+    }
+    return NULL;
+}
+
+struct slice verdict_on_readers(const struct access_rules *before, const struct access_rules *now,
+                                struct arena *arena)
+{
+    const struct acl everyone = {.operation = ACL_READ,
+                                 .permission = ACL_ALLOW,
+                                 .principal = SLICE("User:*"),
+                                 .host = SLICE("*")};
+    if (before->open && before->count == 0)
+        return SLICE("");
+    const struct acl *gain =
+        now->open && now->count == 0 ? find_gain(before, now, &everyone) : NULL;
+    for (int i = 0; i < now->count && gain == NULL; i++)
+        gain = find_gain(before, now, &now->acls[i]);
+    return gain != NULL ? arena_copy(arena, gain->principal) : SLICE("");
+}

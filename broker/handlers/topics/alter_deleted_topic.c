@@ -1,0 +1,156 @@
+/* AlterDeletedTopic: an undelete, or a purge. */
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
+#include "broker/core/requests/submissions.h"
+#include "broker/features/undelete/census.h"
+#include "broker/features/undelete/purger.h"
+#include "broker/features/undelete/verdict.h"
+#include "broker/node.h"
+#include "coord/image/level.h"
+#include "coord/metadata/metadata.h"
+
+#define SUBMIT_MS 10000
+
+static void refuse(struct request *req, enum error_code err, struct slice message) ON(NET)
+{
+    struct alter_deleted_topic_response *out = req->out;
+    out->error_code = (int16_t)err;
+    out->error_message = arena_copy(&req->arena, message);
+    request_reply(req);
+}
+
+static void submit(struct request *req, struct buffer *command) ON(NET)
+{
+    const struct alter_deleted_topic_request *in = req->in;
+    struct alter_deleted_topic_response *out = req->out;
+    struct submissions *all = submissions_new(req, SUBMIT_MS, request_reply);
+    if (in->validate_only)
+        buffer_deinit(command);
+    else
+        submissions_add(req, all, command, &out->error_code, &out->error_message);
+    submissions_end(req, all);
+}
+
+static struct slice next_name(const struct alter_deleted_topic_request *in)
+{
+    return in->new_name.size > 0 ? in->new_name : in->topic;
+}
+
+static void counted(struct request *req, struct counted_topic *topic, int count)
+{
+    thread_assert(&NET);
+    (void)count;
+    if (topic->problem.size > 0)
+        refuse(req, ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE, topic->problem);
+    else
+        submit(req, COMMAND(undelete_topic, req->state));
+}
+
+/* Only those who may see the ACLs learn who would gain. */
+static enum error_code check_readers(struct request *req, const struct deleted_topic *row,
+                                     struct slice name, char reason[200]) ON(NET)
+{
+    const struct deleted_content *kept = deleted_content_decode(row, &req->arena);
+    bool open = config_number(req->parts->config, CONFIG_OPEN_WITHOUT_ACL) != 0;
+    struct access_rules before = {kept->acls, kept->acls_count, open}, now = {.open = open};
+    now.acls = image_acls_of_topic(req->image, name, &req->arena, &now.count);
+    struct slice who = verdict_on_readers(&before, &now, &req->arena);
+    if (who.size == 0)
+        return ERR_NONE;
+    if (!access_shows(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE))
+        who = SLICE("somebody");
+    snprintf(reason, 200,
+             "Under this name, %.*s could read the topic, and could not before. "
+             "Choose another name, or change the ACLs",
+             (int)MIN(who.size, 80), (const char *)who.data);
+    return ERR_POLICY_VIOLATION;
+}
+
+static enum error_code check_undelete(struct request *req, const struct deleted_topic *row,
+                                      struct undelete_topic *c, char reason[200]) ON(NET)
+{
+    const struct alter_deleted_topic_request *in = req->in;
+    const struct image_topic *other = in->replaces ? image_find_topic(req->image, c->name) : NULL;
+    if (other != NULL && !config_number(req->parts->config, CONFIG_DELETE_TOPICS))
+        return ERR_TOPIC_DELETION_DISABLED;
+    if (other != NULL)
+        c->replaced = purger_plan(req->parts->services, req->image, other);
+    enum error_code err = metadata_check_undelete_topic(req->image, c, reason);
+    return err == ERR_NONE && access_is_checked(req) ? check_readers(req, row, c->name, reason)
+                                                     : err;
+}
+
+static void undelete(struct request *req, const struct deleted_topic *row) ON(NET)
+{
+    struct alter_deleted_topic_response *out = req->out;
+    struct counted_topic *topic = arena_need(&req->arena, sizeof(*topic));
+    struct undelete_topic *c = req->state = arena_need(&req->arena, sizeof(*c));
+    char reason[200] = "";
+    *c = (struct undelete_topic){
+        .topic_id = row->id, .deleted_index = row->deleted_index, .name = next_name(req->in)};
+    topic->row = row;
+    enum error_code err = check_undelete(req, row, c, reason);
+    out->replaced_id = c->replaced.topic_id;
+    if (err == ERR_NONE)
+        census_take(req, topic, 1, counted);
+    else
+        refuse(req, err, slice_from_text(reason));
+}
+
+static enum error_code check_rights(struct request *req,
+                                    const struct alter_deleted_topic_request *in) ON(NET)
+{
+    enum error_code err = access_check_topic(req, in->topic, ACL_DELETE);
+    if (err == ERR_NONE && !in->purges)
+        err = access_check_topic(req, next_name(in), ACL_CREATE);
+    if (err == ERR_NONE && in->replaces)
+        err = access_check_topic(req, next_name(in), ACL_DELETE);
+    return err == ERR_NONE && req->image == NULL ? ERR_BROKER_NOT_AVAILABLE : err;
+}
+
+static const struct deleted_topic *find(const struct image *img,
+                                        const struct alter_deleted_topic_request *in,
+                                        int32_t *others)
+{
+    int count;
+    const struct deleted_topic *rows = image_deleted_topics(img, &count), *found = NULL;
+    FOR_EACH (row, rows, count) {
+        if (!slice_equal(row->name, in->topic))
+            continue;
+        (*others)++;
+        if (uuid_is_zero(in->topic_id) ? found == NULL || row->deleted_index > found->deleted_index
+                                       : uuid_equal(row->id, in->topic_id))
+            found = row;
+    }
+    *others -= found != NULL;
+    return found;
+}
+
+static struct slice why_none(const struct image *img, int32_t others)
+{
+    if (level_of(img) < LEVEL_UNDELETE)
+        return SLICE("The cluster keeps deleted topics only after millrace cluster upgrade");
+    if (others > 0)
+        return SLICE("No deleted topic of this name has this id");
+    return SLICE("No deleted topic has this name. They are kept for deleted.topic.retention.ms");
+}
+
+HANDLER(alter_deleted_topic)
+{
+    thread_assert(&NET);
+    enum error_code err = check_rights(req, in);
+    if (err != ERR_NONE) {
+        refuse(req, err, SLICE_NULL);
+        return;
+    }
+    if (request_catch_up(req))
+        return;
+    const struct deleted_topic *row = find(req->image, in, &out->others);
+    out->topic_id = row != NULL ? row->id : in->topic_id;
+    if (row == NULL)
+        refuse(req, ERR_UNKNOWN_TOPIC_OR_PARTITION, why_none(req->image, out->others));
+    else if (in->purges)
+        submit(req, COMMAND(purge_topic, &(struct purge_topic){row->id, row->deleted_index}));
+    else
+        undelete(req, row);
+}
