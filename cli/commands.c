@@ -11,7 +11,36 @@ static const struct option SERVER[] = {
     {0}};
 static const struct option BACKUP[] = {
     {0, "link-dest", "EARLIER_BACKUP", "hard-link the segments that this backup has already"}, {0}};
+#define STORE_CONFIG                                                                               \
+    0, "store-config", "FILE", "remote.storage.* settings for the URL, such as keys"
+#define AT_TIME 0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
+#define OWNER   0, "owner", "NUMBER", "which of two clusters with one cluster.id"
+static const struct option BACKUP_CREATE[] = {
+    {0, "keep", "COUNT", "afterwards, delete all but this many backups"},
+    {0, "full", NULL, "copy everything, also what the last backup has"},
+    {STORE_CONFIG},
+    {0}};
+static const struct option BACKUP_LIST[] = {
+    {0, "json", NULL, "print one JSON object per line"}, {STORE_CONFIG}, {0}};
+static const struct option BACKUP_VERIFY[] = {{AT_TIME}, {STORE_CONFIG}, {OWNER}, {0}};
+static const struct option TOPIC_RESTORE[] = {
+    {0, "as", "NAME", "give it another name"},
+    {AT_TIME},
+    {0, "dry-run", NULL, "only read and check its records"},
+    {'r', "replicas", "COUNT", "default: as many as it had"},
+    {'c', "config", "KEY=VALUE", "replace one of its settings; repeatable"},
+    {0, "skip-damaged", NULL, "end a damaged log before its damage, instead of failing"},
+    {0, "uncut", NULL, "keep transactions that are newer than the metadata"},
+    {STORE_CONFIG},
+    {OWNER},
+    {0}};
 static const struct option RESTORE[] = {
+    {AT_TIME},
+    {0, "dry-run", NULL, "read everything, and only say what would come back"},
+    {0, "accept-loss", NULL, "give up newer records in the tier's store"},
+    {0, "nodes", "ID,ID", "restore on these nodes; the first gets the metadata"},
+    {STORE_CONFIG},
+    {OWNER},
     {0, "first", "BACKUP", "the backup that began first; the same on all nodes"},
     {0, "with", "BACKUP", "the backup of another node; repeatable"},
     {0, "uncut", NULL, "keep transactions that are newer than the metadata"},
@@ -339,6 +368,9 @@ const struct cli_command COMMAND_TABLE[] = {
      "Changes settings. \"KEY=\" restores the default.", run_topic_set, CONNECTED},
     {"topic", "grow", "TOPIC COUNT", 2, 2, DRY_RUN, "Raises the number of partitions to COUNT.",
      run_topic_grow, CONNECTED},
+    {"topic", "restore", "NAME URL", 2, 2, TOPIC_RESTORE,
+     "Brings a topic back from a backup, with its offsets.\nSee docs/backup.md.", run_topic_restore,
+     CONNECTED},
     {"topic", "empty", "TOPIC", 1, 1, TOPIC_EMPTY, "Deletes all records, and keeps the topic.",
      run_topic_empty, CONNECTED},
     {"topic", "delete", "TOPIC ...", 1, MANY, YES, "Deletes topics with all their records.",
@@ -552,16 +584,22 @@ const struct cli_command COMMAND_TABLE[] = {
     {"mirror", "delete", "MIRROR", 1, 1, MIRROR_DELETE, "Deletes a mirror, and keeps its topics.",
      run_mirror_change, CONNECTED},
 
-    HEADING("Back up a node:"),
+    HEADING("Back up and restore:"),
+    {"backup", "create", "URL", 1, 1, BACKUP_CREATE,
+     "Saves the whole cluster to a folder or a bucket.\n"
+     "URL is a path, or s3://BUCKET/PREFIX. It copies only what is new. See docs/backup.md.",
+     run_backup_create, CONNECTED},
+    {"backup", "list", "URL", 1, 1, BACKUP_LIST, "Lists the times that can be restored.",
+     run_backup_list, ON_NODE},
+    {"backup", "verify", "FOLDER|URL", 1, 1, BACKUP_VERIFY,
+     "Reads a whole backup, and lists what is damaged.", run_backup_verify, ON_NODE},
     {"backup", NULL, "FILE.properties FOLDER", 2, 2, BACKUP,
      "Copies a node's records and the metadata to a new folder.\n"
-     "The node may be running. See docs/backup.md.",
+     "The node may be running. See docs/node-backups.md.",
      run_backup, ON_NODE},
-    {"backup", "verify", "FOLDER", 1, 1, NULL, "Reads a whole backup, and lists what is damaged.",
-     run_backup_verify, ON_NODE},
     {"restore", NULL, "FILE.properties FOLDER|URL", 2, 2, RESTORE,
-     "Fills a node's empty folders from its backup, or from the store.\n"
-     "See docs/backup.md. With s3://… or file://…, see docs/tiers.md.",
+     "Fills a node's empty folders from a backup, or from the store.\n"
+     "See docs/backup.md.",
      run_restore, ON_NODE},
     {"dump", NULL, "FOLDER", 1, 1, DUMP, "Prints the records in a partition's folder.", run_dump,
      LOCAL},

@@ -154,20 +154,30 @@ void sides_close(struct sides *s)
 
 /* --- Partitions --- */
 
+void connections_close(struct cluster *c)
+{
+    channel_close(c->first);
+    c->first = NULL;
+    FOR_EACH (node, c->nodes.items, c->nodes.count) {
+        channel_close(node->channel);
+        node->channel = NULL;
+    }
+}
+
+void connections_renew(struct cluster *c)
+{
+    connections_close(c);
+    say(STATUS_DONE, "trying again");
+    pause_ms(AGAIN_MS);
+}
+
 int offsets_await(struct cluster *c, struct place *places, size_t count, int8_t isolation)
 {
     int64_t deadline_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
     int status;
     while ((status = offsets_ask(c, places, count, isolation, SETTLE_MS)) == STATUS_UNREACHED &&
            clock_monotonic_ms() < deadline_ms) {
-        channel_close(c->first);
-        c->first = NULL;
-        FOR_EACH (node, c->nodes.items, c->nodes.count) {
-            channel_close(node->channel);
-            node->channel = NULL;
-        }
-        say(STATUS_DONE, "trying again");
-        pause_ms(AGAIN_MS);
+        connections_renew(c);
     }
     return status == STATUS_DONE ? places_say_errors(places, count) : status;
 }

@@ -23,6 +23,10 @@ int findings_print(const struct cluster *c, const struct mirror_finding *finding
 int sides_open(struct sides *s, struct cluster *c, const struct args *a) MUST_CHECK;
 void sides_close(struct sides *s);
 
+/* The next question connects again. The second one says so, and waits a moment. */
+void connections_close(struct cluster *c);
+void connections_renew(struct cluster *c);
+
 /* Like offsets_ask(), but it waits for a broker that is down, and says the errors of the places. */
 int offsets_await(struct cluster *c, struct place *places, size_t count,
                   int8_t isolation) MUST_CHECK;

@@ -4,6 +4,7 @@
 #include "broker/core/requests/descriptors.h"
 #include "broker/features/backup/backup.h"
 #include "broker/features/backup/from_store.h"
+#include "broker/features/backup/moment.h"
 #include "broker/features/backup/tier_verify.h"
 #include "broker/features/backup/verify.h"
 #include "broker/node.h"
@@ -11,7 +12,11 @@
 #include "cli/node/folder_owner.h"
 #include "cli/node/knock.h"
 #include "cli/node/node_file.h"
+#include "cli/node/store_options.h"
+#include "cli/output/table.h"
+#include "proto/base/json.h"
 #include "proto/base/logging.h"
+#include "proto/text/names.h"
 
 static void prepare(void)
 {
@@ -32,11 +37,68 @@ int run_backup(struct cluster *c, const struct args *a)
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+/* The backup of one node has none of the choices of a store. */
+static int refuse_store_options(const struct args *a, const char *dir)
+{
+    static const char *const NAMES[] = {"at",    "dry-run", "accept-loss",
+                                        "nodes", "owner",   "store-config"};
+    FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES))
+        if (arg(a, *name) != NULL)
+            return say(STATUS_USAGE,
+                       "--%s needs what `millrace backup create` wrote, and %s does not have that",
+                       *name, dir);
+    return STATUS_DONE;
+}
+
 int run_backup_verify(struct cluster *c, const struct args *a)
 {
+    struct restore_options restore = {.dir = a->words.items[0], .dry_run = true};
+    struct config config;
     (void)c;
     prepare();
-    return verify_run(a->words.items[0]) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (!from_store_is_url(restore.dir))
+        return (refuse_store_options(a, restore.dir) ?: verify_run(restore.dir)) == 0
+                   ? EXIT_SUCCESS
+                   : EXIT_FAILURE;
+    int rc = store_config_read(&config, a) ?: restore_choice_read(&restore.choice, a);
+    if (rc == 0)
+        rc = from_store_run(&config, &restore);
+    config_deinit(&config);
+    return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static void points_print(const struct moment *m, bool json)
+{
+    struct table table = {.heads = "TIME|KIND"};
+    const char *kind = m->is_backup ? "backup" : "restore point";
+    FOR_EACH (o, m->all.list.items, m->all.list.count) {
+        struct buffer b = {0};
+        char time[32];
+        time_text(o->written_ms, time);
+        if (!o->is_tail && json) {
+            json_open(&b, '{');
+            json_key_text(&b, "time", slice_from_text(time));
+            json_key_text(&b, "kind", slice_from_text(kind));
+            json_end(&b);
+        } else if (!o->is_tail) {
+            table_add(&table, "%s", time);
+            table_add(&table, "%s", kind);
+        }
+    }
+    if (!json)
+        table_print(&table);
+}
+
+int run_backup_list(struct cluster *c, const struct args *a)
+{
+    struct moment m = {0};
+    struct config config;
+    int rc = store_config_read(&config, a) ?: moment_find(&m, &config, a->words.items[0]);
+    if (rc == 0)
+        points_print(&m, c->json);
+    moment_deinit(&m);
+    config_deinit(&config);
+    return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int run_tier_verify(struct cluster *c, const struct args *a)
@@ -60,12 +122,50 @@ static int take_over(const struct config *c, const char *file)
     return rc;
 }
 
+static int nodes_read(struct restore_options *o, const char *list)
+{
+    struct slice rest = slice_from_text(list), word;
+    while (names_next(&rest, &word)) {
+        char text[24];
+        int32_t id;
+        snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(word));
+        if (word_number(text, INT32_MAX, "node id", &id) != STATUS_DONE)
+            return STATUS_USAGE;
+        vec_push(&o->nodes, id);
+    }
+    return STATUS_DONE;
+}
+
+static int restore_from_store(const struct config *c, struct restore_options *o,
+                              const struct args *a)
+{
+    struct config store;
+    const char *id = config_text(c, CONFIG_CLUSTER_ID);
+    int rc = restore_choice_read(&o->choice, a);
+    o->choice.cluster_id = id != NULL && *id != '\0' ? id : NULL;
+    if (rc == 0 && arg(a, "nodes") != NULL)
+        rc = nodes_read(o, arg(a, "nodes"));
+    if (rc == 0 && arg(a, "store-config") != NULL) {
+        rc = store_config_read(&store, a);
+        o->store = &store;
+    }
+    if (rc == 0)
+        rc = from_store_run(c, o);
+    if (o->store != NULL)
+        config_deinit(&store);
+    o->store = NULL;
+    vec_deinit(&o->nodes);
+    return rc;
+}
+
 int run_restore(struct cluster *c, const struct args *a)
 {
     struct restore_options restore = {.take_over = take_over,
                                       .answers = knock_is_answered,
                                       .takes_store = arg(a, "take-store") != NULL,
                                       .dir = a->words.items[1],
+                                      .dry_run = arg(a, "dry-run") != NULL,
+                                      .accepts_loss = arg(a, "accept-loss") != NULL,
                                       .first = arg(a, "first"),
                                       .uncut = arg(a, "uncut") != NULL,
                                       .uncut_compacted = arg(a, "uncut-compacted") != NULL,
@@ -80,10 +180,13 @@ int run_restore(struct cluster *c, const struct args *a)
         vec_push(&restore.with, other);
     prepare();
     int rc = node_file_read(&config, a);
-    if (rc == 0)
+    bool is_url = from_store_is_url(restore.dir);
+    if (rc == 0 && !restore.dry_run)
         rc = folder_owner_enter(&config);
-    if (rc == 0)
-        rc = (from_store_is_url(restore.dir) ? from_store_run : restore_run)(&config, &restore);
+    if (rc == 0 && is_url)
+        rc = restore_from_store(&config, &restore, a);
+    else if (rc == 0)
+        rc = refuse_store_options(a, restore.dir) ?: restore_run(&config, &restore);
     folder_owner_leave();
     config_deinit(&config);
     vec_deinit(&restore.with);

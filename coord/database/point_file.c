@@ -16,9 +16,33 @@
 static const char LOGS[] =
     "SELECT topics.name, topic_id, partition, leader_epoch, start_offset, end_offset, entries,"
     " (SELECT value FROM configs c WHERE c.topic_id=topics.topic_id"
-    "  AND c.name='remote.storage.enable')"
+    "  AND c.name='remote.storage.enable'), replicas, lowest,"
+    " (SELECT value LIKE '%compact%' FROM configs c WHERE c.topic_id IN (topics.topic_id, x'')"
+    "  AND c.name IN ('cleanup.policy', 'log.cleanup.policy') ORDER BY c.name),"
+    " log_start, log_end, end_before, pieces"
     " FROM partitions JOIN topics USING(topic_id) LEFT JOIN tiers USING(topic_id, partition)"
+    " LEFT JOIN point_logs USING(topic_id, partition)"
+    " LEFT JOIN (SELECT topic AS name, partition, min(committed_offset) AS lowest"
+    "  FROM group_offsets GROUP BY 1, 2) USING(name, partition)"
     " ORDER BY topics.name, partition";
+#define POINT_LOGS                                                                                 \
+    " TABLE point_logs(topic_id BLOB, partition INTEGER, log_start INTEGER, log_end INTEGER,"      \
+    " end_before INTEGER, pieces BLOB, PRIMARY KEY(topic_id, partition))"
+static const char OF_TOPIC[] =
+    "SELECT 0, c.name, value, 0, 0 FROM configs c JOIN topics t USING(topic_id)"
+    " WHERE t.name=?1 UNION ALL"
+    " SELECT 1, group_id, metadata, partition, committed_offset FROM group_offsets"
+    " WHERE topic=?1 UNION ALL"
+    " SELECT 2, group_id, '', partition, start_offset FROM share_partitions"
+    " JOIN topics USING(topic_id) WHERE name=?1 ORDER BY 1, 2, 4";
+/* A head holds a tiered log's start. One that begins a new life has no use for earlier objects. */
+static const char ADD_HEADS[] =
+    "INSERT OR IGNORE INTO tiers(topic_id, partition, version, life, start_offset, end_offset,"
+    " last_epoch, bytes, objects, entries) SELECT topic_id, partition, 1, 0, 0, 0, -1, 0, 0, x''"
+    " FROM ends WHERE tiered AND log_start>0";
+static const char DROP_HEADS[] =
+    "UPDATE tiers SET version=version+1, life=version+1, end_offset=start_offset"
+    " WHERE (topic_id, partition) IN (SELECT topic_id, partition FROM ends WHERE drops_head)";
 
 /* For FROM_STORE() in tables.def. The table `ends` has a row for each partition. ?1 is the node. */
 #define ENDS(column, table, topic)                                                                 \
@@ -26,6 +50,7 @@ static const char LOGS[] =
 #define LOG_START(table) "coalesce(" ENDS("log_start", table, "e.topic_id=" table ".topic_id") ",0)"
 #define LOG_END(table)   "coalesce(" ENDS("log_end", table, "e.topic_id=" table ".topic_id") ",0)"
 
+#define RESTORED_ON(table) "coalesce(" ENDS("node", table, "e.topic_id=" table ".topic_id") ",?1)"
 #define END_BY_NAME(table) ENDS("log_end", table, "e.name=topic")
 #define LOWER_TO_LOG_END(table)                                                                    \
     "UPDATE " table " SET leader_epoch=-1, committed_offset=" END_BY_NAME(                         \
@@ -48,12 +73,16 @@ static bool read_head(sqlite3 *db, struct point_file *out)
                                  "SELECT (SELECT value FROM cluster WHERE key='applied_index'),"
                                  " (SELECT value FROM cluster WHERE key='cluster_id'),"
                                  " (SELECT value FROM resource_configs"
-                                 "  WHERE kind=? AND name='" TIER_GENERATION "'), node_id"
+                                 "  WHERE kind=?1 AND name='" TIER_GENERATION "'), node_id,"
+                                 " (SELECT value FROM resource_configs"
+                                 "  WHERE kind=?1 AND name='" TIER_STORES "')"
                                  " FROM brokers",
                                  -1, &row, NULL) == SQLITE_OK &&
               sqlite3_bind_int(row, 1, RESOURCE_TIER) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
-        struct slice id = database_column(row, 1);
+        struct slice id = database_column(row, 1), stores = database_column(row, 4), first;
+        if (slice_next(&stores, ',', &first))
+            snprintf(out->store_id, sizeof(out->store_id), SLICE_FMT, SLICE_ARG(first));
         out->applied_index = sqlite3_column_int64(row, 0);
         snprintf(out->cluster_id, sizeof(out->cluster_id), SLICE_FMT, SLICE_ARG(id));
         out->generation = sqlite3_column_int64(row, 2);
@@ -65,7 +94,10 @@ static bool read_head(sqlite3 *db, struct point_file *out)
 static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
 {
     sqlite3_stmt *row = NULL;
-    bool ok = sqlite3_prepare_v2(db, LOGS, -1, &row, NULL) == SQLITE_OK;
+    bool ok = (!database_lacks_table(db, "point_logs") ||
+               sqlite3_exec(db, "PRAGMA temp_store=MEMORY; CREATE TEMP" POINT_LOGS, NULL, NULL,
+                            NULL) == SQLITE_OK) &&
+              sqlite3_prepare_v2(db, LOGS, -1, &row, NULL) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
         struct slice name = database_column(row, 0), id = database_column(row, 1);
         ok = id.size == sizeof(struct uuid) && name.size > 0 && !memchr(name.data, '/', name.size);
@@ -78,6 +110,15 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
                                 .end_offset = sqlite3_column_int64(row, 5),
                                 .tiered = topic_config_is_true(database_column(row, 7))};
         memcpy(&log.topic_id, id.data, id.size);
+        log.replicas = slice_to_text(database_column(row, 8));
+        log.lowest_commit =
+            sqlite3_column_type(row, 9) != SQLITE_NULL ? sqlite3_column_int64(row, 9) : INT64_MAX;
+        log.compacted = sqlite3_column_int(row, 10) != 0;
+        log.saved.start_offset = sqlite3_column_int64(row, 11);
+        log.saved.end_offset = sqlite3_column_int64(row, 12);
+        log.saved.end_before = sqlite3_column_int64(row, 13);
+        if (sqlite3_column_bytes(row, 14) > 0)
+            buffer_append_slice(&log.saved.pieces, database_column(row, 14));
         if (with_heads && sqlite3_column_bytes(row, 6) > 0)
             buffer_append_slice(&log.head, database_column(row, 6));
         vec_push(&out->logs, log);
@@ -115,11 +156,50 @@ int point_file_listeners(const char *path, int brokers_max, struct point_listene
     return end(db, sqlite3_finalize(row) == SQLITE_OK && ok, out->reason);
 }
 
+int point_file_topic(const char *path, const char *topic, struct arena *arena,
+                     struct point_rows *out)
+{
+    sqlite3 *db = NULL;
+    sqlite3_stmt *row = NULL;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+              sqlite3_prepare_v2(db, OF_TOPIC, -1, &row, NULL) == SQLITE_OK &&
+              sqlite3_bind_text(row, 1, topic, -1, SQLITE_STATIC) == SQLITE_OK;
+    while (ok && sqlite3_step(row) == SQLITE_ROW) {
+        struct point_row found = {.kind = (enum point_row_kind)sqlite3_column_int(row, 0),
+                                  .name = arena_copy(arena, database_column(row, 1)),
+                                  .text = arena_copy(arena, database_column(row, 2)),
+                                  .partition = sqlite3_column_int(row, 3),
+                                  .offset = sqlite3_column_int64(row, 4)};
+        vec_push(&out->list, found);
+    }
+    return end(db, sqlite3_finalize(row) == SQLITE_OK && ok, out->reason);
+}
+
+bool point_file_has_secrets(const char *path, bool (*is_secret)(struct slice name))
+{
+    sqlite3 *db = NULL;
+    sqlite3_stmt *row = NULL;
+    char reason[POINT_REASON_SIZE];
+    bool lacks =
+        sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+        sqlite3_prepare_v2(db,
+                           "SELECT NULL FROM users UNION SELECT NULL FROM delegation_tokens"
+                           " UNION SELECT name FROM configs WHERE length(topic_id)=0"
+                           " UNION SELECT name FROM resource_configs WHERE kind=?",
+                           -1, &row, NULL) == SQLITE_OK &&
+        sqlite3_bind_int(row, 1, RESOURCE_BROKER) == SQLITE_OK;
+    while (lacks && sqlite3_step(row) == SQLITE_ROW)
+        lacks = sqlite3_column_type(row, 0) != SQLITE_NULL && !is_secret(database_column(row, 0));
+    return end(db, sqlite3_finalize(row) == SQLITE_OK && lacks, reason) != 0;
+}
+
 void point_file_deinit(struct point_file *file)
 {
     FOR_EACH (log, file->logs.items, file->logs.count) {
         free(log->topic);
+        free(log->replicas);
         buffer_deinit(&log->head);
+        buffer_deinit(&log->saved.pieces);
     }
     vec_deinit(&file->logs);
     vec_deinit(&file->brokers);
@@ -147,21 +227,49 @@ static bool set(sqlite3 *db, const char *name, int64_t value)
     return run(db, sql, value);
 }
 
+int point_file_save(const char *path, struct point_file *file)
+{
+    sqlite3 *db = NULL;
+    sqlite3_stmt *s = NULL;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+              run(db, "PRAGMA synchronous=OFF", 0) && run(db, "BEGIN", 0) &&
+              run(db, "CREATE" POINT_LOGS, 0) &&
+              sqlite3_prepare_v2(db, "INSERT INTO point_logs VALUES(?,?,?,?,?,?)", -1, &s, NULL) ==
+                  SQLITE_OK;
+    FOR_EACH (log, file->logs.items, file->logs.count) {
+        if (!ok)
+            break;
+        sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
+        sqlite3_bind_int(s, 2, log->partition);
+        sqlite3_bind_int64(s, 3, log->saved.start_offset);
+        sqlite3_bind_int64(s, 4, log->saved.end_offset);
+        sqlite3_bind_int64(s, 5, log->saved.end_before);
+        sqlite3_bind_blob(s, 6, log->saved.pieces.data, (int)log->saved.pieces.size, SQLITE_STATIC);
+        ok = sqlite3_step(s) == SQLITE_DONE && sqlite3_reset(s) == SQLITE_OK;
+    }
+    sqlite3_finalize(s);
+    return end(db, ok && run(db, "COMMIT", 0), file->reason);
+}
+
 static bool fill_ends(sqlite3 *db, const struct point_file *file)
 {
     sqlite3_stmt *s = NULL;
     bool ok =
         run(db,
-            "CREATE TEMP TABLE ends(topic_id, name, partition, log_start, log_end,"
-            " UNIQUE(topic_id, partition), UNIQUE(name, partition))",
+            "CREATE TEMP TABLE ends(topic_id, name, partition, log_start, log_end, node, tiered,"
+            " drops_head, UNIQUE(topic_id, partition), UNIQUE(name, partition))",
             0) &&
-        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?)", -1, &s, NULL) == SQLITE_OK;
+        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?,?,?,?)", -1, &s, NULL) ==
+            SQLITE_OK;
     FOR_EACH (log, file->logs.items, ok ? file->logs.count : 0) {
         sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
         sqlite3_bind_text(s, 2, log->topic, -1, SQLITE_STATIC);
         sqlite3_bind_int(s, 3, log->partition);
         sqlite3_bind_int64(s, 4, log->start_offset);
         sqlite3_bind_int64(s, 5, log->log_end_offset);
+        sqlite3_bind_int(s, 6, log->node_id);
+        sqlite3_bind_int(s, 7, log->tiered);
+        sqlite3_bind_int(s, 8, log->drops_head);
         ok = ok && sqlite3_step(s) == SQLITE_DONE && sqlite3_reset(s) == SQLITE_OK;
     }
     sqlite3_finalize(s);
@@ -209,7 +317,10 @@ int point_file_settle(const char *path, struct point_file *file, int32_t node_id
 {
     sqlite3 *db = NULL;
     bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
-              run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) && fill_ends(db, file);
+              run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) &&
+              fill_ends(db, file) && run(db, ADD_HEADS, 0) && run(db, DROP_HEADS, 0);
+    if (ok && file->store_id[0] == '\0')
+        ok = run(db, "DELETE FROM resource_configs WHERE kind=?", RESOURCE_TIER);
 #define TABLE(name, sql, put, load, digest, grows, deleted, restored, state)                       \
     if (!database_lacks_table(db, #name)) {                                                        \
         restored                                                                                   \

@@ -29,7 +29,8 @@ int16_t versions_choose(const struct api_versions_response *v, int16_t api_key, 
         return versions_level(v) >= 4 ? 0 : -1;
     if (api_key == API_CLUSTER_STATUS) /* before, its answer had only a text */
         return versions_level(v) >= 5 ? 0 : -1;
-    if (api_key == API_LIST_DELETED_TOPICS || api_key == API_ALTER_DELETED_TOPIC)
+    if (api_key == API_LIST_DELETED_TOPICS || api_key == API_ALTER_DELETED_TOPIC ||
+        api_key == API_COPY_METADATA || api_key == API_RESTORE_RECORDS)
         return versions_level(v) >= 5 ? 0 : -1;
     if (api_key == API_CHECKSUM_REPLICA)
         return versions_level(v) >= COMPARISON_LEVEL ? 0 : -1;

@@ -21,6 +21,7 @@
 #include "replication/log/cleanup/compact.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_start.h"
 
 #define CHUNK_BYTES    (1 << 20)
 #define TEXT_BYTES_MAX 4096
@@ -512,4 +513,9 @@ int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset)
     }
     listing_close(fs, &l);
     return err == 0 ? fs->sync_dir(fs->arg, dir) : err;
+}
+
+int log_copy_set_start(const struct fs *fs, const char *dir, int64_t offset)
+{
+    return log_write_number(fs, dir, LOG_START_FILE, offset);
 }

@@ -62,3 +62,5 @@ int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes) MUST_C
 int log_copy_first_offset(const struct fs *fs, const char *dir, int64_t *offset) MUST_CHECK;
 /* Removes the segments that begin below `offset`, and the stored log start, durably. */
 int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset) MUST_CHECK;
+/* Stores a log start that lies inside the first segment, durably. */
+int log_copy_set_start(const struct fs *fs, const char *dir, int64_t offset) MUST_CHECK;

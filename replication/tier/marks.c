@@ -145,7 +145,8 @@ int tier_delete(const struct tier_hands *hands, const struct tier_options *optio
     } while (err == 0 && list.more.size > 0);
     store_call_deinit(&list);
     if (err != 0 || newest <= options->generation)
-        return err != 0 ? err : job_call(hands, STORE_DELETE, call, outcome);
+        return err != 0 || call->keys.count == 0 ? err
+                                                 : job_call(hands, STORE_DELETE, call, outcome);
     snprintf(outcome->reason, sizeof(outcome->reason),
              "this cluster was restored elsewhere, or copied (generation %" PRId64
              "), so it deletes "

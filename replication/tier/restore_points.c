@@ -9,16 +9,35 @@
 #include "proto/wire.h"
 #include "replication/tier/job_internal.h"
 
-#define FORMAT     "1"
-#define FIELDS     8
-#define PIECE_SIZE 69
-#define AT_ONCE    8 /* lists that are read side by side */
+#define FORMAT  "1"
+#define FIELDS  8
+#define AT_ONCE 96 /* lists that are asked for together */
 
+int64_t restore_points_owner(struct slice store_id)
+{
+    return crc32c(0, store_id.data, store_id.size) % INT32_MAX + 1;
+}
+
+int64_t restore_points_keep_own(struct restore_objects *all, int64_t owner)
+{
+    int64_t generation = -1;
+    size_t kept = 0;
+    FOR_EACH (o, all->list.items, all->list.count)
+        if (o->owner == 0 || o->owner == owner)
+            all->list.items[kept++] = *o;
+        else
+            generation = o->generation;
+    all->list.count = kept;
+    return generation;
+}
+
+/* The owner shares a field with the node, so that older versions can read the key. */
 void restore_object_key(const char *prefix, const struct restore_object *o,
                         char key[STORE_KEY_SIZE])
 {
-    const int64_t fields[FIELDS] = {o->generation, o->index, o->needs_index, o->written_ms,
-                                    o->node_id,    o->bytes, o->list_size,   o->list_crc};
+    const int64_t fields[FIELDS] = {
+        o->generation, o->index,     o->needs_index, o->written_ms, o->owner << 32 | o->node_id,
+        o->bytes,      o->list_size, o->list_crc};
     int at = snprintf(key, STORE_KEY_SIZE, "%spoints/" FORMAT, prefix);
     FOR_EACH (field, fields, FIELDS)
         at += snprintf(key + at, (size_t)(STORE_KEY_SIZE - at), "-%" PRIx64, (uint64_t)*field);
@@ -33,7 +52,9 @@ static bool key_parse(const char *prefix, const char *key, struct restore_object
     FOR_EACH (field, n, FIELDS)
         if (at == NULL || *at != '-' || (*field = strtoll(at + 1, &at, 16)) < 0)
             return false;
-    *out = (struct restore_object){n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7], at[1] == 't'};
+    *out =
+        (struct restore_object){n[0], n[1],         n[2],       n[3], n[4] & UINT32_MAX, n[5], n[6],
+                                n[7], at[1] == 't', n[4] >> 32, false};
     restore_object_key(prefix, out, again);
     return strcmp(key, again) == 0;
 }
@@ -53,7 +74,7 @@ void piece_append(struct buffer *list, const struct piece *p)
     list->size += PIECE_SIZE;
 }
 
-static struct piece piece_at(const uint8_t *at)
+struct piece piece_at(const uint8_t at[PIECE_SIZE])
 {
     struct piece p = {.key.partition = (int32_t)wire_load(at + 16, 4),
                       .leader_epoch = (int32_t)wire_load(at + 20, 4),
@@ -74,11 +95,11 @@ bool piece_covers(const struct restore_object *tail, const struct piece *piece, 
     return tail->index >= index && piece->leader_epoch >= leader_epoch && piece->kind != PIECE_PART;
 }
 
-int64_t restore_points_floor(const struct restore_objects *all, int64_t generation, int64_t index)
+int64_t restore_points_floor(const struct restore_objects *all, const struct restore_object *point)
 {
-    int64_t floor = index;
+    int64_t floor = point->index;
     FOR_EACH (o, all->list.items, all->list.count)
-        if (o->is_tail && o->generation == generation && o->index >= index)
+        if (o->generation == point->generation && o->index >= point->index && o->is_tail)
             floor = MIN(floor, o->needs_index);
     return floor;
 }
@@ -104,8 +125,10 @@ int restore_points_list(const struct tier_hands *hands, const char *prefix,
         vec_clear(&call.keys);
         err = job_call(hands, STORE_LIST, &call, outcome);
         FOR_EACH (key, call.keys.items, call.keys.count)
-            if (key_parse(prefix, key->text, &o))
+            if (key_parse(prefix, key->text, &o)) {
+                o.is_cut = key->size - o.bytes != o.list_size;
                 vec_push(&out->list, o);
+            }
     } while (err == 0 && call.more.size > 0);
     store_call_deinit(&call);
     if (out->list.count > 0)
@@ -126,9 +149,9 @@ static int show_list(const struct store_call *call, const struct restore_object 
                      const struct piece_reader *reader, struct tier_outcome *outcome)
 {
     const struct buffer *list = &call->bytes;
-    if (call->err != 0)
+    if (call->err != 0 && call->err != -ERANGE)
         return call->err == -ENOENT ? 0 : job_store_error(call, outcome);
-    if (crc32c(0, list->data, list->size) != tail->list_crc) {
+    if (call->err != 0 || crc32c(0, list->data, list->size) != tail->list_crc) {
         snprintf(outcome->reason, sizeof(outcome->reason), "%.230s is damaged", call->key);
         return -EBADMSG;
     }
@@ -153,6 +176,7 @@ int restore_points_read_pieces(const struct tier_hands *hands, const char *prefi
             if (!o->is_tail || o->generation != reader->generation || o->index < reader->index)
                 continue;
             restore_object_key(prefix, o, calls[count].key);
+            calls[count].ahead = count % 4 != 0; /* uses all of the store's connections */
             calls[count].position = o->bytes;
             calls[count++].size = o->list_size;
         }

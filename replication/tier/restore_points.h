@@ -23,6 +23,8 @@ struct restore_object {
     int64_t bytes;
     int64_t list_size, list_crc; /* of a tail's list, which follows its bytes */
     bool is_tail;
+    int64_t owner; /* restore_points_owner(); 0: an older version wrote it */
+    bool is_cut;   /* not in the key: the store lists it with another size */
 };
 
 struct restore_objects {
@@ -50,14 +52,21 @@ struct piece {
     enum piece_kind kind;
 };
 
+#define PIECE_SIZE 69
+
+/* Tells apart clusters that have one cluster.id. */
+int64_t restore_points_owner(struct slice store_id);
+/* Removes the objects of other owners. Returns the newest generation among them, or -1. */
+int64_t restore_points_keep_own(struct restore_objects *all, int64_t owner);
 void restore_object_key(const char *prefix, const struct restore_object *o,
                         char key[STORE_KEY_SIZE]);
 void piece_append(struct buffer *list, const struct piece *piece);
+struct piece piece_at(const uint8_t at[PIECE_SIZE]);
 /* Whether the piece shows how far a log must reach for metadata with this index and epoch. */
 bool piece_covers(const struct restore_object *tail, const struct piece *piece, int64_t index,
                   int32_t leader_epoch);
-/* The tails below this index are not needed for metadata of that generation and index. */
-int64_t restore_points_floor(const struct restore_objects *all, int64_t generation, int64_t index);
+/* The tails below this index are not needed for this point, or for later ones. */
+int64_t restore_points_floor(const struct restore_objects *all, const struct restore_object *point);
 
 /* These wait for the store. They return 0, or -errno with the reason in the outcome. */
 int restore_points_list(const struct tier_hands *hands, const char *prefix,

@@ -8,18 +8,25 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
-#define TAIL_BYTES  (256 << 20) /* one more batch may follow */
-#define PIECE_BYTES (16 << 20)
-#define BLOCK_BYTES (256 << 10)
+#define PIECE_BYTES      (16 << 20)
+#define BEHIND_BYTES_MIN (1 << 20)
+#define AGAIN_SHARE      4 /* records go again if the tails that they keep are so much larger */
+#define BLOCK_BYTES      (256 << 10)
+
+/* When a tail was made. */
+struct since {
+    int64_t index, ms, sent_bytes;
+};
 
 struct chain {
     struct piece_key key;
     int32_t leader_epoch;
     int64_t sent_end, made_end; /* of the pieces in the store; the same with the newest piece */
     bool in_tail, is_whole;
-    /* Tails from needs_index on have all between the head's end and sent_end. Once the head reaches
-     * next_offset, those from next_index on do. */
-    int64_t needs_index, next_offset, next_index;
+    /* Tails from `needs` on have all between the head's end and sent_end. Once the head reaches
+     * next_offset, those from `next` on do. */
+    struct since needs, next;
+    int64_t next_offset;
 };
 
 void tails_begin(struct tails *t, const struct restore_object *object, struct fs_file file)
@@ -36,23 +43,28 @@ void tails_begin(struct tails *t, const struct restore_object *object, struct fs
 }
 
 /* `stored_end` is where objects end, or where the log starts. */
-static struct chain *chain_of(struct tails *t, const struct piece *piece, int64_t stored_end)
+static struct chain *chain_of(struct tails *t, struct partition *p, const struct piece *piece,
+                              int64_t stored_end)
 {
+    struct since now = {t->object.index, t->object.written_ms, t->sent_bytes};
     struct chain *c = map_find(&t->chains, MAP_KEY(piece->key));
     if (c == NULL) {
         c = mem_zalloc(sizeof(*c));
         c->key = piece->key;
         map_put(&t->chains, MAP_KEY(c->key), c);
     }
-    if (c->leader_epoch != piece->leader_epoch || stored_end >= c->sent_end) {
+    if (c->leader_epoch != piece->leader_epoch || stored_end >= c->sent_end ||
+        (now.ms - c->needs.ms > t->options->delete_delay_ms &&
+         log_bytes_between(p->log, stored_end, c->sent_end) * AGAIN_SHARE <
+             now.sent_bytes - c->needs.sent_bytes)) {
         c->leader_epoch = piece->leader_epoch;
         c->sent_end = c->next_offset = stored_end;
-        c->next_index = t->object.index;
+        c->next = now;
     }
     if (stored_end >= c->next_offset) {
-        c->needs_index = c->next_index;
+        c->needs = c->next;
         c->next_offset = c->sent_end;
-        c->next_index = t->object.index;
+        c->next = now;
     }
     return c;
 }
@@ -102,8 +114,9 @@ static int copy_next(struct tails *t, const struct tier_hands *hands, struct rep
                      struct piece *piece, int64_t high_watermark)
 {
     struct log_read read = {0};
+    int64_t left = MIN(t->bytes_max - piece->position - piece->size, (int64_t)PIECE_BYTES);
     struct log_read_limits limits = {
-        .end_offset = high_watermark, .bytes_max = PIECE_BYTES, .at_least_one = true};
+        .end_offset = high_watermark, .bytes_max = (int32_t)left, .at_least_one = true};
     mutex_lock(&r->lock);
     struct partition *p = led(r, piece->leader_epoch);
     enum error_code refused = p != NULL ? log_read(p->log, piece->end_offset, &limits, &read)
@@ -121,40 +134,51 @@ static int copy_next(struct tails *t, const struct tier_hands *hands, struct rep
     return err;
 }
 
+/* Whether uploads have more to do from this offset on than one job takes. */
+static bool is_behind(const struct tails *t, struct partition *p, int64_t offset)
+{
+    const struct log_tier_config *c = &p->config.log.tier;
+    int64_t end = log_last_stable_offset(p->log, p->high_watermark);
+    return offset < end && (c->lag_ms == 0 || c->lag_bytes == 0) &&
+           log_bytes_between(p->log, offset, end) >
+               MAX(t->options->object_bytes * TIER_UPLOADS_MAX, (int64_t)BEHIND_BYTES_MIN);
+}
+
 int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r,
               int32_t leader_epoch)
 {
     struct piece piece = {
         .key = {r->topic_id, r->index}, .leader_epoch = leader_epoch, .position = t->object.bytes};
-    int64_t high_watermark = 0, stored_end = 0;
-    bool uploads = false;
+    int64_t high_watermark = 0;
+    bool uploads = false, waits = false;
+    struct chain *c = NULL;
     mutex_lock(&r->lock);
-    const struct partition *p = led(r, leader_epoch);
+    struct partition *p = led(r, leader_epoch);
     /* A mirrored topic uploads nothing yet, but a restore point must not wait for it. */
-    bool leads = p != NULL && (partition_is_tiered(p) || partition_is_mirrored(p));
-    if (leads) {
+    if (p != NULL && (partition_is_tiered(p) || partition_is_mirrored(p))) {
+        int64_t stored_end = MAX(p->tier.end_offset, log_start_offset(p->log));
         high_watermark = p->high_watermark;
         piece.start_offset = partition_start_offset(p);
-        stored_end = MAX(p->tier.end_offset, log_start_offset(p->log));
         uploads = partition_is_tiered(p) && !p->config.log.tier.copy_disabled;
+        c = chain_of(t, p, &piece, uploads ? stored_end : high_watermark);
+        waits = is_behind(t, p, c->sent_end);
     }
     mutex_unlock(&r->lock);
-    if (!leads)
+    if (c == NULL)
         return 0;
-    struct chain *c = chain_of(t, &piece, uploads ? stored_end : high_watermark);
     piece.base_offset = piece.end_offset = c->sent_end;
     int err = 0;
-    while (err == 0 && piece.end_offset < high_watermark && piece.size < PIECE_BYTES &&
-           piece.position + piece.size < TAIL_BYTES)
+    while (err == 0 && !waits && piece.end_offset < high_watermark && piece.size < PIECE_BYTES &&
+           piece.position + piece.size < t->bytes_max)
         err = copy_next(t, hands, r, &piece, high_watermark);
     piece.kind = !uploads                            ? PIECE_LEFT_OUT
                  : piece.end_offset < high_watermark ? PIECE_PART
                                                      : PIECE_WHOLE;
     piece_append(&t->list, &piece);
     t->object.bytes += piece.size;
-    t->object.needs_index = MIN(t->object.needs_index, c->needs_index);
+    t->object.needs_index = MIN(t->object.needs_index, c->needs.index);
     t->has_news = t->has_news || piece.size > 0 || (!c->is_whole && piece.kind != PIECE_PART);
-    t->has_more = t->has_more || (piece.kind == PIECE_PART && err == 0);
+    t->has_more = t->has_more || (piece.kind == PIECE_PART && err == 0 && !waits);
     c->made_end = piece.end_offset;
     c->in_tail = true;
     c->leader_epoch = uploads ? leader_epoch : -1; /* the next piece cannot build on this one */
@@ -173,6 +197,11 @@ int tails_send(struct tails *t, const struct tier_hands *hands, const char *pref
     t->has_news = t->has_news && t->list.size > 0;
     int err = t->has_news ? restore_points_put(hands, prefix, &t->object, parts, outcome) : 0;
     t->sent_index = err == 0 ? t->object.index : -1;
+    t->sent_bytes += t->has_news ? t->object.bytes + t->object.list_size : 0;
+    while (t->needed.count > 0 && t->needed.items[0].index < t->object.needs_index)
+        vec_remove(&t->needed, 0);
+    if (err == 0 && t->object.bytes > 0)
+        vec_push(&t->needed, t->object);
     MAP_FOR_EACH (entry, &t->chains) {
         struct chain *c = entry->value;
         if (!c->in_tail)
@@ -186,10 +215,29 @@ int tails_send(struct tails *t, const struct tier_hands *hands, const char *pref
     return err;
 }
 
+bool tails_are_listed(const struct tails *t, const struct restore_objects *all)
+{
+    struct map listed = {0};
+    bool are = true;
+    FOR_EACH (o, all->list.items, all->list.count) {
+        int64_t key[] = {o->node_id, o->written_ms, o->list_crc};
+        if (!o->is_cut)
+            map_put(&listed, MAP_KEY(key), o);
+    }
+    FOR_EACH (o, t->needed.items, t->needed.count) {
+        int64_t key[] = {o->node_id, o->written_ms, o->list_crc};
+        are = are && map_find(&listed, MAP_KEY(key)) != NULL;
+    }
+    map_deinit(&listed);
+    return are;
+}
+
 void tails_deinit(struct tails *t)
 {
     MAP_FOR_EACH (entry, &t->chains)
         free(entry->value);
     map_deinit(&t->chains);
     buffer_deinit(&t->list);
+    vec_deinit(&t->needed);
+    *t = (struct tails){0};
 }

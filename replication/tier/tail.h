@@ -1,6 +1,9 @@
 /* Makes the tails of one broker (restore_points.h). Each record goes into one tail, or none if an
  * object has it by then. A new leader begins at the head's end, so it needs no other broker's
- * tails. */
+ * tails.
+ *
+ * A partition whose uploads are far behind leaves its records to them. A few records that wait for
+ * long are sent again, so that they do not keep all tails since. */
 #pragma once
 
 #include "replication/tier/restore_points.h"
@@ -9,6 +12,11 @@
 struct tails {
     struct map chains; /* struct piece_key -> how far this partition's pieces reach */
     int64_t sent_index;
+    int64_t sent_bytes;                /* of all tails so far */
+    VEC(struct restore_object) needed; /* the tails with records that the next one builds on */
+    /* The caller sets these before each tail: */
+    const struct tier_options *options;
+    int64_t bytes_max; /* one more batch may follow */
     /* The tail that is being made: */
     struct restore_object object;
     struct fs_file file; /* its bytes */
@@ -26,4 +34,7 @@ int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r
 /* Uploads the tail if it has news. After an error, the next one has its records again. */
 int tails_send(struct tails *t, const struct tier_hands *hands, const char *prefix,
                struct tier_outcome *outcome) MUST_CHECK;
+/* Whether the store still has all that the next tail builds on. */
+bool tails_are_listed(const struct tails *t, const struct restore_objects *all);
+/* Afterwards they are as at first. */
 void tails_deinit(struct tails *t);

@@ -254,6 +254,8 @@ REQUESTS = {
     "list_events": of_subjects(),
     "explain": of_subjects(),
     "checksum_replica": of_topic(lambda t: {"topic_id": t["topic_id"]}, exists=True),
+    "copy_metadata": case(position=1),
+    "restore_records": of_topic(lambda t: {"topic_id": t["topic_id"], "batches": b""}, exists=True),
     "query_metadata": case(query="SELECT 1"),
     "disconnect_user": case(user="x"),
     "alter_mirror": case(action="pause", mirror="x"),

@@ -5,6 +5,7 @@ import pytest
 
 import test_restore_points as base
 import test_tier_compaction as compaction
+from test_one_backup import come_back, said
 
 
 class Bucket:
@@ -31,6 +32,23 @@ def store(server, request):
 
 def test_a_compacted_topic_comes_back(make_cluster, store):
     compaction.comes_back_from_the_store(make_cluster, store)
+
+
+def test_a_backup_in_a_bucket_has_several_tails_and_comes_back(make_cluster, store, tmp_path):
+    cluster, url, file = make_cluster(1), store.settings["remote_storage_url"], tmp_path / "keys"
+    file.write_text("".join(f"{k.replace('_', '.')}={v}\n" for k, v in store.settings.items()))
+    cluster.create_topic("t", replicas=1)
+    values = [b"%2d" % number * 450000 for number in range(21)]
+    for part in values[:20], values[20:]:
+        with cluster.connect(1) as conn:
+            for value in part:
+                assert base.api.produce(conn, "t", base.records.batch([value])).error == 0
+        said("backup", "create", url, "--keep", 1, "--store-config", file, "-b", cluster.address(1))
+    assert [sum(key.endswith(end) for key in store.keys()) for end in (".point", ".tail")] == [1, 3]
+    come_back(cluster, url, "--store-config", file)
+    said("topic", "restore", "t", url, "--as", "u", "--store-config", file,
+         "-b", cluster.address(1))
+    assert base.values_of(cluster, "t") == base.values_of(cluster, "u") == [values]
 
 
 make = base.make

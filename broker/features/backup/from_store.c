@@ -1,38 +1,38 @@
-/* Loads the metadata and the tails. Objects stay in the store, and nothing is written there. */
+/* Objects stay in the tier's store if it has them all. Nothing is written to any store. */
 #include "broker/features/backup/from_store.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/features/backup/former.h"
-#include "broker/features/backup/places.h"
-#include "broker/features/backup/rebuild.h"
+#include "broker/features/backup/heads.h"
+#include "broker/features/backup/moment.h"
+#include "broker/features/backup/newer.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/time_text.h"
 #include "proto/text/progress.h"
+#include "replication/tier/marks.h"
 
 struct coming {
     const struct config *config;
     const struct restore_options *options;
-    int32_t node_id;
+    int32_t node_id, first_id; /* the second one gets the metadata */
+    VEC(int32_t) brokers;      /* they get the records */
+    bool read_only;
     struct places places;
-    struct stored stored;
-    struct restore_objects all;
-    const struct restore_object *point;
-    int64_t newest_ms; /* of its tails */
-    char path[FS_PATH_MAX];
-    struct point_file file;
-    struct backup_file metadata; /* the same file, for its transactions */
-    struct rebuild *logs;        /* one for each of file.logs */
-    struct map by_key;           /* struct piece_key -> the same */
+    struct moment m;
+    struct stored tier; /* beside a backup */
+    struct newer newer;
+    bool has_tier; /* it could be read */
 };
 
 bool from_store_is_url(const char *text)
 {
-    return strncmp(text, "s3://", 5) == 0 || strncmp(text, "file://", 7) == 0;
+    char path[FS_PATH_MAX + 16];
+    snprintf(path, sizeof(path), "%s/incoming", text); /* as in every store that is a folder */
+    return strstr(text, "://") != NULL || access(path, F_OK) == 0;
 }
 
 /* --- Before anything is written --- */
@@ -43,263 +43,343 @@ static struct slice without_slash(const char *url)
     return slice_of(url, size - (size > 0 && url[size - 1] == '/'));
 }
 
+static bool is_among(int32_t id, const int32_t *ids, size_t count)
+{
+    FOR_EACH (it, ids, count)
+        if (*it == id)
+            return true;
+    return false;
+}
+
 static int check_options(const struct coming *k)
 {
     const struct restore_options *o = k->options;
-    const char *url = config_text(k->config, CONFIG_STORE_URL);
+    const struct config *c = k->config;
     const char *wrong = NULL;
-    if (o->first != NULL || o->with.count > 0 || o->uncut || o->uncut_compacted)
-        wrong = "--first, --with and --uncut are only for backups in folders";
-    else if (url == NULL || !slice_equal(without_slash(url), without_slash(o->dir)))
-        wrong = "remote.storage.url in the node's file must be this URL: the node goes on using it";
-    else if (config_text(k->config, CONFIG_TIER_RESTORE_KEY) == NULL)
-        wrong = "the node's file must have the cluster's remote.storage.restore.key";
-    else if (!k->config->is_broker || !k->config->is_controller)
-        wrong = "restore on a node that is both broker and controller";
+    if (o->first != NULL || o->with.count > 0 || o->uncut_compacted)
+        wrong = "--first, --with and --uncut-compacted are only for the backups of single nodes";
+    else if (o->nodes.count == 0 && (!c->is_broker || !c->is_controller))
+        wrong = "this node is not both broker and controller. Run the command on a controller and "
+                "on a broker, and name their ids on both: --nodes CONTROLLER,BROKER";
+    else if (o->nodes.count > 0 && !is_among(k->node_id, o->nodes.items, o->nodes.count))
+        wrong = "--nodes lacks this node. Start it with empty folders after the restore";
+    else if (k->node_id == k->first_id && !c->is_controller)
+        wrong = "the first of --nodes gets the metadata, so it must be a controller";
     if (wrong != NULL)
         fprintf(stderr, "millrace: %s\n", wrong);
     return wrong != NULL ? -EINVAL : 0;
 }
 
-/* Several clusters may share a store. */
-static int find_cluster(struct coming *k)
+/* `found` is the result of moment_find(). */
+static int check_url(const struct coming *k, int found)
 {
-    const char *id = config_text(k->config, CONFIG_CLUSTER_ID);
-    struct stored_keys folders = {0};
-    struct stored *s = &k->stored;
-    if (id != NULL && *id != '\0') {
-        tier_prefix(slice_from_text(id), s->prefix);
-        return 0;
-    }
-    int err = stored_list(s, "", &folders);
-    FOR_EACH (folder, folders.list.items, folders.list.count) {
-        size_t size = strlen(folder->text);
-        if (err != 0 || size >= TIER_PREFIX_SIZE || folder->text[size - 1] != '/')
-            continue;
-        err = stored_report(s, restore_points_list(&s->hands, folder->text, &k->all, &s->outcome));
-        if (err != 0 || stored_newest_point(&k->all) == NULL)
-            continue;
-        if (s->prefix[0] != '\0') {
-            fprintf(stderr,
-                    "millrace: the store has several clusters. Set cluster.id, such as "
-                    "%.*s or %.*s\n",
-                    (int)strlen(s->prefix) - 1, s->prefix, (int)size - 1, folder->text);
-            err = -EINVAL;
-        }
-        memcpy(s->prefix, folder->text, size + 1);
-    }
-    vec_deinit(&folders.list);
-    return err;
-}
-
-static int find_point(struct coming *k)
-{
-    struct stored *s = &k->stored;
-    int err = find_cluster(k);
-    if (err == 0)
-        err = stored_list_points(s, &k->all);
-    if (err != 0 || (k->point = stored_newest_point(&k->all)) != NULL)
-        return err;
+    const char *url = store_is_wanted(k->config) ? config_text(k->config, CONFIG_STORE_URL) : "";
+    if ((found == 0 ? k->m.is_backup : *url == '\0') || !k->config->is_broker ||
+        slice_equal(without_slash(url), without_slash(k->m.stored.url)))
+        return found;
     fprintf(stderr,
-            "millrace: %s has no restore point%s. Brokers write them while "
-            "remote.storage.restore.key is set\n",
-            k->options->dir, s->prefix[0] != '\0' ? " of this cluster.id" : "");
-    return -ENOENT;
-}
-
-/* The next generation must be above all that the store knows, whatever this node's clock says. */
-static int find_generation(struct coming *k)
-{
-    char folder[STORE_KEY_SIZE];
-    struct stored_keys marks = {0};
-    size_t size = (size_t)snprintf(folder, sizeof(folder), "%sgenerations/", k->stored.prefix);
-    int err = stored_list(&k->stored, folder, &marks);
-    FOR_EACH (mark, marks.list.items, marks.list.count)
-        k->file.generation = MAX(k->file.generation, (int64_t)strtoll(mark->text + size, NULL, 10));
-    vec_deinit(&marks.list);
-    return err;
-}
-
-static int report(const struct coming *k, int err)
-{
-    if (err != 0)
-        fprintf(stderr, "millrace: %s\n", k->file.reason);
-    return err;
-}
-
-static int check_node(const struct coming *k)
-{
-    FOR_EACH (id, k->file.brokers.items, k->file.brokers.count)
-        if (*id == k->node_id)
-            return 0;
-    fprintf(stderr,
-            "millrace: node.id is %d, but it must be one of the cluster's brokers:", k->node_id);
-    FOR_EACH (id, k->file.brokers.items, k->file.brokers.count)
-        fprintf(stderr, " %d", *id);
-    fprintf(stderr, "\n");
+            "millrace: for the tier's store, remote.storage.url in the node's file must be "
+            "this URL, with remote.log.storage.system.enable=true: the node goes on using it\n");
     return -EINVAL;
 }
 
-static int read_metadata(struct coming *k)
+/* A log goes to the first of its replicas that is restored, or else to each broker in turn. */
+static int assign_nodes(struct coming *k)
 {
-    snprintf(k->path, sizeof(k->path), "%s/" BACKUP_METADATA, k->places.log_dirs.items[0]);
-    mode_t mask = umask(077); /* it has the hashes of passwords */
-    int err = stored_get_point(&k->stored, k->config, k->point, k->path);
-    umask(mask);
-    if (err == 0)
-        err = report(k, point_file_read(k->path, false, &k->file));
-    if (err == 0)
-        err = check_node(k);
-    if (err == 0)
-        err = backup_file_begin(k->path, k->node_id, k->point->written_ms);
-    return err == 0 ? backup_file_read(k->path, &k->metadata) : err;
-}
-
-static void piece_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
-{
-    struct coming *k = arg;
-    struct rebuild *r = map_find(&k->by_key, MAP_KEY(piece->key));
-    k->newest_ms = MAX(k->newest_ms, tail->written_ms);
-    if (r != NULL)
-        rebuild_see(r, k->point, tail, piece);
+    const struct point_file *file = &k->m.file;
+    const struct restore_options *o = k->options;
+    bool known = true;
+    FOR_EACH (id, o->nodes.count > 0 ? o->nodes.items : &k->node_id, MAX(o->nodes.count, (size_t)1))
+        if (is_among(*id, file->brokers.items, file->brokers.count))
+            vec_push(&k->brokers, *id);
+        else
+            known = known && *id == k->first_id;
+    if (!known || k->brokers.count == 0) {
+        fprintf(stderr, "millrace: %s must be one of the cluster's brokers:",
+                o->nodes.count > 0 ? "each of --nodes, but for a controller at first," : "node.id");
+        FOR_EACH (id, file->brokers.items, file->brokers.count)
+            fprintf(stderr, " %d", *id);
+        fprintf(stderr, "\n");
+        return -EINVAL;
+    }
+    FOR_EACH (log, file->logs.items, file->logs.count) {
+        char *at = log->replicas;
+        do
+            log->node_id = (int32_t)strtol(at, &at, 10);
+        while (!(known = is_among(log->node_id, k->brokers.items, k->brokers.count)) &&
+               *at++ == ',');
+        if (!known)
+            log->node_id = k->brokers.items[(size_t)(log - file->logs.items) % k->brokers.count];
+    }
+    return 0;
 }
 
 static int bear_damage(const struct coming *k, int err)
 {
     if (err == -EBADMSG && !k->options->skip_damaged)
-        fprintf(stderr, "millrace: add --skip-damaged to restore the rest\n");
+        fprintf(stderr, "millrace: `millrace restore --skip-damaged` restores the rest\n");
     return err == -EBADMSG && k->options->skip_damaged ? 0 : err;
 }
 
-static int read_tails(struct coming *k)
+static bool may_give_up(const struct coming *k)
 {
-    struct stored *s = &k->stored;
-    const struct restore_object *point = k->point;
-    k->logs = mem_zalloc((k->file.logs.count + 1) * sizeof(*k->logs));
-    for (size_t i = 0; i < k->file.logs.count; i++) {
-        struct point_log *log = &k->file.logs.items[i];
-        struct piece_key key = {log->topic_id, log->partition};
-        k->logs[i] = (struct rebuild){.log = log, .needed_end = -1};
-        if (log->tiered)
-            map_put(&k->by_key, MAP_KEY(key), &k->logs[i]);
+    return k->options->accepts_loss || k->options->choice.at_ms > 0 || k->read_only;
+}
+
+/* --- The tier's store --- */
+
+/* Its newest point is all that there is. So that is restored, even if it lacks objects. */
+static int check_heads(struct coming *k)
+{
+    bool strict = k->options->dry_run || k->options->choice.at_ms > 0;
+    struct heads heads = {.stored = &k->m.stored, .trusts_pages = !strict};
+    int err = stored_generation(&k->m.stored, &k->m.file.generation);
+    FOR_EACH (log, k->m.file.logs.items, k->options->checks_tails_only ? 0 : k->m.file.logs.count)
+        if (err == 0 && log->head.size > 0)
+            err = heads_check(&heads, log);
+    return err == 0 && strict && heads.faults > 0 ? bear_damage(k, -EBADMSG) : err;
+}
+
+static void newer_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
+{
+    struct coming *k = arg;
+    struct rebuild *r = map_find(&k->m.by_key, MAP_KEY(piece->key));
+    if (r != NULL && k->options->choice.at_ms == 0 && piece->end_offset > r->needed_end)
+        rebuild_add(r, &(struct rebuild_source){.stored = &k->tier, .tail = tail, .piece = *piece});
+}
+
+/* A backup has all records. The tier's store saves their download, and may have newer ones. */
+static int use_tier(struct coming *k)
+{
+    struct moment *m = &k->m;
+    struct tier_options options = {0};
+    tier_prefix(slice_from_text(m->file.cluster_id), k->tier.prefix);
+    tier_prefix(slice_from_text(m->file.cluster_id), options.prefix);
+    int err = stored_open(&k->tier, k->config);
+    if (err != 0)
+        return err;
+    err = stored_report(&k->tier,
+                        tier_check_store(&k->tier.hands, &options,
+                                         slice_from_text(m->file.store_id), &k->tier.outcome));
+    if (err != 0 && !may_give_up(k))
+        fprintf(stderr, "millrace: the tier's store may have newer records than the backup. If it "
+                        "is lost, add --accept-loss\n");
+    if (err != 0)
+        return may_give_up(k) ? 0 : err;
+    k->has_tier = true;
+    k->newer = (struct newer){.stored = &k->tier, .file = &m->file, .each = newer_seen, .arg = k};
+    m->parts.stored = &k->tier;
+    err = newer_find(&k->newer);
+    FOR_EACH (r, m->logs, m->file.logs.count) {
+        struct heads heads = {.stored = &k->tier, .is_quiet = true};
+        if (k->options->choice.at_ms == 0)
+            rebuild_add_newer(r, &k->tier, m->file.generation);
+        if (err == 0 && r->log->tiered && !r->log->compacted && r->log->head.size > 0) {
+            err = heads_check(&heads, r->log);
+            r->log->drops_head = heads.faults > 0;
+        }
     }
-    struct piece_reader reader = {point->generation,
-                                  restore_points_floor(&k->all, point->generation, point->index),
-                                  piece_seen, k};
-    k->newest_ms = point->written_ms;
-    int err = restore_points_read_pieces(&s->hands, s->prefix, &k->all, &reader, &s->outcome);
-    return bear_damage(k, stored_report(s, err));
+    return err;
+}
+
+static int find_sources(struct coming *k)
+{
+    int err = bear_damage(k, moment_gather(&k->m));
+    k->m.parts.uncut = k->options->uncut;
+    if (err != 0 || !k->m.is_backup)
+        return err != 0 ? err : check_heads(k);
+    if (k->m.file.store_id[0] == '\0' || k->options->take_over == NULL)
+        return 0;
+    if (store_is_wanted(k->config))
+        return use_tier(k);
+    /* All nodes must come to the same heads. */
+    if (k->options->nodes.count <= 1 && may_give_up(k))
+        return 0;
+    fprintf(stderr,
+            "millrace: the cluster had a tier, whose store may have newer records. Give "
+            "this node's file the brokers' remote.* settings%s\n",
+            k->options->nodes.count <= 1 ? ", or add --accept-loss" : "");
+    return -EINVAL;
+}
+
+static int check_former(struct coming *k)
+{
+    const struct moment *m = &k->m;
+    char address[FORMER_ADDRESS_SIZE];
+    if (m->file.store_id[0] == '\0' && !store_is_wanted(k->config))
+        return 0;
+    if (!m->is_backup || store_is_wanted(k->config))
+        return former_check_gone(k->options, m->path, m->file.cluster_id);
+    int err = former_find(k->options, m->path, m->file.cluster_id, address);
+    k->read_only = k->read_only || address[0] != '\0'; /* the node may get a store later */
+    return err;
 }
 
 /* --- The logs --- */
 
-static int restore_logs(struct coming *k)
+static bool is_read(const struct coming *k, const struct point_log *log)
 {
-    struct rebuild_parts parts = {.stored = &k->stored,
-                                  .point = k->point,
-                                  .metadata = &k->metadata,
-                                  .skip_damaged = k->options->skip_damaged};
-    MAP_FOR_EACH (entry, &k->metadata.txns)
-        if (txn_is_ending(((const struct txn *)entry->value)->state))
-            vec_push(&parts.ending, entry->value);
-    /* The cluster ran on for long, so objects below the newest start may be deleted. */
-    bool is_old = k->newest_ms - k->point->written_ms >
-                  config_number(k->config, CONFIG_TIER_RESTORE_MS) * 2 +
-                      config_number(k->config, CONFIG_TIER_DELETE_DELAY_MS) / 2;
+    return k->options->dry_run ? !k->options->reads_nothing : log->node_id == k->node_id;
+}
+
+/* It goes on after damage, so that all of it is named. */
+static int plan_logs(struct coming *k)
+{
     int err = 0;
-    for (size_t i = 0; err == 0 && i < k->file.logs.count; i++) {
+    FOR_EACH (r, k->m.logs, k->m.file.logs.count)
+        err = rebuild_plan(r, &k->m.parts, is_read(k, r->log)) ?: err;
+    return bear_damage(k, err);
+}
+
+static int read_logs(struct coming *k)
+{
+    bool dry = k->options->dry_run;
+    size_t count = k->m.file.logs.count, written = 0;
+    int err = 0;
+    for (size_t i = 0; (err == 0 || (dry && err == -EBADMSG)) && i < count; i++) {
         char dir[FS_PATH_MAX];
-        struct rebuild *r = &k->logs[i];
-        struct point_log *log = r->log;
-        place_of_log(k->places.log_dirs.items[i % k->places.log_dirs.count],
-                     &(struct backup_log){.topic = log->topic, .partition = log->partition}, dir);
-        progress_show((int64_t)i, (int64_t)k->file.logs.count, "%s-%d", log->topic, log->partition);
-        if (is_old)
-            log->start_offset = MAX(log->start_offset, r->newest_start);
-        err = rebuild_run(r, &parts, dir);
+        const struct point_log *log = k->m.logs[i].log;
+        if (!is_read(k, log))
+            continue;
+        if (!dry)
+            place_of_log(k->places.log_dirs.items[written++ % k->places.log_dirs.count],
+                         &(struct backup_log){.topic = log->topic, .partition = log->partition},
+                         dir);
+        progress_show((int64_t)i, (int64_t)count, "%s-%d", log->topic, log->partition);
+        err = rebuild_run(&k->m.logs[i], &k->m.parts, dry ? NULL : dir) ?: err;
     }
     progress_clear();
-    vec_deinit(&parts.ending);
-    return bear_damage(k, err);
+    downloads_deinit(&k->m.downloads);
+    if (err != 0 || !k->has_tier || newer_tell(&k->newer) == 0 || may_give_up(k))
+        return bear_damage(k, err);
+    fprintf(stderr, "millrace: they do not fit the backup's metadata. Add --accept-loss. To keep "
+                    "them, restore from the tier's store, and then the other topics with `millrace "
+                    "topic restore`\n");
+    return -ECANCELED;
+}
+
+static void print_log(const struct coming *k, const struct rebuild *r)
+{
+    const struct point_log *log = r->log;
+    bool first = log->partition == 0;
+    if (first && !k->m.is_backup && slice_equal(slice_from_text(log->topic), QUEUES_TOPIC))
+        printf("Queues come back without their state, and may deliver finished records again.\n");
+    else if (first && !r->has_records && !log->tiered && log->head.size == 0)
+        printf("%s is not tiered, and comes back empty.\n", log->topic);
+    else if (first && !r->has_records)
+        printf("%s had stopped its uploads, and comes back with what the store has.\n", log->topic);
+    else if (first && k->options->dry_run && k->options->take_over != NULL)
+        printf("%s comes back.\n", log->topic);
+    if (r->has_records && log->log_end_offset < r->newest_end)
+        printf("%s-%d ends at offset %" PRId64 ", not %" PRId64 ": %s.\n", log->topic,
+               log->partition, log->log_end_offset, r->newest_end,
+               log->log_end_offset < r->read_end ? "a transaction there is newer than the metadata"
+                                                 : "the next records are missing");
 }
 
 static void print_summary(const struct coming *k)
 {
+    const struct moment *m = &k->m;
     char taken[32], newest[32];
-    int64_t bytes = 0, tiered = 0;
-    FOR_EACH (r, k->logs, k->file.logs.count) {
-        bytes += r->bytes;
-        tiered += r->log->tiered;
-        if (r->log->partition == 0 && slice_equal(slice_from_text(r->log->topic), QUEUES_TOPIC))
-            printf("Queues come back without their state, and deliver finished records again.\n");
-        else if (r->log->partition == 0 && !r->log->tiered)
-            printf("%s is not tiered, and comes back empty.\n", r->log->topic);
-        else if (r->log->partition == 0 && r->left_out)
-            printf("%s had stopped its uploads, and comes back with what the store has.\n",
-                   r->log->topic);
+    int64_t bytes = 0, count = 0, longer = 0;
+    FOR_EACH (r, m->logs, m->file.logs.count) {
+        bytes += k->options->dry_run || is_read(k, r->log) ? r->bytes : 0;
+        count += m->is_backup || r->log->tiered;
+        longer += m->is_backup && r->log->log_end_offset > r->needed_end;
+        print_log(k, r);
     }
-    time_text(k->point->written_ms, taken);
-    time_text(k->newest_ms, newest);
-    printf("Restored %" PRId64 " tiered partitions; %.1f MB of them are on this node.\n"
-           "Topics, offsets and transactions are as of %s. Other records reach up to %s.\n",
-           tiered, (double)bytes / 1e6, taken, newest);
-    printf("Node %d is restored%s. Start it, then the other nodes with empty folders.\n",
-           k->node_id, k->options->read_only ? ", and will never write to the store" : "");
+    time_text(m->point->written_ms, taken);
+    time_text(m->newest_ms, newest);
+    printf("%s %" PRId64 " %spartitions; %.1f MB of them %s.\n",
+           k->options->dry_run ? "A restore would bring back" : "Restored", count,
+           m->is_backup ? "" : "tiered ", (double)bytes / 1e6,
+           k->options->dry_run ? "need disk space" : "are on this node");
+    printf("Topics, offsets and transactions are as of %s.\n", taken);
+    if (m->newest_ms > m->point->written_ms)
+        printf("Other records reach up to %s.\n", newest);
+    if (longer > 0)
+        printf("%" PRId64 " partitions have newer records from the tier's store.\n", longer);
+    if (k->options->dry_run)
+        return;
+    printf("Node %d is restored%s. ", k->node_id,
+           k->read_only ? ", and will never write to the store" : "");
+    if (k->options->nodes.count > 1)
+        printf("Restore all of --nodes before any starts. Start node %d first.\n", k->first_id);
+    else
+        printf("Start it, then the other nodes with empty folders.\n");
+}
+
+/* The next generation must be above all that the store knows, whatever this node's clock says. A
+ * cluster that has lost its store may begin with a new one. */
+static int write_metadata(struct coming *k)
+{
+    struct point_file *file = &k->m.file;
+    int err = k->has_tier ? stored_generation(&k->tier, &file->generation) : 0;
+    if (err != 0)
+        return err;
+    if (k->m.is_backup && !k->has_tier && !(k->read_only && store_is_wanted(k->config)))
+        file->store_id[0] = '\0';
+    err = point_file_settle(k->m.path, file, k->brokers.items[0]);
+    if (err == 0 && k->read_only)
+        err = point_file_set_read_only(k->m.path, file->reason);
+    if (err != 0)
+        fprintf(stderr, "millrace: %s\n", file->reason);
+    return err == 0 ? k->options->take_over(k->config, k->m.path) : err;
 }
 
 static int fill(struct coming *k)
 {
-    int err = places_restore_begin(&k->places, k->file.cluster_id, k->node_id);
+    int err = places_restore_begin(&k->places, k->m.file.cluster_id, k->node_id);
+    if (err == 0 && (err = read_logs(k)) != 0) {
+        places_restore_undo(&k->places);
+        return err;
+    }
     if (err == 0)
-        err = restore_logs(k);
-    if (err == 0)
-        err = report(k, point_file_settle(k->path, &k->file, k->node_id));
-    if (err == 0 && k->options->read_only)
-        err = report(k, point_file_set_read_only(k->path, k->file.reason));
-    if (err == 0)
-        err = k->options->take_over(k->config, k->path);
+        err = places_sync(&k->places);
+    if (err == 0 && k->node_id == k->first_id)
+        err = write_metadata(k);
+    scratch_remove(k->m.scratch);
     if (err == 0)
         err = places_restore_end(&k->places);
-    if (err == 0)
-        print_summary(k);
-    else
+    if (err != 0)
         fprintf(stderr, "millrace: empty this node's folders before you try again\n");
     return err;
 }
 
-int from_store_run(const struct config *c, const struct restore_options *options)
+int from_store_run(const struct config *c, const struct restore_options *o)
 {
-    struct coming k = {
-        .config = c, .options = options, .node_id = (int32_t)config_number(c, CONFIG_NODE_ID)};
-    int err = check_options(&k);
-    if (err == 0)
-        err = places_init(&k.places, c);
-    if (err == 0)
-        err = stored_open(&k.stored, c);
-    if (err == 0)
-        err = find_point(&k);
-    if (err == 0)
+    struct coming k = {.config = c,
+                       .options = o,
+                       .node_id = (int32_t)config_number(c, CONFIG_NODE_ID),
+                       .read_only = o->read_only,
+                       .m.choice = o->choice};
+    bool on_node = o->take_over != NULL;
+    k.first_id = o->nodes.count > 0 ? o->nodes.items[0] : k.node_id;
+    int err = on_node ? check_options(&k) : 0;
+    if (err == 0) {
+        err = moment_find(&k.m, o->store != NULL ? o->store : c, o->dir);
+        err = on_node ? check_url(&k, err) : err;
+    }
+    if (err == 0 && !o->dry_run && (err = places_init(&k.places, c)) == 0)
         err = places_take(&k.places);
     if (err == 0)
-        err = read_metadata(&k);
+        err = moment_load(&k.m, o->dry_run ? NULL : k.places.log_dirs.items[0]);
+    if (err == 0 && on_node)
+        err = assign_nodes(&k);
+    if (err == 0 && !o->dry_run)
+        err = check_former(&k);
     if (err == 0)
-        err = former_check_gone(options, k.path, k.file.cluster_id);
+        err = find_sources(&k);
     if (err == 0)
-        err = find_generation(&k);
+        err = plan_logs(&k);
     if (err == 0)
-        err = read_tails(&k);
+        err = o->dry_run ? read_logs(&k) : fill(&k);
     if (err == 0)
-        err = fill(&k);
-    if (k.path[0] != '\0')
-        (void)unlink(k.path);
-    FOR_EACH (r, k.logs, k.logs != NULL ? k.file.logs.count : 0)
-        vec_deinit(&r->sources);
-    free(k.logs);
-    map_deinit(&k.by_key);
-    backup_file_deinit(&k.metadata);
-    point_file_deinit(&k.file);
-    vec_deinit(&k.all.list);
-    stored_close(&k.stored);
+        print_summary(&k);
+    moment_deinit(&k.m);
+    newer_deinit(&k.newer);
+    stored_close(&k.tier);
+    vec_deinit(&k.brokers);
     places_deinit(&k.places);
     return err;
 }

@@ -2,6 +2,7 @@
 #include "broker/features/backup/places.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include "broker/core/cluster/folders.h"
 #include "proto/base/rng.h"
 #include "proto/text/progress.h"
+#include "replication/log/log.h"
 
 int places_init(struct places *p, const struct config *c)
 {
@@ -124,4 +126,52 @@ int places_restore_end(const struct places *p)
         place_report(err = err == 0 ? fs_real.sync_dir(NULL, dir) : err, "remove", path);
     }
     return err;
+}
+
+static int remove_restored(void *dir, const char *name)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", (const char *)dir, name);
+    if (refuse_name(NULL, name) == 0 || strcmp(name, FOLDER_RESTORING) == 0 || unlink(path) == 0)
+        return 0;
+    return log_remove_folder(&fs_real, path);
+}
+
+void places_restore_undo(const struct places *p)
+{
+    int err = 0;
+    FOR_EACH (dir, p->log_dirs.items, p->log_dirs.count)
+        err = err != 0 ? err : fs_real.list(NULL, *dir, remove_restored, *dir);
+    if (err != 0 || places_restore_end(p) != 0)
+        fprintf(stderr, "millrace: empty this node's folders before you try again\n");
+}
+
+int places_sync(const struct places *p)
+{
+    int err = 0;
+    for (size_t i = 0; err == 0 && i < p->log_dirs.count; i++) {
+        int fd = open(p->log_dirs.items[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        err =
+            place_report(fd < 0 || syncfs(fd) != 0 ? -errno : 0, "write in", p->log_dirs.items[i]);
+        if (fd >= 0)
+            close(fd);
+    }
+    return err;
+}
+
+int scratch_make(const char *parent, char dir[SCRATCH_SIZE])
+{
+    parent = parent != NULL ? parent : getenv("TMPDIR");
+    snprintf(dir, SCRATCH_SIZE, "%s/millrace.XXXXXX", parent != NULL ? parent : "/tmp");
+    int err = mkdtemp(dir) != NULL ? 0 : place_report(-errno, "create", dir);
+    if (err != 0)
+        dir[0] = '\0';
+    return err;
+}
+
+void scratch_remove(char dir[SCRATCH_SIZE])
+{
+    if (dir[0] != '\0')
+        (void)!log_remove_folder(&fs_real, dir);
+    dir[0] = '\0';
 }

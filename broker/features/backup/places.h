@@ -22,6 +22,10 @@ int places_take(const struct places *p) MUST_CHECK;
 int places_restore_begin(const struct places *p, const char *cluster_id,
                          int32_t node_id) MUST_CHECK;
 int places_restore_end(const struct places *p) MUST_CHECK;
+/* Empties the log folders again after a restore that has failed before it wrote the metadata. */
+void places_restore_undo(const struct places *p);
+/* Makes all that was written to them durable. */
+int places_sync(const struct places *p) MUST_CHECK;
 /* Writes a small file into a log folder, durably. */
 int places_write(const struct places *p, size_t disk, const char *name,
                  const char *text) MUST_CHECK;
@@ -32,3 +36,9 @@ void place_of_log(const char *dir, const struct backup_log *log, char path[FS_PA
 int place_take(const char *dir) MUST_CHECK;
 /* Prints "cannot VERB PATH" with the reason, unless `err` is 0. Returns `err`. */
 int place_report(int err, const char *verb, const char *path);
+
+/* Creates a folder for temporary files, for its owner only. `parent` NULL: in TMPDIR. */
+#define SCRATCH_SIZE (FS_PATH_MAX - 64)
+int scratch_make(const char *parent, char dir[SCRATCH_SIZE]) MUST_CHECK;
+/* Removes it with its files, unless `dir` is "". */
+void scratch_remove(char dir[SCRATCH_SIZE]);

@@ -1,58 +1,126 @@
 /* Each source has committed batches, so any that has an offset will do. They are checked, written,
- * and then cut like the log of a backup. */
+ * and then cut like the log of a node's backup. */
 #include "broker/features/backup/rebuild.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "broker/features/backup/cut.h"
 #include "broker/features/backup/places.h"
 #include "proto/base/clock.h"
 #include "proto/base/crc32c.h"
+#include "proto/base/order.h"
 #include "proto/text/progress.h"
 #include "replication/log/files/partition_metadata.h"
-#include "replication/log/log.h"
 
-#define SEGMENT_BYTES (512 << 20)
+#define SEGMENT_BYTES (256 << 20)
+#define WRITE_BYTES   (256 << 10)
 
 struct building {
     struct rebuild *r;
     const struct rebuild_parts *parts;
     const char *dir;
-    struct tier_place place;
     struct cut cut;
-    int64_t next_offset;
-    int64_t dir_start; /* the folder has the records from here on already; 0: it does not exist */
-    int64_t listed_at; /* the offset at which objects were last looked for; -1: never */
-    int32_t epoch;     /* of the last batch */
+    int64_t now_ms, next_offset;
+    size_t passed; /* so many sources have nothing from next_offset on */
+    const struct rebuild_source *source;
+    bool is_front; /* the folder exists, and has the records from newest_end on */
+    int32_t epoch; /* of the last batch */
     struct fs_file segment;
-    int64_t segment_bytes;
+    int64_t segment_offset, segment_bytes;
+    struct buffer unwritten;
 };
 
-void rebuild_see(struct rebuild *r, const struct restore_object *point,
-                 const struct restore_object *tail, const struct piece *piece)
+/* --- Sources --- */
+
+void rebuild_add(struct rebuild *r, const struct rebuild_source *source)
 {
-    bool covers = piece_covers(tail, piece, point->index, r->log->leader_epoch);
-    r->left_out = r->left_out || (covers && piece->kind == PIECE_LEFT_OUT);
-    if (covers && (r->needed_end < 0 || piece->end_offset < r->needed_end))
-        r->needed_end = piece->end_offset;
-    r->newest_start = MAX(r->newest_start, piece->start_offset);
-    r->newest_end = MAX(r->newest_end, piece->end_offset);
-    if (piece->size > 0 && piece->end_offset > r->log->end_offset)
-        vec_push(&r->sources, ((struct rebuild_source){.tail = tail, .piece = *piece}));
+    r->newest_end = MAX(r->newest_end, source->piece.end_offset);
+    if (source->piece.size > 0)
+        vec_push(&r->sources, *source);
+}
+
+static struct rebuild_source source_of(struct stored *s, const struct tier_entry *e)
+{
+    return (struct rebuild_source){.stored = s,
+                                   .object = e,
+                                   .piece = {.leader_epoch = e->epoch,
+                                             .base_offset = e->base_offset,
+                                             .end_offset = e->end_offset,
+                                             .size = e->bytes}};
+}
+
+void rebuild_add_object(struct rebuild *r, struct stored *s, const struct tier_entry *e,
+                        bool is_named)
+{
+    struct rebuild_source source = source_of(s, e);
+    source.is_named = is_named;
+    rebuild_add(r, &source);
+}
+
+void rebuild_add_newer(struct rebuild *r, struct stored *s, int64_t generation)
+{
+    struct stored_entries found = stored_objects(s, r->log);
+    FOR_EACH (e, found.list.items, found.list.count)
+        if (e->level == 0 && !e->compacted && e->generation == generation &&
+            e->end_offset > r->log->end_offset)
+            rebuild_add_object(r, s, e, false);
+}
+
+ORDER_BY(by_base, struct rebuild_source, piece.base_offset)
+
+/* After an unclean election, the later leader's records count. A tail is fetched anyway. */
+static int64_t rank(const struct rebuild_source *s)
+{
+    return s->is_named ? INT64_MAX : 2 * (int64_t)s->piece.leader_epoch + (s->tail != NULL);
+}
+
+/* Returns the best one that has next_offset and was not tried yet, or NULL. */
+static struct rebuild_source *source_next(struct building *b)
+{
+    struct rebuild_source *all = b->r->sources.items, *best = NULL;
+    size_t count = b->next_offset < b->r->newest_end ? b->r->sources.count : 0;
+    while (b->passed < count && all[b->passed].piece.end_offset <= b->next_offset)
+        b->passed++;
+    for (size_t i = b->passed; i < count && all[i].piece.base_offset <= b->next_offset; i++)
+        if (!all[i].is_used && b->next_offset < all[i].piece.end_offset &&
+            (best == NULL || rank(&all[i]) > rank(best)))
+            best = &all[i];
+    if (best != NULL)
+        best->is_used = true;
+    return best;
+}
+
+static struct download_range range_of(const struct rebuild *r, const struct rebuild_source *s)
+{
+    return (struct download_range){.stored = s->stored,
+                                   .tail = s->tail,
+                                   .object = s->object,
+                                   .log = r->log,
+                                   .position = s->piece.position,
+                                   .size = s->piece.size};
 }
 
 /* --- Writing --- */
+
+static int segment_write(struct building *b)
+{
+    int64_t position = b->segment_bytes - (int64_t)b->unwritten.size;
+    int err = b->unwritten.size == 0 ? 0
+                                     : fs_write_at(&fs_real, b->segment, b->unwritten.data,
+                                                   b->unwritten.size, position);
+    buffer_clear(&b->unwritten);
+    return err;
+}
 
 static int segment_close(struct building *b)
 {
     if (b->segment.fd < 0)
         return 0;
-    int err = fs_real.sync(NULL, b->segment);
+    int err = segment_write(b);
+    if (err == 0 && b->is_front)
+        err = fs_real.sync(NULL, b->segment);
     fs_real.close(NULL, b->segment);
     b->segment = FS_FILE_NONE;
     return err;
@@ -61,157 +129,127 @@ static int segment_close(struct building *b)
 static int segment_open(struct building *b, int64_t base_offset)
 {
     char path[FS_PATH_MAX + 32];
+    bool is_first = b->r->bytes == 0 && !b->is_front;
     int err = segment_close(b);
-    if (err == 0 && b->r->bytes == 0 && b->dir_start == 0 &&
-        (err = fs_real.make_dir(NULL, b->dir)) == 0)
-        err = partition_metadata_replace(&fs_real, b->dir, b->r->log->topic_id, 0);
+    if (err == 0 && is_first && (err = fs_real.make_dir(NULL, b->dir)) == 0)
+        err = partition_metadata_put(&fs_real, b->dir, b->r->log->topic_id, 0);
+    if (err == 0 && is_first && base_offset < b->r->log->start_offset)
+        err = log_copy_set_start(&fs_real, b->dir, b->r->log->start_offset);
     snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", b->dir, base_offset);
+    b->segment_offset = base_offset;
     b->segment_bytes = 0;
     return err == 0 ? fs_real.open(NULL, path, FS_CREATE_NEW, &b->segment) : err;
 }
 
-/* Writes the batches that go on where the log ends. A source may begin earlier. */
-static int append(struct building *b, struct slice rest)
+/* A node takes a gap between segments for lost records. So each begins where the last one ends. */
+static int batch_write(struct building *b, struct slice batch, const struct batch_header *h)
 {
-    struct slice batch, taken = SLICE_NULL;
+    int64_t base_offset = MIN(h->base_offset, b->next_offset);
+    int err = 0;
+    if (b->segment.fd < 0 || b->segment_bytes > SEGMENT_BYTES ||
+        batch_next_offset(h) - b->segment_offset > INT32_MAX)
+        err = segment_open(b, base_offset);
+    buffer_append_slice(&b->unwritten, batch);
+    b->segment_bytes += (int64_t)batch.size;
+    if (err == 0 && b->unwritten.size >= WRITE_BYTES)
+        err = segment_write(b);
+    return place_report(err, "write in", b->dir);
+}
+
+static int batch_take(struct building *b, struct slice batch, const struct batch_header *h)
+{
+    int err = b->dir != NULL ? batch_write(b, batch, h) : 0;
+    cut_see(&b->cut, h, b->now_ms);
+    b->next_offset = batch_next_offset(h);
+    b->epoch = h->leader_epoch;
+    b->r->bytes += (int64_t)batch.size;
+    return err == 0 && b->parts->each != NULL ? b->parts->each(b->parts->arg, batch, h) : err;
+}
+
+void rebuild_filler(struct buffer *out, int64_t offset, int64_t end_offset, int32_t leader_epoch)
+{
+    struct batch_builder empty;
+    batch_builder_init(&empty);
+    empty.header.base_offset = offset;
+    empty.header.leader_epoch = leader_epoch;
+    empty.header.last_offset_delta = (int32_t)(end_offset - offset - 1);
+    empty.header.base_timestamp = empty.header.max_timestamp = BATCH_NO_TIMESTAMP;
+    CHECK(batch_builder_finish(&empty, CODEC_NONE, 0, out) == 0);
+    batch_builder_deinit(&empty);
+}
+
+/* Shortens a gap before this batch that no segment could span. */
+static int bridge(struct building *b, const struct batch_header *to)
+{
+    int err = 0;
+    while (err == 0 && to->base_offset > b->next_offset &&
+           batch_next_offset(to) - b->next_offset > INT32_MAX) {
+        struct buffer filler = {0};
+        struct batch_header h;
+        rebuild_filler(&filler, b->next_offset,
+                       MIN(to->base_offset, b->next_offset + FILLER_OFFSETS_MAX), to->leader_epoch);
+        CHECK(batch_header_decode(buffer_slice(&filler), &h) == 0);
+        err = batch_take(b, buffer_slice(&filler), &h);
+        buffer_deinit(&filler);
+    }
+    return err;
+}
+
+/* Takes the batches that go on where the log ends. A source may begin earlier. One that is damaged
+ * adds nothing, and another one may have the same records. */
+static int append(void *arg, struct slice rest)
+{
+    struct building *b = arg;
+    const struct rebuild_source *s = b->source;
+    struct slice batch;
     struct batch_header h;
     int err = 0;
-    while (err == 0 && batch_next(&rest, &batch, &h) > 0 && batch_crc_matches(batch)) {
-        if (taken.size == 0 && batch_next_offset(&h) <= b->next_offset) {
+    if (s->tail != NULL && crc32c(0, rest.data, rest.size) != s->piece.crc)
+        return 0;
+    while (err == 0 && rest.size > 0) {
+        if (batch_next(&rest, &batch, &h) <= 0 || !batch_crc_matches(batch) ||
+            h.base_offset >= s->piece.end_offset)
+            return 0;
+        if (batch_next_offset(&h) <= b->next_offset) {
             cut_see_earlier(&b->cut, &h);
             continue;
         }
         bool is_first = b->r->bytes == 0; /* the log's start may lie inside it */
-        if ((h.base_offset < b->next_offset && !is_first) || h.leader_epoch < b->epoch ||
-            (b->dir_start > 0 && h.base_offset >= b->dir_start))
-            break;
-        if (taken.size == 0 && (b->segment.fd < 0 || b->segment_bytes > SEGMENT_BYTES))
-            err = segment_open(b, h.base_offset);
-        taken = slice_of(taken.size > 0 ? taken.data : batch.data, taken.size + batch.size);
-        cut_see(&b->cut, &h, clock_wall_ms());
-        b->next_offset = batch_next_offset(&h);
-        b->epoch = h.leader_epoch;
-        b->r->bytes += (int64_t)batch.size;
+        if ((h.base_offset < b->next_offset && !is_first) ||
+            (h.leader_epoch < b->epoch && !s->is_named) || h.base_offset >= b->r->newest_end)
+            return 0;
+        if ((err = bridge(b, &h)) == 0)
+            err = batch_take(b, batch, &h);
     }
-    if (err == 0 && taken.size > 0)
-        err = fs_write_at(&fs_real, b->segment, taken.data, taken.size, b->segment_bytes);
-    b->segment_bytes += (int64_t)taken.size;
-    return place_report(err, "write in", b->dir);
+    if (s->is_named && s->object != NULL) /* compaction may have removed its last batches */
+        b->next_offset = MAX(b->next_offset, s->piece.end_offset);
+    return err;
 }
 
 /* --- Reading --- */
 
-/* After an unclean election, the later leader's records count. */
-static struct rebuild_source *source_at(const struct building *b)
-{
-    struct rebuild_source *best = NULL;
-    FOR_EACH (s, b->r->sources.items, b->r->sources.count) {
-        const struct piece *p = &s->piece;
-        if (p->size > 0 && p->base_offset <= b->next_offset && b->next_offset < p->end_offset &&
-            (best == NULL || p->leader_epoch > best->piece.leader_epoch))
-            best = s;
-    }
-    return best;
-}
-
-/* A source that is gone or damaged adds nothing. An object may have the same records. */
 static int source_take(struct building *b, struct rebuild_source *s)
 {
-    char path[FS_PATH_MAX + 16];
-    struct stored *stored = b->parts->stored;
-    struct store_call call = {.position = s->piece.position, .size = s->piece.size, .path = path};
-    snprintf(path, sizeof(path), "%s.download", b->dir);
-    s->piece.size = 0;
-    if (s->tail != NULL)
-        restore_object_key(stored->prefix, s->tail, call.key);
-    else
-        tier_entry_key(&b->place, &s->object, call.key);
-    int err = stored_get(stored, &call);
-    int fd = err == 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    void *bytes = mmap(NULL, (size_t)call.size, PROT_READ, MAP_PRIVATE, fd, 0);
-    if (err != 0)
-        err = err == -ENOENT || err == -ERANGE ? 0 : stored_report(stored, err);
-    else if (bytes == MAP_FAILED)
-        err = place_report(-errno, "read", path);
-    else if (s->tail == NULL || crc32c(0, bytes, (size_t)call.size) == s->piece.crc)
-        err = append(b, slice_of(bytes, (size_t)call.size));
-    if (bytes != MAP_FAILED)
-        munmap(bytes, (size_t)call.size);
-    if (fd >= 0)
-        close(fd);
-    unlink(path);
-    store_call_deinit(&call);
+    struct download_range range = range_of(b->r, s);
+    b->source = s;
+    int err = downloads_take(b->parts->downloads, &range, s->is_wanted, append, b);
+    b->source = NULL;
     return err;
-}
-
-static struct rebuild_source source_of(const struct tier_entry *e)
-{
-    return (struct rebuild_source){.object = *e,
-                                   .piece = {.leader_epoch = e->epoch,
-                                             .base_offset = e->base_offset,
-                                             .end_offset = e->end_offset,
-                                             .size = e->bytes}};
 }
 
 /* Shows the cut the newest objects of the head, if it needs them. */
 static int look_back(struct building *b)
 {
-    struct stored_entries found = {0};
     int64_t since_ms = INT64_MAX;
     FOR_EACH (t, b->parts->ending.items, b->parts->ending.count)
         since_ms = MIN(since_ms, cut_looks_back_to_ms(*t, b->cut.log));
-    if (since_ms == INT64_MAX || !b->r->log->tiered)
-        return 0;
-    int err = stored_list_entries(b->parts->stored, &b->place, -1, &found);
-    FOR_EACH (e, found.list.items, found.list.count) {
-        struct rebuild_source source = source_of(e);
-        if (err == 0 && e->level == 0 && e->generation <= b->parts->point->generation &&
+    struct stored_entries found = stored_objects(b->parts->stored, b->r->log);
+    int err = 0;
+    FOR_EACH (e, found.list.items, since_ms < INT64_MAX ? found.list.count : 0) {
+        struct rebuild_source source = source_of(b->parts->stored, e);
+        if (err == 0 && e->level == 0 && e->generation <= b->parts->generation &&
             e->end_offset <= b->next_offset && e->newest_ms >= since_ms)
             err = source_take(b, &source);
-    }
-    vec_deinit(&found.list);
-    return err;
-}
-
-static int objects_add(struct building *b)
-{
-    struct stored_entries found = {0};
-    int err = stored_list_entries(b->parts->stored, &b->place, b->next_offset, &found);
-    b->listed_at = b->next_offset;
-    FOR_EACH (e, found.list.items, found.list.count)
-        if (e->level == 0 && !e->compacted && e->generation == b->parts->point->generation)
-            vec_push(&b->r->sources, source_of(e));
-    vec_deinit(&found.list);
-    return err;
-}
-
-/* Records that were deleted before any upload are nowhere. The log then starts after them. */
-static int start_later(struct building *b)
-{
-    int err = segment_close(b);
-    if (err == 0 && b->r->bytes > 0)
-        err = log_remove_folder(&fs_real, b->dir);
-    cut_deinit(&b->cut);
-    b->cut = (struct cut){.metadata = b->cut.metadata, .log = b->cut.log};
-    b->r->bytes = 0;
-    b->next_offset = b->r->log->start_offset = b->r->newest_start;
-    return place_report(err, "remove", b->dir);
-}
-
-static int gather(struct building *b)
-{
-    const struct rebuild *r = b->r;
-    int err = look_back(b);
-    while (err == 0 && b->next_offset < r->newest_end) {
-        struct rebuild_source *s = source_at(b);
-        if (s != NULL)
-            err = source_take(b, s);
-        else if (b->listed_at != b->next_offset)
-            err = objects_add(b);
-        else if (b->next_offset < MIN(r->newest_start, r->needed_end))
-            err = start_later(b);
-        else
-            break;
     }
     return err;
 }
@@ -219,7 +257,7 @@ static int gather(struct building *b)
 static int check_end(const struct building *b)
 {
     const struct rebuild *r = b->r;
-    if (!r->log->tiered || r->left_out || (r->needed_end >= 0 && b->next_offset >= r->needed_end))
+    if (!r->has_records || (r->needed_end >= 0 && b->next_offset >= r->needed_end))
         return 0;
     progress_clear();
     fprintf(stderr,
@@ -229,68 +267,125 @@ static int check_end(const struct building *b)
     return b->parts->skip_damaged ? 0 : -EBADMSG;
 }
 
+static int gather(struct building *b)
+{
+    int err = look_back(b);
+    for (struct rebuild_source *s; err == 0 && (s = source_next(b)) != NULL;)
+        err = source_take(b, s);
+    /* A node takes a missing folder for a lost disk. */
+    if (err == 0 && b->dir != NULL && b->r->bytes == 0 && !b->is_front)
+        err = place_report(segment_open(b, b->next_offset), "write in", b->dir);
+    int closed = place_report(segment_close(b), "write in", b->dir);
+    buffer_deinit(&b->unwritten);
+    cut_deinit(&b->cut);
+    return err != 0 ? err : closed != 0 ? closed : check_end(b);
+}
+
 static struct building building_of(struct rebuild *r, const struct rebuild_parts *parts,
                                    const struct backup_log *named, const char *dir)
 {
-    return (struct building){.r = r,
-                             .parts = parts,
-                             .dir = dir,
-                             .place = {parts->stored->prefix, r->log->topic_id, r->log->partition},
-                             .cut = {.metadata = parts->metadata, .log = named},
-                             .next_offset = MAX(r->log->end_offset, r->log->start_offset),
-                             .listed_at = -1,
-                             .epoch = -1,
-                             .segment = FS_FILE_NONE};
+    const struct point_log *log = r->log;
+    FOR_EACH (s, r->sources.items, r->sources.count)
+        s->is_used = false;
+    r->bytes = 0;
+    return (struct building){
+        .r = r,
+        .parts = parts,
+        .dir = dir,
+        .now_ms = clock_wall_ms(),
+        .cut = {.metadata = parts->metadata, .log = named, .end_before = log->saved.end_before},
+        .next_offset = MAX(log->drops_head ? 0 : log->end_offset, log->start_offset),
+        .epoch = -1,
+        .segment = FS_FILE_NONE};
+}
+
+static void sources_sort(struct rebuild *r)
+{
+    if (r->sources.count > 0)
+        qsort(r->sources.items, r->sources.count, sizeof(*r->sources.items), by_base);
+}
+
+/* Uses the sources as if all were sound. */
+static struct building follow(struct rebuild *r, const struct rebuild_parts *parts)
+{
+    struct building b = building_of(r, parts, NULL, NULL);
+    for (const struct rebuild_source *s; (s = source_next(&b)) != NULL; r->bytes += s->piece.size)
+        b.next_offset = MIN(s->piece.end_offset, r->newest_end);
+    return b;
+}
+
+int rebuild_plan(struct rebuild *r, const struct rebuild_parts *parts, bool will_run)
+{
+    sources_sort(r);
+    struct building b = follow(r, parts);
+    /* Records that were deleted before any upload are nowhere. The log then starts after them. */
+    if (b.next_offset < MIN(r->newest_start, r->needed_end)) {
+        r->log->start_offset = r->newest_start;
+        b = follow(r, parts);
+    }
+    FOR_EACH (s, r->sources.items, r->sources.count) {
+        struct download_range range = range_of(r, s);
+        if ((s->is_wanted = will_run && s->is_used))
+            downloads_want(parts->downloads, &range);
+    }
+    r->log->log_end_offset = r->read_end = b.next_offset;
+    return will_run && parts->skip_damaged ? 0 : check_end(&b);
 }
 
 int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char *dir)
 {
     struct point_log *log = r->log;
     struct backup_log named = {
+        .topic = log->topic,
         .topic_id = log->topic_id,
         .partition = log->partition,
         .own_epoch = backup_file_own_epoch(parts->metadata, log->topic_id, log->partition)};
     struct building b = building_of(r, parts, &named, dir);
     int64_t from = b.next_offset;
     int err = gather(&b);
-    if (err == 0 && r->bytes == 0) /* a node takes a missing folder for a lost disk */
-        err = place_report(segment_open(&b, b.next_offset), "write in", dir);
-    int closed = place_report(segment_close(&b), "write in", dir);
-    err = err != 0 ? err : closed != 0 ? closed : check_end(&b);
-    cut_deinit(&b.cut);
-    from = MAX(from, log->start_offset);
-    log->log_end_offset = MAX(from, b.cut.end_offset);
-    if (err != 0)
+    log->log_end_offset = r->read_end = b.next_offset;
+    if (err != 0 || b.cut.bytes == r->bytes || parts->uncut)
         return err;
-    if (b.cut.bytes < r->bytes)
-        err = log_copy_shorten(&fs_real, dir, b.cut.bytes);
+    log->log_end_offset = MAX(from, b.cut.end_offset);
+    if (log->log_end_offset < log->saved.end_before && r->read_end >= r->needed_end) {
+        progress_clear();
+        fprintf(stderr,
+                "millrace: %s-%d has a hanging transaction at offset %" PRId64
+                ". Add --uncut, and abort it with `millrace transaction hanging --abort`\n",
+                log->topic, log->partition, log->log_end_offset);
+        return -EINVAL;
+    }
     r->bytes = b.cut.bytes;
-    return place_report(err == 0 ? fs_real.sync_dir(NULL, dir) : err, "write in", dir);
+    return dir == NULL ? 0
+                       : place_report(log_copy_shorten(&fs_real, dir, r->bytes), "write in", dir);
 }
 
 int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts, const char *dir)
 {
-    struct building b = building_of(r, parts, &(struct backup_log){0}, dir);
-    int err = place_report(log_copy_first_offset(&fs_real, dir, &b.dir_start), "read", dir);
+    struct downloads downloads = {.path = dir};
+    struct rebuild_parts own = *parts;
+    struct building b = building_of(r, &own, &(struct backup_log){.topic = r->log->topic}, dir);
+    int64_t dir_start;
+    own.downloads = &downloads;
+    int err = place_report(log_copy_first_offset(&fs_real, dir, &dir_start), "read", dir);
     /* Compaction in the store may have raised the log's start since. The head has the real one. */
-    if (err == 0 && b.dir_start <= b.next_offset && r->log->start_offset < r->log->end_offset)
+    if (err == 0 && dir_start <= b.next_offset && r->log->start_offset < r->log->end_offset)
         return place_report(log_copy_begin_at(&fs_real, dir, 0), "write in", dir);
-    if (err != 0 || b.dir_start <= b.next_offset || (err = objects_add(&b)) != 0)
+    if (err != 0 || dir_start <= b.next_offset ||
+        (err = stored_list_objects(parts->stored, r->log, 1)) != 0)
         return err;
+    rebuild_add_newer(r, parts->stored, parts->generation);
+    sources_sort(r);
     /* Records before the store's first ones were deleted, before or after their upload. */
-    int64_t first = b.dir_start;
-    FOR_EACH (s, r->sources.items, r->sources.count)
-        first = MIN(first, s->piece.base_offset);
-    b.next_offset = MAX(b.next_offset, first);
-    r->needed_end = r->newest_end = b.dir_start;
+    int64_t first = r->sources.count > 0 ? r->sources.items[0].piece.base_offset : dir_start;
+    b.next_offset = MAX(b.next_offset, MIN(first, dir_start));
+    r->needed_end = r->newest_end = dir_start;
+    r->has_records = b.is_front = true;
     err = gather(&b);
-    int closed = place_report(segment_close(&b), "write in", dir);
-    cut_deinit(&b.cut);
-    err = err != 0 ? err : closed != 0 ? closed : check_end(&b);
     if (err != 0 || r->bytes == 0)
         return err;
-    if (b.next_offset != b.dir_start) /* a node would take the gap for the log's end */
+    if (b.next_offset != dir_start) /* a node would take the gap for the log's end */
         r->bytes = 0;
-    return place_report(log_copy_begin_at(&fs_real, dir, r->bytes > 0 ? 0 : b.dir_start),
-                        "write in", dir);
+    return place_report(log_copy_begin_at(&fs_real, dir, r->bytes > 0 ? 0 : dir_start), "write in",
+                        dir);
 }

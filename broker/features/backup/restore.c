@@ -10,6 +10,7 @@
 
 #include "broker/features/backup/cut.h"
 #include "broker/features/backup/former.h"
+#include "broker/features/backup/newer.h"
 #include "broker/features/backup/places.h"
 #include "broker/features/backup/rebuild.h"
 #include "broker/features/backup/tally.h"
@@ -106,6 +107,7 @@ static int read_heads(struct restoring *r, const struct config *c)
         return 0;
     FOR_EACH (log, r->heads.logs.items, r->heads.logs.count) {
         struct piece_key key = {log->topic_id, log->partition};
+        log->log_end_offset = INT64_MAX; /* unless this backup has it */
         if (log->tiered && store_is_wanted(c))
             map_put(&r->tiered, MAP_KEY(key), log);
         else if (log->tiered)
@@ -287,8 +289,7 @@ static int add_front(struct restoring *r, const struct backup_log *log, const ch
     struct piece_key key = {log->topic_id, log->partition};
     struct rebuild front = {.log = map_find(&r->tiered, MAP_KEY(key))};
     struct rebuild_parts parts = {.stored = &r->stored,
-                                  .point =
-                                      &(struct restore_object){.generation = r->heads.generation},
+                                  .generation = r->heads.generation,
                                   .metadata = &r->first,
                                   .skip_damaged = r->options->skip_damaged};
     int err = front.log != NULL ? bear_damage(r, rebuild_front(&front, &parts, dir)) : 0;
@@ -305,6 +306,28 @@ static int add_front(struct restoring *r, const struct backup_log *log, const ch
     err = log_copy(&again, &p->copied);
     cut_deinit(&p->cut);
     return place_report(err, "read", dir);
+}
+
+static void note_end(struct restoring *r, const struct backup_log *log, int64_t end_offset)
+{
+    struct piece_key key = {log->topic_id, log->partition};
+    struct point_log *head = map_find(&r->tiered, MAP_KEY(key));
+    if (head != NULL)
+        head->log_end_offset = MAX(end_offset, head->end_offset);
+}
+
+/* Nothing is lost before the node starts. */
+static void tell_newer(struct restoring *r, const struct config *c)
+{
+    struct newer newer = {.stored = &r->stored, .file = &r->heads};
+    if (r->read_only || !store_is_wanted(c) || r->heads.store_id[0] == '\0')
+        return;
+    if ((r->tiered.count == 0 && stored_open(&r->stored, c) != 0) || newer_find(&newer) != 0)
+        fprintf(stderr, "millrace: the store may have newer records than this backup\n");
+    else if (newer_tell(&newer) > 0)
+        fprintf(stderr,
+                "millrace: to keep those, do not start this node, and see docs/backup.md\n");
+    newer_deinit(&newer);
 }
 
 static int keep_or_refuse(const struct restoring *r, const struct backup_log *log)
@@ -343,6 +366,7 @@ static int restore_log(struct restoring *r, struct backup_log *log)
         err = keep_beginning(r, log, &copy, &p);
     if (err == 0 && !r->options->uncut)
         err = add_front(r, log, to, &p);
+    note_end(r, log, p.copied.end_offset);
     bool of_queues = cut_is_of_queues(log);
     if (err != 0 || p.cut.bytes == p.copied.bytes || (r->options->uncut && !of_queues))
         return err;
@@ -371,6 +395,8 @@ static int fill(struct restoring *r, const struct config *c)
         err = write_cleaned_offsets(r, i);
     if (err == 0)
         err = places_restore_end(&r->places);
+    if (err == 0)
+        tell_newer(r, c);
     if (err == 0 && r->damages > 0)
         printf("The backup is damaged. `millrace dump` can read the records after the damage.\n");
     if (err != 0)

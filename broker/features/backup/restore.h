@@ -6,6 +6,15 @@
 
 struct point_listener;
 
+/* Which backup or restore point of a store is meant. All zero: the newest. */
+struct restore_choice {
+    const char *cluster_id; /* NULL: the store has only one cluster */
+    int64_t owner;          /* 0: only one has this id */
+    int64_t at_ms;          /* the newest up to this time, and no later records */
+    const char *topic;      /* the newest that has this topic */
+    bool skips_damaged;     /* the newest that can be read */
+};
+
 struct restore_options {
     const char *dir; /* this node's backup */
     /* The backup that began first, or its metadata's file. All nodes name the same one. It may be
@@ -17,6 +26,13 @@ struct restore_options {
     bool read_only;         /* the cluster will not write to its store */
     bool takes_store;       /* also from a cluster that still runs */
     VEC(const char *) with; /* the other nodes' backups, named like `first` */
+    /* Only for from_store.h: */
+    struct restore_choice choice;
+    const struct config *store; /* the settings for `dir`; NULL: those of the node */
+    VEC(int32_t) nodes; /* the first gets the metadata, and the brokers among them the records */
+    bool accepts_loss;
+    bool dry_run;
+    bool checks_tails_only, reads_nothing; /* a dry run for `tier verify` */
     /* Makes this node the only voter, with the metadata in this file. */
     int (*take_over)(const struct config *c, const char *file);
     /* Whether a broker answers there that may belong to this cluster. */

@@ -7,7 +7,10 @@
 
 #include "broker/features/backup/places.h"
 #include "broker/features/tier/store/seal.h"
+#include "proto/base/order.h"
 #include "proto/text/progress.h"
+
+#define LISTS_AT_ONCE 32
 
 static void hands_call(void *arg, enum store_op op, struct store_call *calls, int count)
 {
@@ -24,12 +27,36 @@ int stored_open(struct stored *s, const struct config *c)
                         "and remote.storage.url\n");
         return -EINVAL;
     }
+    return stored_open_url(s, c, config_text(c, CONFIG_STORE_URL));
+}
+
+int stored_open_url(struct stored *s, const struct config *c, const char *url)
+{
+    char here[FS_PATH_MAX / 2] = "";
+    bool is_path = strstr(url, "://") == NULL;
+    if (is_path && url[0] != '/' && getcwd(here, sizeof(here)) == NULL)
+        return place_report(-errno, "use", url);
+    int size = snprintf(s->url, sizeof(s->url), "%s%s%s%s", is_path ? "file://" : "", here,
+                        here[0] != '\0' ? "/" : "", url);
+    if (url[0] == '\0' || size >= (int)sizeof(s->url) ||
+        (strncmp(s->url, "file:///", 8) != 0 && strncmp(s->url, "s3://", 5) != 0)) {
+        fprintf(stderr, "millrace: name a folder, file:///FOLDER or s3://BUCKET/PREFIX\n");
+        return -EINVAL;
+    }
+    s->config = *c;
+    s->config.texts[CONFIG_STORE_URL] = s->url;
     s->hands = (struct tier_hands){.arg = &s->host.store, .call = hands_call};
-    return store_open(c, &s->host);
+    return store_open(&s->config, &s->host);
 }
 
 void stored_close(struct stored *s)
 {
+    MAP_FOR_EACH (entry, &s->objects) {
+        vec_deinit(&((struct stored_entries *)entry->value)->list);
+        free(entry->value);
+    }
+    map_deinit(&s->objects);
+    map_deinit(&s->listed);
     if (s->host.free != NULL)
         s->host.free(s->host.store.arg);
 }
@@ -71,75 +98,117 @@ int stored_list(struct stored *s, const char *folder, struct stored_keys *out)
     return stored_report(s, err);
 }
 
-int stored_list_entries(struct stored *s, const struct tier_place *place, int64_t above,
-                        struct stored_entries *out)
+ORDER_BY(by_end, struct tier_entry, end_offset)
+
+static void objects_take(struct stored *s, const struct store_call *call, struct uuid topic_id)
 {
-    struct store_call call = {0};
     struct tier_entry e;
-    int err;
-    tier_folder_key(place, call.key);
-    do {
-        vec_clear(&call.keys);
-        err = run(s, STORE_LIST, &call);
-        FOR_EACH (key, call.keys.items, call.keys.count)
-            if (tier_key_parse(place, key->text, &e) && e.end_offset > above &&
-                key->size == (e.level == 0 ? e.bytes : 0) + e.index_size)
-                vec_push(&out->list, e);
-    } while (err == 0 && call.more.size > 0);
-    store_call_deinit(&call);
+    FOR_EACH (key, call->keys.items, call->keys.count) {
+        struct piece_key of = {topic_id, (int32_t)strtol(key->text + strlen(call->key), NULL, 10)};
+        if (!tier_key_parse(&(struct tier_place){s->prefix, topic_id, of.partition}, key->text,
+                            &e) ||
+            key->size != (e.level == 0 ? e.bytes : 0) + e.index_size)
+            continue;
+        struct stored_entries *found = map_find(&s->objects, MAP_KEY(of));
+        if (found == NULL)
+            map_put(&s->objects, MAP_KEY(of), found = mem_zalloc(sizeof(*found)));
+        vec_push(&found->list, e);
+    }
+}
+
+int stored_list_objects(struct stored *s, const struct point_log *logs, size_t count)
+{
+    struct store_call calls[LISTS_AT_ONCE];
+    struct uuid ids[LISTS_AT_ONCE];
+    char id[UUID_TEXT_SIZE];
+    int err = 0, open = 0;
+    for (size_t next = 0; open > 0 || (err == 0 && next < count);) {
+        for (; open < LISTS_AT_ONCE && next < count; next++) {
+            const struct point_log *log = &logs[next];
+            if ((!log->tiered && log->start_offset >= log->end_offset) ||
+                map_put(&s->listed, MAP_KEY(log->topic_id), s) != NULL)
+                continue;
+            uuid_to_text(ids[open] = log->topic_id, id);
+            calls[open] = (struct store_call){0};
+            snprintf(calls[open++].key, STORE_KEY_SIZE, "%s%s/", s->prefix, id);
+        }
+        hands_call(&s->host.store, STORE_LIST, calls, open);
+        for (int i = open; i-- > 0;) {
+            if (err == 0 && (err = calls[i].err) != 0)
+                memcpy(s->outcome.reason, calls[i].reason, STORE_REASON_SIZE);
+            objects_take(s, &calls[i], ids[i]);
+            vec_clear(&calls[i].keys);
+            if (err == 0 && calls[i].more.size > 0)
+                continue;
+            store_call_deinit(&calls[i]);
+            calls[i] = calls[--open];
+            ids[i] = ids[open];
+        }
+    }
+    FOR_EACH (log, logs, count) {
+        struct stored_entries found = stored_objects(s, log);
+        if (found.list.count > 0)
+            qsort(found.list.items, found.list.count, sizeof(struct tier_entry), by_end);
+    }
     return stored_report(s, err);
 }
 
-static int unseal(const char *secret, const char *from, const char *to)
+struct stored_entries stored_objects(const struct stored *s, const struct point_log *log)
 {
-    struct fs_file sealed, plain;
-    int err = fs_real.open(NULL, from, FS_READ, &sealed);
-    if (err != 0)
-        return err;
-    if ((err = fs_real.open(NULL, to, FS_CREATE_NEW, &plain)) == 0) {
-        int64_t size = seal_open(secret, sealed, plain);
-        err = size < 0 ? (int)size : 0;
-        fs_real.close(NULL, plain);
-    }
-    fs_real.close(NULL, sealed);
-    return err;
+    struct piece_key key = {log->topic_id, log->partition};
+    const struct stored_entries *found = map_find(&s->objects, MAP_KEY(key));
+    return found != NULL ? *found : (struct stored_entries){0};
 }
 
-int stored_get_point(struct stored *s, const struct config *c, const struct restore_object *point,
-                     const char *path)
+const char *stored_secret(const struct stored *s)
+{
+    const char *secret = config_text(&s->config, CONFIG_TIER_RESTORE_KEY);
+    return secret != NULL ? secret : "";
+}
+
+int stored_get_point(struct stored *s, const struct restore_object *point, const char *path)
 {
     char sealed[FS_PATH_MAX + 8];
-    const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
     struct store_call call = {.size = point->bytes, .path = sealed};
     snprintf(sealed, sizeof(sealed), "%s.sealed", path);
     restore_object_key(s->prefix, point, call.key);
-    int err = stored_report(s, stored_get(s, &call));
-    if (err == 0 && (err = unseal(secret != NULL ? secret : "", sealed, path)) != -EBADMSG)
-        place_report(err, "write", path);
+    int err = point->is_cut ? -EBADMSG : stored_report(s, stored_get(s, &call));
+    if (err == 0) {
+        err = (int)MIN(seal_file(seal_open, stored_secret(s), sealed, path), (int64_t)0);
+        /* A backup may have been made without a key. */
+        if (err == -EBADMSG && strstr(s->prefix, "/" BACKUPS_FOLDER) != NULL)
+            err = (int)MIN(seal_file(seal_open, "", sealed, path), (int64_t)0);
+        place_report(err != -EBADMSG ? err : 0, "write", path);
+    }
     if (err == -EBADMSG)
-        fprintf(
-            stderr,
-            "millrace: remote.storage.restore.key is not the key of the restore point, or %s is "
-            "damaged\n",
-            call.key);
+        fprintf(stderr, "millrace: remote.storage.restore.key %s, or %s is damaged\n",
+                *stored_secret(s) != '\0' ? "is not the key of the restore point"
+                                          : "is missing (see --store-config)",
+                call.key);
     unlink(sealed);
     store_call_deinit(&call);
+    return err;
+}
+
+int stored_generation(struct stored *s, int64_t *generation)
+{
+    char folder[STORE_KEY_SIZE];
+    struct stored_keys marks = {0};
+    size_t size = (size_t)snprintf(folder, sizeof(folder), "%sgenerations/", s->prefix);
+    int err = stored_list(s, folder, &marks);
+    FOR_EACH (mark, marks.list.items, marks.list.count)
+        *generation = MAX(*generation, (int64_t)strtoll(mark->text + size, NULL, 10));
+    vec_deinit(&marks.list);
     return err;
 }
 
 /* A generation marks the store before its first point. People take it back by deleting the mark. */
 int stored_list_points(struct stored *s, struct restore_objects *out)
 {
-    char folder[STORE_KEY_SIZE];
-    struct stored_keys marks = {0};
     int64_t newest = 0;
-    size_t size = (size_t)snprintf(folder, sizeof(folder), "%sgenerations/", s->prefix);
     int err = stored_report(s, restore_points_list(&s->hands, s->prefix, out, &s->outcome));
     if (err == 0)
-        err = stored_list(s, folder, &marks);
-    FOR_EACH (mark, marks.list.items, marks.list.count)
-        newest = MAX(newest, (int64_t)strtoll(mark->text + size, NULL, 10));
-    vec_deinit(&marks.list);
+        err = stored_generation(s, &newest);
     struct restore_objects marked = *out;
     while (marked.list.count > 0 && marked.list.items[marked.list.count - 1].generation > newest)
         marked.list.count--;

@@ -1,141 +1,48 @@
-/* Walks the list of each partition's objects, and looks for each in a listing of the store. */
+/* Checks the objects that the node's metadata names. Then it rehearses a restore. */
 #include "broker/features/backup/tier_verify.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
+#include "broker/features/backup/from_store.h"
+#include "broker/features/backup/heads.h"
 #include "broker/features/backup/places.h"
-#include "broker/features/backup/stored.h"
-#include "coord/database/point_file.h"
 #include "coord/quorum/quorum.h"
-#include "proto/base/crc32c.h"
-#include "proto/base/order.h"
-#include "proto/base/time_text.h"
 #include "proto/text/progress.h"
-#include "replication/tier/footer.h"
 
-struct walk {
-    struct stored stored;
-    bool reads_all;
-    const struct point_log *log;
-    struct tier_place place;
-    struct stored_entries listed; /* by end offset */
-    int64_t partitions, objects, bytes, unnamed, faults;
-};
+#define TRIES 5
 
-ORDER_BY(by_end, struct tier_entry, end_offset)
-
-static bool is_listed(const struct walk *w, const struct tier_entry *e)
+/* The cluster runs, and may delete a point while it is checked. */
+static int check_point(struct heads *w, const struct config *c, const struct point_file *file)
 {
-    const struct tier_entry *first = w->listed.list.items;
-    size_t count = w->listed.list.count;
-    const struct tier_entry *at = count > 0 ? bsearch(e, first, count, sizeof(*e), by_end) : NULL;
-    while (at != NULL && at > first && by_end(at - 1, e) == 0)
-        at--;
-    for (; at != NULL && at < first + count && by_end(at, e) == 0; at++)
-        if (tier_entry_is(at, e))
-            return true;
-    return false;
-}
-
-static int read_index(struct walk *w, const struct tier_entry *e, struct store_call *call)
-{
-    tier_entry_ask(&w->place, e, call);
-    int err = stored_get(&w->stored, call);
-    return err == 0 && !tier_entry_matches(e, buffer_slice(&call->bytes)) ? -EBADMSG : err;
-}
-
-static int read_chunks(struct walk *w, const struct tier_entry *e, struct slice footer)
-{
-    struct store_call call = {0};
-    int err = footer_is_valid(e, footer) ? 0 : -EBADMSG;
-    tier_entry_key(&w->place, e, call.key);
-    for (int i = 0; err == 0 && i < footer_chunks_count(footer); i++) {
-        struct tier_chunk chunk = footer_chunk_at(e, footer, i);
-        call.position = chunk.position;
-        call.size = chunk.end_position - chunk.position;
-        err = stored_get(&w->stored, &call);
-        if (err == 0 && crc32c(0, call.bytes.data, call.bytes.size) != chunk.crc)
-            err = -EBADMSG;
-    }
-    store_call_deinit(&call);
-    return err;
-}
-
-/* Returns an error only if the store fails. */
-static int note(struct walk *w, const struct tier_entry *e, int err)
-{
-    char key[STORE_KEY_SIZE];
-    if (err != -ENOENT && err != -ERANGE && err != -EBADMSG)
-        return stored_report(&w->stored, err);
-    tier_entry_key(&w->place, e, key);
-    progress_clear();
-    printf("%s-%d: offsets %" PRId64 " to %" PRId64 " cannot be read: %s is %s\n", w->log->topic,
-           w->log->partition, MAX(e->base_offset, w->log->start_offset), e->end_offset - 1, key,
-           err == -ENOENT ? "missing, or has a wrong size" : "damaged");
-    w->faults++;
-    return 0;
-}
-
-/* The depth is at most TIER_LEVELS. */
-static int walk_entries(struct walk *w, struct slice entries, int level_end)
-{
-    int err = 0;
-    for (int i = tier_entries_find(entries, w->log->start_offset);
-         err == 0 && i < tier_entries_count(entries); i++) {
-        struct tier_entry e = tier_entry_at(entries, i);
-        struct store_call call = {0};
-        int found = e.level >= level_end ? -EBADMSG : is_listed(w, &e) ? 0 : -ENOENT;
-        w->unnamed -= found == 0;
-        w->objects += e.level == 0;
-        w->bytes += e.level == 0 ? e.bytes : 0;
-        if (found == 0 && (e.level > 0 || w->reads_all))
-            found = read_index(w, &e, &call);
-        if (found == 0 && e.level == 0 && w->reads_all)
-            found = read_chunks(w, &e, buffer_slice(&call.bytes));
-        if (found == 0 && e.level > 0)
-            err = walk_entries(w, tier_page_entries(buffer_slice(&call.bytes)), e.level);
-        else if (found != 0)
-            err = note(w, &e, found);
-        store_call_deinit(&call);
-    }
-    return err;
-}
-
-static int walk_log(struct walk *w, const struct point_log *log)
-{
-    w->log = log;
-    w->place = (struct tier_place){w->stored.prefix, log->topic_id, log->partition};
-    vec_clear(&w->listed.list);
-    int err = stored_list_entries(&w->stored, &w->place, -1, &w->listed);
-    if (w->listed.list.count > 0)
-        qsort(w->listed.list.items, w->listed.list.count, sizeof(struct tier_entry), by_end);
-    w->partitions++;
-    w->unnamed += (int64_t)w->listed.list.count;
-    struct tier_index index = tier_index_decode(buffer_slice(&log->head), log->start_offset);
-    return err == 0 ? walk_entries(w, index.entries, TIER_LEVELS) : err;
-}
-
-static int check_point(struct walk *w, const struct config *c, const char *path)
-{
-    char taken[32];
-    struct stored *s = &w->stored;
     struct restore_objects all = {0};
-    int err = stored_list_points(s, &all);
-    const struct restore_object *point = stored_newest_point(&all);
-    if (err == 0 && point == NULL)
-        printf("The store has no restore point.\n");
-    if (err == 0 && point != NULL && (err = stored_get_point(s, c, point, path)) == 0) {
-        time_text(point->written_ms, taken);
-        printf("The newest restore point is of %s, and this node's key opens it.\n", taken);
+    struct restore_options options = {.dir = w->stored->url, .dry_run = true};
+    options.choice.cluster_id = file->cluster_id;
+    options.choice.owner = restore_points_owner(slice_from_text(file->store_id));
+    options.checks_tails_only = true;
+    options.reads_nothing = !w->reads_all;
+    int err = 0;
+    for (int64_t i = 0, index = -1; i < TRIES && (i == 0 || err != 0); i++) {
+        int listed = stored_list_points(w->stored, &all);
+        restore_points_keep_own(&all, options.choice.owner);
+        const struct restore_object *point = stored_newest_point(&all);
+        if (listed == 0 && point == NULL)
+            printf("The store has no restore point.\n");
+        if (listed != 0 || point == NULL || point->index == index) {
+            err = listed != 0 ? listed : err;
+            break;
+        }
+        if (i > 0)
+            printf("There is a newer restore point now.\n");
+        index = point->index;
+        err = from_store_run(c, &options);
     }
     vec_deinit(&all.list);
     return err;
 }
 
-static int verify_in(struct walk *w, const struct config *c, const char *path)
+static int verify_in(struct heads *w, const struct config *c, const char *path)
 {
     char quorum[FS_PATH_MAX];
     struct point_file file = {0};
@@ -144,13 +51,14 @@ static int verify_in(struct walk *w, const struct config *c, const char *path)
         err = quorum_backup(quorum, path);
     if (err == 0 && (err = point_file_read(path, true, &file)) != 0)
         fprintf(stderr, "millrace: %s\n", file.reason);
-    unlink(path);
-    tier_prefix(slice_from_text(file.cluster_id), w->stored.prefix);
+    tier_prefix(slice_from_text(file.cluster_id), w->stored->prefix);
+    if (err == 0)
+        err = stored_list_objects(w->stored, file.logs.items, file.logs.count);
     for (size_t i = 0; err == 0 && i < file.logs.count; i++) {
         const struct point_log *log = &file.logs.items[i];
         progress_show((int64_t)i, (int64_t)file.logs.count, "%s-%d", log->topic, log->partition);
         if (log->tiered || log->head.size > 0)
-            err = walk_log(w, log);
+            err = heads_check(w, log);
     }
     progress_clear();
     point_file_deinit(&file);
@@ -163,24 +71,21 @@ static int verify_in(struct walk *w, const struct config *c, const char *path)
     if (w->unnamed > 0)
         printf("%" PRId64 " more are not in the metadata: they are new, or wait to be deleted.\n",
                w->unnamed);
-    return check_point(w, c, path);
+    return check_point(w, c, &file);
 }
 
 int tier_verify_run(const struct config *c, bool reads_all)
 {
-    char dir[FS_PATH_MAX - 32], path[FS_PATH_MAX];
-    struct walk w = {.reads_all = reads_all};
-    const char *temporary = getenv("TMPDIR");
-    snprintf(dir, sizeof(dir), "%s/millrace-XXXXXX", temporary != NULL ? temporary : "/tmp");
-    if (mkdtemp(dir) == NULL)
-        return place_report(-errno, "create", dir);
+    char dir[SCRATCH_SIZE], path[FS_PATH_MAX];
+    struct stored stored = {0};
+    struct heads w = {.stored = &stored, .reads_all = reads_all};
+    int err = scratch_make(NULL, dir);
     snprintf(path, sizeof(path), "%s/" BACKUP_METADATA, dir);
-    int err = stored_open(&w.stored, c);
+    if (err == 0)
+        err = stored_open(&stored, c);
     if (err == 0)
         err = verify_in(&w, c, path);
-    unlink(path);
-    rmdir(dir);
-    vec_deinit(&w.listed.list);
-    stored_close(&w.stored);
+    scratch_remove(dir);
+    stored_close(&stored);
     return err == 0 && w.faults > 0 ? -EBADMSG : err;
 }

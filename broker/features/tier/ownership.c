@@ -26,6 +26,42 @@ struct chore {
     int found;
 };
 
+static const char *const RIVAL_REASONS[RIVALS] = {
+    "a restored or copied cluster has taken the store over, so this one deletes nothing there and "
+    "writes no restore points. Stop one of them: see docs/tiers.md",
+    "another cluster with this cluster.id has restore points there. Give each cluster its own "
+    "remote.storage.url"};
+
+void ownership_note(struct tiers *t, enum rival rival, bool is_there)
+{
+    if (is_there == (t->rival_since_ms[rival] != 0))
+        return;
+    t->rival_since_ms[rival] = is_there ? clock_monotonic_ms() : 0;
+    if (is_there)
+        LOG_WARN("another cluster uses the store", "reason=\"%s\"", RIVAL_REASONS[rival]);
+}
+
+void ownership_status(struct tiers *t, struct tiers_status *out)
+{
+    for (int rival = RIVALS; rival-- > 0;) {
+        if (t->rival_since_ms[rival] == 0)
+            continue;
+        out->failing_ms = clock_monotonic_ms() - t->rival_since_ms[rival];
+        snprintf(out->reason, sizeof(out->reason), "%s", RIVAL_REASONS[rival]);
+    }
+}
+
+int ownership_check(struct tiers *t, const struct tier_options *options,
+                    struct tier_outcome *outcome)
+{
+    int err = tier_delete(&t->hands, options, &(struct store_call){0}, outcome);
+    mutex_lock(&t->lock);
+    if (!outcome->store_failed)
+        ownership_note(t, RIVAL_SUCCESSOR, err == -EPERM);
+    mutex_unlock(&t->lock);
+    return err;
+}
+
 /* Nodes that have lost all disks may start as an empty cluster with the same cluster.id. Its
  * restore points would replace those that can bring the real one back. */
 static int check_unused(struct chore *c)
@@ -188,6 +224,8 @@ static void chore_run(void *arg)
     struct chore *c = arg;
     struct tiers *t = c->t;
     int err = c->outcome.err = c->verifies ? verify(c) : sweep_topics(c);
+    if (c->verifies && err == 0 && !image_tier_is_read_only(c->img))
+        (void)!ownership_check(t, &c->options, &(struct tier_outcome){0});
     c->outcome.store_failed = c->outcome.store_failed || (c->verifies && err != 0);
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&t->lock);

@@ -15,6 +15,7 @@
 #include "replication/tier/tail.h"
 
 #define TAILS_PER_POINT 6
+#define TAIL_BYTES      (256 << 20)
 #define PATIENCE_MS     5000 /* metadata waits this much longer than an interval for its tails */
 #define TELL_MS         60000
 
@@ -26,6 +27,9 @@ struct restore_points {
     char path[FS_PATH_MAX], scratch[FS_PATH_MAX]; /* the metadata's copy; a file for one upload */
     /* The rest belongs to the thread. */
     struct tails tails;
+    int64_t owner;
+    int64_t credit_bytes, credit_ms; /* what tails may still take of the limit for uploads */
+    int64_t checked_ms;              /* when it last looked for its tails */
     struct tier_options options;
     struct tier_outcome outcome;
     bool has_asked;   /* the store, in this round */
@@ -60,7 +64,20 @@ static struct restore_object object_at(const struct restore_points *p, int64_t i
     return (struct restore_object){.generation = p->options.generation,
                                    .index = index,
                                    .written_ms = clock_wall_ms(),
-                                   .node_id = p->t->parts.self->id};
+                                   .node_id = p->t->parts.self->id,
+                                   .owner = p->owner};
+}
+
+static int list_own(struct restore_points *p, struct restore_objects *all)
+{
+    p->has_asked = true;
+    int err = restore_points_list(&p->t->hands, p->options.prefix, all, &p->outcome);
+    bool has_twin = restore_points_keep_own(all, p->owner) == p->options.generation;
+    mutex_lock(&p->t->lock);
+    if (err == 0)
+        ownership_note(p->t, RIVAL_TWIN, has_twin);
+    mutex_unlock(&p->t->lock);
+    return err;
 }
 
 /* --- Tails --- */
@@ -82,22 +99,54 @@ static int tail_add_topic(struct restore_points *p, const struct image_topic *to
     return err != 0 ? fail(p, err, p->scratch) : 0;
 }
 
+/* After the loss of a tail, the next one has all records again that no object has. */
+static int tails_check(struct restore_points *p)
+{
+    struct restore_objects all = {0};
+    if (clock_monotonic_ms() - p->checked_ms < p->interval_ms)
+        return 0;
+    p->checked_ms = clock_monotonic_ms();
+    int err = list_own(p, &all);
+    if (err == 0 && !tails_are_listed(&p->tails, &all)) {
+        LOG_WARN("the store has lost records of restore points", "next=\"they are sent again\"");
+        tails_deinit(&p->tails);
+    }
+    vec_deinit(&all.list);
+    return err;
+}
+
+/* Tails get at most half of the limit for uploads, so that objects go on. */
+static int64_t tail_allowance(struct restore_points *p)
+{
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&p->t->lock);
+    double per_ms = (double)p->t->bytes_per_second / 2000;
+    mutex_unlock(&p->t->lock);
+    double most = MIN(per_ms * (double)p->interval_ms / 2, (double)TAIL_BYTES);
+    double credit = (double)p->credit_bytes + per_ms * (double)(now_ms - p->credit_ms);
+    p->credit_ms = now_ms;
+    return p->credit_bytes = (int64_t)MIN(credit, most);
+}
+
 static int tail_write(struct restore_points *p, const struct image *img)
 {
     struct quorum_status status;
     struct fs_file file;
-    int err = scratch_open(p, &file);
-    if (err != 0)
+    int err = tails_check(p);
+    if (err != 0 || (err = scratch_open(p, &file)) != 0)
         return err;
     quorum_status(p->t->parts.quorum, &status);
     struct restore_object object = object_at(p, MAX(status.applied_index, img->index));
+    p->tails.options = &p->options;
+    p->tails.bytes_max = tail_allowance(p);
     tails_begin(&p->tails, &object, file);
     FOR_EACH (topic, img->topics, img->topics_count)
         if (err == 0 && image_topic_is_tiered(img, *topic))
             err = tail_add_topic(p, *topic);
     if (err == 0)
         err = tails_send(&p->tails, &p->t->hands, p->options.prefix, &p->outcome);
-    p->has_asked = p->tails.has_news;
+    p->has_asked = p->has_asked || p->tails.has_news;
+    p->credit_bytes -= p->tails.object.bytes;
     fs_real.close(NULL, file);
     return err;
 }
@@ -163,28 +212,32 @@ static int metadata_put(struct restore_points *p)
     return err;
 }
 
-/* The point before the new one stays, for a restore that has just begun. Those of earlier
- * generations stay for remote.storage.delete.delay.ms, for another try. */
+/* As many points stay as remote.storage.delete.delay.ms has intervals, and one more. So a mistake
+ * can be undone while its objects are there, and no clock is asked. Those of earlier generations
+ * stay for that time, for another try. `all` has the new point. */
 static int delete_outdated(struct restore_points *p, const struct restore_objects *all)
 {
-    int64_t generation = p->object.generation, kept = 0;
+    int64_t generation = p->object.generation;
+    int64_t wanted = p->options.delete_delay_ms / p->interval_ms + 2;
+    const struct restore_object *kept = &p->object;
     p->first_ms = p->first_ms != 0 ? p->first_ms : clock_monotonic_ms();
     bool earlier_go = clock_monotonic_ms() - p->first_ms > p->options.delete_delay_ms;
-    FOR_EACH (o, all->list.items, all->list.count)
-        if (!o->is_tail && o->generation == generation && o->index <= p->object.index)
-            kept = o->index;
-    int64_t floor = restore_points_floor(all, generation, kept);
+    for (size_t i = all->list.count; i-- > 0;) {
+        const struct restore_object *o = &all->list.items[i];
+        if (!o->is_tail && o->generation == generation && o->index <= kept->index && wanted-- > 0)
+            kept = o;
+    }
+    int64_t floor = restore_points_floor(all, kept);
     struct store_call call = {0};
     int err = 0;
     for (size_t i = 0; err == 0 && i < all->list.count; i++) {
         const struct restore_object *o = &all->list.items[i];
         struct store_key key = {0};
         restore_object_key(p->options.prefix, o, key.text);
-        if (o->generation == generation ? o->index < (o->is_tail ? floor : kept)
+        if (o->generation == generation ? o->index < (o->is_tail ? floor : kept->index)
                                         : o->generation < generation && earlier_go)
             vec_push(&call.keys, key);
-        if (call.keys.count == STORE_LIST_MAX ||
-            (i + 1 == all->list.count && call.keys.count > 0)) {
+        if (call.keys.count == STORE_LIST_MAX || i + 1 == all->list.count) {
             err = tier_delete(&p->t->hands, &p->options, &call, &p->outcome);
             vec_clear(&call.keys);
         }
@@ -210,13 +263,13 @@ static int metadata_go_on(struct restore_points *p)
     const struct tier_hands *hands = &p->t->hands;
     struct restore_objects all = {0};
     struct piece_reader reader = {p->object.generation, p->object.index, piece_seen, p};
-    p->has_asked = true;
-    int err = restore_points_list(hands, p->options.prefix, &all, &p->outcome);
+    int err = list_own(p, &all);
     if (err == 0)
         err = restore_points_read_pieces(hands, p->options.prefix, &all, &reader, &p->outcome);
     bool covered = err == 0 && p->uncovered.count == 0;
     if (covered && (err = metadata_put(p)) == 0) {
         (void)!tiers_set(p->t, TIER_POINT_MS, p->object.written_ms);
+        vec_push(&all.list, p->object);
         err = delete_outdated(p, &all);
     } else if (err == 0 && clock_monotonic_ms() - p->taken_ms > p->interval_ms + PATIENCE_MS) {
         err = metadata_give_up(p);
@@ -247,11 +300,9 @@ static int round_run(struct restore_points *p, const struct image *img)
  * have deleted the tails by then, so the next ones do not build on them. */
 static int check_replaced(struct restore_points *p)
 {
-    struct store_call none = {0};
     tails_deinit(&p->tails);
-    p->tails = (struct tails){0};
     p->has_asked = true;
-    return tier_delete(&p->t->hands, &p->options, &none, &p->outcome);
+    return ownership_check(p->t, &p->options, &p->outcome);
 }
 
 static void round_note(struct restore_points *p)
@@ -284,11 +335,13 @@ static void points_run(void *arg)
         hurries = false;
         if (img != NULL && may && !image_tier_is_read_only(img)) {
             p->options = tiers_options(t, img);
+            p->owner = restore_points_owner(image_tier_store(img));
             p->outcome = (struct tier_outcome){0};
             p->has_asked = false;
             p->outcome.err = p->is_replaced ? check_replaced(p) : round_run(p, img);
             round_note(p);
-            hurries = p->outcome.err == 0 && p->tails.has_more;
+            hurries = p->outcome.err == 0 && p->tails.has_more &&
+                      (p->credit_bytes > 0 || p->tails.bytes_max == TAIL_BYTES);
         }
         image_unref(img);
     }

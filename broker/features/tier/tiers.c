@@ -156,6 +156,8 @@ bool tiers_note(struct tiers *t, const struct tier_outcome *outcome)
                  (long long)(now_ms - t->failing_since_ms));
     if (outcome->err == 0)
         t->failures = 0;
+    if (outcome->err == -EPERM && !outcome->store_failed)
+        ownership_note(t, RIVAL_SUCCESSOR, true);
     if (!outcome->store_failed)
         return outcome->err != 0;
     if (t->failures++ == 0)
@@ -181,6 +183,7 @@ bool tiers_status(struct tiers *t, struct tiers_status *out)
         out->reads_failing_ms = MAX(now_ms - out->cache.failing_since_ms, (int64_t)0);
     mutex_lock(&t->lock);
     memcpy(out->calls, t->calls, sizeof(t->calls));
+    ownership_status(t, out);
     if (t->failures > 0) {
         out->failing_ms = MAX(now_ms - t->failing_since_ms, (int64_t)0);
         memcpy(out->reason, t->reason, sizeof(t->reason));

@@ -13,6 +13,9 @@ struct lost_topic {
     int64_t until_ms; /* its objects stay that long */
 };
 
+/* Another cluster that uses this one's folder in the store. */
+enum rival { RIVAL_SUCCESSOR, RIVAL_TWIN, RIVALS };
+
 struct tiers {
     /* constant */
     struct services parts;
@@ -40,6 +43,7 @@ struct tiers {
     int64_t bytes_per_second;
     struct tiers_calls calls[STORE_OPS];
     /* ownership.c, guarded by lock */
+    int64_t rival_since_ms[RIVALS]; /* 0: there is none */
     bool ownership_busy;
     char checked_id[UUID_TEXT_SIZE]; /* of the store, in the last chore */
     bool verified;                   /* the store is the cluster's, and knows this generation */
@@ -66,6 +70,12 @@ void schedule_deinit(struct tiers *t);
 
 /* ownership.c: what is not about one partition. `before` is the image of the last call, or NULL. */
 void ownership_tend(struct tiers *t, const struct image *before, const struct image *img);
+void ownership_note(struct tiers *t, enum rival rival, bool is_there) HOLDS(t->lock);
+/* Looks for a later generation, and notes the result. -EPERM: there is one. */
+int ownership_check(struct tiers *t, const struct tier_options *options,
+                    struct tier_outcome *outcome) MUST_CHECK;
+/* A rival counts as a failure of the store. */
+void ownership_status(struct tiers *t, struct tiers_status *out) HOLDS(t->lock);
 
 /* The hooks in topic_tier.c, metrics_tier.c and why_tier.c. */
 enum error_code topic_tier_check(const struct services *s, const struct image *img,

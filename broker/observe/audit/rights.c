@@ -91,6 +91,14 @@ AUDIT(expire_delegation_token)
     expiry_entry(a, out->error_code, in->hmac, out->expiry_timestamp_ms);
 }
 
+AUDIT(copy_metadata)
+{
+    if (in->position != 0)
+        return;
+    audit_add(&a->change, "encrypted=%s", out->sealed ? "true" : "false");
+    audit_entry(a, out->error_code, "cluster", SLICE(""), "its metadata was copied for a backup");
+}
+
 AUDIT(disconnect_user)
 {
     if (out->error_code == ERR_NONE)

@@ -21,7 +21,7 @@ NOT_ADMINISTRATIVE = re.compile(
     r"(describe|list|sasl)_.*|.*(_describe|heartbeat|fetch|telemetry.*|_txn|share_group_state.*)|"
     r"produce|find_coordinator|(join|sync)_group|api_versions|init_producer_id|explain|"
     r"offset_for_leader_epoch|txn_offset_commit|checksum_replica|cluster_status|query_metadata|"
-    r"share_acknowledge")
+    r"restore_records|share_acknowledge")
 
 
 def new_topic(name):
@@ -86,6 +86,7 @@ CHANGES = {
         {"owner_principal_type": "User", "owner_principal_name": "x"}, "user x", "token=", "NONE"),
     "renew_delegation_token": ({"renew_period_ms": 900000}, "user admin", "token=", "NONE"),
     "expire_delegation_token": ({"expiry_time_period_ms": -1}, "user admin", "token=", "NONE"),
+    "copy_metadata": ({}, "cluster ", "encrypted=false", "POLICY_VIOLATION"),
     "disconnect_user": ({"user": "x"}, "user x", "connections=0 tokens=", "NONE"),
     "alter_mirror": ({"action": "pause", "mirror": "x"}, "mirror x", "action=pause",
                      "RESOURCE_NOT_FOUND"),

@@ -70,6 +70,11 @@ USES = {
     "a variable": (LIST, "1@127.0.0.1:1,2@127.0.0.1:2", "KAFKA_CONTROLLER_QUORUM_VOTERS=% config",
                    ":1,2@127.0.0.1:2\n"),
     "secrets ID@HOST[,HOST...]": (LIST, "1@one:,2@two", "secrets <dir>/secrets %", "node-2"),
+    **{f"{command} --store-config": (*NODE, f"{command} {more} file://<dir>/none --store-config %",
+                                     '"wröng"')
+       for command, more in (("backup create", ""), ("backup list", ""), ("backup verify", ""),
+                             ("topic restore", "own"), ("restore", "<node>"))},
+    "restore --nodes": (LIST, "2,3", "restore <node> file://<dir>/none --nodes %", "lacks this"),
     "consume --partition": (LIST, "1,0", "consume own -e -p %", "^first\n$"),
     "bench --rates": (LIST, "0.5,2", "bench --rates % --disk 99 --dry-run", r"0\.5, 2 MB/s"),
     "events --kind": (LIST, "leader,topic", "events -t own -k %", "own"),
@@ -208,7 +213,8 @@ class World:
         here = make(1, mirror_config_dir=folder, super_users="User:ANONYMOUS",
                     authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer")
         self.values = {"here": here.bootstrap(), "there": there.up(1).bootstrap(),
-                       "secure": f"127.0.0.1:{there.port + 10}", "dir": str(folder)}
+                       "secure": f"127.0.0.1:{there.port + 10}", "dir": str(folder),
+                       "node": str(here.dir / "node-1" / "server.properties")}
         (folder / "login").write_text(self.fill(LOGIN))
         (folder / "first").write_text("first")
         for side, topic in (here, "own"), (there, "orders"), (there, "spare"), (there, "other"):

@@ -29,9 +29,9 @@ def values(cluster, topic):
 
 def test_making_backups_and_restoring_a_cluster(cluster, tmp_path):
     acks = loaded(cluster, "orders", replicas=2)
-    (monday, tuesday), = manual.blocks("backup.md", "Making a backup")
-    (verify,), *_ = manual.blocks("backup.md", "Checking a backup")
-    (restore,), = manual.blocks("backup.md", "Restoring a cluster")
+    (monday, tuesday), = manual.blocks("node-backups.md", "Making a backup")
+    (verify,), *_ = manual.blocks("node-backups.md", "Checking a backup")
+    (restore,), = manual.blocks("node-backups.md", "Restoring a cluster")
     words = {node: {"/backup/": f"{tmp_path}/{node}/"} for node in (1, 2, 3)}
     for command in monday, tuesday, verify:
         for node in 1, 2, 3:

@@ -2,8 +2,10 @@
 #include "broker/features/tier/store/seal.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "proto/base/rng.h"
 
@@ -80,4 +82,19 @@ int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to)
         err = -EBADMSG;
     EVP_CIPHER_CTX_free(cipher);
     return err != 0 ? err : size;
+}
+
+int64_t seal_file(int64_t (*how)(const char *, struct fs_file, struct fs_file), const char *secret,
+                  const char *from, const char *to)
+{
+    int source = open(from, O_RDONLY | O_CLOEXEC);
+    if (source < 0)
+        return -errno;
+    int target = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int64_t size =
+        target < 0 ? -errno : how(secret, (struct fs_file){source}, (struct fs_file){target});
+    if (target >= 0)
+        close(target);
+    close(source);
+    return size;
 }

@@ -1,0 +1,55 @@
+/* The point's encryption proves these bytes, so they have no checksum of their own. */
+#include "broker/features/backup/manifest.h"
+
+#include "proto/wire.h"
+
+#define HEAD_SIZE  16
+#define ENTRY_SIZE (8 + PIECE_SIZE)
+
+struct manifest manifest_decode(struct slice bytes)
+{
+    struct manifest m = {0};
+    if (bytes.size < HEAD_SIZE)
+        return m;
+    m.last_crc = (uint32_t)wire_load(bytes.data, 4);
+    m.last_epoch = (int32_t)wire_load(bytes.data + 4, 4);
+    m.whole_bytes = (int64_t)wire_load(bytes.data + 8, 8);
+    for (size_t at = HEAD_SIZE; at + ENTRY_SIZE <= bytes.size; at += ENTRY_SIZE)
+        vec_push(&m.pieces, ((struct manifest_piece){(int64_t)wire_load(bytes.data + at, 8),
+                                                     piece_at(bytes.data + at + 8)}));
+    return m;
+}
+
+static void put(struct buffer *out, int64_t number, int size)
+{
+    wire_store(buffer_reserve(out, (size_t)size), (uint64_t)number, size);
+    out->size += (size_t)size;
+}
+
+void manifest_encode(const struct manifest *m, struct buffer *out)
+{
+    put(out, m->last_crc, 4);
+    put(out, m->last_epoch, 4);
+    put(out, m->whole_bytes, 8);
+    FOR_EACH (p, m->pieces.items, m->pieces.count) {
+        put(out, p->tail_id, 8);
+        piece_append(out, &p->piece);
+    }
+}
+
+int64_t manifest_bytes(const struct manifest *m)
+{
+    int64_t bytes = 0;
+    FOR_EACH (p, m->pieces.items, m->pieces.count)
+        bytes += p->piece.size;
+    return bytes;
+}
+
+struct map manifest_tails(const struct restore_objects *all)
+{
+    struct map tails = {0};
+    FOR_EACH (o, all->list.items, all->list.count)
+        if (o->is_tail && !o->is_cut)
+            map_put(&tails, MAP_KEY(o->needs_index), o);
+    return tails;
+}

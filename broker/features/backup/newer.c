@@ -1,0 +1,69 @@
+/* A later generation has another history. Its records are told, but cannot be used. */
+#include "broker/features/backup/newer.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+static void piece_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
+{
+    struct newer *n = arg;
+    bool same = tail->generation == n->file->generation;
+    if (piece->kind == PIECE_LEFT_OUT)
+        return;
+    if (same && n->each != NULL)
+        n->each(n->arg, tail, piece);
+    if ((!same || tail->index > n->file->applied_index) &&
+        piece->end_offset > piece->start_offset &&
+        piece->end_offset > (intptr_t)map_find(&n->ends, MAP_KEY(piece->key)))
+        map_put(&n->ends, MAP_KEY(piece->key), (void *)(intptr_t)piece->end_offset);
+}
+
+int newer_find(struct newer *n)
+{
+    struct stored *s = n->stored;
+    struct piece_reader reader = {
+        .generation = n->file->generation - 1, .each = piece_seen, .arg = n};
+    int err = stored_list_points(s, &n->all);
+    restore_points_keep_own(&n->all, restore_points_owner(slice_from_text(n->file->store_id)));
+    FOR_EACH (o, n->all.list.items, n->all.list.count) {
+        if (err != 0 || o->generation <= reader.generation)
+            continue;
+        reader.generation = o->generation;
+        err = restore_points_read_pieces(&s->hands, s->prefix, &n->all, &reader, &s->outcome);
+        err = stored_report(s, err) == -EBADMSG ? 0 : err;
+    }
+    return err == 0 ? stored_list_objects(s, n->file->logs.items, n->file->logs.count) : err;
+}
+
+int newer_tell(struct newer *n)
+{
+    int lines = 0;
+    FOR_EACH (log, n->file->logs.items, n->file->logs.count) {
+        struct piece_key key = {log->topic_id, log->partition};
+        struct stored_entries found = stored_objects(n->stored, log);
+        int64_t end = (intptr_t)map_remove(&n->ends, MAP_KEY(key));
+        FOR_EACH (e, found.list.items, found.list.count)
+            if (e->generation >= n->file->generation)
+                end = MAX(end, e->end_offset);
+        if (end <= MAX(log->log_end_offset, log->saved.end_offset))
+            continue;
+        fprintf(stderr,
+                "millrace: %s-%d gives up the offsets %" PRId64 " to %" PRId64
+                ", which the tier's store has\n",
+                log->topic, log->partition, log->log_end_offset, end - 1);
+        lines++;
+    }
+    if (n->ends.count > 0)
+        fprintf(stderr,
+                "millrace: this gives up %zu partitions in the tier's store that are newer "
+                "than the backup\n",
+                (size_t)n->ends.count);
+    return lines + (n->ends.count > 0);
+}
+
+void newer_deinit(struct newer *n)
+{
+    vec_deinit(&n->all.list);
+    map_deinit(&n->ends);
+}

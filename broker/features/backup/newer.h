@@ -1,0 +1,22 @@
+/* What the tier's store has beyond a backup. The restored cluster gives up what it does not get. */
+#pragma once
+
+#include "broker/features/backup/stored.h"
+
+struct newer {
+    /* The caller sets these, and zeroes the others. */
+    struct stored *stored;         /* the tier's */
+    const struct point_file *file; /* the backup's metadata */
+    /* Sees the pieces that go on with the backup's logs. May be NULL. */
+    void (*each)(void *arg, const struct restore_object *tail, const struct piece *piece);
+    void *arg;
+
+    struct restore_objects all;
+    struct map ends; /* struct piece_key -> the highest end offset in later tails */
+};
+
+/* Lists the objects, and reads the lists of the tails. Prints why it fails. */
+int newer_find(struct newer *n) MUST_CHECK;
+/* Prints what lies beyond the log_end_offset of each log, and counts those lines. */
+int newer_tell(struct newer *n);
+void newer_deinit(struct newer *n);

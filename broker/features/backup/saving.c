@@ -1,0 +1,356 @@
+/* Backups are ordered by their numbers. No clock decides what is deleted. */
+#include "broker/features/backup/saving.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "broker/features/tier/store/seal.h"
+#include "proto/base/clock.h"
+#include "proto/base/crc32c.h"
+#include "proto/base/rng.h"
+#include "proto/text/progress.h"
+
+#define TAIL_BYTES (16 << 20)
+/* A tail stays as long as any of its records does. So only small amounts of topics share one. */
+#define SHARED_BYTES (256 << 10)
+
+static int report(const struct saving *s, const struct store_call *call)
+{
+    if (call->err == 0)
+        return 0;
+    progress_clear();
+    fprintf(stderr, "millrace: cannot write to %s: %s\n", s->stored.url, call->reason);
+    return call->err;
+}
+
+static int call_now(struct saving *s, enum store_op op, struct store_call *call)
+{
+    s->stored.hands.call(s->stored.hands.arg, op, call, 1);
+    return report(s, call);
+}
+
+static int64_t random_id(void)
+{
+    int64_t id;
+    rng_system_bytes(&id, sizeof(id));
+    return id & INT64_MAX;
+}
+
+/* --- The last backup --- */
+
+/* The first mark creates a folder. A tier's store has marks of its own, one level higher. */
+static int take_store(struct saving *s, struct slice cluster_id)
+{
+    static const uint8_t MARK[] = "These are backups of Millrace.\n";
+    char folder[TIER_PREFIX_SIZE], marks[STORE_KEY_SIZE];
+    struct stored_keys found = {0};
+    struct store_part part = {.bytes = MARK, .size = sizeof(MARK) - 1};
+    struct store_call get = {.size = -1}, put = {.parts = &part, .parts_count = 1};
+    tier_prefix(cluster_id, folder);
+    snprintf(s->stored.prefix, sizeof(s->stored.prefix), "%s" BACKUPS_FOLDER, folder);
+    snprintf(get.key, sizeof(get.key), "%sstores/mark", s->stored.prefix);
+    snprintf(marks, sizeof(marks), "%sstores/", folder);
+    memcpy(put.key, get.key, sizeof(put.key));
+    int err = stored_get(&s->stored, &get) == 0 ? 0 : call_now(s, STORE_PUT, &put);
+    if (err == 0 && (err = stored_list(&s->stored, marks, &found)) == 0 && found.list.count > 0) {
+        fprintf(stderr,
+                "millrace: %s is the store of the cluster's tier. A backup needs another "
+                "folder or prefix\n",
+                s->stored.url);
+        err = -EINVAL;
+    }
+    store_call_deinit(&get);
+    store_call_deinit(&put);
+    vec_deinit(&found.list);
+    return err;
+}
+
+static int read_point(struct saving *s, const struct restore_object *point, struct point_file *out)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/earlier.sqlite", s->scratch);
+    int err = stored_get_point(&s->stored, point, path);
+    if (err == 0 && (err = point_file_read(path, false, out)) != 0)
+        fprintf(stderr, "millrace: %s\n", out->reason);
+    return err;
+}
+
+static bool has_tails(const struct map *tails, const struct manifest *m)
+{
+    FOR_EACH (p, m->pieces.items, m->pieces.count)
+        if (map_find(tails, MAP_KEY(p->tail_id)) == NULL)
+            return false;
+    return true;
+}
+
+int saving_begin(struct saving *s, struct slice cluster_id, bool inherits)
+{
+    int err = scratch_make(NULL, s->scratch);
+    if (err == 0)
+        err = take_store(s, cluster_id);
+    if (err == 0)
+        err = stored_list_points(&s->stored, &s->all);
+    const struct restore_object *last = stored_newest_point(&s->all);
+    s->number = last != NULL ? last->index + 1 : 1;
+    if (err == 0 && last != NULL && inherits && (err = read_point(s, last, &s->last)) == -EBADMSG)
+        fprintf(stderr, "millrace: --full makes a backup that needs no earlier one\n");
+    struct map tails = manifest_tails(&s->all);
+    FOR_EACH (of, s->last.logs.items, s->last.logs.count) {
+        struct saved_log *log = saving_log(s, of);
+        log->manifest = manifest_decode(buffer_slice(&of->saved.pieces));
+        log->end_offset = of->saved.end_offset;
+        log->is_inherited = true;
+        if (has_tails(&tails, &log->manifest))
+            continue;
+        fprintf(stderr,
+                "millrace: the last backup has lost records of %s-%d, so that is copied again\n",
+                of->topic, of->partition);
+        saved_log_clear(log, 0);
+    }
+    map_deinit(&tails);
+    return err;
+}
+
+/* --- Records --- */
+
+struct saved_log *saving_log(struct saving *s, const struct point_log *of)
+{
+    struct piece_key key = {of->topic_id, of->partition};
+    struct saved_log *log = map_find(&s->logs, MAP_KEY(key));
+    if (log == NULL)
+        map_put(&s->logs, MAP_KEY(key), log = mem_zalloc(sizeof(*log)));
+    log->key = key;
+    return log;
+}
+
+void saved_log_clear(struct saved_log *log, int64_t offset)
+{
+    vec_deinit(&log->manifest.pieces);
+    *log = (struct saved_log){.key = log->key, .end_offset = offset};
+}
+
+void saved_log_start_at(struct saved_log *log, int64_t offset)
+{
+    struct manifest *m = &log->manifest;
+    size_t kept = 0;
+    FOR_EACH (p, m->pieces.items, m->pieces.count)
+        if (p->piece.end_offset > offset)
+            m->pieces.items[kept++] = *p;
+    m->pieces.count = kept;
+    if (kept == 0 || m->pieces.items[0].piece.base_offset > offset)
+        saved_log_clear(log, offset);
+}
+
+static void call_done(struct store_call *call)
+{
+    sem_post(call->arg);
+}
+
+static int tail_await(struct saving *s, struct saving_tail *t)
+{
+    if (!t->runs)
+        return 0;
+    semaphore_wait(&t->ended, 1);
+    sem_destroy(&t->ended);
+    store_call_deinit(&t->call);
+    t->runs = false;
+    buffer_clear(&t->bytes);
+    vec_clear(&t->pieces);
+    return report(s, &t->call);
+}
+
+static struct saving_tail *tail_open(struct saving *s)
+{
+    return &s->tails[s->tails_sent % SAVING_UPLOADS];
+}
+
+/* Begins the upload of the open tail, and waits until there is room for the next one. */
+static int tail_send(struct saving *s)
+{
+    struct saving_tail *t = tail_open(s);
+    struct restore_object o = {.index = s->number,
+                               .needs_index = t->id,
+                               .written_ms = clock_wall_ms(),
+                               .bytes = (int64_t)t->bytes.size,
+                               .list_size = (int64_t)t->pieces.count * PIECE_SIZE,
+                               .is_tail = true};
+    if (o.bytes == 0)
+        return 0;
+    FOR_EACH (piece, t->pieces.items, t->pieces.count)
+        piece_append(&t->bytes, piece);
+    o.list_crc = crc32c(0, t->bytes.data + o.bytes, (size_t)o.list_size);
+    t->part = (struct store_part){.bytes = t->bytes.data, .size = (int64_t)t->bytes.size};
+    t->call = (struct store_call){
+        .parts = &t->part, .parts_count = 1, .done = call_done, .arg = &t->ended};
+    restore_object_key(s->stored.prefix, &o, t->call.key);
+    CHECK(sem_init(&t->ended, 0, 0) == 0);
+    t->runs = true;
+    s->stored.host.store.put(s->stored.host.store.arg, &t->call);
+    s->tails_sent++;
+    return tail_await(s, tail_open(s));
+}
+
+int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
+               const struct batch_header *h)
+{
+    struct saving_tail *t = tail_open(s);
+    struct manifest *m = &log->manifest;
+    bool shared =
+        t->pieces.count > 0 && !uuid_equal(t->pieces.items[0].key.topic_id, log->key.topic_id);
+    int err = t->bytes.size + batch.size > (shared ? SHARED_BYTES : TAIL_BYTES) ? tail_send(s) : 0;
+    if ((t = tail_open(s))->bytes.size == 0)
+        t->id = random_id();
+    struct manifest_piece *last =
+        m->pieces.count > 0 ? &m->pieces.items[m->pieces.count - 1] : NULL;
+    if (last == NULL || last->tail_id != t->id ||
+        last->piece.position + last->piece.size != (int64_t)t->bytes.size) {
+        struct piece piece = {
+            .key = log->key, .base_offset = log->end_offset, .position = (int64_t)t->bytes.size};
+        vec_push(&t->pieces, piece);
+        vec_push(&m->pieces, ((struct manifest_piece){t->id, piece}));
+        last = &m->pieces.items[m->pieces.count - 1];
+    }
+    buffer_append_slice(&t->bytes, batch);
+    last->piece.crc = crc32c(last->piece.crc, batch.data, batch.size);
+    last->piece.size += (int64_t)batch.size;
+    last->piece.end_offset = log->end_offset = batch_next_offset(h);
+    last->piece.leader_epoch = m->last_epoch = h->leader_epoch;
+    m->last_crc = h->crc;
+    t->pieces.items[t->pieces.count - 1] = last->piece;
+    s->new_bytes += (int64_t)batch.size;
+    return err;
+}
+
+/* --- The point --- */
+
+static int point_put(struct saving *s, const char *path, int64_t taken_ms)
+{
+    char sealed[FS_PATH_MAX];
+    struct fs_file file;
+    struct restore_object o = {.index = s->number, .written_ms = taken_ms};
+    snprintf(sealed, sizeof(sealed), "%s/sealed", s->scratch);
+    o.bytes = seal_file(seal_close, stored_secret(&s->stored), path, sealed);
+    int err = o.bytes < 0 ? (int)o.bytes : fs_real.open(NULL, sealed, FS_READ, &file);
+    if (err != 0)
+        return place_report(err, "write", sealed);
+    struct store_part part = {.fd = file.fd, .size = o.bytes};
+    struct store_call call = {.parts = &part, .parts_count = 1};
+    restore_object_key(s->stored.prefix, &o, call.key);
+    err = call_now(s, STORE_PUT, &call);
+    store_call_deinit(&call);
+    fs_real.close(NULL, file);
+    return err;
+}
+
+/* Another command may have deleted tails meanwhile, or may do so after its own backup. */
+static int check_alone(struct saving *s, const struct point_file *file)
+{
+    int err = stored_list_points(&s->stored, &s->all);
+    const struct restore_object *last = stored_newest_point(&s->all);
+    struct map tails = manifest_tails(&s->all);
+    bool alone = last == NULL || last->index < s->number;
+    FOR_EACH (of, file->logs.items, file->logs.count)
+        alone = alone && has_tails(&tails, &saving_log(s, of)->manifest);
+    map_deinit(&tails);
+    if (err != 0 || alone)
+        return err;
+    fprintf(stderr, "millrace: %s has changed meanwhile. Make one backup at a time\n",
+            s->stored.url);
+    return -EBUSY;
+}
+
+int saving_finish(struct saving *s, const char *path, struct point_file *file, int64_t taken_ms)
+{
+    int err = tail_send(s);
+    FOR_EACH (t, s->tails, SAVING_UPLOADS)
+        err = tail_await(s, t) ?: err;
+    FOR_EACH (of, file->logs.items, file->logs.count) {
+        struct saved_log *log = saving_log(s, of);
+        int64_t bytes = manifest_bytes(&log->manifest);
+        s->all_bytes += bytes;
+        log->manifest.whole_bytes = log->manifest.whole_bytes ?: bytes;
+        of->saved.end_offset = log->end_offset;
+        manifest_encode(&log->manifest, &of->saved.pieces);
+    }
+    if (err == 0 && (err = point_file_save(path, file)) != 0)
+        fprintf(stderr, "millrace: %s\n", file->reason);
+    if (err == 0)
+        err = check_alone(s, file);
+    return err == 0 ? point_put(s, path, taken_ms) : err;
+}
+
+/* --- Old backups --- */
+
+static int note_needed(struct saving *s, const struct restore_object *point, struct map *needed)
+{
+    struct point_file file = {0};
+    int err = read_point(s, point, &file);
+    FOR_EACH (log, file.logs.items, file.logs.count) {
+        struct manifest m = manifest_decode(buffer_slice(&log->saved.pieces));
+        FOR_EACH (p, m.pieces.items, m.pieces.count)
+            map_put(needed, MAP_KEY(p->tail_id), s);
+        vec_deinit(&m.pieces);
+    }
+    point_file_deinit(&file);
+    return err;
+}
+
+static int delete_below(struct saving *s, int64_t number, bool tails, const struct map *needed)
+{
+    struct store_call call = {0};
+    int err = 0;
+    for (size_t i = 0; err == 0 && i < s->all.list.count; i++) {
+        const struct restore_object *o = &s->all.list.items[i];
+        struct store_key key = {0};
+        restore_object_key(s->stored.prefix, o, key.text);
+        if (o->is_tail == tails && o->index < number &&
+            !(tails && map_find(needed, MAP_KEY(o->needs_index)) != NULL))
+            vec_push(&call.keys, key);
+        if (call.keys.count == STORE_LIST_MAX ||
+            (i + 1 == s->all.list.count && call.keys.count > 0)) {
+            err = call_now(s, STORE_DELETE, &call);
+            vec_clear(&call.keys);
+        }
+    }
+    store_call_deinit(&call);
+    return err;
+}
+
+/* A backup inherits only from the one before it. So the oldest one that stays names all older tails
+ * that are needed. Points go first, so that none is left without its tails. */
+int saving_prune(struct saving *s, int64_t keep)
+{
+    struct map needed = {0};
+    int64_t oldest = 0;
+    int err = stored_list_points(&s->stored, &s->all);
+    for (size_t i = s->all.list.count; i-- > 0;)
+        if (!s->all.list.items[i].is_tail && keep-- > 0)
+            oldest = s->all.list.items[i].index;
+    FOR_EACH (o, s->all.list.items, s->all.list.count)
+        if (err == 0 && !o->is_tail && o->index == oldest)
+            err = note_needed(s, o, &needed);
+    if (err == 0)
+        err = delete_below(s, oldest, false, &needed);
+    if (err == 0)
+        err = delete_below(s, oldest, true, &needed);
+    map_deinit(&needed);
+    return err;
+}
+
+void saving_deinit(struct saving *s)
+{
+    FOR_EACH (t, s->tails, SAVING_UPLOADS) {
+        tail_await(s, t);
+        buffer_deinit(&t->bytes);
+        vec_deinit(&t->pieces);
+    }
+    MAP_FOR_EACH (entry, &s->logs) {
+        saved_log_clear(entry->value, 0);
+        free(entry->value);
+    }
+    map_deinit(&s->logs);
+    point_file_deinit(&s->last);
+    vec_deinit(&s->all.list);
+    scratch_remove(s->scratch);
+    stored_close(&s->stored);
+}

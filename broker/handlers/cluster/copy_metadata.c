@@ -1,0 +1,97 @@
+/* CopyMetadata: the snapshot for `millrace backup create`. A node keeps one at a time, until its
+ * last part was read. Secrets leave it encrypted, or over TLS to a super user. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/core/config/config_foreign.h"
+#include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
+#include "broker/core/requests/config_own.h"
+#include "broker/features/tier/store/seal.h"
+#include "broker/node.h"
+#include "broker/observe/inspect/inspector.h"
+#include "coord/database/point_file.h"
+#include "proto/base/clock.h"
+
+#define PART_BYTES (1 << 20)
+
+static bool is_secret(struct slice name)
+{
+    return !config_is_own(name) && config_may_be_secret(name);
+}
+
+/* The file's time is the snapshot's id. */
+static enum error_code take(struct request *req, const char *path, const char *secret, bool trusted)
+{
+    const char *plain = (const char *)arena_printf(&req->arena, "%s.plain", path).data;
+    int64_t now_ms = clock_wall_ms();
+    struct timespec taken = {now_ms / 1000, now_ms % 1000 * 1000000};
+    if (quorum_backup(req->node->quorum_dir, plain) != 0)
+        return ERR_KAFKA_STORAGE_ERROR;
+    enum error_code err = ERR_NONE;
+    if (secret == NULL && !trusted && point_file_has_secrets(plain, is_secret))
+        err = ERR_POLICY_VIOLATION;
+    else if ((secret != NULL ? seal_file(seal_close, secret, plain, path) : rename(plain, path)) <
+                 0 ||
+             utimensat(AT_FDCWD, path, (struct timespec[]){taken, taken}, 0) != 0)
+        err = ERR_KAFKA_STORAGE_ERROR;
+    unlink(plain);
+    return err;
+}
+
+static enum error_code read_part(struct request *req, const char *path)
+{
+    const struct copy_metadata_request *in = req->in;
+    struct copy_metadata_response *out = req->out;
+    struct stat status;
+    struct fs_file file;
+    if (stat(path, &status) != 0)
+        return ERR_SNAPSHOT_NOT_FOUND;
+    out->id = status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
+    out->size = status.st_size;
+    if (in->position != 0 && (in->id != out->id || in->position < 0 || in->position >= out->size))
+        return ERR_SNAPSHOT_NOT_FOUND;
+    if (fs_real.open(NULL, path, FS_READ, &file) != 0)
+        return ERR_KAFKA_STORAGE_ERROR;
+    int64_t size = MIN(out->size - in->position, (int64_t)PART_BYTES);
+    uint8_t *bytes = arena_need(&req->arena, (size_t)size);
+    int64_t got = fs_real.read(NULL, file, bytes, (size_t)size, in->position);
+    fs_real.close(NULL, file);
+    out->part = slice_of(bytes, (size_t)size);
+    if (in->position + size == out->size)
+        unlink(path);
+    return got == size ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+}
+
+/* A super user has a file of its own, so that nobody else can read its later parts. */
+static void fill(struct request *req)
+{
+    const struct copy_metadata_request *in = req->in;
+    struct copy_metadata_response *out = req->out;
+    const char *secret = config_text(req->parts->config, CONFIG_TIER_RESTORE_KEY);
+    bool trusted = req->state != NULL;
+    struct slice name = arena_printf(&req->arena, "%s/backup.%s", req->node->quorum_dir,
+                                     trusted ? "secret" : "copy");
+    const char *path = (const char *)name.data;
+    out->sealed = !trusted && secret != NULL && strlen(secret) >= SEAL_SECRET_MIN;
+    enum error_code err =
+        in->position == 0 ? take(req, path, out->sealed ? secret : NULL, trusted) : ERR_NONE;
+    out->error_code = (int16_t)(err == ERR_NONE ? read_part(req, path) : err);
+}
+
+HANDLER(copy_metadata)
+{
+    thread_assert(&NET);
+    if (req->image == NULL) {
+        out->error_code = ERR_BROKER_NOT_AVAILABLE;
+        request_reply(req);
+    } else if (in->position != 0 || !request_catch_up(req)) {
+        bool trusted = req->conn->tls != NULL && access_is_checked(req) &&
+                       slice_is_null(access_principal(req));
+        req->state = trusted ? req : NULL;
+        inspector_query(req->node->inspector, req, fill);
+    }
+}
