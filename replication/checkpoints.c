@@ -296,7 +296,8 @@ static void collect(void *arg, struct replica_entry *e)
         atomic_fetch_add(&e->refs, 1);
         vec_push(&c->truncated, e);
     }
-    if (state_is_removed(e->state) ||
+    /* After a crash, a log that had not reached the shelf is loaded as any other. */
+    if ((state_is_removed(e->state) && e->shelved != SHELF_GOING) ||
         (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
         return;
     line_add(&c->lines[CHECKPOINT_RECOVERY_POINTS], e, said.recovery_point);

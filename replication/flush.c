@@ -116,7 +116,11 @@ static bool flush_finish(struct replica_entry *e, struct log_flush *flush, int s
     flush_ended(e);
     e->flushed_ms = clock_monotonic_ms();
     if (p == NULL) { /* the replica was removed meanwhile */
-        log_flush_drop(flush);
+        /* The shelf syncs the log again, but the kernel reports a lost write only once. */
+        if (sync_error != 0 && e->shelved == SHELF_GOING && e->left != NULL)
+            (void)!log_flush_end(partition_log(e->left), flush, sync_error);
+        else
+            log_flush_drop(flush);
         return false;
     }
     enum error_code err = log_flush_end(partition_log(p), flush, sync_error);

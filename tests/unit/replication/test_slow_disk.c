@@ -1,5 +1,6 @@
 /* A disk stalls for a while. Work that does not need the disk goes on. */
 #include "replicas_fixture.h"
+#include "replication/upkeep/shelf.h"
 #include "tests/unit/await.h"
 
 static void produce_and_wait(struct replicas *rs, struct replica *r)
@@ -150,6 +151,56 @@ static void a_folder_that_cannot_be_renamed_is_tried_again(void **state)
     replicas_close(rs);
 }
 
+static bool has_recovery_point(const char *line)
+{
+    char path[FS_PATH_MAX], *text = NULL;
+    snprintf(path, sizeof(path), "%s/recovery-point-offset-checkpoint", test_folder);
+    bool has = fs_read_text(&fs_real, path, &text, 1000) == 0 && strstr(text, line) != NULL;
+    free(text);
+    return has;
+}
+
+static void a_log_keeps_its_checkpoints_until_it_is_on_the_shelf(void **state)
+{
+    (void)state;
+    struct replicas *rs = replicas_start();
+    struct partition_config config = config_alone();
+    replica_unref(lead_with_a_flush_that_hangs(rs));
+    shelf_put(rs, topic_t, 0);
+    replica_unref(lead_alone(rs, 1, &config));
+    AWAIT(has_recovery_point("t 1 "));
+    bool kept = has_recovery_point("t 0 ");
+    gate_set(false);
+    AWAIT(!has_recovery_point("t 0 "));
+    replicas_close(rs);
+    assert_true(kept);
+}
+
+/* The kernel reports lost pages to one sync only. */
+static int sync_failing_once(void *arg, struct fs_file file)
+{
+    int rc = gate_sync(arg, file);
+    if (rc != 0)
+        gate_fail(0);
+    return rc;
+}
+
+static void a_log_whose_last_flush_failed_is_not_whole_on_the_shelf(void **state)
+{
+    (void)state;
+    struct log_report report;
+    gate.fs.sync = sync_failing_once;
+    struct replicas *rs = replicas_start();
+    replica_unref(lead_with_a_flush_that_hangs(rs));
+    shelf_put(rs, topic_t, 0);
+    gate_fail(-EIO);
+    gate_set(false);
+    AWAIT(is_gone(rs));
+    int64_t bytes = shelf_report(rs, topic_t, 0, &report);
+    replicas_close(rs);
+    assert_true(bytes < 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +208,8 @@ int main(void)
         REPLICAS_TEST(a_replica_that_comes_back_keeps_its_folder_from_the_former_one),
         REPLICAS_TEST(a_new_topic_of_the_same_name_waits_for_nothing),
         REPLICAS_TEST(a_folder_that_cannot_be_renamed_is_tried_again),
+        REPLICAS_TEST(a_log_keeps_its_checkpoints_until_it_is_on_the_shelf),
+        REPLICAS_TEST(a_log_whose_last_flush_failed_is_not_whole_on_the_shelf),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
