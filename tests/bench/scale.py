@@ -66,7 +66,7 @@ def delete(cluster: Cluster, names: list[str]) -> None:
         for at in range(0, len(names), A_REQUEST):
             assert set(api.delete_topics(conn, names[at:at + A_REQUEST]).values()) == {0}
     for node in cluster.ids():
-        until(lambda n=node: not any(cluster.data(n).glob("*-delete")), 300, "deleted folders")
+        until(lambda n=node: not any(cluster.data(n).glob("*-delete*")), 300, "deleted folders")
 
 
 def records_and_rest(cluster: Cluster, axis: str, size: int) -> None:
@@ -173,7 +173,7 @@ def main() -> None:
     for part in args.only.split(","):
         measure, sizes = PARTS[part]
         with (tempfile.TemporaryDirectory(prefix="bench-scale-", dir=args.dir) as folder,
-              Cluster(pathlib.Path(folder) / "cluster",
+              Cluster(pathlib.Path(folder) / "cluster", deleted_topic_retention_ms=1,
                       group_initial_rebalance_delay_ms=0) as cluster):
             measure(cluster, [size for size in sizes if size <= args.most])
     if args.plot:
