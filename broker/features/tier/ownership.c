@@ -118,6 +118,11 @@ static bool store_is_used(const struct image *img)
         FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
             if (p->tier != NULL && p->tier->start_offset < p->tier->end_offset)
                 return true;
+    int count;
+    const struct deleted_topic *kept = image_deleted_topics(img, &count);
+    FOR_EACH (row, kept, count)
+        if (row->tiered)
+            return true;
     return false;
 }
 

@@ -245,6 +245,21 @@ def test_its_queue_and_its_tier_wait_for_it_until_the_purge(make_cluster, tmp_pa
     assert len(read(cluster, "back")) == 40
 
 
+def test_a_store_with_its_records_is_not_given_up(make_cluster, tmp_path):
+    store = tmp_path / "store"
+    cluster = make_cluster(1, **tier_settings(store), **KEPT)
+    tier = Tier(cluster, store)
+    tier.fill(tier.create_topic("far", replicas=1), 20)
+    tier.await_only_in_store("far", 20)
+    delete(cluster, "far")
+    cluster.stop(1)
+    store.rename(tmp_path / "unmounted")
+    store.mkdir()
+    cluster.start(1)
+    until(lambda: "not mounted" in cluster.log(1))
+    assert "No topic has records there" not in cluster.log(1)
+
+
 def test_a_disk_that_runs_short_gives_it_up(make_cluster):
     cluster = make_cluster(1, **KEPT)
     for topic in "stays", "goes":
