@@ -15,9 +15,10 @@ struct file_cache {
     atomic_int refs;
     struct mutex lock;
     pthread_cond_t evicted;          /* a sync of a file has ended */
-    struct list idle;                /* guarded by lock; files without unsynced bytes */
-    struct list idle_dirty;          /* guarded by lock */
+    struct list kept;                /* guarded by lock; the oldest first */
+    struct list idle_dirty;          /* guarded by lock; without users, but with unsynced bytes */
     int open_count;                  /* guarded by lock */
+    uint64_t closes;                 /* guarded by lock */
     VEC(const struct fs *) evictors; /* guarded by lock; the tables that have an eviction to do */
 };
 
@@ -38,7 +39,7 @@ struct file_cache *file_cache_new(const struct fs *fs, int open_max)
     atomic_init(&cache->refs, 1);
     mutex_init_brief(&cache->lock);
     pthread_cond_init(&cache->evicted, NULL);
-    list_init(&cache->idle);
+    list_init(&cache->kept);
     list_init(&cache->idle_dirty);
     return cache;
 }
@@ -76,6 +77,7 @@ static void close_unlocked(struct file_cache *cache, const struct fs *fs, struct
     HOLDS(cache->lock)
 {
     cache->open_count--;
+    cache->closes++;
     mutex_unlock(&cache->lock);
     fs->close(fs->arg, file);
     mutex_lock(&cache->lock);
@@ -85,7 +87,7 @@ static void close_unlocked(struct file_cache *cache, const struct fs *fs, struct
 static void close_file(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
 {
     struct fs_file file = f->file;
-    list_remove(&f->link);
+    f->users = 0;
     f->file = FS_FILE_NONE;
     close_unlocked(cache, fs_of(cache, f), file);
 }
@@ -98,14 +100,36 @@ static void note_error(struct cached_file *f, int err)
         f->any_error = err;
 }
 
+/* Returns false, and changes nothing, unless the file has more than `bound` users. */
+static bool users_add_above(struct cached_file *f, int bound, int more)
+{
+    int users = atomic_load(&f->users);
+    while (users > bound && !atomic_compare_exchange_weak(&f->users, &users, users + more))
+        continue;
+    return users > bound;
+}
+
+static bool use_if_open(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
+{
+    (void)cache;
+    if (f->file.fd >= 0 && f->users++ == 0)
+        list_remove(&f->link);
+    return f->file.fd >= 0;
+}
+
+static void keep(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
+{
+    f->used = false;
+    list_push_back(&cache->kept, &f->link);
+}
+
 /* Syncs a file without the lock. The file counts as in use meanwhile. */
 static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
 {
     struct lone_sync *sync = mem_zalloc(sizeof(*sync));
     const struct fs *fs = fs_of(cache, f);
     struct fs_file file = f->file;
-    list_remove(&f->link);
-    f->users++;
+    CHECK(use_if_open(cache, f));
     f->evicting = sync;
     while (f->syncs > 0) /* the kernel reports an error to only one of two syncs */
         pthread_cond_wait(&cache->evicted, &cache->lock.m);
@@ -122,8 +146,8 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
     f->evicting = NULL;
     pthread_cond_broadcast(&cache->evicted);
     note_error(f, err);
-    if (--f->users == 0)
-        list_push_front(f->dirty ? &cache->idle_dirty : &cache->idle, &f->link);
+    if (!users_add_above(f, 1, -1))
+        list_push_front(&cache->kept, &f->link);
 }
 
 static void eviction_await(struct file_cache *cache, const struct cached_file *f) HOLDS(cache->lock)
@@ -135,8 +159,19 @@ static void eviction_await(struct file_cache *cache, const struct cached_file *f
 /* Closes idle files that need no sync. Returns whether too many are still open. */
 static bool close_clean(struct file_cache *cache, int open_max) HOLDS(cache->lock)
 {
-    while (cache->open_count > open_max && !list_is_empty(&cache->idle))
-        close_file(cache, CONTAINER_OF(cache->idle.next, struct cached_file, link));
+    int chances = cache->open_count;
+    while (cache->open_count > open_max && !list_is_empty(&cache->kept)) {
+        struct cached_file *f =
+            CONTAINER_OF(list_pop_front(&cache->kept), struct cached_file, link);
+        if (f->used && chances-- > 0)
+            keep(cache, f);
+        else if (--f->users > 0)
+            continue; /* its last user brings it back */
+        else if (f->dirty)
+            list_push_back(&cache->idle_dirty, &f->link);
+        else
+            close_file(cache, f);
+    }
     return cache->open_count > open_max;
 }
 
@@ -204,9 +239,9 @@ static void evict(struct file_cache *cache, const struct fs *fs, int open_max) H
 bool file_cache_spare(struct file_cache *cache)
 {
     mutex_lock(&cache->lock);
-    int before = cache->open_count;
-    bool any = !list_is_empty(&cache->idle);
-    (void)close_clean(cache, before / 2);
+    uint64_t before = cache->closes;
+    (void)close_clean(cache, cache->open_count / 2);
+    bool any = cache->closes != before;
     mutex_unlock(&cache->lock);
     return any;
 }
@@ -217,22 +252,16 @@ void file_cache_add(struct file_cache *cache, struct cached_file *f, struct fs_f
     evict(cache, fs_of(cache, f), cache->open_max - 1);
     f->file = file;
     cache->open_count++;
-    list_push_back(&cache->idle, &f->link);
+    f->users = 1;
+    keep(cache, f);
     mutex_unlock(&cache->lock);
-}
-
-static bool use_if_open(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
-{
-    (void)cache;
-    if (f->file.fd < 0)
-        return false;
-    list_remove(&f->link);
-    f->users++;
-    return true;
 }
 
 bool file_cache_acquire_open(struct file_cache *cache, struct cached_file *f)
 {
+    atomic_store_explicit(&f->used, true, memory_order_relaxed);
+    if (users_add_above(f, 0, 1))
+        return true;
     mutex_lock(&cache->lock);
     bool is_open = use_if_open(cache, f);
     mutex_unlock(&cache->lock);
@@ -241,11 +270,9 @@ bool file_cache_acquire_open(struct file_cache *cache, struct cached_file *f)
 
 int file_cache_acquire(struct file_cache *cache, struct cached_file *f, const char *path)
 {
-    mutex_lock(&cache->lock);
-    if (use_if_open(cache, f)) {
-        mutex_unlock(&cache->lock);
+    if (file_cache_acquire_open(cache, f))
         return 0;
-    }
+    mutex_lock(&cache->lock);
     evict(cache, fs_of(cache, f), cache->open_max - 1);
     cache->open_count++;
     mutex_unlock(&cache->lock);
@@ -263,8 +290,7 @@ int file_cache_acquire(struct file_cache *cache, struct cached_file *f, const ch
         cache->open_count--;
         if (err == 0) { /* another thread has opened it meanwhile */
             cache->fs.close(cache->fs.arg, file);
-            list_remove(&f->link);
-            f->users++;
+            CHECK(use_if_open(cache, f));
         }
     }
     mutex_unlock(&cache->lock);
@@ -273,17 +299,18 @@ int file_cache_acquire(struct file_cache *cache, struct cached_file *f, const ch
 
 void file_cache_release(struct file_cache *cache, struct cached_file *f)
 {
+    if (users_add_above(f, 1, -1))
+        return;
     mutex_lock(&cache->lock);
-    if (--f->users == 0) {
-        list_push_back(f->dirty ? &cache->idle_dirty : &cache->idle, &f->link);
-        evict(cache, fs_of(cache, f), cache->open_max);
-    }
+    keep(cache, f); /* the last use becomes that of the cache */
+    evict(cache, fs_of(cache, f), cache->open_max);
     mutex_unlock(&cache->lock);
 }
 
 void file_cache_remove(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);
+    list_remove(&f->link);
     if (f->evicting != NULL)
         f->evicting->orphaned = true;
     else if (f->file.fd >= 0)
@@ -293,9 +320,8 @@ void file_cache_remove(struct file_cache *cache, struct cached_file *f)
 
 void file_cache_wrote(struct file_cache *cache, struct cached_file *f)
 {
-    mutex_lock(&cache->lock);
+    (void)cache;
     f->dirty = true;
-    mutex_unlock(&cache->lock);
 }
 
 int file_cache_sync(struct file_cache *cache, struct cached_file *f)
@@ -322,10 +348,7 @@ int file_cache_sync(struct file_cache *cache, struct cached_file *f)
 
 void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
 {
-    mutex_lock(&cache->lock);
-    bool wanted = f->dirty && use_if_open(cache, f);
-    mutex_unlock(&cache->lock);
-    if (!wanted)
+    if (!f->dirty || !file_cache_acquire_open(cache, f))
         return;
     cache->fs.write_back(cache->fs.arg, f->file);
     file_cache_release(cache, f);

@@ -1,8 +1,11 @@
 /*
- * Limits how many log files of a node are open. The files that were not used for the longest time
+ * Limits how many log files of a node are open. The files that were not used for a long time
  * are closed first.
  *
- *   closed --acquire--> in use (counted) --last release--> idle --evicted--> closed
+ *   closed --acquire--> in use (counted) --last release--> kept --evicted--> closed
+ *
+ * The cache keeps a file by counting as one of its users. So while the file is kept, a use only
+ * changes that count, and takes no lock.
  *
  * Only idle files are closed. So if more files are in use at the same time, their number may exceed
  * the limit. A file with unsynced bytes is synced before it is closed, because a write error would
@@ -15,6 +18,8 @@
  */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "proto/base/list.h"
 #include "replication/log/files/fs.h"
 
@@ -23,12 +28,12 @@ struct file_cache;
 /* Embedded in the owner of the file. All fields belong to the cache. The owner may only read
  * `file`, while it is in use. */
 struct cached_file {
-    /* In a list of idle files, which begins with the one not used for the longest time. */
-    struct list link;
+    struct list link; /* among the kept files, or those that wait for their last sync */
     struct fs_file file;
-    const struct fs *fs; /* the owner may set it at first; NULL: the table of the cache */
-    int users;
-    bool dirty;                 /* written since the last sync began */
+    const struct fs *fs;        /* the owner may set it at first; NULL: the table of the cache */
+    atomic_int users;           /* it becomes 0, or stops being 0, only under the lock */
+    atomic_bool used;           /* since it took its place among the kept files */
+    atomic_bool dirty;          /* written since the last sync began */
     struct lone_sync *evicting; /* some thread syncs it, in order to close or to settle it */
     int syncs;                  /* running calls of file_cache_sync() */
     int sync_error;             /* error of such a sync alone; all later syncs fail with it */

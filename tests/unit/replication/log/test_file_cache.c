@@ -184,10 +184,56 @@ static void a_removed_file_is_closed_by_the_thread_that_syncs_it(void **state)
     assert_int_equal(file_cache_open_count(faults.fs.files), 1); /* the other file */
 }
 
+#define THREADS 4
+
+static struct file_cache *small;
+static char paths[ARRAY_COUNT(files)][128];
+
+/* A file that was closed during its use would get no byte, or that of another file. */
+static void write_and_read(void *first)
+{
+    for (size_t n = 0; n < 3000; n++) {
+        uint8_t i = (uint8_t)(((uintptr_t)first + n / 3) % ARRAY_COUNT(files)), found = 0;
+        CHECK(file_cache_acquire(small, &files[i], paths[i]) == 0);
+        CHECK(fs_write_at(&fs_real, files[i].file, &i, 1, 0) == 0);
+        if (n % 5 == 0)
+            file_cache_wrote(small, &files[i]);
+        CHECK(fs_real.read(NULL, files[i].file, &found, 1, 0) == 1 && found == i);
+        file_cache_release(small, &files[i]);
+    }
+}
+
+static int sync_nothing(void *arg, struct fs_file file)
+{
+    return (int)MIN(fs_real.size(arg, file), (int64_t)0);
+}
+
+static void threads_use_files_while_others_are_evicted(void **state)
+{
+    (void)state;
+    pthread_t threads[THREADS];
+    struct fs fs = fs_real;
+    fs.sync = sync_nothing;
+    small = file_cache_new(&fs, 2);
+    for (int i = 0; i < (int)ARRAY_COUNT(files); i++)
+        snprintf(paths[i], sizeof(paths[i]), "%s", path_of(i));
+    for (uintptr_t i = 0; i < THREADS; i++)
+        assert_int_equal(thread_start(&threads[i], &FLUSH, "user", write_and_read, (void *)i), 0);
+    FOR_EACH (thread, threads, THREADS)
+        pthread_join(*thread, NULL);
+    assert_in_range(file_cache_open_count(small), 0, 2);
+    FOR_EACH (f, files, ARRAY_COUNT(files)) {
+        assert_true(f->any_error == 0 && (f->file.fd >= 0 || !f->dirty));
+        file_cache_remove(small, f);
+    }
+    file_cache_unref(small);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CACHE_TEST(the_file_used_least_recently_is_closed),
+        CACHE_TEST(threads_use_files_while_others_are_evicted),
         CACHE_TEST(files_in_use_stay_open),
         CACHE_TEST(a_flush_hears_of_the_error_that_another_sync_was_told),
         CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it),
