@@ -259,7 +259,6 @@ static void fetch_sessions_make(struct node *n)
         .eviction_ms = FETCH_SESSION_EVICTION_MS,
     };
     rng_system_bytes(&options.seed, sizeof(options.seed));
-    mutex_init(&n->fetch_sessions_lock);
     n->fetch_sessions = fetch_sessions_new(&options);
 }
 
@@ -544,7 +543,6 @@ static void parts_free(struct node *n)
     telemetry_free(n->telemetry);
     metrics_free(n->metrics);
     budget_free(n->memory);
-    mutex_deinit(&n->fetch_sessions_lock);
     self_deinit(&n->self);
     free(n->quorum_dir);
 }

@@ -39,11 +39,10 @@ struct node {
     struct txns *txns;               /* the transaction coordinator */
     struct txn_batches *txn_batches; /* batches that wait for their transaction */
     struct producer_ids *producer_ids;
-    struct mutex fetch_sessions_lock;
-    struct fetch_sessions *fetch_sessions; /* guarded by fetch_sessions_lock */
-    struct suspects *suspects;             /* brokers that have probably died */
-    struct events *events;                 /* what this node has seen happen */
-    struct budget *memory;                 /* client.memory.max.bytes */
+    struct fetch_sessions *fetch_sessions;
+    struct suspects *suspects; /* brokers that have probably died */
+    struct events *events;     /* what this node has seen happen */
+    struct budget *memory;     /* client.memory.max.bytes */
     struct quotas *quotas;
     struct replica_throttle *replica_throttle;
     struct telemetry *telemetry;

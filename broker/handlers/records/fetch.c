@@ -158,12 +158,9 @@ static void successor_run(struct request *req, void *arg)
     struct fetch_state *st = req->state;
     struct fetch_response *out = req->out;
     st->successor = false;
-    if (!req->abandoned && !st->interrupted) {
-        mutex_lock(&req->node->fetch_sessions_lock);
+    if (!req->abandoned && !st->interrupted)
         out->error_code =
             (int16_t)fetch_sessions_go_on(req->node->fetch_sessions, &req->arena, &st->plan);
-        mutex_unlock(&req->node->fetch_sessions_lock);
-    }
     if (req->abandoned || out->error_code != ERR_NONE)
         request_reply(req);
     else
@@ -203,10 +200,8 @@ static void answer(struct request *req, struct fetch_state *st, struct watcher *
     for (int i = 0; i < st->plan.count; i++)
         news[i] = news_of(req, st, i, watcher);
     sources_release(st, true);
-    mutex_lock(&node->fetch_sessions_lock);
     enum error_code err = fetch_sessions_end(node->fetch_sessions, &st->plan, news,
                                              st->replica_id >= 0, now_ms, &out->session_id);
-    mutex_unlock(&node->fetch_sessions_lock);
     out->error_code = (int16_t)err;
     if (err == ERR_NONE) {
         hints_fill(req, st);
@@ -310,9 +305,7 @@ static void plan_extend(struct request *req, struct fetch_state *st, struct fetc
 {
     struct node *node = req->node;
     if (st->plan.kind == FETCH_INCREMENTAL) {
-        mutex_lock(&node->fetch_sessions_lock);
         round->watcher = fetch_sessions_extend(node->fetch_sessions, &req->arena, &st->plan);
-        mutex_unlock(&node->fetch_sessions_lock);
         round->failed = round->watcher == NULL;
     }
     if (st->capacity == st->plan.capacity)
@@ -469,10 +462,8 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
                                 .replica_epoch = st->replica_epoch,
                                 .refused = st->poses || !self_has_lease(&node->self),
                                 .acls_version = checked ? image_acls_version(req->image) : 0};
-    mutex_lock(&node->fetch_sessions_lock);
     enum error_code err = fetch_sessions_begin(node->fetch_sessions, in, &terms,
                                                clock_monotonic_ms(), &req->arena, &st->plan);
-    mutex_unlock(&node->fetch_sessions_lock);
     if (err != ERR_NONE)
         return err;
     if (st->plan.streams) /* requests that follow each other closely get an answer, too */

@@ -9,6 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/base/order.h"
 #include "proto/base/rng.h"
+#include "proto/base/stripes.h"
 
 #define EPOCH_NONE     -1
 #define EPOCH_OPENS    0
@@ -32,6 +33,7 @@ struct fetch_session {
     int32_t epoch; /* the epoch of the next request */
     bool by_id;
     bool follower;
+    bool ends; /* it is about to be removed */
     int64_t created_ms;
     int64_t used_ms;
     int64_t unanswered_ms;    /* as in struct fetch_plan; 0: the last request has an answer */
@@ -47,6 +49,8 @@ struct fetch_session {
 
 struct fetch_sessions {
     struct fetch_sessions_options options;
+    atomic_size_t bytes;  /* of all sessions */
+    struct stripes locks; /* the lock of its id guards a session; all of them guard the rest */
     struct rng rng;
     struct map sessions; /* id -> struct fetch_session */
 };
@@ -55,6 +59,7 @@ struct fetch_sessions *fetch_sessions_new(const struct fetch_sessions_options *o
 {
     struct fetch_sessions *fs = mem_zalloc(sizeof(*fs));
     fs->options = *options;
+    stripes_init(&fs->locks);
     rng_init(&fs->rng, options->seed);
     return fs;
 }
@@ -154,8 +159,10 @@ static void session_free(struct fetch_session *s)
 static void session_remove(struct fetch_sessions *fs, int32_t id)
 {
     struct fetch_session *s = map_remove(&fs->sessions, MAP_KEY(id));
-    if (s != NULL)
-        session_free(s);
+    if (s == NULL)
+        return;
+    fs->bytes -= s->bytes;
+    session_free(s);
 }
 
 void fetch_sessions_free(struct fetch_sessions *fs)
@@ -165,15 +172,8 @@ void fetch_sessions_free(struct fetch_sessions *fs)
     MAP_FOR_EACH (entry, &fs->sessions)
         session_free(entry->value);
     map_deinit(&fs->sessions);
+    stripes_deinit(&fs->locks);
     free(fs);
-}
-
-static size_t bytes_of_all(const struct fetch_sessions *fs)
-{
-    size_t bytes = 0;
-    MAP_FOR_EACH (entry, &fs->sessions)
-        bytes += ((const struct fetch_session *)entry->value)->bytes;
-    return bytes;
 }
 
 static int32_t epoch_after(int32_t epoch)
@@ -286,7 +286,7 @@ static bool session_add(struct fetch_session *s, struct buffer *scratch,
 
 /* Applies a request's changes to the session. Returns false if there is no room for the new
  * partitions. */
-static bool session_update(const struct fetch_sessions *fs, struct fetch_session *s,
+static bool session_update(struct fetch_sessions *fs, struct fetch_session *s,
                            const struct fetch_request *in, struct payer payer)
 {
     size_t before = s->bytes;
@@ -298,38 +298,34 @@ static bool session_update(const struct fetch_sessions *fs, struct fetch_session
         FOR_EACH (p, t->partitions, is_too_long(t->topic) ? 0 : t->partitions_count)
             session_forget(s, key_of(&scratch, t->topic, t->topic_id, s->by_id, *p));
     buffer_deinit(&scratch);
+    if (s->bytes != before)
+        fs->bytes += s->bytes - before;
     return held && s->partitions.count <= PARTITIONS_MAX &&
-           (s->bytes <= before || bytes_of_all(fs) <= fs->options.bytes_max) &&
+           (s->bytes <= before || fs->bytes <= fs->options.bytes_max) &&
            (s->bytes == before || charge_set_optional(&s->charge, payer, s->bytes));
 }
 
-enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fetch_request *in,
-                                     const struct fetch_terms *terms, int64_t now_ms,
-                                     struct arena *arena, struct fetch_plan *plan)
+/* Returns the error for a request that does not fit the session. Its lock is held. */
+static enum error_code session_find(const struct fetch_sessions *fs, int32_t id, int32_t epoch,
+                                    struct fetch_session **s)
 {
-    *plan = (struct fetch_plan){
-        .kind = FETCH_SESSIONLESS, .by_id = terms->version >= BY_ID_VERSION, .payer = terms->payer};
-    if (in->session_epoch == EPOCH_NONE || in->session_epoch == EPOCH_OPENS) {
-        session_remove(fs, in->session_id); /* the client does not use that session any more */
-        plan->kind = in->session_epoch == EPOCH_OPENS ? FETCH_OPENS : FETCH_SESSIONLESS;
-        plan_from_request(in, arena, plan);
-        return ERR_NONE;
-    }
-    struct fetch_session *s = map_find(&fs->sessions, MAP_KEY(in->session_id));
-    if (s == NULL)
+    *s = map_find(&fs->sessions, MAP_KEY(id));
+    if (*s == NULL || (*s)->ends)
         return ERR_FETCH_SESSION_ID_NOT_FOUND;
-    if (s->epoch != in->session_epoch)
-        return ERR_INVALID_FETCH_SESSION_EPOCH;
-    if (s->by_id != plan->by_id)
-        return ERR_FETCH_SESSION_TOPIC_ID_ERROR;
-    if (!session_update(fs, s, in, terms->payer)) {
-        session_remove(fs, s->id);
-        return ERR_FETCH_SESSION_ID_NOT_FOUND;
-    }
-    if (s->partitions.count == 0) {
-        session_remove(fs, s->id);
-        return ERR_NONE; /* there is nothing to read, and the session ends */
-    }
+    return (*s)->epoch != epoch ? ERR_INVALID_FETCH_SESSION_EPOCH : ERR_NONE;
+}
+
+static void session_close(struct fetch_sessions *fs, int32_t id)
+{
+    stripes_lock_all(&fs->locks);
+    session_remove(fs, id);
+    stripes_unlock_all(&fs->locks);
+}
+
+static void session_advance(struct fetch_session *s, const struct fetch_request *in,
+                            const struct fetch_terms *terms, int64_t now_ms,
+                            struct fetch_plan *plan)
+{
     s->epoch = epoch_after(s->epoch);
     s->used_ms = now_ms;
     plan->unanswered_ms = s->unanswered_ms = s->unanswered_ms != 0 ? s->unanswered_ms : now_ms;
@@ -340,32 +336,70 @@ enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fet
     plan->streams = s->sender.window_bytes > 0;
     plan->session_id = s->id;
     plan->epoch = s->epoch;
-    plan_from_session(s, arena, plan);
-    return ERR_NONE;
+}
+
+enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fetch_request *in,
+                                     const struct fetch_terms *terms, int64_t now_ms,
+                                     struct arena *arena, struct fetch_plan *plan)
+{
+    *plan = (struct fetch_plan){
+        .kind = FETCH_SESSIONLESS, .by_id = terms->version >= BY_ID_VERSION, .payer = terms->payer};
+    if (in->session_epoch == EPOCH_NONE || in->session_epoch == EPOCH_OPENS) {
+        if (in->session_id > 0) /* the client does not use that session any more */
+            session_close(fs, in->session_id);
+        plan->kind = in->session_epoch == EPOCH_OPENS ? FETCH_OPENS : FETCH_SESSIONLESS;
+        plan_from_request(in, arena, plan);
+        return ERR_NONE;
+    }
+    struct fetch_session *s;
+    struct mutex *lock = stripes_get(&fs->locks, (uint32_t)in->session_id);
+    bool ends = false;
+    mutex_lock(lock);
+    enum error_code err = session_find(fs, in->session_id, in->session_epoch, &s);
+    if (err == ERR_NONE && s->by_id != plan->by_id)
+        err = ERR_FETCH_SESSION_TOPIC_ID_ERROR;
+    if (err == ERR_NONE) {
+        err = session_update(fs, s, in, terms->payer) ? ERR_NONE : ERR_FETCH_SESSION_ID_NOT_FOUND;
+        ends = s->ends = err != ERR_NONE || s->partitions.count == 0;
+    }
+    if (err == ERR_NONE && !ends) {
+        session_advance(s, in, terms, now_ms, plan);
+        plan_from_session(s, arena, plan);
+    }
+    mutex_unlock(lock);
+    if (ends)
+        session_close(fs, in->session_id);
+    return err;
 }
 
 enum error_code fetch_sessions_go_on(struct fetch_sessions *fs, struct arena *arena,
                                      struct fetch_plan *plan)
 {
-    struct fetch_session *s = map_find(&fs->sessions, MAP_KEY(plan->session_id));
+    struct fetch_session *s;
+    struct mutex *lock = stripes_get(&fs->locks, (uint32_t)plan->session_id);
     plan->count = 0;
-    if (s == NULL || s->epoch != plan->epoch)
-        return s == NULL ? ERR_FETCH_SESSION_ID_NOT_FOUND : ERR_INVALID_FETCH_SESSION_EPOCH;
-    plan_from_session(s, arena, plan);
-    return ERR_NONE;
+    mutex_lock(lock);
+    enum error_code err = session_find(fs, plan->session_id, plan->epoch, &s);
+    if (err == ERR_NONE)
+        plan_from_session(s, arena, plan);
+    mutex_unlock(lock);
+    return err;
 }
 
 struct watcher *fetch_sessions_extend(struct fetch_sessions *fs, struct arena *arena,
                                       struct fetch_plan *plan)
 {
-    struct fetch_session *s = map_find(&fs->sessions, MAP_KEY(plan->session_id));
-    if (s == NULL || s->epoch != plan->epoch)
-        return NULL;
-    for (struct remembered *r; (r = watcher_take(s->watcher)) != NULL;) {
+    struct fetch_session *s;
+    struct mutex *lock = stripes_get(&fs->locks, (uint32_t)plan->session_id);
+    mutex_lock(lock);
+    bool found = session_find(fs, plan->session_id, plan->epoch, &s) == ERR_NONE;
+    for (struct remembered *r; found && (r = watcher_take(s->watcher)) != NULL;) {
         activate(s, r);
         plan_add(plan, arena, s, r);
     }
-    return watcher_ref(s->watcher);
+    struct watcher *watcher = found ? watcher_ref(s->watcher) : NULL;
+    mutex_unlock(lock);
+    return watcher;
 }
 
 /* --- The answer --- */
@@ -381,7 +415,7 @@ static bool less_worth(const struct fetch_session *a, const struct fetch_session
 static bool has_room(const struct fetch_sessions *fs, size_t bytes)
 {
     return (int)fs->sessions.count < fs->options.slots_max &&
-           bytes_of_all(fs) + bytes <= fs->options.bytes_max;
+           fs->bytes + bytes <= fs->options.bytes_max;
 }
 
 /* Removes one session to make room for one with `size` partitions. Returns false if the existing
@@ -444,6 +478,7 @@ static int32_t session_open(struct fetch_sessions *fs, const struct fetch_plan *
     for (int i = 0; i < plan->count; i++)
         session_set(s, &scratch, &plan->wants[i]);
     buffer_deinit(&scratch);
+    fs->bytes += s->bytes;
     map_put(&fs->sessions, MAP_KEY(s->id), s);
     return s->id;
 }
@@ -504,17 +539,22 @@ enum error_code fetch_sessions_end(struct fetch_sessions *fs, const struct fetch
                                    int32_t *session_id)
 {
     *session_id = plan->kind == FETCH_INCREMENTAL ? plan->session_id : 0;
-    if (plan->kind == FETCH_OPENS)
-        *session_id = session_open(fs, plan, follower, now_ms);
-    struct fetch_session *s =
-        *session_id != 0 ? map_find(&fs->sessions, MAP_KEY(*session_id)) : NULL;
     enum error_code err = ERR_NONE;
-    if (plan->kind == FETCH_INCREMENTAL && s == NULL)
-        err = ERR_FETCH_SESSION_ID_NOT_FOUND;
-    else if (plan->kind == FETCH_INCREMENTAL && s->epoch != plan->epoch)
-        err = ERR_INVALID_FETCH_SESSION_EPOCH;
-    else if (s != NULL)
-        news_note(s, plan, news);
+    if (plan->kind == FETCH_OPENS) {
+        stripes_lock_all(&fs->locks);
+        *session_id = session_open(fs, plan, follower, now_ms);
+        if (*session_id != 0)
+            news_note(map_find(&fs->sessions, MAP_KEY(*session_id)), plan, news);
+        stripes_unlock_all(&fs->locks);
+    } else if (plan->kind == FETCH_INCREMENTAL) {
+        struct fetch_session *s;
+        struct mutex *lock = stripes_get(&fs->locks, (uint32_t)plan->session_id);
+        mutex_lock(lock);
+        err = session_find(fs, plan->session_id, plan->epoch, &s);
+        if (err == ERR_NONE)
+            news_note(s, plan, news);
+        mutex_unlock(lock);
+    }
     for (int i = 0; i < plan->count; i++) {
         news[i].include = news[i].include || plan->kind != FETCH_INCREMENTAL;
         watch_end(news[i].watch);

@@ -14,8 +14,8 @@
  * A follower's session may be a stream (replication/partition/sender.h). One request then has many
  * plans. A partition that may get nothing more is left out of them until a request names it.
  *
- * This module gets requests and the time, and returns plans and answers. The caller holds its own
- * lock around every call.
+ * This module gets requests and the time, and returns plans and answers. Any thread may call it.
+ * Only the opening and the end of a session hold up all others.
  *
  * The cache is full when it has slots_max sessions, or when all of them take bytes_max. A
  * new session then replaces another one only by the rules of the KIP. A session that was unused for
