@@ -39,7 +39,7 @@ struct journal {
     struct ring drained; /* the ring when the last drain began */
     int64_t filled_size; /* the file has disk blocks up to here */
     struct buffer block; /* the next one; aligned, and so large that it never moves */
-    bool refuses_direct; /* the file system does not write past the page cache */
+    bool direct; /* blocks are written past the page cache, which would cost more than the write */
     struct commit commit;
     int64_t unsynced_number;        /* all blocks before this one are on disk */
     VEC(struct segment *) segments; /* for the next drain, with references */
@@ -62,6 +62,18 @@ static int header_store(const struct fs *fs, struct fs_file file, const struct j
     journal_header_encode(h, bytes);
     int err = fs_write_at(fs, file, bytes, sizeof(bytes), 0);
     return err == 0 ? fs->sync(fs->arg, file) : err;
+}
+
+/* The header is too short for a direct write. */
+static int header_change(struct journal *j, struct journal_header h)
+{
+    const struct fs *fs = j->place.fs;
+    CHECK(!j->direct || fs->direct(fs->arg, j->file, false) == 0);
+    int err = header_store(fs, j->file, &h);
+    j->direct = fs->direct(fs->arg, j->file, true) == 0;
+    if (err == 0)
+        j->header = h;
+    return err;
 }
 
 /* --- Opening and closing --- */
@@ -96,7 +108,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     (void)fs->remove(fs->arg, path); /* a sync of the earlier try's file may have failed */
     int err = fs->open(fs->arg, path, FS_CREATE_NEW, &j->file);
     if (err == 0)
-        err = header_store(fs, j->file, &j->header);
+        err = header_change(j, j->header);
     if (err == 0)
         err = fs->sync_dir(fs->arg, place->dir);
     if (err == 0)
@@ -226,11 +238,7 @@ static int grow(struct journal *j, int64_t end)
     if (err != 0)
         return err;
     err = fs->sync(fs->arg, j->file);
-    if (err == 0)
-        err = header_store(fs, j->file, &h);
-    if (err == 0)
-        j->header = h;
-    return fs_error_final(err);
+    return fs_error_final(err == 0 ? header_change(j, h) : err);
 }
 
 /* A sync takes twice as long if the file system must also store new disk blocks. So they are
@@ -245,20 +253,14 @@ static void fill(struct journal *j, int64_t position)
     j->block.size += zeros;
 }
 
-/* The page cache would cost more than the write. */
 static int block_put(struct journal *j, int64_t position)
 {
     const struct fs *fs = j->place.fs;
-    if (!j->refuses_direct) {
-        int err = fs->direct(fs->arg, j->file, true);
-        if (err == 0) {
-            err = fs_write_at(fs, j->file, j->block.data, j->block.size, position);
-            CHECK(fs->direct(fs->arg, j->file, false) == 0);
-        }
-        j->refuses_direct = err == -EINVAL;
-        if (!j->refuses_direct)
-            return err;
-    }
+    int err = fs_write_at(fs, j->file, j->block.data, j->block.size, position);
+    if (err != -EINVAL || !j->direct)
+        return err;
+    CHECK(fs->direct(fs->arg, j->file, false) == 0);
+    j->direct = false;
     return fs_write_at(fs, j->file, j->block.data, j->block.size, position);
 }
 
@@ -329,7 +331,7 @@ bool journal_commit_is_due(const struct journal *j)
 static void uncache(const struct journal *j)
 {
     int64_t from = MAX(j->ring.head - j->commit.bytes, j->ring.unit);
-    if (j->refuses_direct && j->commit.bytes > SMALL_UNITS * j->ring.unit)
+    if (!j->direct && j->commit.bytes > SMALL_UNITS * j->ring.unit)
         j->place.fs->uncache(j->place.fs->arg, j->file, from, j->ring.head - from);
 }
 
@@ -416,12 +418,11 @@ int journal_drain_end(struct journal *j, struct drain *drain)
     }
     if (j->kept != 0)
         return sync_error;
-    int err = header_store(j->place.fs, j->file, &h);
+    int err = header_change(j, h);
     if (err != 0) {
         give_up(j, "free room", err);
         return 0;
     }
-    j->header = h;
     ring_release(&j->ring, &j->drained);
     atomic_store(&j->counts->of[JOURNAL_USED_BYTES], ring_used_bytes(&j->ring));
     return 0;

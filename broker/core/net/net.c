@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "coord/quorum/hosts.h"
@@ -85,6 +87,19 @@ static void thread_close(struct net_thread *t)
     inbox_deinit(&t->inbox);
 }
 
+static _Thread_local bool makes_base;
+
+/* With the precise clock, libevent 2.1 sets a timerfd before each wait, and has no option against
+ * that. Without one it uses the timeout of epoll_wait(), whose milliseconds are exact enough. So
+ * this takes the place of the C library's function, and refuses it to new event bases. */
+int timerfd_create(clockid_t clock, int flags)
+{
+    if (!makes_base)
+        return (int)syscall(SYS_timerfd_create, clock, flags);
+    errno = ENOSYS;
+    return -1;
+}
+
 static int thread_open(struct net_thread *t, int index, const char *name)
 {
     t->index = index;
@@ -100,7 +115,9 @@ static int thread_open(struct net_thread *t, int index, const char *name)
      * this limit, a few such connections would keep the loop from ever checking other sockets and
      * timers. */
     event_config_set_max_dispatch_interval(config, NULL, EVENTS_UNTIL_LOOK, 0);
+    makes_base = true;
     t->base = event_base_new_with_config(config);
+    makes_base = false;
     event_config_free(config);
     if (t->base == NULL)
         return -ENOMEM;
