@@ -270,6 +270,7 @@ struct log_flush {
      * bytes [position, end_position) of the only segment. */
     int64_t mark;
     int64_t position, end_position; /* in the last of the segments */
+    int helpers; /* the caller may set it: log_flush_sync() starts at most so many threads */
 };
 
 /* Whether a log with write.caching needs a flush now: because of flush.messages, because of

@@ -82,27 +82,6 @@ bool log_flush_begin(struct log *log, struct log_flush *flush)
     return flush->segments_count > 0 || flush->start;
 }
 
-int log_sync_segment(struct segment *seg)
-{
-    int err = segment_acquire(seg);
-    if (err != 0)
-        return err;
-    err = segment_sync(seg);
-    segment_release(seg);
-    return err;
-}
-
-int log_sync_folder(const struct log *log)
-{
-    char path[FS_PATH_MAX], parent[FS_PATH_MAX];
-    log_path(log, LOG_METADATA_FILE, path);
-    int err = fs_sync_path(log->fs, path);
-    if (err == 0)
-        err = fs_sync_path(log->fs, log->epochs.path);
-    fs_folder_of(log->dir, parent);
-    return err == 0 ? log->fs->sync_dir(log->fs->arg, parent) : err;
-}
-
 int log_settle(struct log *log)
 {
     if (!log->fresh)
@@ -113,24 +92,6 @@ int log_settle(struct log *log)
     if (err == 0)
         err = log->fs->sync_dir(log->fs->arg, log->dir);
     log->fresh = err != 0;
-    return err;
-}
-
-int log_flush_sync(struct log *log, struct log_flush *flush)
-{
-    /* No lock is held: this uses the flush's own segments, and only constant fields of the log. */
-    for (int i = 0; i < flush->segments_count; i++) {
-        int err = segment_sync(flush->segments[i]);
-        if (err != 0)
-            return err;
-    }
-    int err = flush->first ? log_sync_folder(log) : 0;
-    if (err == 0 && flush->epochs)
-        err = fs_sync_path(log->fs, log->epochs.path);
-    if (err == 0 && flush->epochs)
-        err = log->fs->sync_dir(log->fs->arg, log->dir);
-    if (err == 0 && flush->start)
-        flush->start_error = log_store_start(log, flush->start_offset, flush->lives);
     return err;
 }
 

@@ -422,26 +422,10 @@ int segment_sync_indexes(struct segment *seg)
     return err == 0 ? txn_index_sync(&seg->txns) : err;
 }
 
-int segment_sync(struct segment *seg)
+int segment_sync_batches(struct segment *seg)
 {
-    /* If it is sealed during this sync, its last batches may need another one. */
-    bool sealed = atomic_load(&seg->sealed);
     int err = held_end(seg);
-    if (err == 0)
-        err = file_cache_sync(seg->files, &seg->log);
-    if (err == 0 && sealed) {
-        err = segment_sync_indexes(seg);
-        if (err == 0)
-            atomic_store(&seg->indexed, true);
-    }
-    if (err == 0 && !atomic_load(&seg->named)) {
-        char folder[FS_PATH_MAX];
-        fs_folder_of(seg->path, folder);
-        err = seg->fs->sync_dir(seg->fs->arg, folder);
-        if (err == 0)
-            atomic_store(&seg->named, true);
-    }
-    return err;
+    return err == 0 ? file_cache_sync(seg->files, &seg->log) : err;
 }
 
 int segment_settle(struct segment *seg)

@@ -156,9 +156,8 @@ int segment_cut(struct segment *seg, int64_t size) MUST_CHECK;
 int segment_store_indexes(struct segment *seg) MUST_CHECK;
 /* Whether all index entries are in their files. */
 bool segment_indexes_are_stored(const struct segment *seg);
-/* Syncs the log file, the indexes if the segment is sealed, and the folder if the name is new. The
- * segment is pinned. No lock. */
-int segment_sync(struct segment *seg) MUST_CHECK;
+/* Syncs the log file. The segment is pinned. No lock. */
+int segment_sync_batches(struct segment *seg) MUST_CHECK;
 
 /* Like file_cache_settle(), and held batches are written first. After fs_is_full(), they found no
  * room, and the call may be repeated. After another error, all later syncs fail. Any thread, no
