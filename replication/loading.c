@@ -644,7 +644,9 @@ static void loaded(struct loading *l)
     LOG_INFO("logs loaded", "partitions=%d offline=%d threads=%d ms=%lld", l->done, l->offline,
              l->most, (long long)(clock_monotonic_ms() - l->started_ms));
     mutex_lock(&rs->lock);
+    stripes_lock_all(&rs->finders);
     rs->table = l->table;
+    stripes_unlock_all(&rs->finders);
     mutex_unlock(&rs->lock);
     l->table = (struct map){0};
 }

@@ -85,7 +85,7 @@ static void catch_up(struct replica_entry *e)
     if (e->state == REPLICA_ONLINE && replica_log_dir(e)->failed)
         replica_enter(e, REPLICA_FAILING);
     if (e->loan.flush != NULL)
-        flush_resume(e, e->loan.flush, e->loan.flush_error);
+        flush_finish(e, e->loan.flush, e->loan.flush_error, false);
     else if (e->dirty && e->flush == FLUSH_IDLE && e->base.partition != NULL)
         flush_queue(e);
     free(e->loan.flush);

@@ -168,7 +168,9 @@ static void entry_forget(struct replica_entry *e)
     mutex_lock(&rs->lock);
     bool known = map_find(&rs->table, MAP_KEY(key)) == e;
     if (known) {
+        stripes_lock_all(&rs->finders);
         (void)map_remove(&rs->table, MAP_KEY(key));
+        stripes_unlock_all(&rs->finders);
         replica_log_dir(e)->replicas_count--;
     }
     mutex_unlock(&rs->lock);

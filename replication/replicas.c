@@ -132,6 +132,7 @@ static void replicas_free(struct replicas *rs)
         work_queue_free(dir->keeper);
         work_queue_free(dir->roles);
         work_queue_free(dir->cleaner);
+        work_queue_free(dir->flushers);
     }
     work_queue_free(rs->measurer);
     shelf_free(rs->shelf);
@@ -161,6 +162,7 @@ static void replicas_free(struct replicas *rs)
     vec_deinit(&rs->busy.keys);
     mutex_deinit(&rs->busy_lock);
     mutex_deinit(&rs->lock);
+    stripes_deinit(&rs->finders);
     free(rs);
 }
 
@@ -185,6 +187,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     rs->dirs_count = options->log_dirs_count;
     rs->dirs = mem_zalloc((size_t)rs->dirs_count * sizeof(*rs->dirs));
     mutex_init_brief(&rs->lock);
+    stripes_init(&rs->finders);
     mutex_init(&rs->busy_lock);
     rs->measurer = work_queue_new("strays", 1);
     rs->shelf = shelf_new();
@@ -202,6 +205,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
         disk_init(&dir->disk, rs->fs);
         dir->fs = &dir->disk.fs;
+        dir->flushers = work_queue_new("flush", MAX(options->flush_threads, 1));
         dir->prober = work_queue_new("probe", 1);
         dir->keeper = work_queue_new("keeper", 1);
         dir->roles = work_queue_new("roles", 1);
@@ -232,7 +236,6 @@ bool replicas_load(struct replicas *rs)
     if (!all)
         return false;
     reserve_open(rs);
-    CHECK(flush_start(rs) == 0);
     rest_init(&rs->rest);
     rs->cleaner = cleaner_start(rs, &rs->options.cleaner);
     rs->scrubber = scrubber_start(rs, &rs->options.scrubber);
@@ -265,14 +268,15 @@ int replicas_logs_left(const struct replicas *rs)
 struct replica *replicas_find(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     struct replica_key key = replica_key(topic_id, index);
-    mutex_lock(&rs->lock);
+    struct mutex *lock = stripes_get(&rs->finders, topic_id.bytes[15] + (uint32_t)index);
+    mutex_lock(lock);
     struct replica_entry *e = map_find(&rs->table, MAP_KEY(key));
     bool cold = e != NULL && rs->table.count > REPLICAS_CACHED;
     if (cold)
         place_prefetch(place_pack(&e->places, sizeof(e->places)));
     if (e != NULL)
         atomic_fetch_add(&e->refs, 1);
-    mutex_unlock(&rs->lock);
+    mutex_unlock(lock);
     if (cold)
         replica_prefetch(e);
     return e ? &e->base : NULL;
@@ -418,7 +422,9 @@ void replicas_add(struct replicas *rs, struct replica_entry *e)
     struct replica_key key = replica_key(e->base.topic_id, e->base.index);
     mutex_lock(&rs->lock);
     replica_log_dir(e)->replicas_count++;
+    stripes_lock_all(&rs->finders);
     CHECK(map_put(&rs->table, MAP_KEY(key), e) == NULL);
+    stripes_unlock_all(&rs->finders);
     if (rs->table.count == 1 && atomic_load(&rs->loaded))
         rest_cut(&rs->rest);
     mutex_unlock(&rs->lock);
@@ -660,7 +666,10 @@ static void close_loaded(struct replicas *rs)
     }
     remover_stop(rs);
     shelf_stop(rs->shelf);
-    flush_stop(rs);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+        writer_stop(dir->writer);
+        work_queue_stop(dir->flushers);
+    }
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         work_queue_stop(dir->remover);
     rest_deinit(&rs->rest);

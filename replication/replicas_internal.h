@@ -8,6 +8,7 @@
 
 #include "proto/base/map.h"
 #include "proto/base/prefetch.h"
+#include "proto/base/stripes.h"
 #include "proto/base/vec.h"
 #include "proto/base/work_queue.h"
 #include "proto/log_report.h"
@@ -98,14 +99,6 @@ enum checkpoint_file {
     CHECKPOINT_FILES_COUNT,
 };
 
-struct flushers {
-    struct mutex lock;
-    struct list queue;      /* guarded by lock */
-    VEC(pthread_t) threads; /* guarded by lock */
-    sem_t work;
-    atomic_int busy;
-};
-
 /* dirs.c. Only for the keeper, once the logs are loaded. */
 struct outage {
     atomic_int error; /* -errno with which the folder has failed; any thread reads it */
@@ -127,7 +120,8 @@ struct log_dir {
     char *path;
     const struct fs *fs; /* constant: that of `disk` */
     struct disk disk;
-    struct flushers flushers;
+    struct work_queue *flushers;
+    atomic_int flushers_busy;
     struct work_queue *prober, *keeper, *roles, *remover, *cleaner;
     atomic_uint chores;      /* enum chore: what the keeper was asked for */
     atomic_bool changed;     /* a replica was busy since the checkpoints were written */
@@ -180,8 +174,9 @@ struct replicas {
     struct log_dir *dirs;
     int dirs_count;
 
-    struct mutex lock; /* for the table; taken before any replica's lock, or alone */
-    struct map table;  /* struct replica_key -> struct replica_entry, each with a reference */
+    struct mutex lock;      /* for the table; taken before any replica's lock, or alone */
+    struct map table;       /* struct replica_key -> struct replica_entry, each with a reference */
+    struct stripes finders; /* for replicas_find(); a change of the table takes them after `lock` */
 
     struct traffics traffics;
     struct shelf *shelf; /* constant */
@@ -336,8 +331,6 @@ void replica_set_busy(struct replica_entry *e);
 bool closing_run(struct replicas *rs);
 
 /* flush.c */
-int flush_start(struct replicas *rs) MUST_CHECK;
-void flush_stop(struct replicas *rs);
 /* Queues the log for a flush. The replica's lock is held. */
 void flush_queue(struct replica_entry *e);
 /* Waits for the running flush, and lets no other begin until flush_continue(). The log stays open
@@ -346,14 +339,14 @@ void flush_pause(struct replica_entry *e) HOLDS(e->base.lock);
 void flush_continue(struct replica_entry *e);
 /* The replica's lock is released while this waits. */
 void flush_await(struct replica_entry *e, enum flush_state state) HOLDS(e->base.lock);
-/* These three are for the journal's thread, which holds no lock. flush_begin() begins a queued
- * flush and returns its log; NULL: there is nothing to do. One of the others follows: the flush is
- * durable in the journal, or a flush thread has to do it. */
-struct log *flush_begin(struct replica_entry *e, struct log_flush *flush);
-void flush_journaled(struct replica_entry *e, struct log_flush *flush, bool holds);
+/* These three need no lock. flush_begin() begins a queued flush and returns its log; NULL: there is
+ * nothing to do. One of the others follows: the flush was synced, or a flush thread has to do it.
+ * With `holds`, the next appends may wait in memory. */
+struct log *flush_begin(struct replica_entry *e, struct log_flush *flush, bool syncs);
+void flush_end(struct replica_entry *e, struct log_flush *flush, int sync_error, bool holds);
 void flush_pass_on(struct replica_entry *e, struct log_flush *flush);
-/* Ends a flush whose sync has ended while a loan hid the partition. The replica's lock is held. */
-void flush_resume(struct replica_entry *e, struct log_flush *flush, int sync_error);
+/* flush_end() with the replica's lock. If a loan hides the partition, its end calls this again. */
+void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error, bool holds);
 /* Writes the batches that wait in memory, if necessary with the reserve's room. Returns false if
  * the disk is full all the same. The replica's lock is held. */
 bool flush_write_held(struct replica_entry *e);

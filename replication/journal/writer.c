@@ -100,7 +100,7 @@ static void commit(struct writer *w)
         if (t + 1 < w->taken.items + w->taken.count)
             replica_prefetch(t[1].entry);
         if (err == 0)
-            flush_journaled(t->entry, &t->flush, w->holds);
+            flush_end(t->entry, &t->flush, 0, w->holds);
         else
             flush_pass_on(t->entry, &t->flush);
     }
@@ -115,7 +115,7 @@ static void commit(struct writer *w)
 static void add(struct writer *w, struct replica_entry *e)
 {
     struct taken t = {.entry = e};
-    if (flush_begin(e, &t.flush) == NULL) {
+    if (flush_begin(e, &t.flush, false) == NULL) {
         replica_unref(&e->base);
         return;
     }

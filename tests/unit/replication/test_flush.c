@@ -95,11 +95,21 @@ static void what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_appe
     replicas_close(rs);
 }
 
-static size_t threads_of(struct replicas *rs)
+static int flusher_count(void *count, const char *thread)
 {
-    mutex_lock(&rs->dirs[0].flushers.lock);
-    size_t count = rs->dirs[0].flushers.threads.count;
-    mutex_unlock(&rs->dirs[0].flushers.lock);
+    char path[64], name[16] = "";
+    snprintf(path, sizeof(path), "/proc/self/task/%s/comm", thread);
+    FILE *f = fopen(path, "re");
+    if (f == NULL)
+        return 0;
+    *(int *)count += fgets(name, sizeof(name), f) != NULL && strcmp(name, "flush\n") == 0;
+    return fclose(f);
+}
+
+static int flushers(void)
+{
+    int count = 0;
+    assert_int_equal(fs_real.list(NULL, "/proc/self/task", flusher_count, &count), 0);
     return count;
 }
 
@@ -111,7 +121,7 @@ static void threads_start_as_they_are_needed_up_to_their_limit(void **state)
     struct replica *all[3];
     for (int i = 0; i < 3; i++)
         all[i] = lead_alone(rs, i, &config);
-    assert_int_equal(threads_of(rs), 1);
+    assert_int_equal(flushers(), 0);
     gate_set(true);
     for (int i = 0; i < 3; i++) {
         produce(rs, all[i]);
@@ -120,7 +130,7 @@ static void threads_start_as_they_are_needed_up_to_their_limit(void **state)
     }
     gate_set(false);
     gate_await(&gate.syncs, 3);
-    assert_int_equal(threads_of(rs), 2);
+    assert_int_equal(flushers(), 2);
     replicas_close(rs);
 }
 
