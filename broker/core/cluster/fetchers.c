@@ -1,12 +1,10 @@
-/*
- * The sockets, threads and flush completions around replication/partition/fetcher.h. There is one
- * peer for each leader. A peer has one connection and one fetch session.
- */
+/* The sockets, threads and flush completions around replication/partition/fetcher.h. */
 #include "broker/core/cluster/fetchers.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
+#include "broker/core/config/node_settings.h"
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
@@ -19,17 +17,33 @@
 #define FETCH_VERSION   17 /* the first version with topic ids and the replica's epoch */
 #define BACKOFF_MS      50
 #define TIMEOUT_MORE_MS 5000
+#define THREADS_A_LANE  4 /* by default */
+#define LANES_MAX       16
 
 struct flushes {
     VEC(struct fetcher_key) ended;
 };
 
-struct peer {
+struct assignment {
+    struct fetcher_key key;
+    bool follows; /* false: this node stops following the partition */
+};
+
+/* New assignments for a lane. */
+struct lane_news {
+    struct lane *lane;
+    struct image *img; /* has the leader's address */
+    VEC(struct assignment) partitions;
+};
+
+struct lane {
     struct fetchers *fetchers;
     struct net_thread *thread;
     int32_t node_id;
-    struct peer_news *noted; /* the wiring's thread only; NULL: nothing */
-    struct flushes flushes;  /* guarded by the fetchers' lock; the NET thread has not seen them */
+    struct lane *next;
+    struct mutex lock;
+    struct lane_news noted; /* the wiring's thread only */
+    struct flushes flushes; /* guarded by lock; the NET thread has not seen them */
     /* NET thread only */
     struct client *client; /* NULL: the leader's address is not known yet */
     struct event *timer;
@@ -39,35 +53,25 @@ struct peer {
 
 /* A request without its last answer. */
 struct fetch_call {
-    struct peer *peer;
+    struct lane *lane;
     int64_t number;
     bool streams;
 };
 
 struct fetchers {
     struct fetchers_parts parts; /* constant */
-    struct mutex lock;
-    VEC(struct peer *) peers; /* guarded by lock; peers exist until fetchers_stop() */
+    /* Only the wiring's thread changes these. No lane is ever removed. */
+    struct lane *_Atomic lanes[LANES_MAX]; /* by their number: a list of those of all leaders */
+    atomic_uint width;                     /* how many numbers are in use */
+    VEC(struct lane *) all;                /* no other thread reads it */
 };
 
-struct assignment {
-    struct fetcher_key key;
-    bool follows; /* false: this node stops following the partition */
-};
-
-/* New assignments for a peer. */
-struct peer_news {
-    struct peer *peer;
-    struct image *img; /* has the leader's address */
-    VEC(struct assignment) partitions;
-};
-
-static void poll_leader(struct peer *p) ON(NET);
+static void poll_leader(struct lane *p) ON(NET);
 
 /* --- A truncation, which syncs files, and so runs on another thread --- */
 
 struct truncation {
-    struct peer *peer;
+    struct lane *lane;
     struct fetcher_key key;
     struct replica *replica; /* with a reference */
     struct fetched answer;
@@ -81,7 +85,7 @@ static void truncated(void *arg)
 {
     thread_assert(&NET);
     struct truncation *t = arg;
-    struct peer *p = t->peer;
+    struct lane *p = t->lane;
     if (!p->stopped) {
         if (!t->flush_pending)
             fetcher_flushed(p->fetcher, &t->key);
@@ -99,20 +103,20 @@ static void truncation_run(void *arg)
     bool emptied;
     t->err = replica_follow_purges(t->replica, &t->answer, t->purges, &emptied);
     if (t->err == ERR_NONE && !emptied)
-        t->err = replica_fetched(t->peer->fetchers->parts.replicas, t->replica, &t->answer,
+        t->err = replica_fetched(t->lane->fetchers->parts.replicas, t->replica, &t->answer,
                                  &t->flush_pending);
     replica_mark_truncating(t->replica, false);
     replica_unref(t->replica);
-    net_call(t->peer->thread, truncated, t);
+    net_call(t->lane->thread, truncated, t);
 }
 
 /* Takes over the reference. Meanwhile the fetcher leaves the partition out, as during a flush. */
-static void truncation_start(struct peer *p, const struct fetcher_key *key, struct replica *replica,
+static void truncation_start(struct lane *p, const struct fetcher_key *key, struct replica *replica,
                              const struct fetched *answer, struct log_purges purges)
 {
     struct truncation *t = mem_alloc(sizeof(*t));
     *t = (struct truncation){
-        .peer = p, .key = *key, .replica = replica, .answer = *answer, .purges = purges};
+        .lane = p, .key = *key, .replica = replica, .answer = *answer, .purges = purges};
     /* Many partitions may wait here, so each keeps only one batch. */
     struct slice rest = answer->records, kept;
     struct batch_header h;
@@ -145,7 +149,7 @@ static struct fetched fetched_of(const struct fetch_partition_result *r, int32_t
 }
 
 /* Takes over the reference. */
-static void partition_take(struct peer *p, const struct fetcher_key *key, struct replica *replica,
+static void partition_take(struct lane *p, const struct fetcher_key *key, struct replica *replica,
                            int32_t leader_epoch, const struct fetch_partition_result *r)
 {
     struct fetched answer = fetched_of(r, leader_epoch);
@@ -168,7 +172,7 @@ static void partition_take(struct peer *p, const struct fetcher_key *key, struct
     replica_unref(replica);
 }
 
-static void partitions_take(struct peer *p, int64_t number, const struct fetch_topic_result *t)
+static void partitions_take(struct lane *p, int64_t number, const struct fetch_topic_result *t)
 {
     FOR_EACH (part, t->partitions, t->partitions_count) {
         struct fetcher_key key = {t->topic_id, part->partition_index, 0};
@@ -185,7 +189,7 @@ static void partitions_take(struct peer *p, int64_t number, const struct fetch_t
 }
 
 /* A leader may answer pings, and still refuse fetches or lose large answers. */
-static void outcome_note(const struct peer *p, int err, enum error_code code) ON(NET)
+static void outcome_note(const struct lane *p, int err, enum error_code code) ON(NET)
 {
     struct troubles *t = p->fetchers->parts.self->troubles;
     if (code == ERR_NONE) {
@@ -207,7 +211,7 @@ static void answered(void *arg, int err, const void *response)
 {
     thread_assert(&NET);
     struct fetch_call *call = arg;
-    struct peer *p = call->peer;
+    struct lane *p = call->lane;
     const struct fetch_response *r = response;
     int64_t number = call->number, now_ms = clock_monotonic_ms();
     bool last = err != 0 || !call->streams || !goes_on(r);
@@ -238,7 +242,7 @@ static void answered(void *arg, int err, const void *response)
 
 static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher_position *out)
 {
-    struct peer *p = arg;
+    struct lane *p = arg;
     if (replica_throttle_follower_waits(p->fetchers->parts.throttle, key->topic_id, key->index,
                                         &out->throttled))
         return false;
@@ -286,7 +290,7 @@ static void forgotten_fill(const struct fetcher_request *next, struct arena *are
     }
 }
 
-static void request_send(struct peer *p, struct arena *arena, const struct fetcher_request *next)
+static void request_send(struct lane *p, struct arena *arena, const struct fetcher_request *next)
 {
     thread_assert(&NET);
     const struct config *c = p->fetchers->parts.config;
@@ -316,7 +320,7 @@ static void request_send(struct peer *p, struct arena *arena, const struct fetch
                                            .arg = call});
 }
 
-static void poll_leader(struct peer *p)
+static void poll_leader(struct lane *p)
 {
     if (p->stopped || p->client == NULL)
         return;
@@ -347,7 +351,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 /* --- Records for a damaged replica --- */
 
 struct repair_call {
-    struct peer *peer;
+    struct lane *lane;
     struct uuid topic_id;
     int32_t partition;
     int64_t offset;
@@ -359,7 +363,7 @@ static void repair_answered(void *arg, int err, const void *response)
     struct repair_call *call = arg;
     const struct fetch_response *r = response;
     if (err == 0 && r->responses_count == 1 && r->responses[0].partitions_count == 1)
-        replicas_mend(call->peer->fetchers->parts.replicas, call->topic_id, call->partition,
+        replicas_mend(call->lane->fetchers->parts.replicas, call->topic_id, call->partition,
                       call->offset, r->responses[0].partitions[0].records.bytes);
     free(call);
 }
@@ -369,7 +373,7 @@ static void repair_send(void *arg)
 {
     thread_assert(&NET);
     struct repair_call *call = arg;
-    struct peer *p = call->peer;
+    struct lane *p = call->lane;
     if (p->stopped || p->client == NULL) {
         free(call);
         return;
@@ -396,11 +400,11 @@ static void repair_send(void *arg)
 static void flushed_run(void *arg)
 {
     thread_assert(&NET);
-    struct peer *p = arg;
-    mutex_lock(&p->fetchers->lock);
+    struct lane *p = arg;
+    mutex_lock(&p->lock);
     struct flushes taken = p->flushes;
     p->flushes = (struct flushes){0};
-    mutex_unlock(&p->fetchers->lock);
+    mutex_unlock(&p->lock);
     for (size_t i = 0; i < taken.ended.count && !p->stopped; i++)
         fetcher_flushed(p->fetcher, &taken.ended.items[i]);
     vec_deinit(&taken.ended);
@@ -408,25 +412,36 @@ static void flushed_run(void *arg)
         event_active(p->timer, EV_TIMEOUT, 0);
 }
 
+static struct lane *_Atomic *lanes_of(struct fetchers *fs, const struct fetcher_key *key)
+{
+    return &fs->lanes[hash_bytes(MAP_KEY(*key)) % fs->width];
+}
+
+static struct lane *lane_find(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
+{
+    struct lane *p = *lanes_of(fs, key);
+    while (p != NULL && p->node_id != leader)
+        p = p->next;
+    return p;
+}
+
 void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id, int32_t partition)
 {
     struct fetcher_key key = {topic_id, partition, 0};
-    mutex_lock(&fs->lock);
-    for (size_t i = 0; i < fs->peers.count; i++) {
-        struct peer *p = fs->peers.items[i];
-        if (p->node_id != leader)
-            continue;
-        vec_push(&p->flushes.ended, key);
-        if (p->flushes.ended.count == 1)
-            net_call(p->thread, flushed_run, p);
-        else
-            net_wake(p->thread);
-    }
-    mutex_unlock(&fs->lock);
+    struct lane *p = lane_find(fs, leader, &key);
+    if (p == NULL)
+        return;
+    mutex_lock(&p->lock);
+    vec_push(&p->flushes.ended, key);
+    if (p->flushes.ended.count == 1)
+        net_call(p->thread, flushed_run, p);
+    else
+        net_wake(p->thread);
+    mutex_unlock(&p->lock);
 }
 
 /* Earlier errors prove nothing after a change of roles: perhaps nothing is fetched any more. */
-static void leader_connect(struct peer *p, const struct image_broker *leader) ON(NET)
+static void leader_connect(struct lane *p, const struct image_broker *leader) ON(NET)
 {
     const struct fetchers_parts *parts = &p->fetchers->parts;
     troubles_clear(parts->self->troubles, TROUBLE_FETCH, p->node_id, NULL);
@@ -436,8 +451,8 @@ static void leader_connect(struct peer *p, const struct image_broker *leader) ON
 static void assignment_run(void *arg)
 {
     thread_assert(&NET);
-    struct peer_news *news = arg;
-    struct peer *p = news->peer;
+    struct lane_news *news = arg;
+    struct lane *p = news->lane;
     if (!p->stopped) {
         const struct image_broker *leader = image_find_broker(news->img, p->node_id);
         if (leader != NULL)
@@ -457,31 +472,29 @@ static void assignment_run(void *arg)
     free(news);
 }
 
-static void peer_start(void *arg)
+static void lane_start(void *arg)
 {
     thread_assert(&NET);
-    struct peer *p = arg;
+    struct lane *p = arg;
     p->fetcher = fetcher_new(BACKOFF_MS);
     p->timer = evtimer_new(p->thread->base, on_timer, p);
     CHECK(p->timer != NULL);
 }
 
-static struct peer *peer_get(struct fetchers *fs, int32_t node_id)
+static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
 {
-    struct peer *p = NULL;
-    mutex_lock(&fs->lock);
-    for (size_t i = 0; i < fs->peers.count && p == NULL; i++)
-        if (fs->peers.items[i]->node_id == node_id)
-            p = fs->peers.items[i];
-    if (p == NULL) {
-        p = mem_zalloc(sizeof(*p));
-        p->fetchers = fs;
-        p->node_id = node_id;
-        p->thread = net_data_thread(fs->parts.net, fs->peers.count);
-        net_call(p->thread, peer_start, p);
-        vec_push(&fs->peers, p);
-    }
-    mutex_unlock(&fs->lock);
+    struct lane *p = lane_find(fs, leader, key);
+    if (p != NULL)
+        return p;
+    p = mem_alloc(sizeof(*p));
+    *p = (struct lane){.fetchers = fs,
+                       .thread = net_data_thread(fs->parts.net, fs->all.count),
+                       .node_id = leader,
+                       .next = *lanes_of(fs, key)};
+    mutex_init(&p->lock);
+    net_call(p->thread, lane_start, p);
+    vec_push(&fs->all, p);
+    *lanes_of(fs, key) = p;
     return p;
 }
 
@@ -494,20 +507,10 @@ static int32_t followed_of(const struct image_topic *topic, int32_t index, int32
     return follows ? p->leader : -1;
 }
 
-static struct peer_news *noted_get(struct fetchers *fs, int32_t leader)
-{
-    struct peer *p = peer_get(fs, leader);
-    if (p->noted == NULL) {
-        p->noted = mem_zalloc(sizeof(*p->noted));
-        p->noted->peer = p;
-    }
-    return p->noted;
-}
-
 static void assignment_note(struct fetchers *fs, int32_t leader, struct assignment a)
 {
-    struct peer_news *news = noted_get(fs, leader);
-    vec_push(&news->partitions, a);
+    struct lane *p = lane_get(fs, leader, &a.key);
+    vec_push(&p->noted.partitions, a);
 }
 
 void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
@@ -525,35 +528,51 @@ void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
     }
 }
 
+/* Every lane gets the image, because its leader's address may be new. */
+static void news_send(struct fetchers *fs, struct image *img, bool waits)
+{
+    FOR_EACH (p, fs->all.items, fs->all.count) {
+        struct lane_news *news = mem_alloc(sizeof(*news));
+        *news = (struct lane_news){*p, image_ref(img), (*p)->noted.partitions};
+        (*p)->noted = (struct lane_news){0};
+        (waits ? net_call_wait : net_call)((*p)->thread, assignment_run, news);
+    }
+}
+
+static unsigned width_of(const struct config *c, const struct image *img)
+{
+    int64_t wanted = node_setting_number(c, img, CONFIG_REPLICA_FETCHERS);
+    int64_t usual = MAX(node_network_threads(c, img) / THREADS_A_LANE, 1);
+    return (unsigned)MIN(wanted > 0 ? wanted : usual, (int64_t)LANES_MAX);
+}
+
 void fetchers_update(struct fetchers *fs, struct image *img)
 {
-    FOR_EACH (b, img->brokers, img->brokers_count)
-        if ((*b)->node_id != fs->parts.self->id)
-            (void)noted_get(fs, (*b)->node_id); /* its address may be new */
-    mutex_lock(&fs->lock);
-    for (size_t i = 0; i < fs->peers.count; i++) {
-        struct peer *p = fs->peers.items[i];
-        if (p->noted == NULL)
-            continue;
-        p->noted->img = image_ref(img);
-        net_call(p->thread, assignment_run, p->noted);
-        p->noted = NULL;
+    unsigned width = width_of(fs->parts.config, img);
+    if (width != fs->width) {
+        /* A partition leaves its old lane first. A late answer there could cut newer records. */
+        FOR_EACH (topic, img->topics, img->topics_count)
+            fetchers_note_topic(fs, *topic, NULL);
+        news_send(fs, img, true);
+        fs->width = width;
+        FOR_EACH (topic, img->topics, img->topics_count)
+            fetchers_note_topic(fs, NULL, *topic);
     }
-    mutex_unlock(&fs->lock);
+    news_send(fs, img, false);
 }
 
 struct fetchers *fetchers_start(const struct fetchers_parts *parts)
 {
     struct fetchers *fs = mem_zalloc(sizeof(*fs));
     fs->parts = *parts;
-    mutex_init(&fs->lock);
+    fs->width = width_of(parts->config, NULL);
     return fs;
 }
 
-static void peer_stop(void *arg)
+static void lane_stop(void *arg)
 {
     thread_assert(&NET);
-    struct peer *p = arg;
+    struct lane *p = arg;
     p->stopped = true;
     event_free(p->timer);
     client_free(p->client);
@@ -564,17 +583,17 @@ static void peer_stop(void *arg)
 
 void fetchers_stop(struct fetchers *fs)
 {
-    for (size_t i = 0; fs != NULL && i < fs->peers.count; i++)
-        net_call_wait(fs->peers.items[i]->thread, peer_stop, fs->peers.items[i]);
+    for (size_t i = 0; fs != NULL && i < fs->all.count; i++)
+        net_call_wait(fs->all.items[i]->thread, lane_stop, fs->all.items[i]);
 }
 
 void fetchers_repair(struct fetchers *fs, struct uuid topic_id, int32_t partition, int32_t leader,
                      int64_t offset)
 {
+    struct lane *p = lane_find(fs, leader, &(struct fetcher_key){topic_id, partition, 0});
+    if (p == NULL)
+        return;
     struct repair_call *call = mem_alloc(sizeof(*call));
-    *call = (struct repair_call){.peer = peer_get(fs, leader),
-                                 .topic_id = topic_id,
-                                 .partition = partition,
-                                 .offset = offset};
-    net_call(call->peer->thread, repair_send, call);
+    *call = (struct repair_call){p, topic_id, partition, offset};
+    net_call(p->thread, repair_send, call);
 }

@@ -1,8 +1,7 @@
 /*
  * Replication from the leaders. For every broker that leads a partition which this node follows,
- * there is one outgoing connection with long-polling fetches. replication/partition/fetcher.h
- * decides what to fetch and what to do with an answer. This module has the sockets, the threads and
- * the ends of flushes.
+ * there are up to num.replica.fetchers lanes. Each has a connection, a fetch session, a network
+ * thread, and a part of the partitions. replication/partition/fetcher.h makes their decisions.
  */
 #pragma once
 

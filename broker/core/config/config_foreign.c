@@ -22,7 +22,6 @@ const struct topic_config config_foreign[] = {
     {"log.cleaner.io.buffer.size", CONFIG_INT, "524288", NULL, 0, ANY_BUFFER, false},
     {"log.cleaner.threads", CONFIG_INT, "1", NULL, ANY_THREADS, false},
     {"num.io.threads", CONFIG_INT, "8", NULL, ANY_THREADS, false},
-    {"num.replica.fetchers", CONFIG_INT, "1", NULL, ANY_THREADS, false},
     {"transaction.partition.verification.enable", CONFIG_STRING, "true", NULL, VERIFIES_ALWAYS,
      false},
 };

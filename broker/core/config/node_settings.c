@@ -17,6 +17,7 @@ static const enum config_key DYNAMIC[] = {
     CONFIG_CONNECTIONS_PER_IP,
     CONFIG_CONNECTIONS_PER_IP_OVERRIDES, /* address_limits.h */
     CONFIG_NETWORK_THREADS,              /* net.h */
+    CONFIG_REPLICA_FETCHERS,             /* fetchers.h */
     CONFIG_RECOVERY_THREADS,             /* node.c */
     CONFIG_CLEANER_BACKOFF_MS,
     CONFIG_CLEANER_BUFFER,
@@ -123,6 +124,8 @@ static enum error_code refuse(char reason[200], struct slice name, struct slice 
 static int64_t threads_of(const struct config *c, struct layers l, struct slice name)
 {
     const struct topic_config *foreign = config_foreign_find(name);
+    if (dynamic_find(name) == CONFIG_REPLICA_FETCHERS) /* the steps begin at Kafka's default */
+        return MAX(number_of(c, l, CONFIG_REPLICA_FETCHERS), (int64_t)1);
     if (foreign == NULL)
         return threads_or_processors(c, number_of(c, l, dynamic_find(name)));
     struct slice value = !slice_is_null(l.own) ? l.own : l.everywhere;
@@ -169,7 +172,7 @@ static const char *not_now(const struct config *c, const struct image *img, enum
         return key == CONFIG_LETTERS_CREATE
                    ? "it has to be true or false"
                    : "it has to be a number within the limits of this setting";
-    if (key == CONFIG_NETWORK_THREADS && number == 0)
+    if ((key == CONFIG_NETWORK_THREADS || key == CONFIG_REPLICA_FETCHERS) && number == 0)
         return "it has to be at least 1";
     if (key == CONFIG_CONNECTIONS_PER_IP && number == 0 &&
         node_setting_text(c, img, CONFIG_CONNECTIONS_PER_IP_OVERRIDES).size == 0)

@@ -1,4 +1,5 @@
 """Responses to a follower whose fetches race with changes on the leader."""
+import contextlib
 import os
 import pathlib
 import shutil
@@ -184,3 +185,40 @@ def test_many_backlogs_lose_nothing_when_their_leader_dies(make_cluster):
         load.await_acks(time.monotonic(), 60)
     assert len(load.acks) == load.sent
     check_history(load.acks, read_all(cluster.bootstrap(), topic, partitions))
+
+
+def writing_threads(cluster, node, load):
+    """Returns the network threads that write files while 300 more records are acknowledged."""
+    def written():
+        found = {}
+        for task in pathlib.Path(f"/proc/{cluster.pid(node)}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if (task / "comm").read_text().startswith("net-"):
+                    found[task.name] = int((task / "io").read_text().split()[3])
+        return found
+
+    before, acks = written(), len(load.acks)
+    until(lambda: len(load.acks) > acks + 300, 60, "records")
+    return [task for task, count in written().items() if count - before[task] > 300_000]
+
+
+@pytest.mark.skipif(not os.path.exists("/proc/self/io"), reason="this kernel counts no writes")
+def test_num_replica_fetchers_spreads_one_leader_over_threads_and_changes_under_load(make_cluster):
+    cluster = make_cluster(3, num_network_threads=4)
+    partitions = 40
+    with cluster.connect(1) as conn:
+        spec = api.topic_spec("lanes", -1, -1, [(p, [1, 2, 3]) for p in range(partitions)])
+        assert api.create_topics(conn, [spec])["lanes"].error == 0
+        with Bulk(cluster.bootstrap(), "lanes", partitions, rate=300) as load:
+            for lanes in 2, 1, 2:
+                change = {"name": "num.replica.fetchers", "config_operation": 0,
+                          "value": str(lanes)}
+                answer = ask(conn, "IncrementalAlterConfigs", 1, resources=[
+                    {"resource_type": 4, "resource_name": "", "configs": [change]}])
+                assert answer["responses"][0]["error_code"] == 0
+                until(lambda n=lanes: len(writing_threads(cluster, 3, load)) == n, 20,
+                      f"{lanes} threads that write")
+    assert len(load.acks) == load.sent
+    cluster.await_isr("lanes", 3)
+    cluster.kill(1)
+    check_history(load.acks, read_all(cluster.bootstrap(), "lanes", partitions))
