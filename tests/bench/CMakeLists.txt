@@ -7,6 +7,11 @@ foreach(name log log_wire)
   add_dependencies(unit_tests bench_${name})
 endforeach()
 
+add_executable(millrace_always EXCLUDE_FROM_ALL always.c ${CMAKE_SOURCE_DIR}/cli/main.c)
+add_dependencies(millrace_always generated)
+target_link_libraries(millrace_always PRIVATE mr_cli)
+target_link_options(millrace_always PRIVATE LINKER:--wrap=costs_favour_journal)
+
 add_test(NAME instructions
          COMMAND sh -c "exec \"$(../lib/venv)\" -B instructions \"$0\"" $<TARGET_FILE:millrace>
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -17,7 +22,8 @@ set_tests_properties(instructions PROPERTIES
 # On the stepped clock, a lone record takes one round trip and one sync.
 add_test(NAME stepped
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stepped --only lone --binary $<TARGET_FILE:millrace>)
-set_tests_properties(stepped PROPERTIES
+add_test(NAME counts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/counts $<TARGET_FILE:millrace>)
+set_tests_properties(stepped counts PROPERTIES
   TIMEOUT 300
   SKIP_RETURN_CODE 77
   ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)

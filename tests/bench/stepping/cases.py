@@ -24,7 +24,7 @@ class Figures:
     syncs: float | None = None  # a second, on the mean node
     written: float | None = None  # bytes for a byte of a record, on the mean node
     usual_p50: float | None = None  # what the aim compares with
-    usual_mb_s: float | None = None  # the same; who carries a tenth less has missed it
+    usual_mb_s: float | None = None  # the load; who carries a tenth less has missed it
 
 
 class Aim(NamedTuple):
@@ -155,13 +155,14 @@ class Case(NamedTuple):
     what: str
     measure: Callable[[Run], Figures]
     aim: Aim | None = None
-    is_beside_no_journal: bool = False  # the usual p50 is that with log.journal.bytes=0
+    compared_mb_s: float = 0  # if not 0: this load also runs with the journal always, and never
 
 
 def steady_case(model: str, load: Load, warm_s: float, seconds: float, aim: Aim) -> Case:
     partitions = f"{load.partitions} partition{'s' * (load.partitions > 1)}"
     return Case(model, f"{partitions}, {load.mb_s} MB/s, linger {load.linger_ms} ms",
-                functools.partial(steady, load, warm_s, seconds), aim, aim.figure == "times")
+                functools.partial(steady, load, warm_s, seconds), aim,
+                load.mb_s if aim.figure == "times" else 0)
 
 
 def quiet_case(model: str, flood: Load, record_bytes: int, gap_ms: int, seconds: float) -> Case:
@@ -195,7 +196,7 @@ CASES = {
     "disk-nvme": steady_case("nvme", Load(100, 100), 0.1, 0.15, NEAR_BEST),
     "disk-cloud": steady_case("cloud", Load(100, 100, linger_ms=200), 0.6, 0.6, NEAR_BEST),
     "disk-cloud16k": steady_case("cloud16k", Load(100, 100), 0.3, 0.3, NEAR_BEST),
-    "disk-cloud125": steady_case("cloud125", Load(100, 100), 0.6, 0.6, NEAR_BEST),
+    "disk-cloud125": steady_case("cloud125", Load(100, 100), 2, 1, NEAR_BEST),
     "disk-cloud125x16k": steady_case("cloud125x16k", Load(100, 70), 0.6, 0.4, NEAR_BEST),
     "disk-spinning": steady_case("spinning", Load(100, 10, linger_ms=20), 2, 2, NEAR_BEST),
 }

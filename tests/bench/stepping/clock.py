@@ -15,6 +15,7 @@ MS = 1_000_000  # all times are nanoseconds
 SECOND = 1000 * MS
 NODES = (1, 2, 3)
 SLEEPERS_MAX = 1024
+LOCKS_MAX = 65536
 PATIENCE = 10 * SECOND  # for each step of a cluster's preparation
 LOOK_S = 0.0002  # real time between two looks at busy nodes
 BUSY_S_MAX = 120
@@ -31,12 +32,17 @@ class Disk(ctypes.Structure):
         "syncs", "bytes")]
 
 
+class Locks(ctypes.Structure):
+    _fields_ = [("count", ctypes.c_int64), ("addresses", ctypes.c_int64 * LOCKS_MAX)]
+
+
 class Shared(ctypes.Structure):
     """See shared.h."""
     _fields_ = [("now_ns", ctypes.c_int64), ("wall_ahead_ns", ctypes.c_int64),
                 ("step_ns", ctypes.c_int64), ("disks", Disk * len(NODES)),
                 ("sleepers_count", ctypes.c_int64), ("until_ns", ctypes.c_int64 * SLEEPERS_MAX),
-                ("threads", ctypes.c_int64 * SLEEPERS_MAX)]
+                ("threads", ctypes.c_int64 * SLEEPERS_MAX), ("locks", Locks * len(NODES)),
+                ("allocations", ctypes.c_int64), ("openssl_allocations", ctypes.c_int64)]
 
 
 def keep_to_one_core() -> None:

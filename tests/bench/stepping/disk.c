@@ -39,7 +39,7 @@ static ssize_t note_write(int fd, off64_t position, ssize_t size)
         return size;
     struct dirty *file = dirty_of(fd);
     int64_t first = position / PAGE_BYTES, last = (position + size - 1) / PAGE_BYTES;
-    pthread_mutex_lock(&lock);
+    REAL(pthread_mutex_lock)(&lock);
     file->pages += last - first + (file->pages > 0 && file->last_page == first ? 0 : 1);
     file->last_page = last;
     pthread_mutex_unlock(&lock);
@@ -76,7 +76,7 @@ static int64_t disk_take(struct disk *d, int64_t bytes, int64_t now_ns)
 int fsync(int fd)
 {
     struct dirty *file = dirty_of(fd);
-    pthread_mutex_lock(&lock);
+    REAL(pthread_mutex_lock)(&lock);
     int64_t done_ns = disk_take(own_disk, file->pages * PAGE_BYTES, shared->now_ns);
     own_disk->syncs++;
     own_disk->bytes += file->pages * PAGE_BYTES;
@@ -97,7 +97,7 @@ int sync_file_range(int fd, off64_t position, off64_t size, unsigned flags)
 {
     (void)position, (void)size, (void)flags;
     struct dirty *file = dirty_of(fd);
-    pthread_mutex_lock(&lock);
+    REAL(pthread_mutex_lock)(&lock);
     if (file->pages > 0)
         disk_take(own_disk, file->pages * PAGE_BYTES, shared->now_ns);
     own_disk->bytes += file->pages * PAGE_BYTES;

@@ -6,6 +6,7 @@ machine lacks something. A missed aim is no failure. stepping/README.md explains
 """
 import argparse
 import fnmatch
+import math
 import os
 import re
 import shutil
@@ -82,6 +83,10 @@ def lack() -> str | None:
     return None
 
 
+def carries(figures: Figures) -> bool:
+    return (figures.mb_s or 0) >= 0.9 * (figures.usual_mb_s or 0)
+
+
 def verdict(aim: Aim, figures: Figures) -> str:
     if aim.figure == "MB/s":
         text, is_met = f"MB/s ≥ {aim.bound}", figures.mb_s >= aim.bound
@@ -91,7 +96,7 @@ def verdict(aim: Aim, figures: Figures) -> str:
         times = figures.p50 / figures.usual_p50
         text = f"{times:.2f} times {figures.usual_p50:.1f} ≤ {aim.bound}"
         is_met = times <= aim.bound
-    if figures.usual_mb_s and figures.mb_s < 0.9 * figures.usual_mb_s:
+    if not carries(figures):
         text, is_met = "it carries less", False
     return f"{'met' if is_met else 'MISSED'}: {text}"
 
@@ -114,15 +119,18 @@ def measure(case: Case, binary: Path, library: Path, settings: dict[str, str],
 
 
 def report(name: str, build: int, library: Path, args: argparse.Namespace) -> None:
-    case, usual_p50, usual_mb_s = CASES[name], None, None
-    rows = [(name, args.set, None if args.model else case.aim)]
-    if case.is_beside_no_journal:
-        rows.insert(0, (f"{name}, no journal", args.set | {"log.journal.bytes": "0"}, None))
-    for label, settings, aim in rows:
+    case, binary, best_p50 = CASES[name], args.binary[build - 1], math.inf
+    always = binary.parent / "tests" / "bench" / "millrace_always"
+    rows = [(name, binary, args.set, None if args.model else case.aim)]
+    if case.compared_mb_s and always.exists():
+        rows.insert(0, (f"{name}, always", always, args.set, None))
+    if case.compared_mb_s:
+        rows.insert(0, (f"{name}, never", binary, args.set | {"log.journal.bytes": "0"}, None))
+    for label, program, settings, aim in rows:
         began_s = time.monotonic()
-        f = measure(case, args.binary[build - 1], library, settings, args)
-        f.usual_p50, usual_p50 = f.usual_p50 or usual_p50, f.p50
-        f.usual_mb_s, usual_mb_s = usual_mb_s, f.mb_s
+        f = measure(case, program, library, settings, args)
+        f.usual_p50, f.usual_mb_s = f.usual_p50 or best_p50, case.compared_mb_s
+        best_p50 = min(best_p50, f.p50 if carries(f) else math.inf)
         numbers = ((f.p50, 1), (f.p99, 1), (f.mb_s, 1), (f.read_mb_s, 1), (f.syncs, 0),
                    (f.written, 2))
         print_row(label, build, *("" if n is None else f"{n:.{digits}f}" for n, digits in numbers),

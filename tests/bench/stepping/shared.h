@@ -10,6 +10,7 @@
 
 #define NODES        3
 #define SLEEPERS_MAX 1024
+#define LOCKS_MAX    65536
 #define SECOND_NS    INT64_C(1000000000)
 
 /* The C library's function of this name. */
@@ -28,6 +29,12 @@ struct disk {
     int64_t syncs, bytes;
 };
 
+/* The mutexes that a node has taken since `count` was set to 0. */
+struct locks {
+    _Atomic int64_t count;
+    int64_t addresses[LOCKS_MAX];
+};
+
 struct shared {
     _Atomic int64_t now_ns;
     int64_t wall_ahead_ns;
@@ -36,6 +43,8 @@ struct shared {
     _Atomic int64_t sleepers_count;
     _Atomic int64_t until_ns[SLEEPERS_MAX]; /* 0: the thread waits for no time */
     _Atomic int64_t threads[SLEEPERS_MAX];  /* process id << 32 | thread id; 0: free */
+    struct locks locks[NODES];
+    _Atomic int64_t allocations, openssl_allocations; /* of all nodes */
 };
 
 extern struct shared *shared;

@@ -31,7 +31,7 @@ struct shared *shared;
 struct disk *own_disk;
 
 static pthread_key_t place_key;
-static _Thread_local int64_t timer_ns; /* libevent sets its timerfd before each wait */
+static _Thread_local int64_t timer_ns; /* libevent may set a timerfd before each wait */
 static pthread_mutex_t waiters_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct waiter *waiters;
 
@@ -127,10 +127,9 @@ int usleep(useconds_t us)
 
 int timerfd_settime(int fd, int flags, const struct itimerspec *value, struct itimerspec *old)
 {
-    (void)fd, (void)old;
     int64_t ns = ns_of(&value->it_value);
     timer_ns = ns == 0 ? NEVER : ns + (flags & TFD_TIMER_ABSTIME ? 0 : shared->now_ns);
-    return 0;
+    return REAL(timerfd_settime)(fd, 0, &(struct itimerspec){0}, old); /* so that it is counted */
 }
 
 static int epoll_until(int fd, struct epoll_event *events, int count, int64_t until_ns)
@@ -185,7 +184,7 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex,
 {
     struct waiter self = {.condition = condition};
     sem_init(&self.signalled, 0, 0);
-    pthread_mutex_lock(&waiters_lock);
+    REAL(pthread_mutex_lock)(&waiters_lock);
     self.next = waiters;
     waiters = &self;
     pthread_mutex_unlock(&waiters_lock);
@@ -195,19 +194,19 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex,
     pthread_mutex_unlock(mutex);
     int rc = sem_clockwait(&self.signalled, is_wall ? CLOCK_REALTIME : CLOCK_MONOTONIC, until);
 
-    pthread_mutex_lock(&waiters_lock);
+    REAL(pthread_mutex_lock)(&waiters_lock);
     struct waiter **link = &waiters;
     while (*link != &self)
         link = &(*link)->next;
     *link = self.next;
     pthread_mutex_unlock(&waiters_lock);
-    pthread_mutex_lock(mutex);
+    REAL(pthread_mutex_lock)(mutex);
     return rc == 0 ? 0 : ETIMEDOUT;
 }
 
 static void waiters_wake(const pthread_cond_t *condition)
 {
-    pthread_mutex_lock(&waiters_lock);
+    REAL(pthread_mutex_lock)(&waiters_lock);
     for (struct waiter *w = waiters; w != NULL; w = w->next)
         if (w->condition == condition)
             sem_post(&w->signalled);
