@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/mutant.h"
 #include "proto/base/wakeup.h"
 #include "replication/journal/writer.h"
 #include "replication/log/log_journal.h"
@@ -118,7 +119,7 @@ void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_err
         reserve_give(e->owner, e->log_dir);
     /* One flush takes only a few segments, and more may have been closed meanwhile. After an error,
      * the next tick tries again. */
-    if (err == ERR_NONE && (e->dirty || flush_is_due(e)))
+    if (err == ERR_NONE && (e->dirty || flush_is_due(e)) && !MUTANT(MUTANT_FLUSH_FORGETS_NEXT))
         flush_queue(e);
 }
 

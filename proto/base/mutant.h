@@ -137,4 +137,11 @@ enum mutant {
     MUTANT_SENT_COUNTS = 200,              /* the high watermark moves by what was sent */
     MUTANT_STREAM_UNCHECKED = 201,         /* a follower does not notice a lost answer */
     MUTANT_STREAM_NEVER_RESTARTS = 202,    /* a leader goes on although its follower began anew */
+    MUTANT_STREAM_TAKES_REPEAT = 203,      /* a repeated answer replaces what came after it */
+    MUTANT_STREAM_TAKES_LATE = 204,    /* a late answer counts although its partition began anew */
+    MUTANT_STREAM_OF_ANY_LEADER = 205, /* a new leader continues the stream of the former one */
+    MUTANT_FLUSH_FORGETS_NEXT = 210,   /* what is appended during a flush gets no flush */
+    MUTANT_FAILED_COMMIT_COUNTS = 211, /* flushes count although the journal's commit failed */
+    MUTANT_REFUSED_FLUSH_COUNTS = 212, /* a flush counts although the journal had no room for it */
+    MUTANT_HELPERS_ERROR_LOST = 213,   /* only the first of a flush's syncs can fail it */
 };

@@ -6,6 +6,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "proto/base/wakeup.h"
 #include "replication/journal/costs.h"
 #include "replication/journal/pause.h"
@@ -13,9 +14,9 @@
 #include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
 
-#define DISK_SHARE 16        /* the journal takes at most this part of the free space */
-#define BYTES_MIN  (1 << 20) /* a smaller one is not begun */
-#define RETRY_MS   1000      /* after a drain that found the disk full */
+#define DISK_SHARE 16   /* the journal takes at most this part of the free space */
+#define UNITS_MIN  256  /* a smaller one is not begun */
+#define RETRY_MS   1000 /* after a drain that found the disk full */
 #define IDLE_MS    3600000
 
 struct taken {
@@ -99,7 +100,7 @@ static void commit(struct writer *w)
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
         if (t + 1 < w->taken.items + w->taken.count)
             replica_prefetch(t[1].entry);
-        if (err == 0)
+        if (err == 0 || MUTANT(MUTANT_FAILED_COMMIT_COUNTS))
             flush_end(t->entry, &t->flush, 0, w->holds);
         else
             flush_pass_on(t->entry, &t->flush);
@@ -121,7 +122,7 @@ static void add(struct writer *w, struct replica_entry *e)
     }
     /* More may have been appended since it was queued. */
     bool wanted = t.flush.mark != 0 && pays(w, t.flush.end_position - t.flush.position);
-    if (wanted && journal_add(w->journal, &t.flush)) {
+    if (wanted && (journal_add(w->journal, &t.flush) || MUTANT(MUTANT_REFUSED_FLUSH_COUNTS))) {
         vec_push(&w->taken, t);
     } else {
         flush_pass_on(e, &t.flush);
@@ -228,7 +229,7 @@ static void open_journal(struct writer *w)
     struct journal *j;
     int64_t bytes = MIN(w->dir->owner->options.journal.bytes,
                         place.fs->free_bytes(place.fs->arg, place.dir) / DISK_SHARE);
-    if (bytes < BYTES_MIN || atomic_load(&w->dir->failed))
+    if (bytes < UNITS_MIN * place.unit || atomic_load(&w->dir->failed))
         return;
     int err = journal_open(&place, bytes, &w->counts, &j);
     if (err != 0) {

@@ -4,6 +4,7 @@
  *
  * No lock is held: this uses the flush's own segments, and only constant fields of the log.
  */
+#include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 
 #define SYNCS_MAX 45 /* five for each segment of a flush, and five for the log */
@@ -79,6 +80,8 @@ static int run_all(struct syncs *all, int helpers)
             pthread_join(s->thread, NULL);
         else if (err == 0)
             sync_run(s);
+        if (s->started && MUTANT(MUTANT_HELPERS_ERROR_LOST))
+            s->err = 0;
         if (s->err != 0 && (err == 0 || fs_is_short(err))) /* a shortage must hide no failure */
             err = s->err;
         if (err == 0 && s->kind == TXNS)

@@ -5,6 +5,7 @@
 
 #include "proto/base/list.h"
 #include "proto/base/map.h"
+#include "proto/base/mutant.h"
 #include "replication/partition/partition.h"
 
 #define REQUESTS_OUT_MAX 2
@@ -149,6 +150,8 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
 {
     p->at = *at;
     b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, p->at, wish};
+    if (MUTANT(MUTANT_STREAM_OF_ANY_LEADER) && b->f->streams && wish != STREAM_GOES_ON)
+        b->out->asks[b->out->asks_count - 1].at.last_fetched_epoch = -1;
 }
 
 static void begin(struct building *b, struct followed *p, const struct fetcher_position *at)
@@ -357,13 +360,13 @@ bool fetcher_takes(const struct fetcher *f, int64_t number, const struct fetcher
 {
     const struct followed *p = followed_find(f, key);
     *leader_epoch = p ? p->at.leader_epoch : -1;
-    return p != NULL && p->asked_in <= number;
+    return p != NULL && (p->asked_in <= number || MUTANT(MUTANT_STREAM_TAKES_LATE));
 }
 
 bool fetcher_may_cut(struct fetcher *f, const struct fetcher_key *key)
 {
     const struct followed *p = followed_find(f, key);
-    if (p != NULL && !p->ahead)
+    if (p != NULL && (!p->ahead || MUTANT(MUTANT_STREAM_TAKES_LATE)))
         return true;
     fetcher_taken(f, key, FETCHED_MOVED, 0);
     return false;

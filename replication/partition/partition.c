@@ -801,6 +801,9 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
         p->watermark_taken_early = false;
         return truncate_diverging(p, answer, now_ms, fx);
     }
+    if (MUTANT(MUTANT_STREAM_TAKES_REPEAT) && answer->streamed &&
+        answer->from_offset >= p->high_watermark && answer->from_offset < log_end_offset(p->log))
+        (void)truncate_to(p, answer->from_offset, now_ms, "mutant", fx);
     if (answer->streamed && answer->from_offset != log_end_offset(p->log) &&
         !MUTANT(MUTANT_STREAM_UNCHECKED))
         return ERR_OFFSET_NOT_AVAILABLE;

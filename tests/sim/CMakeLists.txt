@@ -72,6 +72,16 @@ target_compile_definitions(sim_compaction PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_compaction PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_compaction generated)
 
+add_executable(sim_flush cli.c journal.c disk.c flush/run.c flush/threads.c)
+target_compile_definitions(sim_flush PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_flush PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_flush generated)
+foreach(function thread_start pthread_join pthread_mutex_lock pthread_mutex_unlock pthread_cond_wait
+                 pthread_cond_timedwait pthread_cond_signal pthread_cond_broadcast sem_wait sem_post
+                 sem_clockwait usleep nanosleep clock_gettime rng_system_uuid)
+  target_link_options(sim_flush PRIVATE LINKER:--wrap=${function})
+endforeach()
+
 add_executable(sim_shares cli.c journal.c shares/run.c shares/log.c shares/leader.c shares/line.c
                shares/member.c)
 target_compile_definitions(sim_shares PRIVATE MILLRACE_MUTANTS)
@@ -104,7 +114,7 @@ else()
   set(SIM_SEEDS 300)
 endif()
 foreach(program sim sim_txn sim_quorum sim_groups sim_compaction sim_mirror sim_shares sim_homes
-                sim_tier)
+                sim_tier sim_flush)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 600)
 endforeach()
@@ -120,7 +130,8 @@ set_tests_properties(sim_health_seeds PROPERTIES LABELS sim TIMEOUT 300)
 
 # In these seeds the followers use the real fetcher, and in three of four the leaders stream.
 add_test(NAME sim_sessions COMMAND sim --seeds 4000 120)
-set_tests_properties(sim_sessions PROPERTIES LABELS sim TIMEOUT 300)
+add_test(NAME sim_sessions_late COMMAND sim --seeds 4500 20)
+set_tests_properties(sim_sessions sim_sessions_late PROPERTIES LABELS sim TIMEOUT 300)
 
 # These seeds also change users, ACLs and tokens.
 add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)
@@ -157,15 +168,20 @@ function(finds_mutants program)
     string(REPLACE "-" ";" both ${pair})
     list(GET both 0 mutant)
     list(GET both 1 seed)
+    set(first 1)
+    if(program STREQUAL sim AND mutant GREATER_EQUAL 200)
+      set(first 4500) # only such seeds stream
+    endif()
     add_test(NAME sim_finds_mutant_${mutant}
-             COMMAND ${program} --mutant ${mutant} --try ${seed} --seeds 1 1000)
+             COMMAND ${program} --mutant ${mutant} --try ${seed} --seeds ${first} 1000)
     set_tests_properties(sim_finds_mutant_${mutant} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
 endfunction()
 finds_mutants(sim 1-4 2-11 3-48 4-221 5-44 6-73 7-1 8-364 10-1 11-1 13-1 15-45 16-1 17-1017 27-3
               29-6 31-140 32-49 33-4 35-51 36-11 37-7 38-86 42-5 48-70 49-138 51-23 53-29 54-130
               55-210 75-7 90-1 91-75 92-1 93-21 94-114 95-26 96-3 98-1 190-3 191-3 192-7
-              200-4001 201-4001 202-4013)
+              200-4001 201-4001 202-4013 203-4502 204-4500 205-4502)
+finds_mutants(sim_flush 210-1 211-22 212-2 213-39)
 finds_mutants(sim_files 41-53 43-53 50-61 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)

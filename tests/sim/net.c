@@ -48,7 +48,7 @@ static bool is_slow(const struct sim *s, int endpoint)
 static int64_t delay(struct sim *s, const struct message *m)
 {
     int64_t ms = 1 + (int64_t)rng_below(&s->net, m->kind == MSG_FLUSH ? s->plan.flush_ms : 6);
-    if (is_slow(s, m->from) || is_slow(s, m->to))
+    if (is_slow(s, m->from) || is_slow(s, m->to) || (m->repeated && s->plan.late_repeats))
         ms += (int64_t)rng_below(&s->net, SLOW_MS);
     if (m->kind != MSG_FLUSH && chance(s, s->plan.late_percent))
         ms += (int64_t)rng_below(&s->net, (uint64_t)s->plan.late_ms);

@@ -202,6 +202,15 @@ static void answer_take(struct sim *s, int n, struct message *m)
 
 /* --- The leader --- */
 
+/* Such answers are rare, and do the most harm when they come late. So each is repeated. */
+static bool any_cuts(const struct message *m)
+{
+    FOR_EACH (part, m->parts, PARTITIONS_MAX)
+        if (*part != NULL && fetched_cuts(&(*part)->fetched))
+            return true;
+    return false;
+}
+
 static void repeat_later(struct sim *s, const struct message *m)
 {
     struct message *copy = message_new(m->kind, m->from, m->to);
@@ -259,7 +268,8 @@ static void answer_send(struct sim *s, int n, int follower, bool proves)
     answer->incarnation = session->incarnation;
     session->answered_ms = s->now_ms;
     session->end_ms = answer->goes_on ? session->end_ms : 0;
-    if (answer->goes_on && !s->healing && rng_below(&s->net, REPEATS) == 0)
+    bool surely = s->plan.late_repeats && any_cuts(answer);
+    if (!s->healing && (surely || (answer->goes_on && rng_below(&s->net, REPEATS) == 0)))
         repeat_later(s, answer);
     post(s, answer);
 }

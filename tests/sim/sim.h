@@ -87,7 +87,8 @@ struct plan {
     /* The mean time between two faults; 0: never. For FAULT_HARM it is no time: one in this many
      * crashes or stops damages the disk. */
     int every_ms[FAULT_KINDS];
-    bool sessions; /* followers use the real fetcher; see sessions.h */
+    bool sessions;     /* followers use the real fetcher; see sessions.h */
+    bool late_repeats; /* their repeated answers come long after the first */
     bool txns;
     int32_t txn_timeout_ms;
     int16_t txn_epoch; /* the producers' first epoch; 0: they are new */
