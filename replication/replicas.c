@@ -228,6 +228,11 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     return ERR_NONE;
 }
 
+static void nothing(void *arg)
+{
+    (void)arg;
+}
+
 bool replicas_load(struct replicas *rs)
 {
     bool all = loading_run(rs->loading);
@@ -236,6 +241,8 @@ bool replicas_load(struct replicas *rs)
     if (!all)
         return false;
     reserve_open(rs);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) /* later, there may be no room for a first thread */
+        work_queue_add(dir->flushers, nothing, NULL);
     rest_init(&rs->rest);
     rs->cleaner = cleaner_start(rs, &rs->options.cleaner);
     rs->scrubber = scrubber_start(rs, &rs->options.scrubber);

@@ -75,10 +75,14 @@ static int run_all(struct syncs *all, int helpers)
     int err = 0;
     FOR_EACH (s, all->of + 1, all->count <= helpers ? MAX(all->count - 1, 0) : 0)
         s->started = thread_start(&s->thread, &FLUSH, "flush", sync_run, s) == 0;
-    FOR_EACH (s, all->of, all->count) {
+    if (all->count > 0)
+        sync_run(&all->of[0]);
+    FOR_EACH (s, all->of, all->count)
         if (s->started)
             pthread_join(s->thread, NULL);
-        else if (err == 0)
+    FOR_EACH (s, all->of, all->count) {
+        /* One at a time, they need fewer descriptors. */
+        if (err == 0 && s > all->of && (!s->started || fs_is_short(s->err)))
             sync_run(s);
         if (s->started && MUTANT(MUTANT_HELPERS_ERROR_LOST))
             s->err = 0;

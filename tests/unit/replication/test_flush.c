@@ -121,7 +121,7 @@ static void threads_start_as_they_are_needed_up_to_their_limit(void **state)
     struct replica *all[3];
     for (int i = 0; i < 3; i++)
         all[i] = lead_alone(rs, i, &config);
-    assert_int_equal(flushers(), 0);
+    assert_int_equal(flushers(), 1);
     gate_set(true);
     for (int i = 0; i < 3; i++) {
         produce(rs, all[i]);
