@@ -1,5 +1,5 @@
 # What a seed does changes with the table of steps. So run these after a change to that table.
-add_test(NAME operator COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --shorten 0 57)
+add_test(NAME operator COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --shorten 0 57 88)
 set_tests_properties(operator PROPERTIES
   LABELS chaos
   TIMEOUT 1200
