@@ -193,14 +193,15 @@ def nine(cluster):
     """A change is refused while a broker is dead. The command in the message then works."""
     start(cluster, "MILLRACE_SECURITY=off")
     cluster.host_kcat("-t", "kept", "-P", input="kept")
-    said = cluster.shell("docker compose kill broker-2\n"
+    said = cluster.shell("deploy/compose add 5\n"
+                         "docker compose kill broker-2\n"
                          "! MILLRACE_SECURITY=on docker compose up -d || exit 1\n"
                          "docker compose logs --no-color secrets 2>&1")
     expect_consoles(cluster, dead=2)
     cluster.shell(re.search(r"Nothing was changed.*run: (.*)", said)[1])
     cluster.become_admin()
     until("admin can log in", 60, lambda: "kept" in cluster.cli("topic list || true"))
-    for _ in range(6):
+    for _ in range(5):
         cluster.shell("deploy/compose add")
     expect_brokers(cluster, 9)
     cluster.cli("topic create wide --partitions 18")

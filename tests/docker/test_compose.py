@@ -231,7 +231,8 @@ class Compose(unittest.TestCase):
         (volumes / "data-4/quorum").mkdir()
         fcntl.flock(self.enterContext(open(volumes / "data-4/quorum/lock", "wb")), fcntl.LOCK_EX)
         self.assertFalse(self.is_closed(volumes))
-        self.assertIn("stop && MILLRACE_SECURITY=on docker compose up -d",
+        brokers = "broker-1 broker-2 broker-3 broker-4"
+        self.assertIn(f"stop {brokers} && MILLRACE_SECURITY=on docker compose up -d {brokers}\n",
                       self.refusal(self.set_up, volumes, MILLRACE_SECURITY="on"))
 
 
