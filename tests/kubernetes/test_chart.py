@@ -33,7 +33,8 @@ VARIANTS = {
     "defaults": {},
     "everything": EVERYTHING,
     "node-ports": {"outside": {"type": "NodePort", "host": "10.0.0.1"}, "existingSecret": "own",
-                   "serviceAccount": {"name": "own"}, "fullnameOverride": "n" * 50},
+                   "serviceAccount": {"name": "own"}, "fullnameOverride": "n" * 50,
+                   "podLabels": None, "image": {"repository": "registry.example:5000/millrace"}},
     "ingress": {"outside": {"type": "Ingress", "host": "b{id}.example", "secretName": "public",
                             "ingressClassName": "haproxy"}},
     "routes": {"outside": {"type": "TLSRoute", "domain": "example", "parentRefs": [{"name": "g"}]}}}
@@ -82,11 +83,21 @@ def test_the_api_server_refuses_a_wrong_field_and_an_unsafe_pod():
     ("topics[0].name=a:b", "topics.0.name"), ("topics[0].name=wide,topics[0].replicas=4", "wide"),
     ("users[0].name=alice", "secretName"), ("settings.log.retention=1", "settings.log"),
     (r"settings.log\.dirs=/data", "log.dirs"), ("settings.listeners=A://:1", "listeners"),
+    ("image.repository=millrace:1", "image.tag"),
     ("tls.certManager.issuerRef.name=ca,replicas=13", "maxReplicas"),
     ("networkPolicy.http[0].ipBlock.cidr=10.0.0.0/8", "networkPolicy.enabled")])
 def test_a_wrong_value_is_refused_by_its_name(wrong, named):
     done = attempt("helm", "template", CHART, "--set", wrong)
     assert done.returncode != 0 and re.search(named, done.stderr.partition("Error")[2])
+
+
+@pytest.mark.parametrize("values, said", [
+    ({"settings": None}, "missing property 'settings'"),
+    ({"tls": {"certManager": None}}, "missing property 'certManager'"),
+    ({"settings": {"log.retention.ms": 2**63 - 1}}, "log.retention.ms. Put it in quotes")])
+def test_what_helm_would_drop_or_round_is_refused(values, said):
+    with pytest.raises(AssertionError, match=said):
+        render(values)
 
 
 def test_settings_restart_the_pods_and_more_pods_do_not():

@@ -1,4 +1,5 @@
-# docs/kubernetes.md shows how to use these values.
+# docs/kubernetes.md shows how to use these values. In your own file, a key with nothing after it
+# removes its defaults. Leave it out, or Helm may report it as missing.
 
 image:
   repository: registry.example/millrace # Where you have pushed it.
@@ -21,7 +22,7 @@ settings:
   num.partitions: 6
   listener.security.protocol.map: INSIDE:SASL_SSL,OUTSIDE:SASL_SSL,CONTROLLER:SSL
   sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
-  super.users: User:admin
+  super.users: User:admin # Keep admin when you add others: User:admin;Group:ops
 
 # Each is created once: {name: orders, partitions: 6, replicas: 3, cleanupPolicy: compact}
 topics: []

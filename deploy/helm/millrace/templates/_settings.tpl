@@ -43,6 +43,8 @@ mirror.config.dir=/etc/millrace/mirrors
 {{- range $key, $value := .Values.settings }}
 {{- if or (has $key $ofPod) (contains (print "\n" $key "=") (print "\n" $own)) }}
 {{- fail (printf "settings: %s is set by the chart. See its other values" $key) }}
+{{- else if and (kindIs "float64" $value) (ge (float64 $value) 9e15) }}
+{{- fail (printf "settings: Helm would round the number of %s. Put it in quotes" $key) }}
 {{- else if kindIs "string" $value }}
 {{ $key }}={{ $value | replace "\\" "\\\\" | replace "\n" "\\n" }}
 {{- else if not (kindIs "invalid" $value) }}

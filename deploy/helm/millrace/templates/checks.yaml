@@ -3,6 +3,9 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,49}$" (include "millrace.name" .)) }}
 {{- fail "fullnameOverride: the name needs a letter first, no dot, and at most 50 characters" }}
 {{- end }}
+{{- if regexMatch ":[^/]*$" .Values.image.repository }}
+{{- fail "image.repository must end before the colon. Put the rest into image.tag" }}
+{{- end }}
 {{- with .Values.tls.certManager }}
 {{- if and .issuerRef (gt $replicas (int .maxReplicas)) }}
 {{- fail "replicas is above tls.certManager.maxReplicas. Raise that first, in an upgrade of its own" }}
@@ -13,7 +16,7 @@
 {{- fail (printf "topics: %s has more replicas than there are brokers" .name) }}
 {{- end }}
 {{- end }}
-{{- if hasKey .Values.podLabels "app.kubernetes.io/name" }}
+{{- if hasKey (.Values.podLabels | default dict) "app.kubernetes.io/name" }}
 {{- fail "podLabels: app.kubernetes.io/name is set by the chart" }}
 {{- end }}
 {{- if eq $o.type "None" }}
