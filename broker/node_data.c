@@ -254,6 +254,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
         .heartbeat_ms = (int)config_number(&n->config, CONFIG_QUORUM_HEARTBEAT_MS),
         .voter_replace_ms = config_number(&n->config, CONFIG_QUORUM_REPLACE_MS),
         .form_wait_ms = config_number(&n->config, CONFIG_QUORUM_FORM_WAIT_MS),
+        .snapshots_by_size = !n->config.is_set[CONFIG_QUORUM_SNAPSHOT_ENTRIES],
         .snapshot_threshold = (int)config_number(&n->config, CONFIG_QUORUM_SNAPSHOT_ENTRIES),
         .snapshot_trailing = (int)config_number(&n->config, CONFIG_QUORUM_SNAPSHOT_ENTRIES) / 2,
         .cluster_id = slice_from_text(config_text(&n->config, CONFIG_CLUSTER_ID)),

@@ -41,6 +41,12 @@ static const char *const statements[DATABASE_STATEMENTS] = {
                                      " WHERE producer_id=? AND commit_time_ms>=0",
     [DATABASE_DELETE_KEPT_OFFSETS] =
         "DELETE FROM deleted_offsets WHERE producer_id=? AND producer_id>=0",
+    [DATABASE_UPDATE_OFFSETS] =
+        "UPDATE OR FAIL group_offsets SET committed_offset=new_offset(partition),"
+        " leader_epoch=new_epoch(partition), metadata=?, commit_time_ms=?, expire_time_ms=?"
+        " WHERE group_id=? AND topic=? AND partition BETWEEN ? AND ?"
+        " AND new_offset(partition) IS NOT NULL",
+    [DATABASE_HAS_PENDING_OFFSETS] = "SELECT 1 FROM txn_offsets WHERE group_id=?",
     [DATABASE_OUTDATE_PENDING_OFFSET] =
         "UPDATE txn_offsets SET commit_time_ms=-1 WHERE group_id=? AND topic=? AND partition=?",
     [DATABASE_DELETE_PENDING_OFFSET] =
@@ -169,7 +175,7 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
     s->disk_full_arg = arg;
     s->whole_max = DATABASE_WHOLE_MAX;
     mutex_init(&s->lock);
-    int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_FULLMUTEX;
+    int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
     if (sqlite3_open_v2(path, &s->db, flags, page_checks_vfs(s->checks)) != SQLITE_OK ||
         sqlite3_exec(s->db, settings, NULL, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(s->db, database_schema, NULL, NULL, NULL) != SQLITE_OK) {
@@ -179,6 +185,7 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
         return -EIO;
     }
     sqlite3_busy_timeout(s->db, 5000);
+    database_offsets_open(s);
     for (int i = 0; i < DATABASE_STATEMENTS; i++)
         s->statements[i] = database_prepare(s->db, statements[i]);
     database_tables_open(s);

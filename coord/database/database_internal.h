@@ -19,6 +19,8 @@ enum database_statement {
     DATABASE_RETURN_PENDING_OFFSETS,
     DATABASE_COMMIT_KEPT_OFFSETS,
     DATABASE_DELETE_KEPT_OFFSETS,
+    DATABASE_UPDATE_OFFSETS,
+    DATABASE_HAS_PENDING_OFFSETS,
     DATABASE_OUTDATE_PENDING_OFFSET,
     DATABASE_DELETE_PENDING_OFFSET,
     DATABASE_DELETE_PENDING_OFFSETS,
@@ -53,6 +55,12 @@ struct database_table {
     int keys_count;
 };
 
+/* The changes that DATABASE_UPDATE_OFFSETS is writing, by partition. */
+struct database_range {
+    const struct change **rows;
+    int count, at;
+};
+
 struct database {
     struct page_checks *checks;                    /* constant after open */
     char *path;                                    /* constant after open */
@@ -60,6 +68,7 @@ struct database {
     sqlite3_stmt *statements[DATABASE_STATEMENTS]; /* QUORUM only */
     struct database_table tables[TABLES_COUNT];    /* QUORUM only */
     int64_t changed_index;                         /* QUORUM only */
+    struct database_range range;                   /* QUORUM only */
     void (*disk_full)(void *arg);                  /* constant; NULL: none */
     void *disk_full_arg;
     _Atomic bool given_up;
@@ -108,6 +117,17 @@ void database_load_rows(struct database *s, struct metadata *m, enum table_id ta
 /* database_put.c. Writes the changes of the entry at `index`, within the open transaction. */
 void database_put_changes(struct database *s, int64_t index, const struct changes *changes,
                           const struct image *img);
+
+#define OFFSET_KEY(c) DB_TEXT((c)->key), DB_TEXT((c)->topic), DB_INT((c)->partition)
+#define OFFSET_ROW(c)                                                                              \
+    OFFSET_KEY(c), DB_INT((c)->offset), DB_INT((c)->leader_epoch), DB_TEXT((c)->value),            \
+        DB_INT((c)->commit_time_ms), DB_INT((c)->expire_time_ms)
+
+/* database_offsets.c. Writes the CHANGE_OFFSET of one group and topic, and returns the next
+ * change. */
+const struct change *database_put_offsets(struct database *s, const struct change *first,
+                                          const struct change *end);
+void database_offsets_open(struct database *s);
 
 /* Copies the rows into tables that have the columns of this version (database_adopt.c). Takes the
  * snapshot. */

@@ -145,11 +145,6 @@ static void put_group_part(struct database *s, const struct change *c)
                      DB_BLOB(c->part->value));
 }
 
-#define OFFSET_KEY(c) DB_TEXT((c)->key), DB_TEXT((c)->topic), DB_INT((c)->partition)
-#define OFFSET_ROW(c)                                                                              \
-    OFFSET_KEY(c), DB_INT((c)->offset), DB_INT((c)->leader_epoch), DB_TEXT((c)->value),            \
-        DB_INT((c)->commit_time_ms), DB_INT((c)->expire_time_ms)
-
 static void delete_offsets(struct database *s, const struct change *c)
 {
     if (slice_is_null(c->topic)) {
@@ -161,13 +156,6 @@ static void delete_offsets(struct database *s, const struct change *c)
     DATABASE_DELETE(s, group_offsets, OFFSET_KEY(c));
     if (c->number != 0)
         DATABASE_RUN(s, DELETE_PENDING_OFFSET, OFFSET_KEY(c));
-}
-
-static void put_offset(struct database *s, const struct change *c)
-{
-    DATABASE_PUT(s, group_offsets, OFFSET_ROW(c));
-    if (c->number != 0)
-        DATABASE_RUN(s, OUTDATE_PENDING_OFFSET, OFFSET_KEY(c));
 }
 
 static void put_txn(struct database *s, const struct change *c)

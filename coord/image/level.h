@@ -133,6 +133,9 @@
  * the queues of its topic at once. */
 #define LEVEL_QUEUE_STARTS 5
 
+/* A node has several batches of commands on their way (command_batch.ahead). */
+#define LEVEL_BATCHES_OVERLAP 5
+
 /* A follower asks for a stream of answers (replication/partition/fetcher.h). */
 #define LEVEL_STREAMS 5
 

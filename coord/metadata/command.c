@@ -725,6 +725,8 @@ int command_level(struct slice bytes)
     }
 }
 
+#define TAG_AHEAD 0
+
 static void fields_batch(const struct codec *k, struct command_batch *batch)
 {
     codec_i32(k, &batch->node_id);
@@ -740,7 +742,12 @@ void command_batch_encode(struct buffer *out, const struct command_batch *batch)
     wire_writer_init(&w, out);
     struct command_batch copy = *batch;
     fields_batch(&(struct codec){.w = &w}, &copy);
-    wire_put_uvarint(&w, 0);
+    wire_put_uvarint(&w, batch->ahead > 0);
+    if (batch->ahead > 0) {
+        size_t begin = wire_tag_begin(&w, TAG_AHEAD);
+        wire_put_uvarint(&w, batch->ahead);
+        wire_tag_end(&w, begin);
+    }
     wire_writer_deinit(&w);
 }
 
@@ -750,7 +757,14 @@ int command_batch_decode(struct slice bytes, struct arena *arena, struct command
     struct wire_reader r;
     wire_reader_init(&r, bytes, arena);
     fields_batch(&(struct codec){.r = &r}, out);
-    wire_skip_tags(&r);
+    for (uint32_t left = wire_get_tag_count(&r); left > 0 && r.err == 0; left--) {
+        struct wire_tag tag = wire_tag_open(&r);
+        if (tag.id == TAG_AHEAD)
+            out->ahead = wire_get_uvarint(&r);
+        else
+            wire_tag_skip(&r);
+        wire_tag_close(&r, tag);
+    }
     return finish(&r);
 }
 
@@ -829,6 +843,20 @@ int command_results_decode(struct slice bytes, struct command_results *out)
         vec_push(&out->list, result);
     }
     return r.err;
+}
+
+struct slice command_results_skip(struct slice bytes, int64_t batches)
+{
+    struct wire_reader r;
+    wire_reader_init(&r, bytes, NULL);
+    for (; batches > 0 && r.err == 0; batches--) {
+        for (uint32_t left = wire_get_uvarint(&r); left > 0 && r.err == 0; left--) {
+            (void)wire_get_i16(&r);
+            (void)wire_get_bytes(&r, true, true);
+        }
+    }
+    size_t rest = r.err == 0 ? wire_remaining(&r) : 0;
+    return rest > 0 ? slice_of(bytes.data + bytes.size - rest, rest) : SLICE_NULL;
 }
 
 int64_t command_value_int64(struct slice value)

@@ -5,7 +5,7 @@
  *
  *     entry = [batch count] batch*        batch = {node id, incarnation, sequence, commands[]}
  *
- * A node submits one batch at a time, with a growing sequence number. If a sequence is repeated,
+ * The batches of a node are applied in the order of their sequences. If a sequence is repeated,
  * the stored results are the answer. An encoded command is one byte for its kind, then its fields
  * in Kafka's flexible encoding, then tagged fields. Fields that were added later are tagged fields.
  * A command or field that this software does not know is refused, never skipped. Up to 7 zero bytes
@@ -690,7 +690,13 @@ struct command_batch {
     int64_t sequence;
     struct slice *commands; /* each encoded */
     int32_t commands_count;
+    /* How many of the batches before this one have no result at the sender yet. If there are any,
+     * this batch is applied only right after its predecessor, and their results are kept. */
+    uint32_t ahead;
 };
+
+/* The result of each command of a batch that came before its predecessor. It must be sent again. */
+#define COMMAND_TOO_EARLY ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
 
 void command_batch_encode(struct buffer *out, const struct command_batch *batch);
 int command_batch_decode(struct slice bytes, struct arena *arena,
@@ -718,6 +724,8 @@ void command_results_encode(struct buffer *out, const struct command_result *res
                             int32_t count);
 /* Appends to out. The values point into the bytes. Returns 0 or -EBADMSG. */
 int command_results_decode(struct slice bytes, struct command_results *out) MUST_CHECK;
+/* `bytes` has the encoded results of several batches. Returns what follows the first `batches`. */
+struct slice command_results_skip(struct slice bytes, int64_t batches);
 
 /* Functions that read a result's value. For a value of another format the number is -1, the error
  * UNKNOWN_SERVER_ERROR. */

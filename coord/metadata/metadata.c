@@ -7,6 +7,7 @@
 
 #include "coord/image/image_resources.h"
 #include "coord/metadata/metadata_internal.h"
+#include "proto/base/mutant.h"
 #include "proto/wire.h"
 
 struct metadata *metadata_new(void)
@@ -155,11 +156,11 @@ static void results_push(struct command_results *results, enum error_code err, i
 
 /* Returns exactly `count` results, even if the sender repeats a sequence with another number of
  * commands. */
-static void replay_results(const struct stream *stream, struct apply *a, int32_t count,
+static void replay_results(struct slice kept, struct apply *a, int32_t count,
                            struct command_results *results)
 {
     struct command_results stored = {0};
-    CHECK(command_results_decode(arena_copy(a->arena, stream->results), &stored) == 0);
+    CHECK(kept.size == 0 || command_results_decode(arena_copy(a->arena, kept), &stored) == 0);
     int32_t known = (int32_t)MIN(stored.list.count, (size_t)count);
     FOR_EACH (result, stored.list.items, known)
         vec_push(&results->list, *result);
@@ -183,6 +184,10 @@ static void stream_store(struct apply *a, const struct command_batch *batch,
     stream->used_index = a->index;
     struct buffer encoded = {0};
     command_results_encode(&encoded, results, batch->commands_count);
+    if (batch->ahead > 0) {
+        size_t dropped = command_results_skip(stream->results, batch->ahead).size;
+        buffer_append(&encoded, stream->results.data, stream->results.size - dropped);
+    }
     slice_free(stream->results);
     stream->results = buffer_slice(&encoded);
     apply_changed(a, (struct change){.kind = CHANGE_STREAM,
@@ -198,12 +203,15 @@ static void apply_batch(struct apply *a, struct slice bytes, struct command_resu
     struct command_batch batch;
     CHECK(command_batch_decode(bytes, a->arena, &batch) == 0);
     const struct stream *stream = stream_find(a->m, batch.node_id, batch.incarnation);
-    if (stream != NULL && batch.sequence == stream->sequence) {
-        replay_results(stream, a, batch.commands_count, results);
+    if (stream != NULL && batch.sequence <= stream->sequence) {
+        uint64_t later = (uint64_t)stream->sequence - (uint64_t)batch.sequence;
+        replay_results(command_results_skip(stream->results, (int64_t)MIN(later, INT32_MAX)), a,
+                       batch.commands_count, results);
         return;
     }
-    if (stream != NULL && batch.sequence < stream->sequence) {
-        results_push(results, ERR_INVALID_REQUEST, batch.commands_count);
+    if (batch.ahead > 0 && (stream == NULL || batch.sequence - 1 != stream->sequence) &&
+        !MUTANT(MUTANT_BATCH_OVERTAKES)) {
+        results_push(results, COMMAND_TOO_EARLY, batch.commands_count);
         return;
     }
     size_t first = results->list.count;

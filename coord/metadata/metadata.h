@@ -75,7 +75,8 @@ struct change {
     const void *row;                 /* in the arena of the apply */
 };
 
-/* A CHANGE_STREAM value has this many opaque bytes, then the encoded results. Null: deleted. */
+/* A CHANGE_STREAM value has this many opaque bytes, then the encoded results of that batch, then
+ * those of the batches ahead of it, from the newest on. Null: deleted. */
 #define STREAM_PREFIX 8
 
 struct changes {
@@ -90,7 +91,7 @@ void metadata_free(struct metadata *m);
  * the caller has used results and changes. Both lists are appended to. results gets one item per
  * command, batch after batch.
  * A sender that does not know what became of a batch repeats it. If that batch was applied, it is
- * answered with the stored results. A batch before the sender's last one gets ERR_INVALID_REQUEST.
+ * answered with the stored results. If they are no longer kept, it gets ERR_INVALID_REQUEST.
  * A malformed entry is a broken invariant, because entries are checked before they are proposed. */
 void metadata_apply(struct metadata *m, int64_t index, struct slice entry, struct arena *arena,
                     struct changes *changes, struct command_results *results);
@@ -121,6 +122,8 @@ void metadata_load_txn(struct metadata *m, struct slice id, struct slice value);
 void metadata_load_done(struct metadata *m);
 
 int64_t metadata_next_producer_id(const struct metadata *m);
+/* Whether the id's transaction is decided, and waits for its COMPLETE_TXN. */
+bool metadata_txn_is_ending(const struct metadata *m, struct slice id);
 
 /* A digest of all state that must be equal on all nodes after the same entries. */
 uint64_t metadata_digest(const struct metadata *m);

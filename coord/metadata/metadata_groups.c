@@ -68,11 +68,12 @@ enum error_code apply_commit_offsets(struct apply *a, const struct commit_offset
         err = check_offsets(a, c);
     if (err != ERR_NONE)
         return err;
+    bool newest = commits_newest(a);
     FOR_EACH (row, c->offsets, c->offsets_count) {
         if (commit_is_late(a, row))
             continue;
         apply_changed(a, (struct change){.kind = CHANGE_OFFSET,
-                                         .number = commits_newest(a),
+                                         .number = newest,
                                          .key = c->group,
                                          .topic = row->topic,
                                          .partition = row->partition,

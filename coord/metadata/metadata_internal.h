@@ -17,7 +17,7 @@ struct stream {
     struct uuid incarnation;
     int64_t sequence;
     int64_t used_index;   /* index of the last batch; the lowest is deleted first */
-    struct slice results; /* encoded; owned */
+    struct slice results; /* encoded, of the last batches from the newest on; owned */
 };
 
 #define STREAMS_PER_NODE 4

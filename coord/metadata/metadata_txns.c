@@ -383,3 +383,9 @@ void metadata_txns_digest(const struct metadata *m, struct wire_writer *w)
     }
     vec_deinit(&all);
 }
+
+bool metadata_txn_is_ending(const struct metadata *m, struct slice id)
+{
+    const struct txn *t = map_find(&m->txns, id);
+    return t != NULL && txn_is_ending(t->state);
+}

@@ -3,27 +3,11 @@
 
 #include "proto/base/check.h"
 
-#define GATHER_MS 2 /* about as long as an entry takes */
-
-void gather_arrived(struct gather *g, int64_t now_ms)
+int64_t gather_pause_ms(const struct gather *g)
 {
-    if (g->waiting++ == 0)
-        g->since_ms = now_ms;
-}
-
-void gather_began(struct gather *g, int count)
-{
-    g->waiting -= count;
-    g->expected = MIN(g->last, count);
-    g->last = count;
-}
-
-void gather_ended(struct gather *g, int64_t now_ms)
-{
-    g->since_ms = now_ms;
-}
-
-int64_t gather_pause_ms(const struct gather *g, int64_t now_ms)
-{
-    return g->waiting >= g->expected ? 0 : MAX(g->since_ms + GATHER_MS - now_ms, 0);
+    /* The followers can commit without the leader's disk, so a slow one holds up nothing more. */
+    if (g->entries >= GATHER_ENTRIES_MAX || g->bytes >= GATHER_BYTES_MAX ||
+        (g->entries > 0 && g->writing))
+        return GATHER_UNTIL_PROGRESS;
+    return g->urgent && (!g->early || g->completes) ? 0 : MAX(GATHER_MS - g->waited_ms, 0);
 }

@@ -1,32 +1,39 @@
 /*
  * Decides when the leader begins its next log entry.
  *
- * An entry costs every node a write and several messages, however few batches are in it. Each node
- * has one batch of commands on its way at a time. It sends the next one when it hears that the last
- * one was applied. So the leader waits a moment until it has as many batches as the smaller of the
- * last two entries had. After a few entries, all busy nodes share one. A node that is busy alone
- * never waits.
+ * Several entries are on their way at once, so that no command waits for the round of another. But
+ * an entry costs every node a write and several messages, however few batches are in it. So the
+ * next one begins when the leader's disk has the last one: until then it would wait for the disks
+ * anyway.
  *
- *   one after the other   A  B  A  B  A  B        gathered   AB   AB   AB
+ * The COMPLETE_TXN of a producer's transaction and the first command of its next one come from two
+ * nodes at about the same time. Whichever is first waits a moment for the other. So the second is
+ * not refused, and they share a write.
  *
  * Pure.
  */
 #pragma once
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
+#define GATHER_MS        2
+#define GATHER_BYTES_MAX (256 * 1024)
+/* Far fewer than the 32 that libraft sends at once, so that a follower can catch up. */
+#define GATHER_ENTRIES_MAX    8
+#define GATHER_UNTIL_PROGRESS (-1)
+
 struct gather {
-    int waiting;      /* batches that wait for the next entry */
-    int last;         /* batches in the last entry */
-    int expected;     /* number of batches to wait for */
-    int64_t since_ms; /* the time from which on the next entry could have begun */
+    int entries;       /* on their way */
+    size_t bytes;      /* of those */
+    bool writing;      /* the leader's disk does not have them all */
+    bool completes;    /* there is a COMPLETE_TXN in them, or in the waiting batches */
+    bool urgent;       /* somebody waits for the result of a waiting batch */
+    bool early;        /* a waiting batch adds to a transaction that is still ending */
+    int64_t waited_ms; /* by the oldest waiting batch */
 };
 
-/* A batch arrived. */
-void gather_arrived(struct gather *g, int64_t now_ms);
-/* An entry with `count` batches began. */
-void gather_began(struct gather *g, int count);
-/* That entry is applied. */
-void gather_ended(struct gather *g, int64_t now_ms);
-/* How long to wait for more batches. 0: begin the entry now. */
-int64_t gather_pause_ms(const struct gather *g, int64_t now_ms);
+/* How long to wait for more batches. 0: begin the entry now. GATHER_UNTIL_PROGRESS: until an entry
+ * is written or applied. */
+int64_t gather_pause_ms(const struct gather *g);

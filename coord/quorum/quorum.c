@@ -360,7 +360,7 @@ void quorum_free(struct quorum *q)
 {
     if (q == NULL)
         return;
-    submit_deinit(q);
+    submit_fail_all(q);
     log_deinit(q);
     transport_free(q->transport);
     metadata_free(q->metadata);

@@ -2,7 +2,7 @@
  * The Raft quorum and its state: libraft on a thread with a libuv loop, the state machine
  * (metadata.h), its SQLite database (database.h), and snapshots. Any thread can submit commands.
  *
- *   quorum_submit() -> queue -> this node leads: one raft entry in flight, for several batches
+ *   quorum_submit() -> queue -> this node leads: raft entries, each for several batches
  *                               another node leads: callbacks.forward(), SubmitCommands to it
  *                            -> applied here -> callback
  *
@@ -94,6 +94,7 @@ struct quorum_options {
     int election_timeout_ms;    /* default 250 */
     int heartbeat_ms;           /* default 100 */
     int snapshot_threshold;     /* entries between two snapshots; 0: 4096 */
+    bool snapshots_by_size;     /* more entries, while the log is smaller than the last snapshot */
     int snapshot_trailing;      /* entries kept behind a snapshot; 0: 2048 */
     int64_t metadata_bytes_max; /* at this size it may not grow any more; 0: 1.5 GiB */
     int64_t voter_replace_ms;   /* silence after which a standby replaces a voter; 0: 300000 */

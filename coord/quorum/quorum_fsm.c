@@ -9,13 +9,13 @@
 #include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "coord/quorum/quorum_segments.h"
-#include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
 #define LATER_ENTRIES  64
 #define LATER_BYTES    (1 << 20)
 #define TRAILING_BYTES (16 << 20)
+#define THRESHOLDS_MAX 16
 
 static void publish(struct quorum *q)
 {
@@ -48,15 +48,6 @@ static void own_stream(struct quorum *q, const struct changes *changes)
             submit_applied(q, c->number,
                            slice_of(c->value.data + STREAM_PREFIX, c->value.size - STREAM_PREFIX));
     }
-}
-
-/* True when this is the entry that this node proposed. libraft passes a copy of the entry, so the
- * address cannot tell. The index alone could belong to another leader's entry. */
-static bool is_in_flight(const struct quorum *q, int64_t index, const struct raft_buffer *buf)
-{
-    const struct in_flight *f = &q->in_flight;
-    return f->active && (int64_t)f->req.index == index && f->size == buf->len &&
-           f->crc == crc32c(0, buf->base, buf->len);
 }
 
 /* `ids` is NULL if it is not known which groups have changed. */
@@ -100,11 +91,7 @@ static int on_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **
         atomic_fetch_add(&q->unclean_elections, changes.unclean_elections);
     q->applied_index = index;
     q->log_bytes += (int64_t)buf->len;
-    if (is_in_flight(q, index, buf)) {
-        q->in_flight.index = index;
-        command_results_encode(&q->in_flight.results, results.list.items,
-                               (int32_t)results.list.count);
-    }
+    propose_applied(q, index, buf, &results);
     publish(q);
     own_stream(q, &changes);
     submit_progress(q);
@@ -131,6 +118,7 @@ static int on_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
         abort();
     }
     database_measure(q->database, buf->len);
+    q->snapshot_bytes = (int64_t)buf->len;
     raft_free(buf->base);
     metadata_free(q->metadata);
     q->metadata = database_load(q->database);
@@ -171,6 +159,16 @@ static void trailing_limit(struct quorum *q)
     raft_set_snapshot_trailing(&q->raft, (unsigned)trailing);
 }
 
+/* Snapshots should not write more than the log does. But the log is in memory, and a start applies
+ * it again, so it has limits. */
+static bool snapshot_is_early(struct quorum *q)
+{
+    int64_t entries = (int64_t)(raft_last_applied(&q->raft) - q->raft.trail.snapshot.index);
+    return q->options.snapshots_by_size && !q->snapshot_provoked &&
+           q->log_bytes < MIN(q->snapshot_bytes, SNAPSHOT_LOG_BYTES - LATER_BYTES) &&
+           entries < (int64_t)q->options.snapshot_threshold * THRESHOLDS_MAX;
+}
+
 static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct quorum *q = fsm->data;
@@ -188,7 +186,7 @@ static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
     if (q->log.cuts.count > 0)
         return RAFT_BUSY;
     log_lend(q);
-    struct database_pin *pin = database_pin(q->database);
+    struct database_pin *pin = snapshot_is_early(q) ? NULL : database_pin(q->database);
     log_take(q);
     if (pin == NULL) {
         snapshot_later(q);
@@ -201,6 +199,7 @@ static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
     *n_bufs = 1;
     q->snapshot.bufs = *bufs;
     trailing_limit(q);
+    q->snapshot_provoked = false;
     q->log_bytes = 0;
     raft_set_snapshot_threshold(&q->raft, (unsigned)q->options.snapshot_threshold);
     return 0;
@@ -262,6 +261,7 @@ static void encode_done(uv_work_t *work, int status)
         return;
     }
     LOG_INFO("metadata snapshot", "index=%llu size=%zu", job->snapshot->index, job->size);
+    q->snapshot_bytes = (int64_t)job->size;
     unsigned trailing = trailing_on_disk(q, job);
     int rv = log_snapshot_put(q, trailing, job->whole == 0 ? job->first : 0, job->req,
                               job->snapshot, job->cb);
@@ -298,6 +298,7 @@ static void barrier_done(struct raft_barrier *req, int status)
 void fsm_snapshot_provoke(struct quorum *q)
 {
     struct raft_barrier *req = mem_zalloc(sizeof(*req));
+    q->snapshot_provoked = true;
     raft_set_snapshot_threshold(&q->raft, 1);
     if (raft_barrier(&q->raft, req, barrier_done) != 0)
         free(req);

@@ -8,7 +8,6 @@
 
 #include "coord/database/database.h"
 #include "coord/metadata/metadata.h"
-#include "coord/quorum/gather.h"
 #include "coord/quorum/pulse.h"
 #include "coord/quorum/quorum.h"
 #include "coord/quorum/quorum_answers.h"
@@ -53,15 +52,14 @@ struct submission {
     void *arg;
 };
 
-/* The batch of this node's commands that is on its way. There is one at a time. It is sent again
- * until its result is known. */
+/* A batch of this node's commands that is on its way. It is sent again until its result is
+ * known. */
 struct own_batch {
-    bool active;
+    struct list link;
     int64_t sequence;
-    struct buffer bytes;
     struct list submissions;
-    bool stale; /* a submission timed out after `bytes` were encoded */
-    int32_t count;
+    size_t bytes;
+    int64_t partitions;     /* that its commands create or delete */
     bool proposed;          /* it waits in the queue of this node, which leads */
     int forwards;           /* forwards without an answer yet */
     int32_t forwarded_to;   /* node id, -1: none */
@@ -77,13 +75,19 @@ struct proposal {
     struct quorum *q;
     struct buffer batch;
     int32_t commands_count;
-    bool own;
+    int32_t node_id;
+    int64_t own_sequence; /* 0: another node has forwarded it */
+    int64_t arrived_ms;
+    bool completes, urgent, early; /* see struct gather */
     quorum_batch_done *done;
     void *arg;
 };
 
+/* An entry that this node has proposed. */
 struct in_flight {
-    bool active;
+    struct list link;
+    struct quorum *q;
+    bool completes;
     struct raft_apply req;
     uint64_t stalls; /* value of pulse.stalls when it was proposed */
     size_t size;     /* size, checksum and index identify the entry when it is applied */
@@ -269,6 +273,8 @@ struct quorum {
     raft_term snapshot_read_term; /* term of the snapshot that libraft is sending */
     bool snapshot_read_damaged;   /* its checksum is wrong */
     bool snapshot_wanted;         /* instead of a damaged one */
+    bool snapshot_provoked;       /* it is taken however short the log is */
+    int64_t snapshot_bytes;       /* of the last one */
     int snapshots;                /* number of snapshots written */
     int64_t log_bytes;            /* bytes applied since the last snapshot */
 
@@ -284,10 +290,9 @@ struct quorum {
     struct list queue; /* of struct submission; they wait for the next own batch */
     int queue_count;
     int64_t next_sequence;
-    struct own_batch own;
+    struct list own;       /* of struct own_batch, by sequence */
     struct list proposals; /* of struct proposal */
-    struct gather gather;  /* decides when proposals become an entry */
-    struct in_flight in_flight;
+    struct list entries;   /* of struct in_flight */
 
     struct join join;
     struct places places;
@@ -402,15 +407,25 @@ int fsm_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
 /* quorum_submit.c */
 void submit_init(struct quorum *q);
 void submit_turn(struct quorum *q);
+bool submit_overlaps(const struct quorum *q); /* whether a node may have several batches out */
 void submit_tick(struct quorum *q);
 void submit_leader_changed(struct quorum *q);
-void submit_leadership_lost(struct quorum *q);
-/* This node's batch `sequence` was applied with these results (encoded). */
+/* This node did not get its batch into the log, or does not know. */
+void submit_not_proposed(struct quorum *q, int64_t sequence);
+/* This node's batches up to `sequence` were applied. `results` are those of its stream. */
 void submit_applied(struct quorum *q, int64_t sequence, struct slice results);
-/* More entries were applied. Answers the own batch if its entry is among them. */
+/* More entries were applied. Answers the own batches whose entries are among them. */
 void submit_progress(struct quorum *q);
 void submit_fail_all(struct quorum *q);
-void submit_deinit(struct quorum *q);
+
+/* quorum_propose.c */
+void propose_own(struct quorum *q, int64_t sequence, struct slice batch);
+void propose_turn(struct quorum *q);
+/* Notes the results of an entry, if this node has proposed it. */
+void propose_applied(struct quorum *q, int64_t index, const struct raft_buffer *buf,
+                     const struct command_results *results);
+void propose_leadership_lost(struct quorum *q);
+void propose_fail_all(struct quorum *q); /* after libraft has ended */
 
 /* quorum_join.c */
 int join_start(struct quorum *q) MUST_CHECK;

@@ -107,6 +107,14 @@ static void leader_heard(struct quorum *q)
         tick_arm(q);
 }
 
+/* libraft 0.22.1 tells its successor to take over at the first answer, and only once. A successor
+ * that still writes entries ignores that. So it is told again with each answer that moves on. */
+static void transfer_renew(struct raft *raft, const struct raft_message *answer)
+{
+    if (raft->state == RAFT_LEADER && raft->leader_state.transferee == answer->server_id)
+        raft->leader_state.transferring = false;
+}
+
 /* libraft 0.22.1 crashes when a leader's snapshot arrives while this node writes its own. So the
  * message is dropped; the leader sends it again. */
 static void recv_wrapped(struct raft_io *io, struct raft_message *message)
@@ -114,8 +122,10 @@ static void recv_wrapped(struct raft_io *io, struct raft_message *message)
     struct quorum *q = ((struct raft *)io->data)->data;
     thread_assert(&QUORUM);
     peer_get(q, message->server_id)->heard_ms = clock_monotonic_ms();
-    if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
         answer_note(q, message);
+        transfer_renew(&q->raft, message);
+    }
     if (message->type == RAFT_INSTALL_SNAPSHOT && q->snapshot.active) {
         raft_configuration_close(&message->install_snapshot.conf);
         raft_free(message->install_snapshot.data.base);
@@ -457,7 +467,7 @@ static void leadership(struct quorum *q)
         q->lead_term = 0;
         q->ready = q->forming = false;
         pulse_lost(&q->pulse);
-        submit_leadership_lost(q);
+        propose_leadership_lost(q);
     }
     /* A new leader answers nothing before an entry of its own term is applied. Only then are all
      * earlier entries applied. */
@@ -469,7 +479,7 @@ static void leadership(struct quorum *q)
  * leads. */
 static void reassure(struct quorum *q)
 {
-    if (q->ready && !atomic_load(&q->pulse.sure) && !q->reassuring && !q->in_flight.active)
+    if (q->ready && !atomic_load(&q->pulse.sure) && !q->reassuring && list_is_empty(&q->entries))
         q->reassuring = send_barrier(q, q->lead_term, reassured);
 }
 
@@ -480,7 +490,7 @@ static void told(struct raft_io_send *req, int status)
 }
 
 /*
- * Followers learn of a commit with the leader's next message. If no entry is to be sent soon, that
+ * Followers learn of a commit with the leader's next message. If no entry is sent before it, that
  * is the next heartbeat, and requests that wait on other nodes would wait for it. So this function
  * sends the heartbeat at once to every follower that has the entry on disk. It is the same message
  * that libraft sends itself.
@@ -490,8 +500,7 @@ static void told(struct raft_io_send *req, int status)
 void raft_side_tell(struct quorum *q)
 {
     raft_index commit = raft_commit_index(&q->raft), match;
-    bool soon = q->in_flight.active && !list_is_empty(&q->proposals);
-    if (!q->ready || soon || raft_state(&q->raft) != RAFT_LEADER)
+    if (!q->ready || raft_state(&q->raft) != RAFT_LEADER)
         return;
     FOR_EACH (server, q->raft.configuration.servers, q->raft.configuration.n) {
         if (server->id == q->raft.id || peer_get(q, server->id)->told >= commit ||
@@ -556,7 +565,7 @@ void raft_side_turn(struct quorum *q)
     check_note(q);
     if (q->log_bytes > SNAPSHOT_LOG_BYTES && !q->snapshot.active)
         raft_set_snapshot_threshold(&q->raft, 1);
-    if (q->snapshot_wanted && q->ready && !q->snapshot.active && !q->in_flight.active) {
+    if (q->snapshot_wanted && q->ready && !q->snapshot.active) {
         q->snapshot_wanted = false;
         fsm_snapshot_provoke(q);
     }

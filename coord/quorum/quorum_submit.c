@@ -1,13 +1,13 @@
 /*
  * The way of a command from quorum_submit() to its answer.
  *
- *   submissions -> own batch (one at a time, with a sequence number)
- *                    this node leads:    -> proposals -> one entry in flight
+ *   submissions -> own batches (several on their way, each with a sequence number)
+ *                    this node leads:    -> propose_own()
  *                    another node leads: -> callbacks.forward()
  *
- * The own batch is answered when this node's state machine applies it, wherever it was proposed.
+ * An own batch is answered when this node's state machine applies it, wherever it was proposed.
  * The results are in the change of this node's stream. After an error on the way, the batch is sent
- * again with the same sequence. The state machine applies each sequence once.
+ * again with the same sequence. The state machine applies each sequence once, and in their order.
  *
  * A command whose submitter was told REQUEST_TIMED_OUT must not take effect much later, because
  * other decisions may have been made since. So a later attempt has a command without effect in its
@@ -20,11 +20,11 @@
 #include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
-#include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
 #define BATCH_PARTITIONS 1000 /* a batch ends after the command that reaches this */
+#define BATCHES_OUT_MAX  8
 
 struct forward_answer {
     struct inbox_message message;
@@ -39,8 +39,8 @@ void submit_init(struct quorum *q)
 {
     list_init(&q->queue);
     list_init(&q->proposals);
-    list_init(&q->own.submissions);
-    list_init(&q->in_flight.proposals);
+    list_init(&q->own);
+    list_init(&q->entries);
     q->next_sequence = 1;
 }
 
@@ -59,59 +59,58 @@ static void submission_answer(struct submission *s, enum error_code err, struct 
 
 static void timer_needed(struct quorum *q);
 
-/* --- The own batch --- */
+/* --- The own batches --- */
 
-static void own_done(struct quorum *q, const struct command_results *results)
+static struct own_batch *own_find(struct quorum *q, int64_t sequence)
 {
-    struct own_batch *own = &q->own;
-    struct list done;
-    list_init(&done);
-    list_splice(&done, &own->submissions);
-    own->active = false;
-    buffer_clear(&own->bytes);
-    buffer_clear(&own->answered);
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link)
+        if (own->sequence == sequence)
+            return own;
+    return NULL;
+}
+
+static void own_done(struct own_batch *own, struct slice encoded)
+{
+    struct command_results results = {0};
+    if (encoded.size > 0 && command_results_decode(encoded, &results) != 0)
+        vec_clear(&results.list);
     struct list *node;
-    for (size_t i = 0; (node = list_pop_front(&done)) != NULL; i++) {
+    for (size_t i = 0; (node = list_pop_front(&own->submissions)) != NULL; i++) {
         struct submission *s = CONTAINER_OF(node, struct submission, link);
-        if (i < results->list.count)
-            submission_answer(s, results->list.items[i].error_code, results->list.items[i].value);
+        if (i < results.list.count)
+            submission_answer(s, results.list.items[i].error_code, results.list.items[i].value);
         else
             submission_answer(s, ERR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
         submission_free(s);
     }
-}
-
-static void own_done_encoded(struct quorum *q, struct slice encoded)
-{
-    struct command_results results = {0};
-    struct buffer copy = {0}; /* answering may change the memory that the slice points to */
-    buffer_append_slice(&copy, encoded);
-    if (command_results_decode(buffer_slice(&copy), &results) != 0)
-        vec_clear(&results.list);
-    own_done(q, &results);
     vec_deinit(&results.list);
-    buffer_deinit(&copy);
+    list_remove(&own->link);
+    buffer_deinit(&own->answered);
+    free(own);
 }
 
 void submit_applied(struct quorum *q, int64_t sequence, struct slice results)
 {
-    if (q->own.active && q->own.sequence == sequence)
-        own_done_encoded(q, results);
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link)
+        if (own->sequence <= sequence)
+            own_done(own, command_results_skip(results, sequence - own->sequence));
 }
 
 /* If the state machine refuses a whole batch, no stream changes. Then the leader's answer
  * counts. */
 void submit_progress(struct quorum *q)
 {
-    if (q->own.active && q->own.answered_index >= 0 && q->applied_index >= q->own.answered_index)
-        own_done_encoded(q, buffer_slice(&q->own.answered));
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link) {
+        if (own->answered_index < 0 || q->applied_index < own->answered_index)
+            return;
+        own_done(own, buffer_slice(&own->answered));
+    }
 }
 
 /* Encodes one command for each submission in every attempt, so that the results of any attempt
  * fit. */
-static void own_encode(struct quorum *q)
+static void own_encode(struct quorum *q, struct own_batch *own, uint32_t ahead, struct buffer *out)
 {
-    struct own_batch *own = &q->own;
     struct buffer nothing = {0};
     VEC(struct slice) commands = {0};
     command_encode_elect_leaders(&nothing, &(struct elect_leaders){.partitions_count = 0});
@@ -119,25 +118,19 @@ static void own_encode(struct quorum *q)
         vec_push(&commands,
                  buffer_slice(s->done != NULL || MUTANT(MUTANT_TIMED_OUT_HAPPENS) ? &s->command
                                                                                   : &nothing));
-    own->count = (int32_t)commands.count;
-    struct command_batch batch = {q->options.node_id, q->options.incarnation, own->sequence,
-                                  commands.items, own->count};
-    buffer_clear(&own->bytes);
-    command_batch_encode(&own->bytes, &batch);
-    own->stale = false;
+    struct command_batch batch = {q->options.node_id, q->options.incarnation,  own->sequence,
+                                  commands.items,     (int32_t)commands.count, ahead};
+    command_batch_encode(out, &batch);
     vec_deinit(&commands);
     buffer_deinit(&nothing);
 }
 
-static void own_expire(struct quorum *q, int64_t now_ms)
+static void own_expire(struct quorum *q, struct own_batch *own, int64_t now_ms)
 {
-    struct own_batch *own = &q->own;
     LIST_FOR_EACH (s, &own->submissions, struct submission, link) {
         bool deposed = s->term != 0 && s->term != (int64_t)q->lead_term;
-        if ((now_ms < s->deadline_ms && !deposed) || s->done == NULL)
-            continue;
-        submission_answer(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
-        own->stale = true;
+        if (now_ms >= s->deadline_ms || deposed)
+            submission_answer(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
     }
 }
 
@@ -168,97 +161,112 @@ static int32_t partitions_of(struct quorum *q, struct slice command)
     return count;
 }
 
-static void own_compose(struct quorum *q)
+static struct own_batch *own_compose(struct quorum *q)
 {
-    struct own_batch *own = &q->own;
-    int32_t count = 0;
-    size_t bytes = 0;
-    int64_t partitions = 0;
-    while (!list_is_empty(&q->queue) && bytes < QUORUM_ENTRY_BYTES && count < QUORUM_COMMANDS_MAX &&
-           partitions < BATCH_PARTITIONS) {
+    struct own_batch *own = mem_alloc(sizeof(*own));
+    *own = (struct own_batch){
+        .sequence = q->next_sequence++, .forwarded_to = -1, .answered_index = -1};
+    list_init(&own->submissions);
+    list_push_back(&q->own, &own->link);
+    for (int count = 0; !list_is_empty(&q->queue) && own->bytes < QUORUM_ENTRY_BYTES &&
+                        count < QUORUM_COMMANDS_MAX && own->partitions < BATCH_PARTITIONS;
+         count++) {
         struct submission *s = CONTAINER_OF(list_pop_front(&q->queue), struct submission, link);
         q->queue_count--;
         list_push_back(&own->submissions, &s->link);
-        count++;
-        bytes += s->command.size;
-        partitions += partitions_of(q, buffer_slice(&s->command));
+        own->bytes += s->command.size;
+        own->partitions += partitions_of(q, buffer_slice(&s->command));
     }
-    own->active = true;
-    own->sequence = q->next_sequence++;
-    own->stale = true;
-    own->proposed = false;
-    own->forwards = 0;
-    own->forwarded_to = -1;
-    own->retry_at_ms = 0;
-    own->answered_index = -1;
+    return own;
 }
 
-static void own_retry_soon(struct quorum *q)
+static void own_retry_soon(struct quorum *q, struct own_batch *own)
 {
-    q->own.retry_at_ms = clock_monotonic_ms() + QUORUM_RETRY_MS;
+    own->retry_at_ms = clock_monotonic_ms() + QUORUM_RETRY_MS;
     timer_needed(q);
 }
 
-static bool completes_txn(struct slice command)
+void submit_not_proposed(struct quorum *q, int64_t sequence)
 {
-    return command.size > 0 && command.data[0] == COMMAND_COMPLETE_TXN;
-}
-
-/* Puts a batch into the leader's queue. `first` is set for a batch that completes transactions.
- * Their producers continue on other nodes, and if batches from there came before it, their commands
- * would be refused. */
-static void proposal_push(struct quorum *q, struct proposal *p, bool first)
-{
-    gather_arrived(&q->gather, clock_monotonic_ms());
-    if (first)
-        list_push_front(&q->proposals, &p->link);
-    else
-        list_push_back(&q->proposals, &p->link);
-}
-
-static void own_propose(struct quorum *q)
-{
-    struct proposal *p = mem_zalloc(sizeof(*p));
-    p->q = q;
-    p->own = true;
-    p->commands_count = q->own.count;
-    buffer_append_slice(&p->batch, buffer_slice(&q->own.bytes));
-    bool first = false;
-    LIST_FOR_EACH (s, &q->own.submissions, struct submission, link)
-        first = first || completes_txn(buffer_slice(&s->command));
-    proposal_push(q, p, first);
-    q->own.proposed = true;
-}
-
-static void own_send(struct quorum *q)
-{
-    struct own_batch *own = &q->own;
-    if (own->proposed || own->answered_index >= 0 || clock_monotonic_ms() < own->retry_at_ms)
+    struct own_batch *own = own_find(q, sequence);
+    if (own == NULL)
         return;
+    own->proposed = false;
+    own_retry_soon(q, own);
+}
+
+/* The batches behind one that is sent again may have come too early. If each waited to be told so,
+ * new ones would overtake it meanwhile, and so on for ever. */
+static void own_repeat_behind(struct quorum *q, int64_t sequence)
+{
+    struct own_batch *next = own_find(q, sequence + 1);
+    if (next == NULL)
+        return;
+    next->proposed = false;
+    next->forwarded_to = -1;
+    next->retry_at_ms = 0;
+}
+
+/* Returns whether the batch is with the leader, or on its way there. If not, later ones wait. */
+static bool own_send(struct quorum *q, struct own_batch *own, uint32_t ahead)
+{
     int32_t leader = q->status.leader_id;
-    bool elsewhere = leader >= 0 && leader != q->options.node_id && own->forwarded_to != leader &&
+    bool elsewhere = !q->ready && leader >= 0 && leader != q->options.node_id &&
                      q->options.callbacks.forward != NULL;
-    if (!q->ready && !elsewhere)
-        return;
-    own_expire(q, clock_monotonic_ms());
-    if (own->stale)
-        own_encode(q);
+    if (own->answered_index >= 0 || (elsewhere && own->forwarded_to == leader))
+        return true;
+    if (own->proposed)
+        return q->ready;
+    if ((!q->ready && !elsewhere) || clock_monotonic_ms() < own->retry_at_ms)
+        return false;
+    struct buffer bytes = {0};
+    own_expire(q, own, clock_monotonic_ms());
+    own_encode(q, own, ahead, &bytes);
+    own_repeat_behind(q, own->sequence);
     if (q->ready) {
-        own_propose(q);
-        return;
+        own->proposed = true;
+        propose_own(q, own->sequence, buffer_slice(&bytes));
+    } else {
+        own->forwarded_to = leader;
+        own->forwards++;
+        q->options.callbacks.forward(q->options.callbacks.arg, leader, own->sequence,
+                                     buffer_slice(&bytes));
     }
-    own->forwarded_to = leader;
-    own->forwards++;
-    q->options.callbacks.forward(q->options.callbacks.arg, leader, own->sequence,
-                                 buffer_slice(&own->bytes));
+    buffer_deinit(&bytes);
+    return true;
+}
+
+bool submit_overlaps(const struct quorum *q)
+{
+    struct image *img = metadata_image(q->metadata);
+    bool overlaps = level_of(img) >= LEVEL_BATCHES_OVERLAP;
+    image_unref(img);
+    return overlaps;
+}
+
+/* Small batches overlap. Large ones do not, because a node may apply them all without a pause. */
+static void own_send_all(struct quorum *q)
+{
+    uint32_t ahead = 0;
+    size_t bytes = 0;
+    int64_t partitions = 0;
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link) {
+        if (!own_send(q, own, ahead++))
+            return;
+        bytes += own->bytes;
+        partitions += own->partitions;
+    }
+    if (!list_is_empty(&q->queue) && bytes < QUORUM_ENTRY_BYTES && partitions < BATCH_PARTITIONS &&
+        ahead < (submit_overlaps(q) ? BATCHES_OUT_MAX : 1))
+        own_send(q, own_compose(q), ahead);
 }
 
 static void forward_answered(struct inbox_message *message)
 {
     struct forward_answer *a = CONTAINER_OF(message, struct forward_answer, message);
     struct quorum *q = a->q;
-    struct own_batch *own = &q->own;
-    if (own->active && own->sequence == a->sequence) {
+    struct own_batch *own = own_find(q, a->sequence);
+    if (own != NULL) {
         own->forwards--;
         if (a->err == ERR_NONE) {
             own->answered_index = a->index;
@@ -267,7 +275,7 @@ static void forward_answered(struct inbox_message *message)
             submit_progress(q);
         } else if (own->forwards == 0 && own->answered_index < 0) {
             own->forwarded_to = -1;
-            own_retry_soon(q);
+            own_retry_soon(q, own);
         }
     }
     buffer_deinit(&a->results);
@@ -289,170 +297,6 @@ void quorum_forwarded(struct quorum *q, int64_t sequence, enum error_code err, i
         buffer_deinit(&a->results);
         free(a);
     }
-}
-
-/* --- The leader's queue --- */
-
-static void proposal_answer(struct proposal *p, enum error_code err, int64_t index,
-                            const struct command_results *results)
-{
-    static const struct command_results none;
-    struct quorum *q = p->q;
-    if (!p->own) {
-        p->done(p->arg, err, index, results ? results : &none);
-    } else if (err != ERR_NONE && q->own.active) {
-        q->own.proposed = false;
-        own_retry_soon(q);
-    }
-    buffer_deinit(&p->batch);
-    free(p);
-}
-
-static void proposals_fail(struct list *list, enum error_code err)
-{
-    struct list *node;
-    while ((node = list_pop_front(list)) != NULL)
-        proposal_answer(CONTAINER_OF(node, struct proposal, link), err, -1, NULL);
-}
-
-void submit_leadership_lost(struct quorum *q)
-{
-    q->gather = (struct gather){0};
-    proposals_fail(&q->proposals,
-                   ERR_NOT_CONTROLLER); /* they were never proposed; libraft reports the others */
-}
-
-/* Gives each batch its part of the entry's results. */
-static void entry_answer(struct quorum *q, struct list *proposals)
-{
-    struct command_results all = {0};
-    CHECK(command_results_decode(buffer_slice(&q->in_flight.results), &all) == 0);
-    size_t at = 0;
-    struct list *node;
-    while ((node = list_pop_front(proposals)) != NULL) {
-        struct proposal *p = CONTAINER_OF(node, struct proposal, link);
-        struct command_results part = {0};
-        part.list.items = all.list.items + at;
-        part.list.count = (size_t)p->commands_count;
-        at += part.list.count;
-        CHECK(at <= all.list.count);
-        proposal_answer(p, ERR_NONE, q->in_flight.index, &part);
-    }
-    vec_deinit(&all.list);
-}
-
-static void entry_done(struct raft_apply *req, int status, void *result)
-{
-    (void)result;
-    struct in_flight *f = CONTAINER_OF(req, struct in_flight, req);
-    struct quorum *q = CONTAINER_OF(f, struct quorum, in_flight);
-    thread_assert(&QUORUM);
-    struct list proposals;
-    list_init(&proposals);
-    list_splice(&proposals, &f->proposals);
-    if (status == 0 && f->index > 0) {
-        pulse_confirmed(&q->pulse, f->stalls);
-        atomic_fetch_add(&q->commits, 1);
-        atomic_fetch_add(&q->commit_us, clock_monotonic_us() - f->began_us);
-        entry_answer(q, &proposals);
-    } else {
-        /* It is unknown whether the entry will be applied. The senders send their batches again
-         * with the same sequence. */
-        proposals_fail(&proposals, ERR_UNKNOWN_SERVER_ERROR);
-    }
-    f->active = false;
-    buffer_clear(&f->results);
-    gather_ended(&q->gather, clock_monotonic_ms());
-}
-
-static void on_gathered(uv_timer_t *timer)
-{
-    (void)timer; /* the next turn of the loop checks again */
-}
-
-/* True when the proposals have to wait for more batches. */
-static bool entry_gathers(struct quorum *q)
-{
-    int64_t pause_ms = gather_pause_ms(&q->gather, clock_monotonic_ms());
-    /* Add 1 ms, because the clock shows whole ms. Otherwise the time might not be over yet. */
-    if (pause_ms > 0 && !uv_is_active((uv_handle_t *)&q->gather_timer))
-        uv_timer_start(&q->gather_timer, on_gathered, (uint64_t)pause_ms + 1, 0);
-    return pause_ms > 0;
-}
-
-static void entry_propose(struct quorum *q)
-{
-    struct in_flight *f = &q->in_flight;
-    VEC(struct slice) batches = {0};
-    size_t bytes = 0;
-    while (!list_is_empty(&q->proposals) && bytes < QUORUM_ENTRY_BYTES) {
-        struct proposal *p = CONTAINER_OF(list_pop_front(&q->proposals), struct proposal, link);
-        list_push_back(&f->proposals, &p->link);
-        vec_push(&batches, buffer_slice(&p->batch));
-        bytes += p->batch.size;
-    }
-    gather_began(&q->gather, (int)batches.count);
-    struct buffer entry = {0};
-    command_entry_encode(&entry, batches.items, (int32_t)batches.count);
-    vec_deinit(&batches);
-    struct raft_buffer buf = {.len = (entry.size + 7) & ~(size_t)7};
-    buf.base = raft_malloc(buf.len);
-    CHECK(buf.base != NULL);
-    memcpy(buf.base, entry.data, entry.size);
-    memset((char *)buf.base + entry.size, 0, buf.len - entry.size);
-    buffer_deinit(&entry);
-    f->active = true;
-    f->size = buf.len;
-    f->crc = crc32c(0, buf.base, buf.len);
-    f->index = -1;
-    f->began_us = clock_monotonic_us();
-    f->stalls = q->pulse.stalls;
-    int rv = raft_side_apply(q, &f->req, &buf, entry_done);
-    if (rv == 0)
-        return;
-    /* The entry was certainly not appended. */
-    raft_free(buf.base);
-    f->active = false;
-    struct list proposals;
-    list_init(&proposals);
-    list_splice(&proposals, &f->proposals);
-    proposals_fail(&proposals, rv == RAFT_NOTLEADER ? ERR_NOT_CONTROLLER : ERR_KAFKA_STORAGE_ERROR);
-}
-
-static void batch_arrived(struct inbox_message *message)
-{
-    struct proposal *p = CONTAINER_OF(message, struct proposal, message);
-    struct quorum *q = p->q;
-    struct arena arena;
-    struct command_batch batch;
-    if (!q->ready || q->stopping) {
-        proposal_answer(p, ERR_NOT_CONTROLLER, -1, NULL);
-        return;
-    }
-    arena_init(&arena, 0);
-    bool good = command_batch_check(buffer_slice(&p->batch)) == ERR_NONE &&
-                command_batch_decode(buffer_slice(&p->batch), &arena, &batch) == 0;
-    p->commands_count = good ? batch.commands_count : 0;
-    bool first = false;
-    for (int32_t i = 0; i < p->commands_count; i++)
-        first = first || completes_txn(batch.commands[i]);
-    arena_deinit(&arena);
-    if (good)
-        proposal_push(q, p, first);
-    else
-        proposal_answer(p, ERR_INVALID_REQUEST, -1, NULL);
-}
-
-void quorum_submit_batch(struct quorum *q, struct slice batch, quorum_batch_done *done, void *arg)
-{
-    struct proposal *p = mem_zalloc(sizeof(*p));
-    p->message.run = batch_arrived;
-    p->q = q;
-    p->done = done;
-    p->arg = arg;
-    buffer_append_slice(&p->batch, batch);
-    if (!inbox_post(&q->inbox, &p->message))
-        proposal_answer(p, ERR_NOT_CONTROLLER, -1, NULL);
 }
 
 /* --- Arrival and timeouts --- */
@@ -554,19 +398,16 @@ void submit_turn(struct quorum *q)
 {
     if (!q->raft_running || q->closing)
         return;
-    if (!q->own.active && !list_is_empty(&q->queue))
-        own_compose(q);
-    if (q->own.active)
-        own_send(q);
-    if (q->ready && !q->in_flight.active && !list_is_empty(&q->proposals) && !entry_gathers(q))
-        entry_propose(q);
+    own_send_all(q);
+    propose_turn(q);
 }
 
 void submit_leader_changed(struct quorum *q)
 {
     /* Do not wait until the connection to a dead leader fails. own_send() checks which leader the
      * batch was sent to. */
-    q->own.retry_at_ms = 0;
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link)
+        own->retry_at_ms = 0;
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -591,31 +432,22 @@ void submit_tick(struct quorum *q)
             submission_free(s);
         }
     }
-    own_expire(q, now_ms);
-    if (!q->own.active && list_is_empty(&q->queue))
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link)
+        own_expire(q, own, now_ms);
+    if (list_is_empty(&q->own) && list_is_empty(&q->queue))
         uv_timer_stop(&q->submit_timer);
 }
 
 void submit_fail_all(struct quorum *q)
 {
-    static const struct command_results none;
-    proposals_fail(&q->in_flight.proposals, ERR_UNKNOWN_SERVER_ERROR);
-    proposals_fail(&q->proposals, ERR_NOT_CONTROLLER);
-    LIST_FOR_EACH (s, &q->own.submissions, struct submission, link)
-        submission_answer(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
-    if (q->own.active)
-        own_done(q, &none);
+    LIST_FOR_EACH (own, &q->own, struct own_batch, link) {
+        own_expire(q, own, INT64_MAX);
+        own_done(own, SLICE_NULL);
+    }
+    propose_fail_all(q);
     LIST_FOR_EACH (s, &q->queue, struct submission, link) {
         list_remove(&s->link);
         submission_answer(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
         submission_free(s);
     }
-}
-
-void submit_deinit(struct quorum *q)
-{
-    submit_fail_all(q);
-    buffer_deinit(&q->own.bytes);
-    buffer_deinit(&q->own.answered);
-    buffer_deinit(&q->in_flight.results);
 }

@@ -68,6 +68,7 @@ enum mutant {
     MUTANT_FORMER_DECIDES = 61,       /* a replaced coordinator begins and ends transactions */
     MUTANT_TIMED_OUT_HAPPENS = 62,    /* a command that timed out is sent again, however late */
     MUTANT_CUTS_TRUSTED = 63,         /* it is not checked that replaced Raft entries are gone */
+    MUTANT_BATCH_OVERTAKES = 64,      /* a batch of commands is applied before its predecessor */
     MUTANT_INDEXES_TRUSTED = 70,      /* a segment's indexes are not compared with its summary */
     MUTANT_OWN_CLOCK_DECIDES = 75,    /* a node expires things whatever the other clocks say */
     MUTANT_PURGES_IGNORED = 80,       /* a follower goes on although it has missed tombstones */

@@ -27,3 +27,11 @@ set_tests_properties(stepped counts PROPERTIES
   TIMEOUT 300
   SKIP_RETURN_CODE 77
   ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
+
+add_executable(bench_commit_cost EXCLUDE_FROM_ALL commit_cost.c)
+target_link_libraries(bench_commit_cost PRIVATE mr_coord ${CMOCKA_LIBRARY})
+add_dependencies(bench_commit_cost generated)
+add_dependencies(unit_tests bench_commit_cost)
+add_test(NAME commit_cost
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/commit_cost $<TARGET_FILE:bench_commit_cost>)
+set_tests_properties(commit_cost PROPERTIES TIMEOUT 300)

@@ -79,6 +79,7 @@ void plan_draw(struct plan *p, uint64_t seed, bool txns)
      * forever. */
     p->lag_ms = MAX(p->lag_ms, 3 * p->flush_ms);
     p->txns = txns;
+    p->batches_overlap = txns && seed % 8 == 7; /* the others are like a cluster below that level */
     p->partitions = percent(&r, txns ? 20 : 60) ? 1 : between(&r, 2, PARTITIONS_MAX);
     p->txn_timeout_ms = between(&r, 300, 1500);
     settle(p);

@@ -90,6 +90,7 @@ struct plan {
     bool sessions;     /* followers use the real fetcher; see sessions.h */
     bool late_repeats; /* their repeated answers come long after the first */
     bool txns;
+    bool batches_overlap;
     int32_t txn_timeout_ms;
     int16_t txn_epoch; /* the producers' first epoch; 0: they are new */
     /* Runs a fixed course of faults, a step each millisecond, until it returns true. Such a run may
@@ -189,6 +190,7 @@ struct queued {
     struct buffer command;
     enum command_kind kind;
     int64_t since_ms;
+    int64_t sequence, sent_ms; /* of its batch; 0: it is in none yet */
     bool timed_out;
     struct isr_proposal proposal;
     int64_t id; /* of the client's request that waits for it */
@@ -250,8 +252,7 @@ struct node {
     struct disk *image;   /* a copy of its disk, made when it was down; NULL: none */
     /* quorum */
     VEC(struct queued) queue;
-    int batch_count; /* commands at the head of the queue that are in flight; 0: none */
-    int64_t sequence, batch_sent_ms;
+    int64_t sequence;
     int64_t applied_index;
     struct image *applied; /* the image that its quorum has applied */
     struct image *wired;   /* the image that its partitions use; NULL: not registered yet */

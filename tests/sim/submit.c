@@ -2,6 +2,7 @@
 #include "tests/sim/node.h"
 
 #define BATCH_COMMANDS   8
+#define BATCHES_OUT      4
 #define BATCH_REPEAT_MS  250
 #define COMMAND_LIMIT_MS 1500
 
@@ -12,24 +13,27 @@ struct queued *node_submit(struct sim *s, int n, enum command_kind kind, struct 
     return &node->queue.items[node->queue.count - 1];
 }
 
-static void batch_send(struct sim *s, int n)
+/* Sends the batch that begins with `first`. */
+static void batch_send(struct sim *s, int n, struct queued *first)
 {
     struct node *node = &s->nodes[n];
     struct slice commands[BATCH_COMMANDS];
     struct message *m = message_new(MSG_BATCH, n, CONTROLLER);
     struct command_batch batch = {.node_id = n,
                                   .incarnation = {{(uint8_t)n + 1}},
-                                  .sequence = node->sequence,
+                                  .sequence = first->sequence,
                                   .commands = commands,
-                                  .commands_count = node->batch_count};
+                                  .ahead =
+                                      (uint32_t)(first->sequence - node->queue.items[0].sequence)};
     memcpy(batch.incarnation.bytes + 8, &node->incarnation, sizeof(node->incarnation));
-    for (int i = 0; i < node->batch_count; i++) {
-        commands[i] = buffer_slice(&node->queue.items[i].command);
-        m->taken_ms[i] = node->queue.items[i].since_ms;
+    const struct queued *end = node->queue.items + node->queue.count;
+    for (struct queued *q = first; q < end && q->sequence == first->sequence; q++) {
+        commands[batch.commands_count] = buffer_slice(&q->command);
+        m->taken_ms[batch.commands_count++] = q->since_ms;
+        q->sent_ms = s->now_ms;
     }
     command_batch_encode(&m->bytes, &batch);
-    m->id = node->sequence;
-    node->batch_sent_ms = s->now_ms;
+    m->id = first->sequence;
     post(s, m);
 }
 
@@ -90,26 +94,33 @@ void submit_step(struct sim *s, int n)
         q->timed_out = true; /* it may still take effect */
         command_done(s, n, q, ERR_REQUEST_TIMED_OUT, -1, -1);
     }
-    if (node->batch_count == 0 && node->queue.count > 0) {
-        node->batch_count = (int)MIN(node->queue.count, BATCH_COMMANDS);
-        node->sequence++;
-        batch_send(s, n);
-    } else if (node->batch_count > 0 && s->now_ms - node->batch_sent_ms > BATCH_REPEAT_MS) {
-        batch_send(s, n);
-    }
+    size_t sent = 0;
+    for (; sent < node->queue.count && node->queue.items[sent].sequence > 0; sent++)
+        if (s->now_ms - node->queue.items[sent].sent_ms > BATCH_REPEAT_MS)
+            batch_send(s, n, &node->queue.items[sent]);
+    int64_t out = sent > 0 ? node->sequence - node->queue.items[0].sequence + 1 : 0;
+    if (sent == node->queue.count || out >= (s->plan.batches_overlap ? BATCHES_OUT : 1))
+        return;
+    node->sequence++;
+    for (size_t i = sent; i < MIN(node->queue.count, sent + BATCH_COMMANDS); i++)
+        node->queue.items[i].sequence = node->sequence;
+    batch_send(s, n, &node->queue.items[sent]);
 }
 
 void submit_results(struct sim *s, int n, const struct batch_results *results)
 {
     struct node *node = &s->nodes[n];
-    if (node->batch_count == 0 || results->sequence != node->sequence)
+    FOR_EACH (q, node->queue.items, node->queue.count)
+        if (q->sequence == results->sequence && results->codes[0] == COMMAND_TOO_EARLY)
+            q->sent_ms = s->now_ms - BATCH_REPEAT_MS;
+    if (node->queue.count == 0 || results->sequence != node->queue.items[0].sequence ||
+        results->codes[0] == COMMAND_TOO_EARLY)
         return;
-    CHECK(results->count == node->batch_count);
-    node->batch_count = 0;
     /* Appending a held batch may hit a failed disk. Then the node dies, and its queue is
      * cleared. */
     for (int i = 0; i < results->count && node->up; i++) {
         struct queued q = node->queue.items[0];
+        CHECK(q.sequence == results->sequence);
         vec_remove(&node->queue, 0);
         if (!q.timed_out)
             command_done(s, n, &q, results->codes[i], results->values[i], results->epochs[i]);
@@ -125,5 +136,4 @@ void submit_clear(struct node *node)
             message_free(q->held);
     }
     vec_clear(&node->queue);
-    node->batch_count = 0;
 }

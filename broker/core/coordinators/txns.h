@@ -57,8 +57,8 @@ void txns_await_end(struct txns *ts, struct request *req, struct slice id,
                     void (*next)(struct request *req, void *arg), void *arg) ON(NET);
 
 /* Submits a command that may begin a transaction. The COMPLETE_TXN of the transaction before may
- * still be under way. If another node submitted it, this command may be applied first, and fails
- * with CONCURRENT_TRANSACTIONS. It is then submitted again, a limited number of times. */
+ * still be under way. The quorum's leader waits a moment for it (gather.h). After that, this
+ * command fails with CONCURRENT_TRANSACTIONS, and is submitted again a limited number of times. */
 void txns_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
                  request_submitted *done, void *arg) ON(NET);
 

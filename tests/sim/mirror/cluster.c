@@ -20,7 +20,7 @@ enum error_code submit(struct cluster *c, struct buffer *command, int64_t *numbe
     struct command_results results = {0};
     struct arena arena;
     arena_init(&arena, 0);
-    command_batch_encode(&batch, &(struct command_batch){0, TOPIC_ID, ++c->index, &bytes, 1});
+    command_batch_encode(&batch, &(struct command_batch){0, TOPIC_ID, ++c->index, &bytes, 1, 0});
     bytes = buffer_slice(&batch);
     command_entry_encode(&entry, &bytes, 1);
     metadata_apply(c->m, c->index, buffer_slice(&entry), &arena, &changes, &results);

@@ -41,16 +41,18 @@ void __wrap_metadata_apply(struct metadata *m, int64_t index, struct slice entry
                            struct arena *arena, struct changes *changes,
                            struct command_results *results);
 
-/* Whether this batch is seen for the first time. */
+/* Whether this batch is its node's next one. */
 static bool is_new(const struct command_batch *batch)
 {
     FOR_EACH (seen, world->batches.items, world->batches.count) {
         if (seen->node_id != batch->node_id || !uuid_equal(seen->incarnation, batch->incarnation))
             continue;
-        bool later = batch->sequence > seen->sequence;
-        seen->sequence = MAX(seen->sequence, batch->sequence);
-        return later;
+        bool next = batch->sequence == seen->sequence + 1;
+        seen->sequence += next;
+        return next;
     }
+    if (batch->sequence > 1)
+        return false;
     vec_push(&world->batches,
              ((struct batch_seen){batch->node_id, batch->incarnation, batch->sequence}));
     return true;

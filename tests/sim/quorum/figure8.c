@@ -42,7 +42,7 @@ static bool has_old_entry(struct member *third, struct member *leader)
     raft_index last = third->disk.start_index + third->disk.entries.count - 1;
     const struct stored_entry *e = disk_entry_at(&third->disk, last);
     const struct stored_entry *same = disk_entry_at(&leader->disk, last);
-    return last == world->figure.index && e != NULL && same != NULL && e->term == same->term;
+    return last >= world->figure.index && e != NULL && same != NULL && e->term == same->term;
 }
 
 bool figure_8_kills(struct member *m)

@@ -42,6 +42,7 @@ void member_start(struct member *m)
                                      .voters_count = VOTERS,
                                      .voter = m->id < VOTERS,
                                      .form_wait_ms = 2000,
+                                     .snapshots_by_size = world->seed % 4 == 3,
                                      .snapshot_threshold = world->plan.snapshot_threshold,
                                      .snapshot_trailing = world->plan.snapshot_trailing,
                                      .callbacks = {.forward = peers_forward}};

@@ -58,7 +58,7 @@ static inline enum error_code apply(struct node *n, struct buffer *command)
 {
     struct buffer batch_bytes = {0}, entry = {0};
     struct slice bytes = buffer_slice(command);
-    struct command_batch batch = {1, incarnation, n->index, &bytes, 1};
+    struct command_batch batch = {1, incarnation, n->index, &bytes, 1, 0};
     command_batch_encode(&batch_bytes, &batch);
     struct slice whole = buffer_slice(&batch_bytes);
     command_entry_encode(&entry, &whole, 1);

@@ -57,6 +57,56 @@ static void reads_what_was_committed(void **unused)
     node_close(&n);
 }
 
+static void the_last_commit_of_a_partition_counts_in_any_order_of_rows(void **unused)
+{
+    (void)unused;
+    enum { PARTITIONS = 40, ROWS = 12 };
+    const struct slice notes[] = {SLICE(""), SLICE_NULL, SLICE("note")};
+    struct command_offset last[PARTITIONS] = {0}, rows[ROWS];
+    struct node n;
+    struct rng r;
+    rng_init(&r, 1);
+    node_open(&n);
+    fill(&n);
+    struct image *img = metadata_image(n.m);
+    int slot = image_slot_of(SLICE("g"));
+    for (int round = 1; round <= 200; round++) {
+        int first = (int)rng_below(&r, PARTITIONS - ROWS);
+        for (int i = 0; i < ROWS; i++) {
+            int partition = first + (round % 2 ? i : (int)rng_below(&r, ROWS));
+            last[partition] = rows[i] =
+                (struct command_offset){SLICE("orders"),
+                                        partition,
+                                        (int64_t)1 << rng_below(&r, 60),
+                                        (int)rng_below(&r, 9),
+                                        notes[rng_below(&r, 8) ? 0 : rng_below(&r, 3)],
+                                        round + !rng_below(&r, 12),
+                                        rng_below(&r, 12) ? -1 : 5};
+        }
+        struct commit_offsets c = {slot, img->slots[slot].epoch, SLICE("g"), rows, ROWS};
+        assert_int_equal(apply(&n, COMMAND(commit_offsets, &c)), ERR_NONE);
+        struct arena arena;
+        struct committed_offset *found;
+        int count;
+        arena_init(&arena, 0);
+        assert_int_equal(database_read_offsets(n.database, c.group, &arena, &found, &count), 0);
+        FOR_EACH (o, found, count) {
+            const struct command_offset *wanted = &last[o->partition];
+            assert_true(o->offset == wanted->offset && o->leader_epoch == wanted->leader_epoch);
+            assert_int_equal(o->commit_time_ms, wanted->commit_time_ms);
+            assert_int_equal(o->expire_time_ms, wanted->expire_time_ms);
+            assert_int_equal(o->metadata.size, wanted->metadata.size);
+            assert_int_equal(slice_is_null(o->metadata), slice_is_null(wanted->metadata));
+        }
+        FOR_EACH (wanted, last, PARTITIONS)
+            count -= wanted->offset > 0;
+        assert_int_equal(count, 0);
+        arena_deinit(&arena);
+    }
+    image_unref(img);
+    node_close(&n);
+}
+
 static void group_found(void *arg, struct slice id, struct slice blob)
 {
     buffer_printf(arg, SLICE_FMT "=" SLICE_FMT " ", SLICE_ARG(id),
@@ -321,6 +371,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_deleted_topic_takes_its_offsets_along),
         cmocka_unit_test(topics_deleted_in_one_entry_lose_only_their_earlier_offsets),
+        cmocka_unit_test(the_last_commit_of_a_partition_counts_in_any_order_of_rows),
         cmocka_unit_test(reads_what_was_committed),
         cmocka_unit_test(offsets_of_a_transaction_come_with_its_commit_only),
         cmocka_unit_test(the_newest_commit_of_an_offset_counts),

@@ -48,7 +48,7 @@ static struct slice sample_batch(struct buffer *out)
     struct commit_offsets c = {7, 1, SLICE("group"), &row, 1};
     command_encode_commit_offsets(&bytes, &c);
     struct slice commands[2] = {buffer_slice(&bytes), buffer_slice(&bytes)};
-    struct command_batch batch = {1, kit_uuid('i', 1), 5, commands, 2};
+    struct command_batch batch = {1, kit_uuid('i', 1), 5, commands, 2, 0};
     command_batch_encode(out, &batch);
     buffer_deinit(&bytes);
     return buffer_slice(out);

@@ -209,15 +209,41 @@ static void producer_ids_come_in_blocks_and_never_twice(void **state)
     kit_deinit(&k);
 }
 
-static void allocate(struct kit *k, int32_t life, int64_t sequence)
+static void allocate_behind(struct kit *k, int32_t life, int64_t sequence, uint32_t ahead)
 {
     struct buffer bytes = {0};
     struct allocate_producer_ids c = {7};
     command_encode_allocate_producer_ids(&bytes, &c);
     struct slice one = buffer_slice(&bytes);
-    struct command_batch batch = {7, kit_uuid('s', life), sequence, &one, 1};
+    struct command_batch batch = {7, kit_uuid('s', life), sequence, &one, 1, ahead};
     kit_batch(k, &batch);
     buffer_deinit(&bytes);
+}
+
+static void allocate(struct kit *k, int32_t life, int64_t sequence)
+{
+    allocate_behind(k, life, sequence, 0);
+}
+
+static void overlapping_batches_are_applied_once_and_in_their_order(void **state)
+{
+    (void)state;
+    static const struct {
+        int sequence, ahead, err, block;
+    } STEPS[] = {{2, 1, COMMAND_TOO_EARLY, 0},  {1, 0, ERR_NONE, 0}, {3, 2, COMMAND_TOO_EARLY, 0},
+                 {2, 1, ERR_NONE, 1},           {3, 2, ERR_NONE, 2}, {1, 0, ERR_NONE, 0},
+                 {2, 1, ERR_NONE, 1},           {4, 1, ERR_NONE, 3}, {3, 0, ERR_NONE, 2},
+                 {2, 0, ERR_INVALID_REQUEST, 0}};
+    struct kit k;
+    kit_init(&k);
+    FOR_EACH (step, STEPS, ARRAY_COUNT(STEPS)) {
+        allocate_behind(&k, 1, step->sequence, (uint32_t)step->ahead);
+        assert_int_equal(k.results.list.items[0].error_code, step->err);
+        if (step->err == ERR_NONE)
+            assert_int_equal(command_value_int64(kit_value(&k)), step->block * PRODUCER_ID_BLOCK);
+    }
+    assert_int_equal(metadata_next_producer_id(k.m), 4 * PRODUCER_ID_BLOCK);
+    kit_deinit(&k);
 }
 
 static void a_repeated_batch_answers_what_it_answered(void **state)
@@ -323,6 +349,7 @@ int main(void)
         cmocka_unit_test(offset_commits_leave_the_image_alone),
         cmocka_unit_test(an_image_shares_what_did_not_change),
         cmocka_unit_test(producer_ids_come_in_blocks_and_never_twice),
+        cmocka_unit_test(overlapping_batches_are_applied_once_and_in_their_order),
         cmocka_unit_test(a_repeated_batch_answers_what_it_answered),
         cmocka_unit_test(a_cluster_is_formed_once),
         cmocka_unit_test(a_state_rebuilt_from_rows_is_the_same),

@@ -106,7 +106,7 @@ static void arrive_from(struct quorum *q, int32_t node_id, const struct buffer *
 static void transactions_that_are_over_come_first_in_an_entry(void **unused)
 {
     (void)unused;
-    struct quorum q = {.ready = true};
+    struct quorum q = {.ready = true, .metadata = metadata_new()};
     struct buffer begin = {0}, complete = {0};
     struct arena arena;
     struct command_batch first;
@@ -115,14 +115,18 @@ static void transactions_that_are_over_come_first_in_an_entry(void **unused)
     assert_int_equal(inbox_init(&q.inbox), 0);
     submit_init(&q);
     arrive_from(&q, 1, &begin);
+    arrive_from(&q, 2, &begin);
     arrive_from(&q, 2, &complete);
-    assert_int_equal(inbox_drain(&q.inbox), 2);
+    assert_int_equal(inbox_drain(&q.inbox), 3);
     const struct proposal *p = CONTAINER_OF(q.proposals.next, struct proposal, link);
     arena_init(&arena, 0);
     assert_int_equal(command_batch_decode(buffer_slice(&p->batch), &arena, &first), 0);
     assert_int_equal(first.node_id, 2);
+    assert_false(p->completes); /* a node's batches keep their order */
+    assert_true(CONTAINER_OF(p->link.next, struct proposal, link)->completes);
     arena_deinit(&arena);
-    submit_leadership_lost(&q);
+    propose_leadership_lost(&q);
+    metadata_free(q.metadata);
     inbox_deinit(&q.inbox);
     buffer_deinit(&begin);
     buffer_deinit(&complete);

@@ -13,6 +13,7 @@
 #define ROWS      50 /* offsets in one commit */
 
 static char note[4000];
+static bool snapshots_by_size;
 
 /* Starts a node that is the only voter. */
 static struct quorum *start(const char *dir, int threshold, int trailing)
@@ -28,6 +29,7 @@ static struct quorum *start(const char *dir, int threshold, int trailing)
                                .voter = true,
                                .snapshot_threshold = threshold,
                                .snapshot_trailing = trailing,
+                               .snapshots_by_size = snapshots_by_size,
                                .metadata_bytes_max = BYTES_MAX};
     struct quorum *q;
     struct quorum_status s = {0};
@@ -187,10 +189,42 @@ static void fewer_entries_stay_behind_a_snapshot_if_they_are_large(void **unused
     assert_int_equal(system(command), 0);
 }
 
+static void a_snapshot_waits_until_the_log_is_as_large_as_the_last_one(void **unused)
+{
+    (void)unused;
+    char dir[] = "quorum-size-XXXXXX", command[64];
+    struct rng r;
+    assert_non_null(mkdtemp(dir));
+    rng_init(&r, 1);
+    snapshots_by_size = true;
+    struct quorum *q = start(dir, 20, 5);
+    fill(q);
+    for (int group = 0; group < 4; group++) { /* 16 KB that cannot be compressed */
+        FOR_EACH (c, note, sizeof(note))
+            *c = (char)rng_below(&r, 256);
+        assert_int_equal(commit(q, group, 1), ERR_NONE);
+    }
+    for (int i = 0; i < 150; i++)
+        forget(q, 9);
+    quorum_stop(q);
+    assert_int_equal(q->snapshots, 1);
+    quorum_free(q);
+    q = start(dir, 20, 5);
+    for (int i = 0; i < 90; i++)
+        assert_int_equal(commit(q, 0, i), ERR_NONE);
+    quorum_stop(q);
+    assert_true(q->snapshots >= 1);
+    quorum_free(q);
+    snapshots_by_size = false;
+    snprintf(command, sizeof(command), "rm -r %s", dir);
+    assert_int_equal(system(command), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(full_metadata_grows_no_more_and_all_else_goes_on),
+        cmocka_unit_test(a_snapshot_waits_until_the_log_is_as_large_as_the_last_one),
         cmocka_unit_test(fewer_entries_stay_behind_a_snapshot_if_they_are_large),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
