@@ -5,7 +5,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-/* The cluster's settings for the store have the kind 103. */
+/* Older brokers give the rows only by SQL, which needs ALTER. The cluster's settings for the store
+ * have the kind 103. */
 #define SETTING(name) "(SELECT value FROM resource_configs WHERE kind=103 AND name='" name "')"
 
 static const char STORE[] = "SELECT " SETTING("stores") " IS NOT NULL, " SETTING(
@@ -72,12 +73,28 @@ static void topic_add(struct report *r, const struct json *row)
     table_add_number(&r->table, number_at(row, 4));
 }
 
-static int topics_tell(struct report *r)
+/* The store's row, which those of the topics follow. *store is NULL if the broker is older. */
+static int rows_ask(struct cluster *c, const struct json **store)
+{
+    struct describe_log_dirs_topic none;
+    struct describe_log_dirs_request in = {.topics = &none, .wants_tier = true};
+    struct describe_log_dirs_response out;
+    int status = cluster_ask(c, NULL, API_DESCRIBE_LOG_DIRS, INT16_MAX, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    if (out.error_code != ERR_NONE)
+        return say_refused(out.error_code, SLICE("it needs Describe on the cluster"),
+                           "to describe the tier");
+    const struct json *rows =
+        out.tier_status.size > 0 ? json_read(&c->arena, out.tier_status) : NULL;
+    *store = rows != NULL ? rows->first : NULL;
+    return STATUS_DONE;
+}
+
+static int topics_query(struct report *r)
 {
     struct slice last = SLICE("");
     int status = STATUS_DONE;
-    json_key(&r->json, "topics");
-    json_open(&r->json, '[');
     for (bool more = true; more && status == STATUS_DONE;) {
         const struct json *row;
         char sql[sizeof(TOPICS) + 256];
@@ -89,6 +106,16 @@ static int topics_tell(struct report *r)
             topic_add(r, row);
         }
     }
+    return status;
+}
+
+static int topics_tell(struct report *r, const struct json *store)
+{
+    json_key(&r->json, "topics");
+    json_open(&r->json, '[');
+    int status = store == NULL ? topics_query(r) : STATUS_DONE;
+    for (const struct json *row = store != NULL ? store->next : NULL; row != NULL; row = row->next)
+        topic_add(r, row);
     json_close(&r->json, ']');
     if (r->table.cells.count > 0)
         table_print(&r->table);
@@ -159,9 +186,11 @@ int run_tier_status(struct cluster *c, const struct args *a)
     json_open(&r.json, '{');
     int status = cluster_metadata(c, NULL, 0, &brokers);
     if (status == STATUS_DONE)
-        status = query(c, STORE, &store);
+        status = rows_ask(c, &store);
     if (status == STATUS_DONE)
-        status = topics_tell(&r);
+        status = topics_tell(&r, store);
+    if (status == STATUS_DONE && store == NULL)
+        status = query(c, STORE, &store);
     if (status == STATUS_DONE) {
         store_tell(&r, store);
         fflush(stdout);

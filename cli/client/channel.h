@@ -32,7 +32,8 @@ struct login_rules {
     struct tls *tls;  /* NULL: no TLS */
     const char *sasl; /* the mechanism; NULL: none */
     const char *user, *password;
-    int64_t connect_ms; /* how long connecting may take */
+    struct client_token *token; /* for OAUTHBEARER */
+    int64_t connect_ms;         /* how long connecting may take */
     /* Called when the broker asks for a certificate, as by SSL_set_cert_cb(). May be NULL. */
     int (*certificate_wanted)(SSL *ssl, void *arg);
     void *arg;

@@ -6,11 +6,13 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "broker/core/access/oauth/client_token.h"
 #include "broker/core/access/sasl/jaas_file.h"
 #include "broker/core/net/tls_revoked.h"
 #include "cli/output/say.h"
 #include "proto/base/rng.h"
 #include "proto/client/sasl_client.h"
+#include "proto/text/text_file.h"
 
 #define LOGIN_TIMEOUT_MS   10000
 #define CONNECT_TIMEOUT_MS 10000
@@ -57,16 +59,32 @@ static char *password_ask(const char *user)
     return password;
 }
 
+/* Gets the first token now, so that the provider's failure is not told as a broker's. */
+static int token_read(struct login_rules *r, struct settings *s)
+{
+    struct buffer why = {0}, message = {0};
+    const char *variable = getenv("MILLRACE_PASSWORD");
+    if (variable != NULL && setting(s, "sasl.oauthbearer.client.secret") == NULL)
+        settings_put(s, "sasl.oauthbearer.client.secret", variable);
+    r->token = client_token_new(s, &why);
+    int rc = r->token != NULL ? client_token_message(r->token, &message, &why) : -EINVAL;
+    int status = settings_say(rc, &why);
+    text_wipe(&message);
+    return rc == -EACCES ? STATUS_DENIED : rc == -EIO ? STATUS_UNREACHED : status;
+}
+
 static int credentials_read(struct login_rules *r, struct settings *s)
 {
     struct buffer why = {0};
     char *path = jaas_file_path();
     int rc = settings_mechanism(s, &r->sasl, &why);
-    if (rc == 0 && setting(s, "sasl.username") == NULL)
+    if (rc == 0 && (setting(s, "sasl.username") == NULL || settings_want_token(s)))
         rc = settings_jaas(s, path, s, &why);
     free(path);
     if (settings_say(rc, &why) != STATUS_DONE)
         return STATUS_USAGE;
+    if (settings_want_token(s))
+        return token_read(r, s);
     r->user = setting(s, "sasl.username");
     r->password = setting(s, "sasl.password");
     if (r->user == NULL)
@@ -98,14 +116,15 @@ int login_rules_read(struct login_rules *r, struct settings *s)
 
 /* --- login --- */
 
-int login(const struct login_rules *r, struct channel *c, struct buffer *why)
+static int exchange(const struct login_rules *r, const char *secret, struct channel *c,
+                    struct buffer *why)
 {
     uint8_t random[SASL_CLIENT_RANDOM];
     struct sasl_client s;
     struct arena arena;
     int rc = 1;
     rng_system_bytes(random, sizeof(random));
-    sasl_client_init(&s, r->sasl, r->user, r->password, random);
+    sasl_client_init(&s, r->sasl, r->user, secret, random);
     arena_init(&arena, 0);
     while (rc > 0) {
         union sasl_answer answer;
@@ -120,5 +139,17 @@ int login(const struct login_rules *r, struct channel *c, struct buffer *why)
     }
     sasl_client_deinit(&s);
     arena_deinit(&arena);
+    return rc;
+}
+
+int login(const struct login_rules *r, struct channel *c, struct buffer *why)
+{
+    if (r->token == NULL)
+        return exchange(r, r->password, c, why);
+    struct buffer message = {0};
+    int rc = client_token_message(r->token, &message, why);
+    if (rc == 0)
+        rc = exchange(r, (const char *)message.data, c, why);
+    text_wipe(&message);
     return rc;
 }

@@ -32,6 +32,11 @@ static bool is_plain(const struct sasl_client *s)
     return strcmp(s->mechanism, "PLAIN") == 0;
 }
 
+static bool is_bearer(const struct sasl_client *s)
+{
+    return strcmp(s->mechanism, "OAUTHBEARER") == 0;
+}
+
 static int send_message(struct sasl_client *s)
 {
     s->api_key = API_SASL_AUTHENTICATE;
@@ -54,6 +59,8 @@ static int handshake_take(struct sasl_client *s, const struct sasl_handshake_res
     if (is_plain(s)) {
         buffer_append(&s->message, "", 1);
         buffer_append(&s->message, s->user, strlen(s->user) + 1);
+    }
+    if (is_plain(s) || is_bearer(s)) {
         buffer_append(&s->message, s->password, strlen(s->password));
         return send_message(s);
     }
@@ -74,7 +81,11 @@ int sasl_client_take(struct sasl_client *s, const union sasl_answer *answer, str
                       SLICE_ARG(out->error_message));
         return -EACCES;
     }
-    if (is_plain(s))
+    if (is_bearer(s) && out->auth_bytes.size > 0) { /* as RFC 7628 and Kafka refuse */
+        buffer_printf(why, "the token is refused: " SLICE_FMT, SLICE_ARG(out->auth_bytes));
+        return -EACCES;
+    }
+    if (is_plain(s) || is_bearer(s))
         return 0;
     buffer_clear(&s->message);
     if (s->answers == 2 && scram_answer(&s->scram, s->password, out->auth_bytes, &s->message) == 0)

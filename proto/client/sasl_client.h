@@ -1,7 +1,7 @@
 /*
- * A client's login by SASL: SaslHandshake, then one SaslAuthenticate for PLAIN, or two for SCRAM.
- * The caller sends `request` as the API `api_key`, and gives the answer to sasl_client_take(),
- * until that returns 0 or less.
+ * A client's login by SASL: SaslHandshake, then one SaslAuthenticate for PLAIN and OAUTHBEARER, or
+ * two for SCRAM. The caller sends `request` as the API `api_key`, and gives the answer to
+ * sasl_client_take(), until that returns 0 or less.
  */
 #pragma once
 
@@ -29,7 +29,8 @@ union sasl_answer {
     struct sasl_authenticate_response authenticate;
 };
 
-/* `mechanism` is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. The texts are borrowed. */
+/* `mechanism` is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. With OAUTHBEARER, `password` is the whole
+ * first message. The texts are borrowed. */
 void sasl_client_init(struct sasl_client *s, const char *mechanism, const char *user,
                       const char *password, const uint8_t random[SASL_CLIENT_RANDOM]);
 void sasl_client_deinit(struct sasl_client *s);

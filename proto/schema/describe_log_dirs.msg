@@ -6,6 +6,7 @@ request
   topics        []topic  nullable
     topic       string
     partitions  []int32
+  wants_tier    bool     2+  tag=10000  # our own: asks for tier_status
 
 response
   throttle_time_ms       int32
@@ -26,3 +27,4 @@ response
   stray_bytes            int64           2+  tag=10000  # our own: records that are set aside
   refused_renewal        string          2+  tag=10001  # our own: why a new certificate is not used
   store_failure          string          2+  tag=10002  # our own: why the store of the tier fails
+  tier_status            bytes           2+  tag=10003  # our own: JSON for `millrace tier status`

@@ -18,6 +18,7 @@ LONG = {
     "frameworks_move_three_nodes": (2, "MILLRACE_KAFKA_NODES=3 frameworks/run -q test_move.py"),
     "cluster_moving_from_kafka": (2, f"MILLRACE_SOURCE=kafka {MOVING}"),
     "cluster_moving_from_kafka_3_0": (2, f"MILLRACE_SOURCE=kafka-3.0 {MOVING}"),
+    "console_keycloak": (2, "console/run -q long_keycloak.py"),
     "store_garage": (1, "MILLRACE_S3=garage store/run -q"),
     "store_seaweedfs": (1, "MILLRACE_S3=seaweedfs store/run -q test_faults.py test_restore.py"),
     "store_rclone": (1, "MILLRACE_S3=rclone store/run -q test_faults.py test_restore.py"),

@@ -60,6 +60,9 @@ class Endpoints(Quiet):
         form = dict(urllib.parse.parse_qsl(
             self.rfile.read(int(self.headers["Content-Length"])).decode()))
         login = base64.b64decode(self.headers.get("Authorization", "Basic ")[6:]).decode()
+        if form["grant_type"] == "client_credentials":
+            self.grant(login, form.get("scope", ""))
+            return
         client = [urllib.parse.unquote_plus(part) for part in login.split(":")] if login else \
             [form.get("client_id"), None]
         asked = p.codes.pop(form["code"], None)
@@ -74,6 +77,16 @@ class Endpoints(Quiet):
             self.answer(200, {"token_type": "Bearer", "id_token": p.token("00u1", **identity),
                               "access_token": p.token(p.user, **p.claims)})
 
+    def grant(self, login, scope):
+        """The scopes become the token's groups."""
+        p = self.server
+        if login != f"robot:{SECRET}":
+            self.answer(401, {"error": "invalid_client"})
+            return
+        p.granted += 1
+        self.answer(200, {"access_token": p.token("robot", p.life_s, groups=scope.split()),
+                          "expires_in": p.life_s})
+
 
 class Provider(http.server.ThreadingHTTPServer):
     """It logs `user` in without asking. `claims` and `id_claims` change that login's tokens."""
@@ -85,6 +98,7 @@ class Provider(http.server.ThreadingHTTPServer):
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}/realm"
         self.issuer, self.secret, self.codes = Issuer(folder), secret, {}
         self.user, self.claims, self.id_claims = "alice", {}, {}
+        self.granted, self.life_s = 0, 600  # of tokens for the client "robot"
         self.moved_to = f"{self.url}/keys"
 
     def settings(self):

@@ -40,6 +40,7 @@ ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
 # ACLs as the server.
 ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl/jaas_file.h",
                 "broker/core/access/users/scram_keys.h", "broker/core/access/acl/authorizer.h",
+                "broker/core/access/oauth/client_token.h",
                 "broker/core/net/tls_revoked.h", "coord/image/acl.h"}}
 # Subfolders that may include only the listed sibling folders.
 ROOM_MAY_INCLUDE = {

@@ -8,7 +8,7 @@
 #include "proto/text/names.h"
 
 #define PROTOCOLS  "PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"
-#define MECHANISMS "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"
+#define MECHANISMS "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER"
 
 /* librdkafka's names, and Java's. */
 static const char *const ALIASES[][2] = {
@@ -19,6 +19,9 @@ static const char *const ALIASES[][2] = {
     {"ssl.certificate.location", "ssl.keystore.location"},
     {"ssl.certificate.pem", "ssl.keystore.certificate.chain"},
     {"ssl.key.pem", "ssl.keystore.key"},
+    /* Java has these only since 4.1, so they keep librdkafka's shorter names. */
+    {"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.id"},
+    {"sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.client.secret"},
     {"compression.codec", "compression.type"},
     {"request.required.acks", "acks"},
     {"message.timeout.ms", "delivery.timeout.ms"},
@@ -100,7 +103,7 @@ const char *settings_load(struct settings *s, const char *path)
 bool setting_is_for_login(const char *key)
 {
     return config_is_provider(key) || strncmp(key, "ssl.", 4) == 0 ||
-           strncmp(key, "sasl.", 5) == 0 ||
+           strncmp(key, "sasl.", 5) == 0 || strncmp(key, "https.ca.", 9) == 0 ||
            names_have(
                SLICE("bootstrap.servers,security.protocol,enable.ssl.certificate.verification"),
                slice_from_text(key));
@@ -222,11 +225,42 @@ static bool loose_take(struct settings *s, const char *line, const char *name, c
     return found;
 }
 
+/* An option of OAUTHBEARER counts unless its setting is given. */
+static void token_option_take(struct settings *s, const struct jaas_option *option)
+{
+    static const char EXTENSION[] = "extension_", EXTENSIONS[] = "sasl.oauthbearer.extensions";
+    static const char *const OPTIONS[][2] = {{"clientId", "sasl.oauthbearer.client.id"},
+                                             {"clientSecret", "sasl.oauthbearer.client.secret"},
+                                             {"scope", "sasl.oauthbearer.scope"},
+                                             {"ssl.truststore.location", "https.ca.location"},
+                                             {"ssl.truststore.password", "https.ca.password"},
+                                             {"ssl.truststore.certificates", "https.ca.pem"}};
+    FOR_EACH (known, OPTIONS, ARRAY_COUNT(OPTIONS))
+        if (strcmp(option->key, (*known)[0]) == 0 && setting(s, (*known)[1]) == NULL)
+            settings_put(s, (*known)[1], option->value);
+    if (strncmp(option->key, EXTENSION, strlen(EXTENSION)) != 0)
+        return;
+    struct buffer list = {0};
+    if (setting(s, EXTENSIONS) != NULL)
+        buffer_printf(&list, "%s,", setting(s, EXTENSIONS));
+    buffer_printf(&list, "%s=%s", option->key + strlen(EXTENSION), option->value);
+    buffer_append(&list, "", 1);
+    settings_put(s, EXTENSIONS, (const char *)list.data);
+    buffer_deinit(&list);
+}
+
+bool settings_want_token(const struct settings *s)
+{
+    return setting_is(s, "sasl.mechanism", "OAUTHBEARER");
+}
+
 int settings_jaas(const struct settings *s, const char *path, struct settings *to,
                   struct buffer *why)
 {
     const char *line = setting(s, "sasl.jaas.config"), *error = NULL;
-    const char *module = setting_is(s, "sasl.mechanism", "PLAIN")
+    const char *module = settings_want_token(s)
+                             ? "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+                         : setting_is(s, "sasl.mechanism", "PLAIN")
                              ? "org.apache.kafka.common.security.plain.PlainLoginModule"
                              : "org.apache.kafka.common.security.scram.ScramLoginModule";
     struct jaas j = {0};
@@ -235,7 +269,9 @@ int settings_jaas(const struct settings *s, const char *path, struct settings *t
     else if (path != NULL)
         error = jaas_file_read(&j, path, "KafkaClient", module);
     FOR_EACH (option, j.options.items, error == NULL ? j.options.count : 0) {
-        if (strcmp(option->key, "username") == 0)
+        if (settings_want_token(s))
+            token_option_take(to, option);
+        else if (strcmp(option->key, "username") == 0)
             settings_put(to, "sasl.username", option->value);
         else if (strcmp(option->key, "password") == 0)
             settings_put(to, "sasl.password", option->value);

@@ -36,11 +36,13 @@ int64_t setting_number(const struct settings *s, const char *key, int64_t absent
 
 bool settings_want_tls(const struct settings *s);
 bool settings_want_sasl(const struct settings *s);
+bool settings_want_token(const struct settings *s); /* OAUTHBEARER */
 /* As tls_new_for_client(). *out is NULL if no TLS is wanted. */
 const char *settings_tls(struct settings *s, struct tls **out, struct buffer *why) MUST_CHECK;
 /* *out is NULL if no SASL is wanted. */
 int settings_mechanism(const struct settings *s, const char **out, struct buffer *why) MUST_CHECK;
-/* Sets sasl.username and sasl.password in `to` from sasl.jaas.config, or else from the section
- * KafkaClient of the file at `path`, which may be NULL. After 0, `why` may have a warning. */
+/* Sets sasl.username and sasl.password, or sasl.oauthbearer.…, in `to` from sasl.jaas.config, or
+ * else from the section KafkaClient of the file at `path`, which may be NULL. After 0, `why` may
+ * have a warning. */
 int settings_jaas(const struct settings *s, const char *path, struct settings *to,
                   struct buffer *why) MUST_CHECK;

@@ -8,6 +8,7 @@
 #include "broker/features/tier/tiers.h"
 #include "broker/node.h"
 #include "coord/image/image_tier.h"
+#include "proto/base/json.h"
 #include "proto/base/order.h"
 #include "replication/reads.h"
 #include "replication/strays.h"
@@ -143,6 +144,45 @@ static struct slice store_failure(struct request *req)
     return arena_printf(&req->arena, "%s", s.failing_ms >= 0 ? s.reason : s.cache.reason);
 }
 
+static void tiered_topic_put(struct buffer *b, const struct image_topic *t)
+{
+    int64_t objects = 0, bytes = 0, offsets = 0;
+    FOR_EACH (p, t->partitions, t->partitions_count) {
+        if (p->tier == NULL)
+            continue;
+        objects += p->tier->objects;
+        bytes += p->tier->bytes;
+        offsets += p->tier->end_offset - p->tier->start_offset;
+    }
+    json_open(b, '[');
+    json_text(b, t->name);
+    json_number(b, t->partitions_count);
+    json_number(b, objects);
+    json_number(b, bytes);
+    json_number(b, offsets);
+    json_close(b, ']');
+}
+
+/* Rows: the store, then each tiered topic. cli/admin/tier.c names their columns. */
+static struct slice tier_status(struct request *req)
+{
+    const struct image *img = req->image;
+    struct buffer b = {0};
+    json_open(&b, '[');
+    json_open(&b, '[');
+    json_number(&b, !slice_is_null(image_tier_store(img)));
+    json_number(&b, image_tier_is_read_only(img));
+    json_number(&b, image_tier_point_ms(img));
+    json_close(&b, ']');
+    FOR_EACH (t, img->topics, img->topics_count)
+        if (topic_config_is_true(image_topic_config(*t, TIER_ENABLE)))
+            tiered_topic_put(&b, *t);
+    json_close(&b, ']');
+    struct slice text = arena_copy(&req->arena, buffer_slice(&b));
+    buffer_deinit(&b);
+    return text;
+}
+
 HANDLER(describe_log_dirs)
 {
     thread_assert(&NET);
@@ -159,6 +199,8 @@ HANDLER(describe_log_dirs)
     out->stray_bytes = strays_size(req->node->replicas).bytes;
     out->refused_renewal = refused_renewal(req);
     out->store_failure = store_failure(req);
+    if (in->wants_tier && req->image != NULL)
+        out->tier_status = tier_status(req);
     for (int i = 0; i < count; i++)
         dir_fill(&s, i, &out->results[i]);
     vec_deinit(&s.list);

@@ -135,6 +135,7 @@ def _closed(tmp_path_factory, request, provider):
         "sasl.enabled.mechanisms": "OAUTHBEARER", "super.users": "Group:admins;User:CN=admin",
         "sasl.oauthbearer.groups.claim.name": "groups", "connections.max.reauth.ms": 3600000,
         "delegation.token.secret.key": "secret", "http.oidc.session.ms": 7000 * SLOWER,
+        "http.oidc.audience": "millrace",
         "sasl.oauthbearer.proxy.url": f"http://me:word@127.0.0.1:{provider.proxy.server_port}"})
     cluster.settings["listener.name.sasl_ssl.oauthbearer.sasl.jaas.config"] = provider.jaas
     try:
@@ -242,6 +243,11 @@ def test_a_browser_logs_in_and_has_the_rights_of_its_groups_on_all_brokers(close
         browser.api.do("POST", "topics/orders/messages", {"partition": partition})
     assert browser.api.ask("POST", "topics/offers/messages", {})[0] == 403
     until(lambda: browser.api.get("session")["user"] is None, what="the session's end")
+
+
+def test_the_console_asks_for_its_audience(closed, provider):
+    assert provider.codes[Browser(closed, provider).visit_provider()["code"]]["audience"] == \
+        "millrace"
 
 
 def test_a_code_counts_once_and_only_in_the_browser_that_asked_for_it(closed, provider):

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/core/access/oauth/form.h"
 #include "proto/base/base64.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
@@ -63,27 +64,6 @@ PRINTF(2, 3) static bool fail(struct provider_login *l, const char *fmt, ...)
 
 /* --- Texts --- */
 
-static struct slice text_of(const struct json *map, const char *name)
-{
-    const struct json *value = map != NULL && map->kind == JSON_MAP ? json_get(map, name) : NULL;
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE("");
-}
-
-static void escaped_append(struct buffer *out, struct slice text)
-{
-    static const char PLAIN[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
-    for (size_t i = 0; i < text.size; i++)
-        buffer_printf(out, memchr(PLAIN, text.data[i], sizeof(PLAIN) - 1) ? "%c" : "%%%02X",
-                      text.data[i]);
-}
-
-static void field_append(struct buffer *out, const char *name, struct slice value)
-{
-    buffer_printf(out, "&%s=", name);
-    escaped_append(out, value);
-}
-
 static void hash_text(const uint8_t hash[SHA256_DIGEST_LENGTH], char out[HASH_TEXT_SIZE])
 {
     struct buffer text = {0};
@@ -120,9 +100,10 @@ static bool is_address(const char *issuer, struct slice url)
 static bool description_take(struct provider *p, struct provider_login *l, const struct json *map)
 {
     const char *issuer = p->settings.rules->issuer;
-    struct slice found[ENDPOINTS] = {[FOR_BROWSERS] = text_of(map, "authorization_endpoint"),
-                                     [FOR_TOKENS] = text_of(map, "token_endpoint")};
-    if (!slice_equals_text(text_of(map, "issuer"), issuer))
+    struct slice found[ENDPOINTS] = {[FOR_BROWSERS] =
+                                         form_answer_text(map, "authorization_endpoint"),
+                                     [FOR_TOKENS] = form_answer_text(map, "token_endpoint")};
+    if (!slice_equals_text(form_answer_text(map, "issuer"), issuer))
         return fail(l, "the provider's description is for another issuer");
     if (!is_address(issuer, found[FOR_BROWSERS]) || !is_address(issuer, found[FOR_TOKENS]))
         return fail(l, "the provider's description lacks an endpoint with https");
@@ -185,14 +166,16 @@ bool provider_begin(struct provider *p, struct provider_login *l, struct buffer 
     buffer_printf(url, "%s%cresponse_type=code&code_challenge_method=S256", endpoint,
                   strchr(endpoint, '?') != NULL ? '&' : '?');
     free(endpoint);
-    field_append(url, "client_id", slice_from_text(p->settings.client));
-    field_append(url, "scope", slice_from_text(p->settings.scope));
-    field_append(url, "redirect_uri", l->redirect);
-    field_append(url, "state", derive(p, l, "state", text));
-    field_append(url, "nonce", derive(p, l, "nonce", text));
+    form_add(url, "client_id", slice_from_text(p->settings.client));
+    form_add(url, "scope", slice_from_text(p->settings.scope));
+    if (p->settings.audience != NULL && *p->settings.audience != '\0')
+        form_add(url, "audience", slice_from_text(p->settings.audience));
+    form_add(url, "redirect_uri", l->redirect);
+    form_add(url, "state", derive(p, l, "state", text));
+    form_add(url, "nonce", derive(p, l, "nonce", text));
     struct slice verifier = derive(p, l, "verifier", text);
     hash_text(SHA256(verifier.data, verifier.size, challenge), text);
-    field_append(url, "code_challenge", slice_from_text(text));
+    form_add(url, "code_challenge", slice_from_text(text));
     return true;
 }
 
@@ -204,11 +187,12 @@ static bool tokens_ask(struct provider *p, struct provider_login *l, struct http
     arena_init(&arena, 0);
     bool good = https_ask(p->settings.https, request, &body, error);
     const struct json *map = json_read(&arena, buffer_slice(&body));
-    struct slice refusal = text_of(map, "error"), why = text_of(map, "error_description");
+    struct slice refusal = form_answer_text(map, "error"),
+                 why = form_answer_text(map, "error_description");
     refusal.size = MIN(refusal.size, SHOWN_MAX);
     why.size = MIN(why.size, SHOWN_MAX);
-    buffer_append_slice(&l->id_token, text_of(map, "id_token"));
-    buffer_append_slice(&l->access_token, text_of(map, "access_token"));
+    buffer_append_slice(&l->id_token, form_answer_text(map, "id_token"));
+    buffer_append_slice(&l->access_token, form_answer_text(map, "access_token"));
     l->unreached = !good && refusal.size == 0;
     if (l->unreached)
         fail(l, "the provider gives no tokens: %s", error);
@@ -237,17 +221,17 @@ bool provider_redeem(struct provider *p, struct provider_login *l, struct slice 
         return false;
     struct buffer all = {0}; /* the form, the user and the password, each with a NUL */
     buffer_printf(&all, "grant_type=authorization_code");
-    field_append(&all, "code", code);
-    field_append(&all, "redirect_uri", l->redirect);
-    field_append(&all, "code_verifier", derive(p, l, "verifier", text));
+    form_add(&all, "code", code);
+    form_add(&all, "redirect_uri", l->redirect);
+    form_add(&all, "code_verifier", derive(p, l, "verifier", text));
     if (s->secret == NULL)
-        field_append(&all, "client_id", slice_from_text(s->client));
+        form_add(&all, "client_id", slice_from_text(s->client));
     buffer_append(&all, "", 1);
     size_t user = all.size;
-    escaped_append(&all, slice_from_text(s->client));
+    form_escape(&all, slice_from_text(s->client));
     buffer_append(&all, "", 1);
     size_t password = all.size;
-    escaped_append(&all, slice_from_text(s->secret));
+    form_escape(&all, slice_from_text(s->secret));
     buffer_append(&all, "", 1);
     const char *texts = (const char *)all.data;
     struct https_request request = {endpoint, texts, s->secret != NULL ? texts + user : NULL,

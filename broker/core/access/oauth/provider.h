@@ -21,7 +21,8 @@ struct provider;
 /* All of it must live as long as the provider. */
 struct provider_settings {
     const char *client, *scope;
-    const char *secret; /* NULL: the client has none */
+    const char *secret;   /* NULL: the client has none */
+    const char *audience; /* of the access token to ask for; may be NULL */
     const struct token_rules *rules;
     struct token_source *keys;
     const struct https *https;

@@ -318,6 +318,7 @@ static int tokens_read(struct reading *r)
     struct provider_settings browsers = {.client = config_text(r->config, CONFIG_OIDC_CLIENT),
                                          .secret = config_text(r->config, CONFIG_OIDC_SECRET),
                                          .scope = config_text(r->config, CONFIG_OIDC_SCOPE),
+                                         .audience = config_text(r->config, CONFIG_OIDC_AUDIENCE),
                                          .rules = &s->token_rules,
                                          .keys = s->tokens,
                                          .https = s->https};

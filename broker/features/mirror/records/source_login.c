@@ -17,6 +17,11 @@ static const char *credential(const struct source_login *l, const char *key)
 static bool sasl_read(struct source_login *l, struct buffer *why)
 {
     size_t said = why->size;
+    if (settings_want_token(&l->file)) {
+        buffer_printf(
+            why, "sasl.mechanism=OAUTHBEARER is not supported for a mirror. Use PLAIN or SCRAM");
+        return false;
+    }
     if (settings_mechanism(&l->file, &l->mechanism, why) < 0 ||
         settings_jaas(&l->file, NULL, &l->jaas, why) < 0)
         return false;
