@@ -85,7 +85,7 @@ def test_a_lost_tail_is_sent_again_or_named(make, store):
         if values[0] in file.read_bytes():
             file.unlink()
     cluster.resume(1)
-    until(lambda: tail_bytes(store) > 0, 10, what="the records again")
+    until(lambda: tail_bytes(store) > 0, what="the records again")
     cluster.stop(1)
     said(*verify, "--read")
     max(files(store, ".tail"), key=lambda file: file.stat().st_size).unlink()
@@ -93,7 +93,7 @@ def test_a_lost_tail_is_sent_again_or_named(make, store):
 
 
 def complains(cluster, cause):
-    until(lambda: cause in run("tier", "status", "-b", cluster.bootstrap()).stderr, 10, what=cause)
+    until(lambda: cause in run("tier", "status", "-b", cluster.bootstrap()).stderr, what=cause)
     assert cause in said("doctor", "-b", cluster.bootstrap(), status=1)
     until(lambda: cause in said("events", "-b", cluster.bootstrap()), what="an event")
 
