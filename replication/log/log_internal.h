@@ -172,6 +172,8 @@ int log_each_header(struct log *log, int64_t from,
 /* Reads a whole batch into `bytes`, which is cleared first, and checks its checksum. 0, -EBADMSG,
  * or another -errno. */
 int log_load_batch(struct log *log, const struct log_found *found, struct buffer *bytes) MUST_CHECK;
+/* The largest timestamp of the batch's records with offset >= from; -1: there is none. */
+int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, int64_t from);
 /* Finds the batch's first record with offset >= from and at least this timestamp. Returns 1, 0 or
  * -errno. */
 int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t timestamp,

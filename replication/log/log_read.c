@@ -384,26 +384,65 @@ int64_t log_time_at(struct log *log, int64_t offset)
                                                                 : h.base_timestamp;
 }
 
+int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, int64_t from)
+{
+    struct buffer inflated = {0};
+    struct slice body;
+    struct record r;
+    int64_t newest_ms = -1;
+    if (batch_body(batch, h, SEARCH_BYTES_MAX, &inflated, &body) == 0)
+        for (struct record_iter it = record_iter(body); record_next(&it, &r) > 0;)
+            if (h->base_offset + r.offset_delta >= from)
+                newest_ms = MAX(newest_ms, record_timestamp(h, &r));
+    buffer_deinit(&inflated);
+    return newest_ms;
+}
+
+/* *offset is in the first batch with that time. The headers are only walked if the segment's newest
+ * record is deleted. */
+static int64_t newest_kept(struct log *log, struct segment *seg, int64_t *offset)
+{
+    struct segment_cursor at;
+    struct slice batch;
+    int64_t start = log->start_offset, newest_ms = -1;
+    *offset = seg->max_timestamp_offset;
+    if (seg->base_offset >= start || seg->max_timestamp < 0)
+        return seg->max_timestamp;
+    int found = seg->end_offset > start ? segment_seek(seg, start, &at) : 0;
+    if (found > 0 && *offset > batch_last_offset(&at.header))
+        return seg->max_timestamp;
+    for (; found > 0 && newest_ms < seg->max_timestamp; found = segment_step(seg, &at)) {
+        int64_t time_ms = at.header.max_timestamp;
+        if (at.header.base_offset < start &&
+            load_batch(log, seg, at.position, &at.header, &batch) == 0)
+            time_ms = log_newest_in_batch(batch, &at.header, start);
+        *offset = time_ms > newest_ms ? batch_last_offset(&at.header) : *offset;
+        newest_ms = MAX(newest_ms, time_ms);
+    }
+    return newest_ms;
+}
+
 int64_t log_max_timestamp(struct log *log, int64_t *offset)
 {
-    struct segment *best = log_active(log);
-    FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count)
-        if ((*seg)->max_timestamp >= best->max_timestamp &&
-            ((*seg)->max_timestamp > best->max_timestamp ||
-             (*seg)->base_offset < best->base_offset))
-            best = *seg;
-    *offset = best->max_timestamp_offset;
-    if (best->max_timestamp < 0)
-        return -1;
-
+    struct segment *best = NULL;
+    int64_t newest_ms = -1, at = -1, position, record_time;
+    *offset = -1;
+    for (size_t i = log->segments.count; i-- > 0;) {
+        struct segment *seg = log->segments.items[i];
+        int64_t time_ms = seg->max_timestamp >= newest_ms ? newest_kept(log, seg, &at) : -1;
+        if (time_ms < MAX(newest_ms, (int64_t)0))
+            continue;
+        best = seg;
+        newest_ms = time_ms;
+        *offset = at;
+    }
     struct batch_header h;
     struct slice batch;
-    int64_t position, record_time;
-    int found = segment_find(best, best->max_timestamp_offset, &position, &h);
-    if (found > 0 && load_batch(log, best, position, &h, &batch) == 0)
-        if (log_find_in_batch(batch, &h, best->max_timestamp, 0, offset, &record_time) <= 0)
-            *offset = best->max_timestamp_offset;
-    return best->max_timestamp;
+    if (best != NULL && segment_find(best, *offset, &position, &h) > 0 &&
+        load_batch(log, best, position, &h, &batch) == 0 &&
+        log_find_in_batch(batch, &h, newest_ms, log->start_offset, &at, &record_time) > 0)
+        *offset = at;
+    return newest_ms;
 }
 
 int64_t log_last_stable_offset(struct log *log, int64_t high_watermark)

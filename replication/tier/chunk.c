@@ -135,15 +135,23 @@ int chunk_read(const struct tier_piece *piece, int64_t offset, const struct log_
 /* Returns 1 if the batch has the record, 0, or -errno. */
 static int search_batch(struct walk *w, struct chunk_search *search)
 {
+    if (search->raises && w->header.base_offset >= search->from) {
+        search->timestamp = w->header.max_timestamp;
+        return 0;
+    }
     size_t size = (size_t)batch_size(&w->header);
     uint8_t *bytes = mem_alloc(size);
-    int64_t offset, time;
+    int64_t offset = -1, time = -1;
     int64_t got =
         w->opened.fs->read(w->opened.fs->arg, w->opened.file, bytes, size, w->at.position);
     int found = got < 0 ? (int)got : (size_t)got < size ? -EBADMSG : 0;
-    if (found == 0)
+    if (found == 0 && search->raises) {
+        time = log_newest_in_batch(slice_of(bytes, size), &w->header, search->from);
+        search->timestamp = MAX(search->timestamp, time);
+    } else if (found == 0) {
         found = log_find_in_batch(slice_of(bytes, size), &w->header, search->timestamp,
                                   search->from, &offset, &time);
+    }
     free(bytes);
     if (found > 0 && offset < search->end_offset) {
         search->offset = offset;

@@ -10,6 +10,7 @@ int chunk_read(const struct tier_piece *piece, int64_t offset, const struct log_
 
 struct chunk_search {
     int64_t timestamp;
+    bool raises; /* it finds no record, but raises `timestamp` to the largest one */
     int64_t from, end_offset;
     int64_t offset; /* stays -1 while nothing is found */
     int64_t record_time;

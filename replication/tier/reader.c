@@ -173,11 +173,16 @@ enum error_code tier_read(const struct tier_reader *reader, struct partition *p,
 
 /* --- Times --- */
 
-static bool may_have(const struct chunk_search *search, int64_t base_offset, int64_t end_offset,
+/* Whether the range has to be read. For the largest time, only one that is partly deleted has. */
+static bool may_have(struct chunk_search *search, int64_t base_offset, int64_t end_offset,
                      int64_t newest_ms)
 {
-    return search->offset < 0 && newest_ms >= search->timestamp && end_offset > search->from &&
-           base_offset < search->end_offset;
+    bool may = search->offset < 0 && newest_ms >= search->timestamp && end_offset > search->from &&
+               base_offset < search->end_offset;
+    if (!may || !search->raises || base_offset < search->from)
+        return may;
+    search->timestamp = newest_ms;
+    return false;
 }
 
 static int search_object(const struct view *v, const struct tier_entry *entry, struct slice footer,
@@ -229,15 +234,16 @@ static enum error_code search_store(const struct view *v, struct partition *p, i
     return outcome(err, &out->pending);
 }
 
-static int64_t newest_in_store(const struct view *v)
+static enum error_code search_newest(const struct view *v, struct partition *p,
+                                     struct tier_offset *out)
 {
-    int64_t newest_ms = -1;
-    for (int i = 0; i < tier_entries_count(v->index.entries); i++) {
-        struct tier_entry e = tier_entry_at(v->index.entries, i);
-        if (e.base_offset < v->local_start)
-            newest_ms = MAX(newest_ms, e.newest_ms);
-    }
-    return newest_ms;
+    struct chunk_search search = {.timestamp = MAX(out->timestamp, (int64_t)0),
+                                  .raises = true,
+                                  .from = p->tier.start_offset,
+                                  .end_offset = v->local_start,
+                                  .offset = -1};
+    int err = search_entries(v, v->index.entries, &search);
+    return err != 0 ? outcome(err, &out->pending) : search_store(v, p, search.timestamp, out);
 }
 
 static int32_t epoch_at(const struct partition *p, int64_t offset)
@@ -270,9 +276,7 @@ enum error_code tier_list_offset(const struct tier_reader *reader, struct partit
     if (p->tier.restored && p->tier.end_offset < log_start_offset(p->log))
         return ERR_OFFSET_NOT_AVAILABLE; /* the record may be in an object that is adopted soon */
     struct view v = view_of(reader, p);
-    if (timestamp == -3 && (timestamp = newest_in_store(&v)) < MAX(out->timestamp, (int64_t)0))
-        return ERR_NONE;
-    return search_store(&v, p, timestamp, out);
+    return timestamp == -3 ? search_newest(&v, p, out) : search_store(&v, p, timestamp, out);
 }
 
 enum error_code tier_end_of_epoch(struct partition *p, int32_t asked, int32_t *epoch,
