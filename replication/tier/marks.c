@@ -22,22 +22,15 @@ static int mark_put(const struct tier_hands *hands, struct store_call *call,
     return err;
 }
 
-/* Some buckets refuse to overwrite, and others keep each version. Brokers may write it together. */
+/* A bucket with versioning would keep each repetition. */
 static int mark_put_once(const struct tier_hands *hands, struct store_call *call,
                          struct tier_outcome *outcome)
 {
     struct store_call look = {.size = -1};
-    struct tier_outcome refusal = {0};
     memcpy(look.key, call->key, sizeof(look.key));
     hands->call(hands->arg, STORE_GET, &look, 1);
-    int err = look.err != 0 ? mark_put(hands, call, &refusal) : 0;
-    if (err != 0 && look.err == -ENOENT)
-        hands->call(hands->arg, STORE_GET, &look, 1);
     store_call_deinit(&look);
-    if (err == 0 || look.err == 0)
-        return 0;
-    *outcome = refusal;
-    return err;
+    return look.err != 0 ? mark_put(hands, call, outcome) : 0;
 }
 
 static void store_key(const struct tier_options *options, struct slice id, char key[STORE_KEY_SIZE])

@@ -7,6 +7,7 @@ import hmac
 import http.client
 import http.server
 import os
+import pathlib
 import re
 import ssl
 import subprocess
@@ -44,7 +45,8 @@ class Server:
             undo.push(self)
             getattr(self, f"_start_{self.kind}")()
             until(lambda: self.ask("PUT", "")[0] in (200, 409), 60, "a bucket")
-            until(lambda: self.ask("PUT", "ready", bytes(4096))[0] == 200, 60, "an object")
+            for _ in range(3):  # SeaweedFS holds one of its first uploads back for seconds
+                until(lambda: self.ask("PUT", "ready", bytes(4096))[0] == 200, 60, "an object")
             undo.pop_all()
         return self
 
@@ -52,6 +54,9 @@ class Server:
         if self.process:
             self.process.kill()
             self.process.wait()
+        for port in range(self.port, self.port + 8):  # it has no option for their folder
+            for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-grpc-{port}.sock"):
+                path.unlink()
 
     def _start(self, *words, **variables):
         with open(self.folder / "log", "wb") as log:

@@ -85,12 +85,12 @@ def test_a_store_that_ignores_ranges_gets_no_topic(start, proxy):
     assert "other bytes than the range" in refusal_of(node)
 
 
-def test_no_mark_is_written_twice(start, proxy):
-    """The first answer for each mark is lost."""
+def test_a_bucket_may_refuse_to_overwrite(start, proxy):
+    """The first answer for each key is lost."""
     written = set()
 
     def no_overwrites(request):
-        if request.method != "PUT" or not re.search("/(stores|probes)/", request.path):
+        if request.method != "PUT":
             return None
         if request.path in written:
             return refusal(403, "RetentionPolicyNotMet")
@@ -99,7 +99,9 @@ def test_no_mark_is_written_twice(start, proxy):
         return refusal(503, "SlowDown")
 
     proxy.fault = no_overwrites
-    works(start(remote_storage_endpoint=proxy.endpoint))
+    node = start(remote_storage_endpoint=proxy.endpoint)
+    until(lambda: any("/counts/" in key for key in written.copy()), what="an accepted store")
+    works(node)
 
 
 def test_the_bucket_can_be_in_the_host_name(start, server, proxy):

@@ -36,6 +36,20 @@ static int put_judge(void *arg, struct web_answer *a)
                : wrong(a, "an upload was answered without an ETag: check remote.storage.endpoint");
 }
 
+static int get(struct s3 *s, struct store_call *call);
+
+/* A bucket that refuses to overwrite may have it from an earlier attempt, with the same bytes. */
+static bool is_there(struct s3 *s, const struct store_call *call)
+{
+    struct store_call last = {.position = -1, .size = 1};
+    memcpy(last.key, call->key, sizeof(last.key));
+    FOR_EACH (part, call->parts, call->parts_count)
+        last.position += part->size;
+    bool there = last.position >= 0 && get(s, &last) == 0;
+    store_call_deinit(&last);
+    return there;
+}
+
 static int put(struct s3 *s, struct store_call *call)
 {
     struct s3_request r = {.method = "PUT",
@@ -43,7 +57,8 @@ static int put(struct s3 *s, struct store_call *call)
                            .parts = call->parts,
                            .parts_count = call->parts_count,
                            .judge = put_judge};
-    return s3_send(s, &r, call->reason);
+    int err = s3_send(s, &r, call->reason);
+    return (r.status == 403 || r.status == 409) && is_there(s, call) ? 0 : err;
 }
 
 /* --- Get --- */
