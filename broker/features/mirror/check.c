@@ -11,6 +11,17 @@ static bool allows(const struct metadata_topic_result *topic, enum acl_operation
            (topic->topic_authorized_operations & 1 << operation) != 0;
 }
 
+#define LATEST         (-1)
+#define EARLIEST       (-2)
+#define EARLIEST_LOCAL (-4)
+
+struct chosen {
+    const struct metadata_topic_result *topic;
+    double bytes, offsets; /* on one replica's disk */
+    double stored;         /* offsets that only the source's object store has */
+    int64_t *local_starts; /* by partition; -1: not known */
+};
+
 /* Returns the bytes of one replica of each chosen topic, or -1. */
 static double bytes_read(struct mirror_task *task, const struct metadata_response *m,
                          const struct map *chosen)
@@ -24,14 +35,86 @@ static double bytes_read(struct mirror_task *task, const struct metadata_respons
             return -1;
         FOR_EACH (dir, out->results, out->results_count) {
             FOR_EACH (t, dir->topics, dir->topics_count) {
-                const struct metadata_topic_result *topic = map_find(chosen, t->name);
-                FOR_EACH (p, t->partitions, topic != NULL ? t->partitions_count : 0)
-                    bytes +=
-                        (double)p->partition_size / MAX(topic->partitions->replica_nodes_count, 1);
+                struct chosen *c = map_find(chosen, t->name);
+                FOR_EACH (p, t->partitions, c != NULL ? t->partitions_count : 0)
+                    c->bytes += (double)p->partition_size /
+                                MAX(c->topic->partitions->replica_nodes_count, 1);
             }
         }
     }
+    MAP_FOR_EACH (entry, chosen)
+        bytes += ((const struct chosen *)entry->value)->bytes;
     return bytes;
+}
+
+/* A source that does not know EARLIEST_LOCAL refuses it, or answers with a record's time. */
+static void offsets_take(struct chosen *c, const struct list_offsets_topic_result *t, int64_t when)
+{
+    FOR_EACH (p, t->partitions, c != NULL ? t->partitions_count : 0) {
+        if (p->error_code != ERR_NONE || p->timestamp != -1 || p->offset < 0 ||
+            p->partition_index < 0 || p->partition_index >= c->topic->partitions_count)
+            continue;
+        int64_t *local = &c->local_starts[p->partition_index];
+        if (when == EARLIEST_LOCAL)
+            *local = p->offset;
+        else if (*local >= 0 && when == EARLIEST)
+            c->stored += (double)MAX(*local - p->offset, 0);
+        else if (*local >= 0)
+            c->offsets += (double)MAX(p->offset - *local, 0);
+    }
+}
+
+static bool offsets_read(struct mirror_task *task, int32_t broker, const struct map *chosen,
+                         int64_t when)
+{
+    struct list_offsets_request in = {
+        .replica_id = -1, .topics = list_offsets_topic_array(&task->arena, (int32_t)chosen->count)};
+    MAP_FOR_EACH (entry, chosen) {
+        const struct metadata_topic_result *t = ((const struct chosen *)entry->value)->topic;
+        struct list_offsets_topic led = {
+            t->name, list_offsets_partition_array(&task->arena, t->partitions_count), 0};
+        FOR_EACH (p, t->partitions, t->partitions_count)
+            if (p->leader_id == broker)
+                led.partitions[led.partitions_count++] =
+                    (struct list_offsets_partition){p->partition_index, -1, when};
+        if (led.partitions_count > 0)
+            in.topics[in.topics_count++] = led;
+    }
+    const struct list_offsets_response *out =
+        in.topics_count > 0
+            ? task_try(task, broker, API_LIST_OFFSETS, &in, "what its tiered storage has")
+            : NULL;
+    for (int32_t i = 0; out != NULL && i < out->topics_count; i++)
+        offsets_take(map_find(chosen, out->topics[i].name), &out->topics[i], when);
+    return out != NULL;
+}
+
+/* No call tells the size of a store. So its records count like those on the disks. */
+static void stored_tell(struct mirror_task *task, const struct metadata_response *m,
+                        const struct map *chosen)
+{
+    bool any = false;
+    FOR_EACH (b, m->brokers, m->brokers_count)
+        if (offsets_read(task, b->node_id, chosen, EARLIEST_LOCAL) &&
+            offsets_read(task, b->node_id, chosen, EARLIEST))
+            (void)offsets_read(task, b->node_id, chosen, LATEST);
+    MAP_FOR_EACH (entry, chosen) {
+        const struct chosen *c = entry->value;
+        if (c->stored < 1)
+            continue;
+        struct slice size = c->offsets > 0 && c->bytes > 0
+                                ? arena_printf(&task->arena, "about %.1f MB",
+                                               c->stored * c->bytes / c->offsets / 1e6)
+                                : SLICE("of unknown size");
+        task_note(task,
+                  "Topic " SLICE_FMT
+                  " has %.0f more offsets in the source's tiered storage, " SLICE_FMT ".",
+                  SLICE_ARG(entry->key), c->stored, SLICE_ARG(size));
+        any = true;
+    }
+    if (any)
+        task_note(task, "All of that is copied to the disks here, unless you give the copies "
+                        "remote.storage.enable=true and a local.retention.ms.");
 }
 
 static void topics_tell(struct mirror_task *task, const struct metadata_response *m)
@@ -42,7 +125,12 @@ static void topics_tell(struct mirror_task *task, const struct metadata_response
     FOR_EACH (topic, m->topics, m->topics_count) {
         if (topic->partitions_count <= 0 || topic->is_internal || !topics_choose(task, topic->name))
             continue;
-        map_put(&chosen, topic->name, topic);
+        struct chosen *c = TASK_ARRAY(task, struct chosen, 1);
+        *c = (struct chosen){topic,
+                             .local_starts = TASK_ARRAY(task, int64_t, topic->partitions_count)};
+        FOR_EACH (start, c->local_starts, topic->partitions_count)
+            *start = -1;
+        map_put(&chosen, topic->name, c);
         partitions += topic->partitions_count;
         replicas = MAX(replicas, topics_replicas(task, topic));
         if (!allows(topic, ACL_READ))
@@ -62,6 +150,7 @@ static void topics_tell(struct mirror_task *task, const struct metadata_response
     if (bytes >= 0)
         task_note(task, "One replica of all of them takes %.1f %s.",
                   bytes / (bytes < 1e9 ? 1e6 : 1e9), bytes < 1e9 ? "MB" : "GB");
+    stored_tell(task, m, &chosen);
     map_deinit(&chosen);
 }
 

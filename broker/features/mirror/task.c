@@ -18,7 +18,7 @@
 static const struct {
     int16_t api_key, min, max;
 } VERSIONS[] = {{API_METADATA, 10, 12},
-                {API_LIST_OFFSETS, 4, 7},
+                {API_LIST_OFFSETS, 4, 8},
                 {API_OFFSET_FETCH, 8, 9},
                 {API_FIND_COORDINATOR, 4, 4},
                 {API_LIST_GROUPS, 4, 5},
