@@ -8,6 +8,7 @@
 
 #include "replication/log/log_txn.h"
 #include "replication/partition/fetcher.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/replicas.h"
 
 /* What the node knows and reports about a replica. */
@@ -22,6 +23,7 @@ struct replica_view {
     int64_t log_end_offset;
     int64_t high_watermark;
     int64_t size_bytes;
+    struct hold hold;         /* partition_hold_to_tell() */
     int dir;                  /* the index of its log folder */
     bool moves;               /* it is copied to another log folder */
     struct replica_copy copy; /* set if it moves */

@@ -15,9 +15,10 @@ static const char STORE[] = "SELECT " SETTING("stores") " IS NOT NULL, " SETTING
 static const char TOPICS[] =
     "SELECT t.name, count(*), coalesce(sum(objects), 0), coalesce(sum(bytes), 0),"
     " coalesce(sum(end_offset-start_offset), 0)"
-    " FROM topics t JOIN configs c USING(topic_id) JOIN partitions USING(topic_id)"
+    " FROM topics t JOIN partitions USING(topic_id)"
     " LEFT JOIN tiers USING(topic_id, partition)"
-    " WHERE c.name='remote.storage.enable' AND lower(trim(c.value))='true' AND t.name>'" SLICE_FMT
+    " WHERE (objects>0 OR topic_id IN (SELECT topic_id FROM configs"
+    " WHERE name='remote.storage.enable' AND lower(trim(value))='true')) AND t.name>'" SLICE_FMT
     "' GROUP BY t.name ORDER BY t.name LIMIT 500";
 
 struct report {

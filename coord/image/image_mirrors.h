@@ -17,6 +17,7 @@
 #define MIRROR_CLUSTER_ID  "source.cluster.id" /* every mirror has it */
 #define MIRROR_IS_PAUSED   "paused"            /* "true": no topic is copied */
 #define MIRROR_RATE        "bytes.per.second"  /* on each node; absent: no limit */
+#define MIRROR_CONSISTENT  "consistent"  /* "true": the mirror keeps a point (failover_points.h) */
 #define MIRROR_KEEP_LONGER "keep.longer" /* "true": the source's log start is not taken over */
 
 #define MIRROR_NAME_MAX   100

@@ -39,6 +39,11 @@ void image_tier_unref(struct image_tier *tier)
     free(tier);
 }
 
+bool image_tier_has_records(const struct image_tier *tier)
+{
+    return tier != NULL && tier->start_offset < tier->end_offset;
+}
+
 static struct slice setting(const struct image *img, const char *name)
 {
     return image_resource_config(img, RESOURCE_TIER, TIER_RESOURCE, slice_from_text(name));

@@ -37,6 +37,7 @@ struct image_tier {
 struct image_tier *image_tier_copy(const struct image_tier *tier);
 struct image_tier *image_tier_ref(struct image_tier *tier); /* NULL stays NULL */
 void image_tier_unref(struct image_tier *tier);
+bool image_tier_has_records(const struct image_tier *tier); /* it may be NULL */
 
 /* The id of the cluster's store; null until a broker has reached one. */
 struct slice image_tier_store(const struct image *img);

@@ -142,6 +142,10 @@
 /* A deleted topic is kept for a while, and can come back. A topic can forbid its deletion. */
 #define LEVEL_UNDELETE 5
 
+/* A tier that is switched off keeps its head until the leader gives it up. A topic with objects may
+ * follow a mirror, and a leader may replace a lost object. */
+#define LEVEL_TIER_HOLDS 5
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

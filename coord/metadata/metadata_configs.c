@@ -268,8 +268,8 @@ enum error_code apply_alter_configs(struct apply *a, const struct alter_configs 
         topic->configs_count = s.count;
         struct uuid id = topic->id;
         apply_changed(a, (struct change){.kind = CHANGE_TOPIC, .topic_id = id});
-        if (was_tiered && !image_topic_is_tiered(img, topic))
-            tier_switch_off(a, id);
+        if (was_tiered != image_topic_is_tiered(img, topic))
+            tier_switch(a, id, !was_tiered);
         topic_reconsider(a, id);
         return ERR_NONE;
     }

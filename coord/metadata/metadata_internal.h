@@ -112,8 +112,8 @@ void handovers_follow(struct apply *a, size_t first_change);
 void replicas_return(struct apply *a, int32_t node_id);
 
 /* metadata_tier.c */
-/* Empties the heads of a topic. Its objects are garbage then. */
-void tier_switch_off(struct apply *a, struct uuid topic_id);
+/* Call it when remote.storage.enable has changed. */
+void tier_switch(struct apply *a, struct uuid topic_id, bool on);
 
 /* metadata_groups.c */
 /* Checks that the group belongs to this slot and that `epoch` is the slot's current epoch. */

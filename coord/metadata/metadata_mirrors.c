@@ -226,6 +226,21 @@ static bool begins_to_follow(const struct image_topic *topic, const struct chang
     return c->state == MIRROR_FOLLOWING && !topic_is_mirrored(topic);
 }
 
+/* A failback may also cut the marker of a transaction that the store has as committed. A topic that
+ * was sealed has given all its records to the other cluster. */
+static bool may_cut_objects(const struct image *img, const struct change_mirrored *c,
+                            const struct image_topic *topic, const struct image_tier *tier,
+                            const struct command_mirror_end *end)
+{
+    bool follows = begins_to_follow(topic, c);
+    if (tier == NULL || tier->objects == 0)
+        return false;
+    if (level_of(img) < LEVEL_TIER_HOLDS)
+        return follows || c->state == MIRROR_SEALED;
+    return (follows && topic_mirror_state(topic) != MIRROR_SEALED) ||
+           ((follows || c->cuts) && end->offset < tier->end_offset);
+}
+
 /* Logs find out where they differ by their leader epochs. That fails if both clusters have given
  * one epoch to different records. */
 static enum error_code check_ends(struct apply *a, const struct change_mirrored *c,
@@ -241,8 +256,7 @@ static enum error_code check_ends(struct apply *a, const struct change_mirrored 
         if (c->state == MIRROR_PROMOTED && epoch > INT32_MAX - 10 * MIRROR_EPOCHS_PROMOTED)
             return refuse(a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' has no leader epochs left",
                           NAME_ARG(topic->name));
-        const struct image_tier *tier = topic->partitions[i].tier;
-        if ((follows || c->state == MIRROR_SEALED) && tier != NULL && tier->objects > 0)
+        if (may_cut_objects(a->m->img, c, topic, topic->partitions[i].tier, end))
             return refuse(a->reason, ERR_INVALID_REQUEST,
                           "Topic '%.*s' has records in the store, where they cannot be cut",
                           NAME_ARG(topic->name));

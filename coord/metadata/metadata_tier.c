@@ -1,6 +1,7 @@
 /* The heads of tiered partitions. Only a partition's leader changes its head, so a replaced leader
  * can leave nothing but garbage in the store. */
 #include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 
@@ -40,18 +41,14 @@ static void head_store(struct apply *a, struct uuid topic_id, int32_t index,
                   (struct change){.kind = CHANGE_TIER, .topic_id = topic_id, .partition = index});
 }
 
-/* A restored cluster may take the head of an earlier restore from the same backup, which has come
- * to later epochs. Those of a partition's records must not go back. */
-static void epoch_pass(struct apply *a, const struct tier_commit *c)
+static void epoch_pass(struct apply *a, struct uuid topic_id, int32_t index, int32_t epoch)
 {
-    struct image_topic *topic = image_edit_topic(apply_image(a), c->topic_id);
-    struct image_partition *p = &topic->partitions[c->partition];
-    p->leader_epoch = c->last_epoch + 1;
+    struct image_partition *p = &image_edit_topic(apply_image(a), topic_id)->partitions[index];
+    p->leader_epoch = epoch + 1;
     p->partition_epoch++;
     image_partition_drop_reports(p, -1);
-    apply_changed(a, (struct change){.kind = CHANGE_PARTITION,
-                                     .topic_id = c->topic_id,
-                                     .partition = c->partition});
+    apply_changed(
+        a, (struct change){.kind = CHANGE_PARTITION, .topic_id = topic_id, .partition = index});
 }
 
 enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
@@ -62,7 +59,9 @@ enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
         return ERR_UNKNOWN_TOPIC_ID;
     if (c->leader_epoch != p->leader_epoch && !MUTANT(MUTANT_TIER_COMMIT_OF_ANY_EPOCH))
         return ERR_FENCED_LEADER_EPOCH;
-    if (!image_topic_is_tiered(a->m->img, topic))
+    bool leaves = level_of(a->m->img) >= LEVEL_TIER_HOLDS && p->tier != NULL &&
+                  (image_tier_has_records(p->tier) || c->version == TIER_RAISE_START);
+    if (!image_topic_is_tiered(a->m->img, topic) && !leaves)
         return ERR_INVALID_CONFIG;
     struct image_tier head = head_of(p);
     if (c->version == TIER_RAISE_START && c->start_offset <= head.start_offset)
@@ -83,20 +82,30 @@ enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
     }
     head.start_offset = MAX(head.start_offset, c->start_offset);
     head_store(a, c->topic_id, c->partition, &head);
+    /* A restored cluster may take the head of an earlier restore from the same backup, which has
+     * come to later epochs. Those of a partition's records must not go back. */
     if (c->version != TIER_RAISE_START && c->last_epoch > c->leader_epoch)
-        epoch_pass(a, c);
+        epoch_pass(a, c->topic_id, c->partition, c->last_epoch);
     return ERR_NONE;
 }
 
-void tier_switch_off(struct apply *a, struct uuid topic_id)
+/* A head with records stays until its leader gives it up (replication/tier/leave.c). The new leader
+ * epoch tells that leader which followers know of the switch. */
+void tier_switch(struct apply *a, struct uuid topic_id, bool on)
 {
     int32_t count = image_find_topic_by_id(a->m->img, topic_id)->partitions_count;
     for (int32_t i = 0; i < count; i++) {
-        struct image_tier head =
-            head_of(&image_find_topic_by_id(a->m->img, topic_id)->partitions[i]);
-        head.life = head.version + 1;
-        head.end_offset = head.start_offset;
-        head_store(a, topic_id, i, &head);
+        const struct image_partition *p =
+            &image_find_topic_by_id(a->m->img, topic_id)->partitions[i];
+        struct image_tier head = head_of(p);
+        if (level_of(a->m->img) >= LEVEL_TIER_HOLDS && image_tier_has_records(p->tier)) {
+            if (p->leader >= 0)
+                epoch_pass(a, topic_id, i, p->leader_epoch);
+        } else if (!on) {
+            head.life = head.version + 1;
+            head.end_offset = head.start_offset;
+            head_store(a, topic_id, i, &head);
+        }
     }
 }
 

@@ -32,6 +32,9 @@ response
     txn_ms        int64  # the timestamp of the record there; -1: not known
     unsent_bytes  int64  tag=0  # a tiered leader's records that are not in the store
     store_fails   bool   tag=1  # for this node, or for this partition
+    holder        int8   tag=2  # an enum holder that keeps what this disk would delete
+    held_offset   int64  tag=3
+    local_start   int64  tag=4
   events          []events_row  common
     time_ms       int64
     node          int32

@@ -149,7 +149,7 @@ int64_t log_end_offset(const struct log *log);
 int64_t log_flushed_end_offset(const struct log *log); /* everything below it is on disk */
 int64_t log_size_bytes(const struct log *log);
 /* Returns the largest timestamp, and the offset of the first record that has it. This reads that
- * batch. -1 when the log is empty. */
+ * batch. Deleted records do not count. -1 when the log is empty. */
 int64_t log_max_timestamp(struct log *log, int64_t *offset);
 
 /* Appends one validated batch as leader. It writes the base offset and the leader epoch into
@@ -334,6 +334,14 @@ struct log_expiry {
     bool records, producers;
 };
 int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct log_expiry expiry);
+
+struct log_limits {
+    int64_t ms, bytes; /* -1: none */
+};
+/* local.retention.*, as far as it keeps less than retention.* does. */
+struct log_limits log_local_limits(const struct log_config *config);
+/* The end of the closed segments that these limits would delete; 0: there are none. */
+int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms);
 /* Removes the files of segments that were deleted file_delete_delay_ms ago. */
 void log_remove_deleted(struct log *log, int64_t now_ms);
 /* Writes the producer snapshot and the indexes for a clean stop. */

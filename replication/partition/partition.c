@@ -253,7 +253,8 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
         log_epoch_end(p->log, epoch, &our_epoch, &epoch_end);
     return offset < MAX(log_start_offset(p->log), p->tier.start_offset) ||
            offset > log_end_offset(p->log) ||
-           (epoch >= 0 && epoch_end < 0 && offset > log_start_offset(p->log));
+           (epoch >= 0 && epoch_end < 0 &&
+            (offset > log_start_offset(p->log) || offset < p->tier.end_offset));
 }
 
 /* A follower that asks for the same records again may have refused them. They are checked then. */
@@ -725,6 +726,9 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
     if (answer->log_start_offset < 0 || answer->high_watermark < 0)
         return ERR_NONE;
     int64_t end = log_end_offset(p->log);
+    if (partition_tier_is_leaving(p) && answer->log_start_offset < log_start_offset(p->log) &&
+        answer->high_watermark >= p->high_watermark)
+        return begin_at(p, answer->log_start_offset, INT64_MAX, "tier_switched_off", fx);
     /* The log starts over in three cases: the leader's log begins after this one ends, it ends
      * before this one begins, or this log ends within the leader's range and was refused all the
      * same, because the leader knows none of its epochs. */

@@ -100,6 +100,8 @@ struct partition_config {
     bool write_caching;     /* offsets count when written, before they are on disk */
     bool unclean_elections; /* a leader may lack committed records, which are then lost */
     int64_t replica_lag_time_max_ms;
+    bool queue_holds; /* a share group needs the records from queue_offset on */
+    int64_t queue_offset;
     struct validate_rules rules; /* for produced batches; replica_rules() returns them */
 };
 

@@ -54,6 +54,14 @@ struct partition_handover {
     int64_t began_ms, progress_ms;
 };
 
+/* What this process knows of the store's copy of its own log (../tier/read_back.c). */
+struct tier_proof {
+    int64_t seen_end; /* the objects below it were there. A new replica may leave them out */
+    int64_t due_end;  /* local.retention.* would delete the segments below it */
+    int64_t read_end; /* of those, these records were read back */
+    bool is_lost;     /* the object at seen_end is missing or damaged */
+};
+
 struct partition {
     /* constant */
     int32_t node_id;
@@ -70,9 +78,11 @@ struct partition {
     int64_t clock_ms; /* the latest monotonic time seen */
 
     struct partition_tier tier; /* owns its index; state.tier is not used */
+    struct tier_proof proof;
 
     /* partition_purges.c */
     struct partition_copy copy;
+    bool keeps_tombstones;    /* as partition_may_purge() has found last */
     bool awaits_replica;      /* one is down, */
     int64_t awaited_since_ms; /* since this time */
 
@@ -105,8 +115,6 @@ enum error_code partition_start_over(struct partition *p, int64_t offset, const 
 /* Takes a newer head, and makes the log fit it. It comes before the role. */
 enum error_code tier_apply(struct partition *p, const struct partition_state *state,
                            struct partition_effects *fx) MUST_CHECK;
-/* Retention deletes no segment that reaches beyond this offset. */
-int64_t tier_deletable_end(const struct partition *p);
 /* Whether a follower shall copy only what the store lacks. */
 bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *fetch);
 enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,

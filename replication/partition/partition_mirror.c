@@ -6,7 +6,9 @@
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/log_internal.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/partition/partition_tier.h"
 
 #define MAGIC_POSITION 16 /* in all formats */
 /* One empty batch fills 2^31 offsets at most. A log begins anew after a larger loss. */
@@ -25,7 +27,7 @@ static bool copies(const struct partition *p)
 
 static bool is_empty(const struct partition *p)
 {
-    return log_start_offset(p->log) == log_end_offset(p->log);
+    return log_start_offset(p->log) == log_end_offset(p->log) && !partition_tier_has_records(p);
 }
 
 static struct mirror_position position(const struct partition *p)
@@ -36,7 +38,10 @@ static struct mirror_position position(const struct partition *p)
     if (from > end)
         return (struct mirror_position){from, -1};
     /* An empty log has nothing that could differ, but may know an epoch that the source forgot. */
-    return (struct mirror_position){end, is_empty(p) ? -1 : log_latest_epoch(p->log, NULL)};
+    int32_t epoch = log_latest_epoch(p->log, NULL);
+    if (partition_tier_has_records(p) && end == p->tier.end_offset && epoch < 0)
+        epoch = p->tier.last_epoch;
+    return (struct mirror_position){end, is_empty(p) ? -1 : epoch};
 }
 
 /* Followers see that the log was emptied only as long as it is empty. Those outside the ISR learn
@@ -72,8 +77,12 @@ static void need_cut(struct partition *p, enum mirror_need_kind kind, int64_t of
                      int64_t start_offset, struct mirror_need *need)
 {
     start_offset = start_offset >= 0 ? start_offset : log_start_offset(p->log);
-    *need = p->mirror.cut =
-        (struct mirror_need){.kind = kind, .offset = offset, .end_offset = start_offset};
+    int64_t lowest = kind == NEED_ANEW ? start_offset : offset;
+    if (lowest < partition_fixed_end(p))
+        *need = (struct mirror_need){.kind = NEED_STORED, .offset = lowest};
+    else
+        *need = p->mirror.cut =
+            (struct mirror_need){.kind = kind, .offset = offset, .end_offset = start_offset};
 }
 
 /* As a follower finds it (KIP-279). */
@@ -344,15 +353,25 @@ void mirror_forget_deleted(struct partition *p)
     }
 }
 
-enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
+int64_t partition_mirror_start(const struct partition *p)
 {
     const struct partition_mirroring *m = &p->state.mirror;
+    /* Records before a lost range are the last copy. Only retention here deletes them. */
+    if (!copies(p) || m->keeps_longer || partition_start_offset(p) < m->lost_offset)
+        return 0;
+    struct hold hold = partition_hold(p, DELETE_RECORDS);
+    return MIN(p->mirror.source_start_offset,
+               hold.holder == HOLDER_QUEUE ? hold.offset : INT64_MAX);
+}
+
+enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
+{
     int64_t start = log_start_offset(p->log);
     *behind = false;
     mirror_forget_deleted(p);
-    /* Records before a lost range are the last copy. Only retention here deletes them. */
-    bool keeps = m->keeps_longer || start < m->lost_offset;
-    int64_t wanted = MAX(keeps ? 0 : p->mirror.source_start_offset, p->mirror.begun_offset);
+    /* The start of a tiered partition is in the metadata (../tier/expire.c). */
+    int64_t wanted =
+        MAX(partition_is_tiered(p) ? 0 : partition_mirror_start(p), p->mirror.begun_offset);
     if (!copies(p) || wanted <= start)
         return ERR_NONE;
     int64_t to = MIN(wanted, p->high_watermark);
@@ -360,10 +379,4 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     enum error_code err = log_raise_start(p->log, to);
     mirror_forget_deleted(p);
     return err;
-}
-
-int64_t partition_upkeep_end(const struct partition *p)
-{
-    const struct partition_mirroring *m = &p->state.mirror;
-    return m->holds ? MIN(m->held_offset, p->high_watermark) : p->high_watermark;
 }

@@ -40,6 +40,7 @@ enum mirror_need_kind {
     NEED_START,  /* ask the source where its log starts, for partition_mirror_started() */
     NEED_BEGIN,  /* call partition_mirror_begin() with `offset`, which waits for the disk */
     NEED_FORMAT, /* give up: the batch at `offset` is older than format 2 */
+    NEED_STORED, /* give up: it would have to be cut at `offset`, which the store has */
     NEED_HISTORY /* give up: the source's log does not reach `offset`, and cannot say why */
 };
 
@@ -71,9 +72,8 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind) M
  * Returns false until that is committed. */
 bool partition_mirror_end(const struct partition *p, struct mirror_position *out);
 
-/* Retention and compaction leave the records from this offset on alone. It is the high watermark,
- * unless a mirror holds them. */
-int64_t partition_upkeep_end(const struct partition *p);
+/* Where the log starts if it follows its source's start; 0 if it does not. */
+int64_t partition_mirror_start(const struct partition *p);
 
 /* --- For partition.c --- */
 

@@ -9,6 +9,7 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/log_txn.h"
 #include "replication/log/recovery/log_aside.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 
 /* --- Cuts --- */
@@ -101,6 +102,8 @@ enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
 static enum error_code cut_as_needed(struct partition *p, struct partition_effects *fx)
 {
     const struct mirror_need *n = &p->mirror.cut;
+    if ((n->kind == NEED_ANEW ? n->end_offset : n->offset) < partition_fixed_end(p))
+        return ERR_NONE; /* an upload came in between; the next answer stops the copy */
     if (n->kind == NEED_ANEW) {
         p->mirror.purged_offset = n->offset;
         return anew(p, n->end_offset, fx);

@@ -5,6 +5,7 @@
 #include "proto/base/mutant.h"
 #include "replication/log/cleanup/log_purges.h"
 #include "replication/log/log_internal.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 
 bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms)
@@ -20,7 +21,8 @@ bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms)
     if (down && !p->awaits_replica)
         p->awaited_since_ms = now_ms;
     p->awaits_replica = down;
-    return !copying && (!down || now_ms - p->awaited_since_ms >= wait_ms);
+    p->keeps_tombstones = copying || (down && now_ms - p->awaited_since_ms < wait_ms);
+    return partition_hold(p, DELETE_TOMBSTONES).holder != HOLDER_REPLICA;
 }
 
 static enum error_code store(struct partition *p, int64_t end_offset)

@@ -3,6 +3,7 @@
 
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_tier.h"
 
@@ -15,7 +16,7 @@ int partition_apply_retention(struct partition *p, struct age age)
                               .records = age.expires &&
                                          (p->role == PARTITION_LEADER || partition_is_tiered(p))};
     partition_tier_raise_start(p); /* a follower's watermark may have been too low for it */
-    return log_retain(p->log, age.ms, MIN(partition_upkeep_end(p), tier_deletable_end(p)), what);
+    return log_retain(p->log, age.ms, partition_hold(p, DELETE_ON_DISK).offset, what);
 }
 
 /* Whether this log has a record below `offset` that retention must keep. */

@@ -14,7 +14,12 @@ bool partition_tier_has_records(const struct partition *p)
 
 bool partition_is_tiered(const struct partition *p)
 {
-    return p->config.log.tier.enabled;
+    return p->config.log.tier.enabled || partition_tier_has_records(p);
+}
+
+bool partition_tier_is_leaving(const struct partition *p)
+{
+    return !p->config.log.tier.enabled && partition_tier_has_records(p);
 }
 
 /* Restored metadata may be from before the first upload. Until the leader has looked in the store,
@@ -59,6 +64,8 @@ int64_t partition_start_offset(const struct partition *p)
 
 int64_t partition_stored_start_offset(const struct partition *p)
 {
+    if (partition_tier_is_leaving(p) && p->role == PARTITION_FOLLOWER)
+        return MAX(p->tier.start_offset, log_start_offset(p->log));
     return start_with(p, log_stored_start_offset(p->log));
 }
 
@@ -86,6 +93,8 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
 {
     const struct partition_tier *head = &state->tier;
     if (head->version > p->tier.version) {
+        if (head->life != p->tier.life)
+            p->proof = (struct tier_proof){0};
         free((void *)p->tier.index.data);
         p->tier = *head;
         struct buffer index = {0};
@@ -113,21 +122,20 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
     return log_is_failed(p->log) ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
 }
 
-int64_t tier_deletable_end(const struct partition *p)
-{
-    if (!partition_is_tiered(p) || MUTANT(MUTANT_TIER_LOCAL_GOES_FIRST))
-        return p->high_watermark;
-    int64_t stored_end = partition_tier_is_first_copy(p) ? 0 : p->tier.end_offset;
-    return MIN(p->high_watermark, MAX(stored_end, log_start_offset(p->log)));
-}
-
 /* --- A replica that copies only the tail --- */
+
+/* It leaves out what the leader has seen in the store, and what the leader lacks itself. */
+static int64_t tail_offset(const struct partition *p)
+{
+    int64_t seen_end = partition_tier_is_leaving(p) ? 0 : p->proof.seen_end;
+    return MIN(p->tier.end_offset, MAX(seen_end, log_start_offset(p->log)));
+}
 
 bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *fetch)
 {
     int32_t epoch;
     int64_t end_offset;
-    if (!partition_tier_has_records(p) || fetch->fetch_offset >= p->tier.end_offset)
+    if (!partition_tier_has_records(p) || fetch->fetch_offset >= tail_offset(p))
         return false;
     log_epoch_end(p->log, fetch->last_fetched_epoch, &epoch, &end_offset);
     return fetch->fetch_offset < log_start_offset(p->log) ||
@@ -138,9 +146,8 @@ int64_t partition_tail(const struct partition *p, struct buffer *producers)
 {
     if (!partition_tier_has_records(p) || partition_tier_is_first_copy(p) || p->log->doubted)
         return -1;
-    log_tail_producers(p->log, MUTANT(MUTANT_TIER_PRODUCERS_LOST) ? 0 : p->tier.end_offset,
-                       producers);
-    return p->tier.end_offset;
+    log_tail_producers(p->log, MUTANT(MUTANT_TIER_PRODUCERS_LOST) ? 0 : tail_offset(p), producers);
+    return tail_offset(p);
 }
 
 enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,

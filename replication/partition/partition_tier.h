@@ -17,11 +17,13 @@
 bool partition_tier_has_records(const struct partition *p);
 /* The log start that clients and other replicas are told. */
 int64_t partition_start_offset(const struct partition *p);
-/* The same after a crash. */
+/* The same after a crash. A follower that leaves the tier tells what its disk has. */
 int64_t partition_stored_start_offset(const struct partition *p);
 /* Whether the metadata has the start. partition_delete_records() then only checks the offset, and
  * its caller has to commit it. */
 bool partition_is_tiered(const struct partition *p);
+/* Whether the tier is switched off, and the head still has records (../tier/leave.c). */
+bool partition_tier_is_leaving(const struct partition *p);
 
 struct tier_compaction partition_tier_compaction(const struct partition *p);
 /* Whether the objects may still be given up (../tier/first_copy.c). No replica relies on them. */

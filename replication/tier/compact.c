@@ -94,9 +94,12 @@ static int survey_entries(struct survey *s, struct slice entries)
         struct tier_entry e = tier_entry_at(entries, i);
         struct slice inner;
         bool young = lag_ms > 0 && e.newest_ms > s->job->options->age.ms - lag_ms;
+        bool held = e.end_offset > s->job->held_offset;
+        if (held && (e.level == 0 || e.base_offset >= s->job->held_offset))
+            break;
         if (e.end_offset <= s->dirty_offset) {
             s->bytes += e.bytes;
-        } else if (e.level > 0 && (young || e.base_offset < s->dirty_offset)) {
+        } else if (e.level > 0 && (young || held || e.base_offset < s->dirty_offset)) {
             if ((err = job_page(s->job, &e, &inner)) == 0)
                 err = survey_entries(s, inner);
         } else if (young) {
@@ -153,6 +156,7 @@ static int plan(struct job *job)
     }
     job->work->calm = (struct tier_calm){.version = job->head.version,
                                          .until_ms = MIN(late_ms, old_ms),
+                                         .held_offset = MIN(job->held_offset, job->head.end_offset),
                                          .min_lag_ms = c->min_compaction_lag_ms,
                                          .max_lag_ms = c->max_compaction_lag_ms,
                                          .ratio = c->min_cleanable_dirty_ratio};
@@ -240,6 +244,7 @@ static bool is_calm(const struct tier_calm *calm, const struct partition *p, int
 {
     const struct log_config *c = &p->config.log;
     return calm->version == p->tier.version && age_ms < calm->until_ms &&
+           calm->held_offset >= MIN(partition_hold(p, DELETE_RECORDS).offset, p->tier.end_offset) &&
            calm->min_lag_ms == c->min_compaction_lag_ms &&
            calm->max_lag_ms == c->max_compaction_lag_ms &&
            calm->ratio <= c->min_cleanable_dirty_ratio;
@@ -253,7 +258,8 @@ bool compact_is_due(struct tier_work *work, const struct partition *p,
                options->cleaner.map_bytes_max > 0 && c->compact_enabled && c->tier.enabled &&
                !c->tier.copy_disabled && options->age.expires && partition_tier_has_records(p) &&
                !partition_tier_is_first_copy(p);
-    if (!may)
+    if (!may ||
+        (work->round != NULL && work->round->plan_end > partition_hold(p, DELETE_RECORDS).offset))
         compact_drop(work);
     if (!may || now_ms < work->compact_ms)
         return false;

@@ -9,20 +9,20 @@
 
 struct walk {
     struct job *job;
-    struct log_config config;
+    struct log_limits limits;
     int64_t start_offset;
     int64_t total_bytes; /* of what was not passed yet */
     int64_t dropped_bytes, dropped_objects;
     bool stopped;
+    struct tier_entry oldest; /* at which it has stopped */
 };
 
-static bool is_past(const struct walk *w, int64_t newest_ms, int64_t bytes)
+static bool is_past(const struct walk *w, int64_t end_offset, int64_t newest_ms, int64_t bytes)
 {
-    const struct log_config *c = &w->config;
     struct age age = w->job->options->age;
-    return c->delete_enabled &&
-           ((age.expires && c->retention_ms >= 0 && age.ms - newest_ms > c->retention_ms) ||
-            (c->retention_bytes >= 0 && w->total_bytes - bytes >= c->retention_bytes));
+    return end_offset <= w->job->held_offset &&
+           ((age.expires && w->limits.ms >= 0 && age.ms - newest_ms > w->limits.ms) ||
+            (w->limits.bytes >= 0 && w->total_bytes - bytes >= w->limits.bytes));
 }
 
 static int pass_entries(struct walk *w, struct slice entries);
@@ -30,7 +30,7 @@ static int pass_entries(struct walk *w, struct slice entries);
 /* Goes past what is deleted or due. A page that is due as a whole is not read. */
 static int pass_entry(struct walk *w, const struct tier_entry *e)
 {
-    if (e->end_offset <= w->start_offset || is_past(w, e->newest_ms, e->bytes)) {
+    if (e->end_offset <= w->start_offset || is_past(w, e->end_offset, e->newest_ms, e->bytes)) {
         w->start_offset = MAX(w->start_offset, e->end_offset);
         w->total_bytes -= e->bytes;
         w->dropped_bytes += e->bytes;
@@ -38,7 +38,7 @@ static int pass_entry(struct walk *w, const struct tier_entry *e)
         return 0;
     }
     if (e->level == 0) {
-        w->job->work->oldest = *e;
+        w->oldest = *e;
         w->stopped = true;
         return 0;
     }
@@ -82,7 +82,7 @@ static void pass_segments(struct walk *w)
         w->total_bytes += p->log->segments.items[i]->size;
     for (size_t i = first; p != NULL && i + 1 < p->log->segments.count; i++) {
         const struct segment *seg = p->log->segments.items[i];
-        if (seg->end_offset > p->high_watermark || !is_past(w, segment_newest_ms(seg), seg->size))
+        if (!is_past(w, seg->end_offset, segment_newest_ms(seg), seg->size))
             break;
         w->start_offset = MAX(w->start_offset, seg->end_offset);
         w->total_bytes -= seg->size;
@@ -90,28 +90,37 @@ static void pass_segments(struct walk *w)
     mutex_unlock(&w->job->r->lock);
 }
 
-/* Returns false if nothing can be due, so that no page has to be read. */
-static bool walk_begin(struct job *job, struct walk *w)
+static struct walk walk_begin(struct job *job, struct log_limits limits)
 {
-    int64_t bytes, objects;
-    *w = (struct walk){.job = job, .start_offset = job->head.start_offset};
-    tier_index_size(&job->index, &bytes, &objects);
+    struct walk w = {.job = job, .limits = limits, .start_offset = job->head.start_offset};
+    tier_index_size(&job->index, &w.total_bytes, &(int64_t){0});
+    w.total_bytes += job->index.dropped_bytes;
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
-    if (p != NULL) {
-        w->config = p->config.log;
-        w->total_bytes = bytes;
-        if (w->config.retention_bytes >= 0)
-            w->total_bytes += bytes_from(p->log, MAX(job->head.end_offset, job->start_offset));
-    }
+    if (p != NULL)
+        w.start_offset = MAX(w.start_offset, MIN(partition_mirror_start(p), job->held_offset));
+    if (p != NULL && limits.bytes >= 0)
+        w.total_bytes += bytes_from(p->log, MAX(job->head.end_offset, job->start_offset));
     mutex_unlock(&job->r->lock);
-    const struct tier_entry *oldest = &job->work->oldest;
-    bool known = job->work->oldest_at == job->head.start_offset && objects > 0 &&
-                 oldest->version >= job->head.life;
-    if (p == NULL || (known && !is_past(w, oldest->newest_ms, oldest->bytes)))
-        return false;
-    w->total_bytes += job->index.dropped_bytes;
-    return true;
+    return w;
+}
+
+/* If the first object is known to stay, no page has to be read. */
+static bool nothing_is_due(const struct walk *w)
+{
+    const struct job *job = w->job;
+    const struct tier_entry *e = &job->work->oldest;
+    return job->work->oldest_at == w->start_offset && job->index.entries.size > 0 &&
+           e->version >= job->head.life &&
+           !is_past(w, e->end_offset, e->newest_ms, job->index.dropped_bytes + e->bytes);
+}
+
+int expire_first_kept(struct job *job, struct log_limits limits, int64_t *end_offset)
+{
+    struct walk w = walk_begin(job, limits);
+    int err = pass_entries(&w, job->index.entries);
+    *end_offset = err != 0 ? w.start_offset : w.stopped ? w.oldest.end_offset : INT64_MAX;
+    return err;
 }
 
 static int commit(struct job *job, const struct walk *w, const struct tier_index *index)
@@ -130,10 +139,12 @@ static int commit(struct job *job, const struct walk *w, const struct tier_index
 
 int expire_run(struct job *job)
 {
-    struct walk w;
+    const struct log_config *c = &job->config;
+    struct log_limits whole = {c->retention_ms, c->retention_bytes}, none = {-1, -1};
+    struct walk w = walk_begin(job, c->delete_enabled ? whole : none);
     struct tier_index index = job->index;
     int err = 0, first = 0, count = tier_entries_count(index.entries);
-    if (!walk_begin(job, &w))
+    if (nothing_is_due(&w))
         return 0;
     while (first < count) {
         struct tier_entry e = tier_entry_at(index.entries, first);
@@ -153,6 +164,7 @@ int expire_run(struct job *job)
     bool changed = w.start_offset > job->start_offset ||
                    (w.stopped && w.dropped_objects != job->index.dropped_objects);
     int committed = changed ? commit(job, &w, &index) : 0;
+    job->work->oldest = w.oldest;
     job->work->oldest_at = w.stopped && committed == 0 ? w.start_offset : -1;
     return err != 0 ? err : committed;
 }

@@ -164,10 +164,11 @@ int tier_entries_find(struct slice entries, int64_t offset)
 struct tier_entry tier_page_encode(struct slice entries, struct buffer *page)
 {
     struct tier_entry first = tier_entry_at(entries, 0);
-    struct tier_entry all = {.base_offset = first.base_offset, .level = (int8_t)(first.level + 1)};
+    struct tier_entry all = {.base_offset = first.base_offset};
     for (int i = 0; i < tier_entries_count(entries); i++) {
         struct tier_entry e = tier_entry_at(entries, i);
         all.end_offset = e.end_offset;
+        all.level = (int8_t)MAX((int)all.level, e.level + 1);
         all.bytes += e.bytes;
         all.objects += e.objects;
         all.newest_ms = MAX(all.newest_ms, e.newest_ms);

@@ -36,6 +36,32 @@ static int64_t retention_next_ms(const struct tier_options *options, int64_t now
     return now_ms + MIN(options->retention_check_ms, (int64_t)INT32_MAX);
 }
 
+static bool retention_is_due(const struct tier_work *work, const struct partition *p,
+                             int64_t now_ms)
+{
+    bool soon = partition_tier_is_leaving(p) ||
+                MIN(partition_mirror_start(p), partition_hold(p, DELETE_RECORDS).offset) >
+                    partition_start_offset(p);
+    return partition_is_tiered(p) && (now_ms >= work->retention_ms || first_copy_is_broken(p) ||
+                                      (soon && now_ms >= work->early_ms));
+}
+
+static enum tier_task next_writing(const struct tier_work *work, const struct partition *p,
+                                   const struct tier_options *options, int64_t now_ms,
+                                   bool compacts)
+{
+    struct tier_index index = tier_index_decode(p->tier.index, p->tier.start_offset);
+    bool sweeps = !floor_equal(work->swept, work->ripe) || now_ms >= work->search_ms ||
+                  (!work->past_is_swept && work->round == NULL);
+    if (p->config.log.tier.enabled && tier_index_full_run(&index, options->fanout) >= 0)
+        return TIER_PAGE;
+    if (compacts && work->round != NULL && !work->has_compacted)
+        return TIER_COMPACT;
+    if (work->upload_due && (!sweeps || work->has_swept)) /* neither may starve the other */
+        return TIER_UPLOAD;
+    return sweeps ? TIER_SWEEP : compacts ? TIER_COMPACT : TIER_NOTHING;
+}
+
 enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
                               const struct tier_options *options, int64_t now_ms, bool store_works)
 {
@@ -51,31 +77,26 @@ enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
     sweep_note_past(work, p, options, now_ms);
     bool compacts = compact_is_due(work, p, options, now_ms);
     work->upload_due = upload_is_due(work, p, options, now_ms) && enabled;
+    bool reads = read_back_is_due(work, p, options, now_ms) && (store_works || options->may_read);
+    work->read_back.may_write = store_works;
     if (p->role != PARTITION_LEADER)
-        return TIER_NOTHING;
+        return reads ? TIER_READ_BACK : TIER_NOTHING;
     if (work->leader_epoch != p->state.leader_epoch) { /* the former leader may have left garbage */
         work->leader_epoch = p->state.leader_epoch;
         work->search_ms = now_ms + MIN(options->delete_delay_ms, options->sweep_ms);
         work->awaited_version = -1;
+        work->early_ms = work->leave_tries = 0;
     }
     if (work->awaited_version == p->tier.version && now_ms < work->awaited_until_ms)
         return TIER_NOTHING;
     if (partition_tier_is_unchecked(p))
         return options->may_read && now_ms >= work->retry_ms ? TIER_CHECK : TIER_NOTHING;
-    if (enabled && (now_ms >= work->retention_ms || first_copy_is_broken(p)))
+    if (retention_is_due(work, p, now_ms))
         return TIER_RETENTION;
-    if (!store_works || now_ms < work->retry_ms)
-        return TIER_NOTHING;
-    struct tier_index index = tier_index_decode(p->tier.index, p->tier.start_offset);
-    bool sweeps = !floor_equal(work->swept, work->ripe) || now_ms >= work->search_ms ||
-                  (!work->past_is_swept && work->round == NULL);
-    if (enabled && tier_index_full_run(&index, options->fanout) >= 0)
-        return TIER_PAGE;
-    if (compacts && work->round != NULL && !work->has_compacted)
-        return TIER_COMPACT;
-    if (work->upload_due && (!sweeps || work->has_swept)) /* neither may starve the other */
-        return TIER_UPLOAD;
-    return sweeps ? TIER_SWEEP : compacts ? TIER_COMPACT : TIER_NOTHING;
+    enum tier_task task = store_works && now_ms >= work->retry_ms
+                              ? next_writing(work, p, options, now_ms, compacts)
+                              : TIER_NOTHING;
+    return reads && (task == TIER_NOTHING || !work->read_back.was_last) ? TIER_READ_BACK : task;
 }
 
 void tier_work_deinit(struct tier_work *work)
@@ -91,7 +112,9 @@ void tier_work_deinit(struct tier_work *work)
 struct partition *job_partition(const struct job *job)
 {
     struct partition *p = job->r->partition;
-    return p != NULL && partition_check_leader(p, job->leader_epoch) == ERR_NONE ? p : NULL;
+    return p != NULL && (job->any_role || partition_check_leader(p, job->leader_epoch) == ERR_NONE)
+               ? p
+               : NULL;
 }
 
 int job_look(struct job *job)
@@ -102,6 +125,7 @@ int job_look(struct job *job)
         job->head = p->tier;
         job->config = p->config.log;
         job->start_offset = partition_start_offset(p);
+        job->held_offset = partition_hold(p, DELETE_RECORDS).offset;
         buffer_clear(&job->bytes);
         buffer_append_slice(&job->bytes, p->tier.index);
         job->head.index = buffer_slice(&job->bytes);
@@ -298,8 +322,13 @@ static int retention_run(struct job *job, int64_t now_ms)
     int mended = first_copy_mend(job);
     if (mended != 0)
         return MIN(mended, 0);
-    job->work->retention_ms = retention_next_ms(job->options, now_ms);
-    return expire_run(job);
+    struct tier_work *work = job->work;
+    int left = job->config.tier.enabled ? 0 : leave_run(job);
+    work->leave_tries = job->config.tier.enabled ? 1 : MIN(work->leave_tries + 1, 30);
+    work->early_ms = now_ms + backoff_ms(RETRY_MS, RETRY_MS_MAX, work->leave_tries);
+    work->retention_ms = retention_next_ms(job->options, now_ms);
+    int err = left > 0 ? 0 : expire_run(job);
+    return err != 0 ? err : MIN(left, 0);
 }
 
 /* Each commit notes the generation, which ends the doubt. */
@@ -324,6 +353,8 @@ static int task_run(struct job *job, enum tier_task task, int64_t now_ms)
         return compact_run(job);
     case TIER_CHECK:
         return check_run(job);
+    case TIER_READ_BACK:
+        return read_back_run(job);
     case TIER_NOTHING:
         break;
     }
@@ -340,7 +371,8 @@ struct tier_outcome tier_run(enum tier_task task, struct tier_work *work, struct
                       .hands = hands,
                       .outcome = &outcome,
                       .place = {options->prefix, r->topic_id, r->index},
-                      .leader_epoch = work->leader_epoch};
+                      .leader_epoch = work->leader_epoch,
+                      .any_role = task == TIER_READ_BACK};
     outcome.err = job_look(&job);
     if (outcome.err == 0)
         outcome.err = task_run(&job, task, hands->now_ms(hands->arg));
@@ -349,8 +381,10 @@ struct tier_outcome tier_run(enum tier_task task, struct tier_work *work, struct
     if (outcome.err != 0 && outcome.reason[0] == '\0')
         snprintf(outcome.reason, sizeof(outcome.reason), "%s", strerror(-outcome.err));
     if (task != TIER_RETENTION)
-        work->has_compacted = task == TIER_COMPACT;
-    if (task == TIER_RETENTION || task == TIER_COMPACT) /* uploads do not wait for their failures */
+        work->read_back.was_last = task == TIER_READ_BACK;
+    if (task == TIER_RETENTION || task == TIER_READ_BACK)
+        return outcome; /* uploads do not wait for their failures, nor for those of compaction */
+    if ((work->has_compacted = task == TIER_COMPACT))
         return outcome;
     int64_t now_ms = hands->now_ms(hands->arg);
     work->has_swept = task == TIER_SWEEP || (task == TIER_PAGE && work->has_swept);

@@ -51,10 +51,12 @@ struct tier_options {
     struct age age;
     int64_t object_bytes, chunk_bytes;
     int64_t upload_ms, retention_check_ms, delete_delay_ms, sweep_ms;
-    int fanout;      /* TIER_FANOUT, except in tests */
-    int uploads_max; /* objects of one job, up to TIER_UPLOADS_MAX */
-    int64_t point;   /* changes with each restore point; -1: none are written */
-    bool may_read;   /* the store is known to be the cluster's, even if it is not written to */
+    int fanout;       /* TIER_FANOUT, except in tests */
+    int uploads_max;  /* objects of one job, up to TIER_UPLOADS_MAX */
+    int64_t point;    /* changes with each restore point; -1: none are written */
+    bool may_read;    /* the store is known to be the cluster's, even if it is not written to */
+    bool may_replace; /* all brokers understand a head in which a lost object was replaced */
+    bool reads_footers_only; /* remote.storage.read.back.all=false */
     struct tier_cleaner cleaner;
 };
 
@@ -75,8 +77,18 @@ struct tier_past {
 /* No compaction is due while the head and the settings are these, until a time of struct age. */
 struct tier_calm {
     int64_t version, until_ms;
+    int64_t held_offset; /* or the head's end, if that is lower */
     int64_t min_lag_ms, max_lag_ms;
     double ratio;
+};
+
+struct tier_read_back {
+    int64_t look_offset, look_ms; /* the next footer; when it begins with the first one again */
+    struct tier_entry suspect;    /* it could not be read in the last try */
+    int failures;
+    int64_t retry_ms;
+    bool may_write;
+    bool was_last; /* of the jobs that need the store */
 };
 
 /* What a replica remembers between jobs. It is all zero at first, and losing it does no harm. */
@@ -105,6 +117,9 @@ struct tier_work {
     int64_t compact_ms; /* its next step is not before this */
     int compact_failures;
     bool has_compacted; /* in the last job that needed the store */
+    struct tier_read_back read_back;
+    int leave_tries;
+    int64_t early_ms; /* retention may run then, to leave the tier or to follow a mirror's start */
 };
 
 /* Frees its memory, and makes it all zero. */
@@ -117,7 +132,8 @@ enum tier_task {
     TIER_UPLOAD,
     TIER_SWEEP,
     TIER_COMPACT,
-    TIER_CHECK
+    TIER_CHECK,
+    TIER_READ_BACK /* the only one that followers have, too */
 };
 
 /* Call it periodically for each replica of a topic that is or was tiered, under its lock, unless it

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "replication/log/log_internal.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/tier/job.h"
 
@@ -13,11 +14,13 @@ struct job {
     struct tier_outcome *outcome;
     struct tier_place place;
     int32_t leader_epoch;
+    bool any_role;
     /* As job_look() has found them. */
     struct partition_tier head; /* its index is in `bytes` */
     struct tier_index index;
     struct buffer bytes;
     int64_t start_offset; /* partition_start_offset() */
+    int64_t held_offset;  /* for DELETE_RECORDS */
     struct log_config config;
     /* The page of each level that was read last. */
     struct tier_entry page_entries[TIER_LEVELS];
@@ -25,7 +28,8 @@ struct job {
 };
 
 /* job.c */
-/* The partition while it is led here in the job's epoch; else NULL. The replica's lock is held. */
+/* The partition while it is led here in the job's epoch, or with any_role; else NULL. The replica's
+ * lock is held. */
 struct partition *job_partition(const struct job *job);
 int job_look(struct job *job) MUST_CHECK;
 /* Runs one call. An error is noted in the outcome. */
@@ -34,7 +38,8 @@ int job_call(const struct tier_hands *hands, enum store_op op, struct store_call
 int job_store_error(const struct store_call *call, struct tier_outcome *outcome);
 /* *entries is valid until another page of the same level is read. */
 int job_page(struct job *job, const struct tier_entry *page, struct slice *entries) MUST_CHECK;
-/* The first object that ends above `offset`. -ESTALE: there is none. */
+/* The first object that ends above `offset`. -ESTALE: there is none. After other errors, *object is
+ * the page that could not be read. */
 int job_object(struct job *job, int64_t offset, struct tier_entry *object) MUST_CHECK;
 /* The page can only be committed on the job's version. sweep.c relies on that. */
 int job_put_page(struct job *job, struct slice entries, struct tier_entry *page) MUST_CHECK;
@@ -50,6 +55,26 @@ int job_append(struct job *job, struct slice entries, int64_t end_offset) MUST_C
 bool upload_is_due(struct tier_work *work, struct partition *p, const struct tier_options *options,
                    int64_t now_ms);
 int upload_run(struct job *job) MUST_CHECK;
+
+/* read_back.c */
+#define READ_BACK_OBJECTS 8
+struct objects_check {
+    struct tier_entry objects[READ_BACK_OBJECTS];
+    int count;         /* becomes the number of those before the first bad one */
+    int64_t from, end; /* the chunks with these offsets are read, besides all footers */
+};
+int objects_check(struct job *job, struct objects_check *check) MUST_CHECK;
+/* Notes that the footers of this range, which the head names, were read. */
+void read_back_seen(struct job *job, int64_t from, int64_t end);
+bool read_back_is_due(struct tier_work *work, struct partition *p,
+                      const struct tier_options *options, int64_t now_ms);
+int read_back_run(struct job *job) MUST_CHECK;
+
+/* upload_again.c. -ENODATA: this replica cannot do it. */
+int upload_again(struct job *job, const struct tier_entry *lost) MUST_CHECK;
+
+/* leave.c. 1: it has committed. */
+int leave_run(struct job *job) MUST_CHECK;
 
 /* first_copy.c */
 void first_copy_begin(struct job *job, struct tier_compaction *compaction);
@@ -72,6 +97,8 @@ int saved_take(struct job *job) MUST_CHECK; /* 1: it has committed; 0: there is 
 int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark) MUST_CHECK;
 /* expire.c */
 int expire_run(struct job *job) MUST_CHECK;
+/* The end of the first object that these limits keep; INT64_MAX: they keep none. */
+int expire_first_kept(struct job *job, struct log_limits limits, int64_t *end_offset) MUST_CHECK;
 /* sweep.c */
 void sweep_note_past(struct tier_work *work, const struct partition *p,
                      const struct tier_options *options, int64_t now_ms);

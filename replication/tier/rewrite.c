@@ -144,6 +144,8 @@ static int object_put(struct group *g, struct tier_entry *entry)
     struct store_call call = {.parts = parts, .parts_count = 2};
     tier_entry_key(&job->place, entry, call.key);
     int err = job_call(job->hands, STORE_PUT, &call, job->outcome);
+    if (err == 0) /* it becomes the only copy */
+        err = objects_check(job, &(struct objects_check){{*entry}, 1, 0, INT64_MAX});
     g->stats.bytes_written = entry->bytes;
     store_call_deinit(&call);
     buffer_deinit(&footer);

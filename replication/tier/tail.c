@@ -154,12 +154,13 @@ int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r
     struct chain *c = NULL;
     mutex_lock(&r->lock);
     struct partition *p = led(r, leader_epoch);
-    /* A mirrored topic uploads nothing yet, but a restore point must not wait for it. */
+    /* A mirror may still cut its newest records, but a restore point must not wait for it. */
     if (p != NULL && (partition_is_tiered(p) || partition_is_mirrored(p))) {
         int64_t stored_end = MAX(p->tier.end_offset, log_start_offset(p->log));
         high_watermark = p->high_watermark;
         piece.start_offset = partition_start_offset(p);
-        uploads = partition_is_tiered(p) && !p->config.log.tier.copy_disabled;
+        uploads = partition_is_tiered(p) && !p->config.log.tier.copy_disabled &&
+                  !partition_is_mirrored(p);
         c = chain_of(t, p, &piece, uploads ? stored_end : high_watermark);
         waits = is_behind(t, p, c->sent_end);
     }

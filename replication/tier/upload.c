@@ -1,15 +1,10 @@
 /* Decides what is uploaded, and makes objects of it. An object is a range of offsets, not a
  * segment, because replicas begin their segments at different places. */
 #include <errno.h>
-#include <stdio.h>
 
 #include "proto/base/mutant.h"
 #include "replication/partition/partition_tier.h"
-#include "replication/tier/footer.h"
-#include "replication/tier/job_internal.h"
-
-#define RANGES_MAX  32 /* segments in one object; each is an open file */
-#define BLOCK_BYTES (256 << 10)
+#include "replication/tier/object.h"
 
 /* --- What is uploaded --- */
 
@@ -82,136 +77,6 @@ bool upload_is_due(struct tier_work *work, struct partition *p, const struct tie
            has_hole(p, options);
 }
 
-/* --- One object --- */
-
-struct object {
-    struct footer_builder builder;
-    struct file_range ranges[RANGES_MAX];
-    int ranges_count;
-    struct store_part parts[RANGES_MAX + 1];
-    struct buffer footer;
-    struct tier_entry entry;
-};
-
-static void object_deinit(struct object *o)
-{
-    FOR_EACH (range, o->ranges, o->ranges_count)
-        range->release(range->owner);
-    footer_builder_deinit(&o->builder);
-    buffer_deinit(&o->footer);
-}
-
-/* Checks and adds the whole batches of a block. *size becomes what to read next. */
-static int add_block(struct footer_builder *b, struct slice *rest, int64_t end, int64_t *size)
-{
-    struct slice batch;
-    struct batch_header h;
-    int found;
-    while ((found = batch_next(rest, &batch, &h)) > 0) {
-        /* Only the log start may lie inside a batch. */
-        int64_t first = footer_builder_bytes(b) == 0 ? batch_last_offset(&h) : h.base_offset;
-        if (!batch_crc_matches(batch) || first < footer_builder_end(b) ||
-            batch_last_offset(&h) >= end)
-            return -EBADMSG;
-        footer_builder_add(b, batch, &h);
-    }
-    bool begun = rest->size >= BATCH_HEADER_SIZE && batch_header_decode(*rest, &h) == 0;
-    *size = MAX(begun ? batch_size(&h) : 0, (int64_t)BLOCK_BYTES);
-    return found;
-}
-
-static int add_range(struct footer_builder *b, const struct file_range *range, int64_t end)
-{
-    const struct fs *fs = ((const struct segment *)range->owner)->fs;
-    struct buffer block = {0};
-    int err = 0;
-    for (int64_t at = 0, size = BLOCK_BYTES; err == 0 && at < range->size;) {
-        int64_t wanted = MIN(size, range->size - at);
-        int64_t got =
-            fs->read(fs->arg, (struct fs_file){range->fd}, buffer_reserve(&block, (size_t)wanted),
-                     (size_t)wanted, range->position + at);
-        struct slice rest = slice_of(block.data, (size_t)MAX(got, (int64_t)0));
-        err = got < 0 ? (int)got : got < wanted ? -EBADMSG : add_block(b, &rest, end, &size);
-        if (err == 0 && (int64_t)rest.size == got && MIN(size, range->size - at) <= got)
-            err = -EBADMSG; /* a batch reaches beyond the range */
-        at += got - (int64_t)rest.size;
-    }
-    buffer_deinit(&block);
-    return err;
-}
-
-static int read_range(struct job *job, const struct footer_builder *b, int64_t end,
-                      struct log_read *read)
-{
-    int64_t bytes = footer_builder_bytes(b);
-    struct log_read_limits limits = {.end_offset = end,
-                                     .bytes_max = (int32_t)(job->options->object_bytes - bytes),
-                                     .at_least_one = bytes == 0};
-    *read = (struct log_read){0};
-    mutex_lock(&job->r->lock);
-    struct partition *p = job_partition(job);
-    enum error_code err = p == NULL ? ERR_NOT_LEADER_OR_FOLLOWER
-                          : p->log->doubted
-                              ? ERR_KAFKA_STORAGE_ERROR
-                              : log_read(p->log, footer_builder_end(b), &limits, read);
-    mutex_unlock(&job->r->lock);
-    if (err == ERR_NONE && read->unread && job->hands->check != NULL)
-        err = job->hands->check(job->r, read);
-    if (err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_OFFSET_OUT_OF_RANGE)
-        return -ESTALE;
-    return err == ERR_NONE ? 0 : -EIO;
-}
-
-static int add_aborted(struct job *job, struct footer_builder *b)
-{
-    int64_t end = footer_builder_end(b);
-    mutex_lock(&job->r->lock);
-    const struct partition *p = job_partition(job);
-    const struct log *log = p != NULL ? p->log : NULL;
-    int err = log == NULL || log_start_offset(log) > b->base_offset ? -ESTALE : 0;
-    for (size_t i = err == 0 ? log_segment_floor(log, b->base_offset) : 0;
-         err == 0 && i < log->segments.count; i++) {
-        const struct txn_index *ix = &log->segments.items[i]->txns;
-        FOR_EACH (txn, ix->entries.items, ix->entries.count)
-            if (txn->last_offset >= b->base_offset && txn->first_offset < end)
-                vec_push(&b->aborted, *txn);
-    }
-    mutex_unlock(&job->r->lock);
-    return err;
-}
-
-/* The object has no ranges if the log has no batch below `end`. */
-static int object_make(struct job *job, struct object *o, int64_t end)
-{
-    struct footer_builder *b = &o->builder;
-    int err = 0;
-    while (err == 0 && o->ranges_count < RANGES_MAX && footer_builder_end(b) < end &&
-           footer_builder_bytes(b) < job->options->object_bytes) {
-        struct log_read read;
-        err = read_range(job, b, end, &read);
-        if (err != 0 || read.range.size == 0)
-            break;
-        err = add_range(b, &read.range, end);
-        if (err == -EBADMSG && job->hands->check != NULL)
-            (void)job->hands->check(job->r, &read);
-        if (read.range.size == 0) /* the check has released it */
-            break;
-        o->parts[o->ranges_count] = (struct store_part){
-            .fd = read.range.fd, .position = read.range.position, .size = read.range.size};
-        o->ranges[o->ranges_count++] = read.range;
-    }
-    if (err != 0 && err != -ESTALE)
-        snprintf(job->outcome->reason, STORE_REASON_SIZE, "the log cannot be read at offset %lld",
-                 (long long)footer_builder_end(b));
-    if (err != 0 || o->ranges_count == 0 || (err = add_aborted(job, b)) != 0)
-        return err;
-    o->entry = footer_builder_finish(b, job->options->age.ms, &o->footer);
-    o->parts[o->ranges_count] =
-        (struct store_part){.bytes = o->footer.data, .size = (int64_t)o->footer.size};
-    job_sign(job, &o->entry);
-    return 0;
-}
-
 /* --- The job --- */
 
 struct upload {
@@ -229,9 +94,7 @@ static int upload_make(struct job *job, struct upload *u, struct plan plan)
         struct object *o = &u->objects[u->count];
         if (from >= end)
             break;
-        o->builder =
-            (struct footer_builder){.chunk_bytes = job->options->chunk_bytes, .base_offset = from};
-        int err = object_make(job, o, end);
+        int err = object_make(job, o, from, end);
         if (err != 0 || o->ranges_count == 0)
             return err;
         struct store_call *call = &u->calls[u->count++];
@@ -244,17 +107,22 @@ static int upload_make(struct job *job, struct upload *u, struct plan plan)
     return 0;
 }
 
-/* Commits the objects before the first one that has failed. */
+/* Commits the objects before the first one that has failed, or that cannot be read. */
 static int upload_send(struct job *job, struct upload *u)
 {
     struct buffer entries = {0};
-    int err = 0, sent = 0;
+    struct objects_check sent = {0};
     job->hands->call(job->hands->arg, STORE_PUT, u->calls, u->count);
-    while (sent < u->count && (err = job_store_error(&u->calls[sent], job->outcome)) == 0)
-        tier_entry_append(&entries, &u->objects[sent++].entry);
-    int committed =
-        sent > 0 ? job_append(job, buffer_slice(&entries), u->objects[sent - 1].entry.end_offset)
-                 : 0;
+    for (int i = 0; i < u->count && u->calls[i].err == 0; i++)
+        sent.objects[sent.count++] = u->objects[i].entry;
+    int err = objects_check(job, &sent), committed = 0;
+    if (sent.count < u->count && u->calls[sent.count].err != 0)
+        err = job_store_error(&u->calls[sent.count], job->outcome);
+    FOR_EACH (object, sent.objects, sent.count)
+        tier_entry_append(&entries, object);
+    int64_t end = sent.count > 0 ? sent.objects[sent.count - 1].end_offset : 0;
+    if (sent.count > 0 && (committed = job_append(job, buffer_slice(&entries), end)) == 0)
+        read_back_seen(job, sent.objects[0].base_offset, end);
     buffer_deinit(&entries);
     return err != 0 ? err : committed;
 }

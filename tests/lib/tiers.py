@@ -55,7 +55,19 @@ class Tier:
         return until(ask, what="records or an error")
 
     def await_only_in_store(self, topic, end):
-        until(lambda: self.offset(topic, EARLIEST_LOCAL).offset == end, what="an empty disk")
+        until(lambda: self.offset(topic, EARLIEST_LOCAL).offset == end, 60, "an empty disk")
+
+    def await_uploaded(self, topic, end):
+        until(lambda: self.offset(topic, FIRST_PENDING).offset == end, what="the uploads")
+
+    def disk_starts(self, topic):
+        """The first segment of partition 0 on each node; None where it has none."""
+        return [min((int(path.stem) for path in self.nodes.data(node).glob(f"{topic}-0/*.log")),
+                    default=None) for node in self.nodes.ids()]
+
+    def await_empty_disks(self, topic, end):
+        """No replica could upload these records again."""
+        until(lambda: set(self.disk_starts(topic)) - {None} == {end}, 60, "empty disks")
 
     def keys(self, topic, suffix=".log", partition="*"):
         """The topic's files in the store, by their first offset."""

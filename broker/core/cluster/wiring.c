@@ -18,6 +18,7 @@
 #include "coord/image/image_diff.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
+#include "coord/image/queue_holds.h"
 #include "coord/metadata/command.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
@@ -51,11 +52,12 @@ struct wiring {
     _Atomic int64_t index; /* of `applied`, -1: none yet; written under lock */
     struct image *applied; /* written by the BACKGROUND thread, under lock */
     _Atomic bool reported; /* the metadata knows what was found at the start */
-    bool cluster_checked;  /* BACKGROUND thread only, like the next eight */
+    bool cluster_checked;  /* BACKGROUND thread only, like the next nine */
     bool sorted_out;
     bool misses_logs; /* of a log folder that is gone */
     bool cluster_noted;
     struct partition_config defaults; /* for topics without settings of their own */
+    struct map queue_holds;           /* of the image that is applied, or was last */
     struct refused refused;
     struct failures *failures;
     struct log_reports *log_reports;
@@ -161,6 +163,9 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
             (struct partition_undeleted){.was_deleted = undeleted, .wall_ms = wall_ms};
         state.undeleted.markers =
             image_missed_markers(img, topic->id, i, &state.undeleted.markers_count);
+        const struct image_share *queue = queue_holds_find(&w->queue_holds, topic->id, i);
+        config.queue_holds = queue != NULL;
+        config.queue_offset = queue != NULL ? queue->start_offset : 0;
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
         if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))
@@ -269,6 +274,37 @@ static void topics_apply(struct wiring *w, struct image *img, bool all)
     vec_deinit(&deleted);
     if (any_deleted)
         leftovers_delete(w->parts.replicas, w->applied, img, w->parts.self->id);
+}
+
+/* Adds the topics with a hold in `holds` that `others` does not have. */
+static void holds_compare(const struct map *holds, const struct map *others,
+                          const struct image *img, struct map *topics)
+{
+    MAP_FOR_EACH (entry, holds) {
+        const struct image_share *row = entry->value, *other = map_find(others, entry->key);
+        bool same = other != NULL && other->start_offset == row->start_offset;
+        const struct image_topic *topic = same ? NULL : image_find_topic_by_id(img, row->topic_id);
+        if (topic != NULL)
+            map_put(topics, MAP_KEY(topic->id), (void *)topic);
+    }
+}
+
+/* A queue's start moves without a change of its topic. */
+static void topics_and_holds_apply(struct wiring *w, struct image *img, bool all)
+{
+    struct map before = w->queue_holds, topics = {0};
+    w->queue_holds = (struct map){0};
+    queue_holds_read(img, &w->queue_holds);
+    topics_apply(w, img, all);
+    holds_compare(&before, &w->queue_holds, img, &topics);
+    holds_compare(&w->queue_holds, &before, img, &topics);
+    MAP_FOR_EACH (entry, &topics)
+        if (!all)
+            topic_apply(w, img, entry->value, entry->value);
+    if (topics.count > 0)
+        fetchers_update(w->parts.fetchers, img);
+    map_deinit(&topics);
+    map_deinit(&before);
 }
 
 static bool broker_configs_changed(const struct image *a, const struct image *b)
@@ -419,7 +455,7 @@ static void image_apply(struct wiring *w, struct image *img)
     bool configs_changed = broker_configs_changed(before, img);
     if (configs_changed)
         topic_partition_config(w->parts.config, img, NULL, &w->defaults);
-    topics_apply(w, img, configs_changed || presence_changed(before, img));
+    topics_and_holds_apply(w, img, configs_changed || presence_changed(before, img));
     if (atomic_load(&w->stopping)) { /* some roles may be missing */
         image_unref(img);
         return;
@@ -641,6 +677,7 @@ void wiring_stop(struct wiring *w)
     nudge(w);
     pthread_join(w->thread, NULL);
     vec_deinit(&w->refused.topics);
+    map_deinit(&w->queue_holds);
     inbox_close(&w->inbox);
     failures_free(w->failures);
     log_reports_free(w->log_reports);

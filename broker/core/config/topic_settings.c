@@ -9,6 +9,7 @@
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_rules.h"
 #include "proto/frame.h"
@@ -124,22 +125,27 @@ static void log_settings(const struct config *c, const struct image *img,
     out->compact_enabled = contains(policy, "compact");
 }
 
-static bool uploads(const struct image_topic *topic)
+static bool has_objects(const struct image_topic *topic)
 {
-    return topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, NULL) == ERR_NONE;
-}
-
-/* A topic that may not upload still reads the objects that it has. */
-static bool uses_tier(const struct image *img, const struct image_topic *topic)
-{
-    if (topic == NULL || img == NULL || !image_topic_is_tiered(img, topic))
-        return false;
-    for (int32_t i = 0; !uploads(topic) && i < topic->partitions_count; i++)
-        if (topic->partitions[i].tier != NULL && topic->partitions[i].tier->objects > 0)
+    FOR_EACH (p, topic->partitions, topic->partitions_count)
+        if (p->tier != NULL && p->tier->objects > 0)
             return true;
-    return uploads(topic);
+    return false;
 }
 
+/* What the store has cannot be cut. A mirror does that as a matter of course if it goes back to a
+ * consistent point, or begins its first copy of a compacted log anew. */
+static bool uploads(const struct image *img, const struct image_topic *topic, bool compacted)
+{
+    if (!topic_is_mirrored(topic) || level_of(img) < LEVEL_TIER_HOLDS)
+        return topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, NULL) == ERR_NONE;
+    return (!compacted || has_objects(topic)) &&
+           slice_is_null(image_resource_config(img, RESOURCE_MIRROR, topic->mirror->name,
+                                               SLICE(MIRROR_CONSISTENT)));
+}
+
+/* A topic that may not upload still reads the objects that it has. One that leaves the tier still
+ * needs local.retention.*. */
 static void tier_settings(const struct config *c, const struct image *img,
                           const struct image_topic *topic, struct log_config *out)
 {
@@ -148,10 +154,12 @@ static void tier_settings(const struct config *c, const struct image *img,
     int64_t local_bytes = NUMBER("local.retention.bytes", LOCAL_RETENTION_BYTES);
     int64_t lag_ms = NUMBER("remote.copy.lag.ms", TIER_LAG_MS);
     int64_t lag_bytes = NUMBER("remote.copy.lag.bytes", TIER_LAG_BYTES);
-    tier->enabled = true;
+    bool asked = img != NULL && topic != NULL && image_topic_is_tiered(img, topic);
+    bool may_upload = asked && uploads(img, topic, out->compact_enabled);
+    tier->enabled = may_upload || (asked && has_objects(topic));
     tier->copy_disabled =
-        topic_config_is_true(image_topic_config(topic, SLICE("remote.log.copy.disable"))) ||
-        !uploads(topic);
+        !may_upload ||
+        topic_config_is_true(image_topic_config(topic, SLICE("remote.log.copy.disable")));
     tier->local_ms = local_ms == -2 ? out->retention_ms : local_ms;
     tier->local_bytes = local_bytes == -2 ? out->retention_bytes : local_bytes;
     tier->lag_ms = lag_ms == -1 ? tier->local_ms : lag_ms;
@@ -200,8 +208,7 @@ void topic_partition_config(const struct config *c, const struct image *img,
         .replica_lag_time_max_ms = config_number(c, CONFIG_REPLICA_LAG_MS),
     };
     log_settings(c, img, topic, &out->log);
-    if (uses_tier(img, topic))
-        tier_settings(c, img, topic, &out->log);
+    tier_settings(c, img, topic, &out->log);
     rules_settings(c, img, topic, &out->rules);
     if (topic_holds_queues(topic))
         queues_settings(out);

@@ -122,4 +122,13 @@ void why_mirrored(struct why *w, const struct why_span *s)
     if (topic_is_mirrored(s->topic))
         why_say(w, WHY_FACT, "It is a mirror's copy (%s), and refuses writes until it is promoted.",
                 mirror_state_name(s->topic->mirror->state));
+    for (int32_t i = s->first, told = 0; i < s->end; i++) {
+        long long held = topic_mirror_partition(s->topic, i).held_offset;
+        if (held >= 0 && told++ < WHY_SHOWN)
+            why_say(w, WHY_FACT,
+                    "Retention and compaction of partition %d stop at offset %lld, for %s.", i,
+                    held,
+                    topic_is_mirrored(s->topic) ? "its mirror's consistent point"
+                                                : "the way back to its mirror's source");
+    }
 }

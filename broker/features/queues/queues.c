@@ -9,6 +9,7 @@
 #include "broker/features/queues/succession.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"
+#include "coord/image/queue_holds.h"
 #include "proto/base/clock.h"
 
 #define SYNC_MS       100 /* a queue that was fenced is loaded again after this time */
@@ -154,7 +155,7 @@ static struct queue_settings settings_of(const struct queues *s, const struct im
                                  .reset_duration_ms = group->reset_duration_ms,
                                  .read_committed = group->read_committed,
                                  .delay_header = group->delay_header};
-    if (out.rules.by_header || out.rules.delay_ms > 0) {
+    if ((out.rules.by_header || out.rules.delay_ms > 0) && !queue_holds_records(img, row->group)) {
         struct partition_config topic;
         topic_partition_config(s->parts.config, img, image_find_topic_by_id(img, row->topic_id),
                                &topic);
@@ -534,5 +535,6 @@ const struct subsystem QUEUES_SUBSYSTEM = {
     .survey = &QUEUES_SURVEY,
     .log_events = QUEUES_LOG_EVENTS,
     .explain_begin = why_queue_begin,
+    .explain_topic = why_queue_holds,
     .explain_group = why_queue,
 };

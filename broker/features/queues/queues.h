@@ -18,6 +18,7 @@ void metrics_queues_print(const struct services *from, struct exposition *e);
 extern const struct survey_rule QUEUES_SURVEY;
 extern const struct log_rule QUEUES_LOG_EVENTS[];
 void why_queue_begin(struct request *req, void **found, void (*ready)(struct request *req));
+void why_queue_holds(struct why *w, const struct why_span *s);
 void why_queue(struct why *w, struct slice name, const void *found);
 
 /* --- Figures. Any thread; they do not wait. --- */

@@ -4,6 +4,7 @@
 #include "broker/features/queues/queue_stats.h"
 #include "broker/features/queues/queues.h"
 #include "broker/observe/why/why.h"
+#include "coord/image/queue_holds.h"
 #include "proto/text/queue_sums.h"
 
 #define OLD_MS 300000
@@ -166,4 +167,24 @@ void why_queue(struct why *w, struct slice name, const void *found)
         if (visibility_allows(w->visibility, ACL_TOPIC, row->topic, ACL_DESCRIBE))
             shown[q.count++] = q.shows_settings ? *row : queue_stats_without_settings(*row);
     queue_tell(w, &q);
+}
+
+void why_queue_holds(struct why *w, const struct why_span *s)
+{
+    struct map holds = {0};
+    queue_holds_read(w->img, &holds);
+    for (int32_t i = s->first, told = 0; i < s->end; i++) {
+        const struct image_share *row = queue_holds_find(&holds, s->topic->id, i);
+        if (row == NULL || told++ >= WHY_SHOWN)
+            continue;
+        why_say(w, WHY_FACT,
+                "Retention and compaction of partition %d stop at offset %lld, because ", i,
+                (long long)MAX(row->start_offset, 0));
+        if (visibility_allows(w->visibility, ACL_GROUP, row->group, ACL_DESCRIBE))
+            why_more(w, "share group " SLICE_FMT, SLICE_ARG(row->group));
+        else
+            why_more(w, "a share group");
+        why_more(w, " keeps its unfinished records (share.keep.unfinished).");
+    }
+    map_deinit(&holds);
 }

@@ -116,7 +116,7 @@ static bool store_is_used(const struct image *img)
 {
     FOR_EACH (topic, img->topics, img->topics_count)
         FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
-            if (p->tier != NULL && p->tier->start_offset < p->tier->end_offset)
+            if (image_tier_has_records(p->tier))
                 return true;
     int count;
     const struct deleted_topic *kept = image_deleted_topics(img, &count);

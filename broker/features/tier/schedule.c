@@ -24,7 +24,7 @@ struct slot {
     struct garbage garbage; /* the same */
     bool seen;              /* the scheduling thread only */
     /* guarded by the lock */
-    bool busy, leads, overdue;
+    bool busy, leads, overdue, read_failed;
     int64_t ran_ms;
     int64_t lag_bytes, lag_since_ms;
     struct garbage_size undeleted;
@@ -50,9 +50,13 @@ static void run_end(const struct run *run, const struct replica *r,
     struct slot *slot = run->slot;
     bool in_store = run->task != TIER_RETENTION, failed = outcome->err != 0;
     mutex_lock(&t->lock);
-    bool tell = (in_store || failed) && tiers_note(t, outcome) &&
+    /* A read that works says nothing about uploads that fail. */
+    bool counts = failed || (in_store && (run->task != TIER_READ_BACK || slot->read_failed));
+    if (run->task == TIER_READ_BACK && outcome->err != -ESTALE)
+        slot->read_failed = failed;
+    bool tell = counts && tiers_note(t, outcome) &&
                 (slot->failure == NULL || strcmp(slot->failure, outcome->reason) != 0);
-    if (outcome->err != -ESTALE && (in_store || failed)) {
+    if (outcome->err != -ESTALE && counts) {
         free(slot->failure);
         slot->failure = failed ? mem_strdup(outcome->reason) : NULL;
     }

@@ -139,6 +139,8 @@ struct tier_options tiers_options(struct tiers *t, const struct image *img)
                                    .fanout = TIER_FANOUT,
                                    .uploads_max = limited ? 1 : TIER_UPLOADS_MAX};
     options.point = secret != NULL && *secret != '\0' ? image_tier_point_ms(img) : -1;
+    options.may_replace = level_of(img) >= LEVEL_TIER_HOLDS;
+    options.reads_footers_only = config_number(c, CONFIG_TIER_READ_ALL) == 0;
     options.cleaner = cleaner_of(t, img);
     tier_prefix(img->cluster_id, options.prefix);
     return options;

@@ -41,6 +41,9 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
                                      .end_offset = view.log_end_offset,
                                      .watermark = view.high_watermark,
                                      .size_bytes = view.size_bytes,
+                                     .holder = (int8_t)view.hold.holder,
+                                     .held_offset = view.hold.offset,
+                                     .local_start = view.local_start_offset,
                                      .oldest_ms = -1,
                                      .txn_offset = -1,
                                      .txn_ms = -1};

@@ -87,3 +87,5 @@ const char *why_duration(struct why *w, int64_t ms);
  * up the partition's readers. */
 void why_move(struct why *w, const struct image_topic *topic, int32_t index);
 bool why_transaction(struct why *w, const struct image_topic *topic, int32_t index);
+/* Names who keeps retention and compaction from deleting. */
+void why_holds(struct why *w, const struct why_span *s);

@@ -257,6 +257,7 @@ static void state_tell(struct why *w, const struct why_span *s)
         told = SUBSYSTEMS[i]->explain_storage(w, s) || told;
     if (!told && w->settings != NULL)
         retention_tell(w, s);
+    why_holds(w, s);
 }
 
 static void deleted_tell(struct why *w, struct slice name)

@@ -19,30 +19,54 @@ int log_delete_first(struct log *log, int64_t now_ms)
     return 0;
 }
 
-struct limits {
-    int64_t ms, bytes; /* -1: none */
-};
+struct log_limits log_local_limits(const struct log_config *c)
+{
+    const struct log_tier_config *t = &c->tier;
+    return (struct log_limits){
+        c->delete_enabled && t->local_ms == c->retention_ms ? -1 : t->local_ms,
+        c->delete_enabled && t->local_bytes == c->retention_bytes ? -1 : t->local_bytes};
+}
 
 /* How much of the log stays on this disk. */
-static struct limits limits_of(const struct log_config *config)
+static struct log_limits limits_of(const struct log_config *config)
 {
     if (config->tier.enabled)
-        return (struct limits){config->tier.local_ms, config->tier.local_bytes};
-    return config->delete_enabled ? (struct limits){config->retention_ms, config->retention_bytes}
-                                  : (struct limits){-1, -1};
+        return (struct log_limits){config->tier.local_ms, config->tier.local_bytes};
+    return config->delete_enabled
+               ? (struct log_limits){config->retention_ms, config->retention_bytes}
+               : (struct log_limits){-1, -1};
+}
+
+/* A record from the future does not keep a segment on the disk that the store has, too. */
+static int64_t age_of(const struct log *log, const struct segment *seg, int64_t now_ms)
+{
+    int64_t newest_ms = segment_newest_ms(seg);
+    return now_ms -
+           (log->config.tier.enabled && newest_ms > now_ms ? segment_written_ms(seg) : newest_ms);
 }
 
 static const char *reason_to_go(const struct log *log, const struct segment *seg, int64_t now_ms,
-                                int64_t size_bytes, bool by_age)
+                                int64_t size_bytes, struct log_limits limits)
 {
-    struct limits limits = limits_of(&log->config);
     if (seg->end_offset <= log->start_offset)
         return "start";
-    if (by_age && limits.ms >= 0 && now_ms - segment_newest_ms(seg) > limits.ms)
+    if (limits.ms >= 0 && age_of(log, seg, now_ms) > limits.ms)
         return "time";
     if (limits.bytes >= 0 && size_bytes - seg->size >= limits.bytes)
         return "size";
     return NULL;
+}
+
+int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms)
+{
+    int64_t end_offset = 0, size_bytes = limits.bytes >= 0 ? log_size_bytes(log) : 0;
+    FOR_EACH (seg, log->segments.items, log->segments.count - 1) {
+        if (reason_to_go(log, *seg, now_ms, size_bytes, limits) == NULL)
+            break;
+        size_bytes -= (*seg)->size;
+        end_offset = (*seg)->end_offset;
+    }
+    return end_offset;
 }
 
 /* Begins a new segment if segment.ms has passed, or if all records of the active one are past
@@ -56,7 +80,7 @@ static void roll_if_old(struct log *log, int64_t now_ms)
     if (active->first_timestamp >= 0 && active->first_timestamp < since)
         since = active->first_timestamp;
     int64_t limit_ms = limits_of(&log->config).ms;
-    bool expired = limit_ms >= 0 && now_ms - segment_newest_ms(active) > limit_ms;
+    bool expired = limit_ms >= 0 && age_of(log, active, now_ms) > limit_ms;
     int64_t age_ms = log_segment_age_max_ms(log);
     if (log->config.compact_enabled) /* the active segment is never compacted */
         age_ms = MIN(age_ms, log->config.max_compaction_lag_ms);
@@ -73,11 +97,13 @@ int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct l
         producers_expire(&log->producers, now_ms, log->config.producer_id_expiration_ms);
     roll_if_old(log, now_ms);
     int64_t size_bytes = log_size_bytes(log);
+    struct log_limits limits = limits_of(&log->config);
+    limits.ms = expiry.records ? limits.ms : -1;
     int gone = 0;
     while (log->segments.count > 1) {
         const struct segment *seg = log->segments.items[0];
         int64_t size = seg->size, base = seg->base_offset;
-        const char *reason = reason_to_go(log, seg, now_ms, size_bytes, expiry.records);
+        const char *reason = reason_to_go(log, seg, now_ms, size_bytes, limits);
         if (reason == NULL || seg->end_offset > end_offset_max ||
             seg->end_offset > log->flushed_end_offset)
             break;

@@ -136,9 +136,12 @@ void segment_unpin(void *owner)
 
 int64_t segment_newest_ms(const struct segment *seg)
 {
+    return seg->max_timestamp >= 0 ? seg->max_timestamp : segment_written_ms(seg);
+}
+
+int64_t segment_written_ms(const struct segment *seg)
+{
     char path[FS_PATH_MAX];
-    if (seg->max_timestamp >= 0)
-        return seg->max_timestamp;
     segment_path(seg, ".log", path);
     int64_t written_ms = seg->fs->written_ms(seg->fs->arg, path);
     return written_ms >= 0 ? written_ms : seg->created_ms;

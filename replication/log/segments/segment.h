@@ -84,6 +84,7 @@ void segment_unpin(void *owner);
 /* Returns the largest timestamp of its records. If they have none, as old clients' may, the segment
  * is as old as its file. */
 int64_t segment_newest_ms(const struct segment *seg);
+int64_t segment_written_ms(const struct segment *seg);
 
 /* Creates an empty log file; -EEXIST if it exists. The indexes get their files with their first
  * page. */

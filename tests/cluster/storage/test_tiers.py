@@ -165,7 +165,7 @@ def test_a_failing_store_stops_no_write_and_makes_no_consumer_skip(tier):
 def test_a_damaged_object_is_an_error_until_it_is_back(tier, harm):
     topic = tier.create_topic(harm)
     tier.fill(topic, 50)
-    tier.await_only_in_store(topic, 50)
+    tier.await_empty_disks(topic, 50)
     path = tier.keys(topic)[0]
     good = path.read_bytes()
     if harm == "flipped":

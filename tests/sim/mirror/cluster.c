@@ -4,6 +4,7 @@
 #include "broker/core/cluster/mirroring.h"
 #include "proto/base/ids.h"
 #include "replication/log/cleanup/compact.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_purges.h"
 #include "tests/sim/mirror/world.h"
 
@@ -196,7 +197,7 @@ void node_compact(struct cluster *c, int n)
                                       .keeps_tombstones =
                                           !partition_may_purge(p, c->w->now_ms, 2000)};
     struct compaction *round =
-        compaction_begin(log, &options, c->w->now_ms, partition_upkeep_end(p));
+        compaction_begin(log, &options, c->w->now_ms, partition_hold(p, DELETE_ON_DISK).offset);
     if (round == NULL)
         return;
     for (bool more = compaction_map(round) == 0; more;)

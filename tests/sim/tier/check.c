@@ -294,6 +294,10 @@ void check_retention(struct world *w, int n, int64_t start_offset)
             bytes += batch_size(&w->truth.items[at].header);
     int64_t age_ms = w->now_ms - w->truth.items[start_offset - 1].timestamp;
     age_ms += w->compacts ? 2 : 0; /* the last records of its batch may be gone */
+    if (partition_tier_is_leaving(p) &&
+        (age_ms > c->tier.local_ms || bytes >= c->tier.local_bytes ||
+         start_offset <= partition_tier_compaction(p).cleaned_offset))
+        return;
     if ((c->retention_ms < 0 || age_ms <= c->retention_ms) &&
         (c->retention_bytes < 0 || bytes < c->retention_bytes))
         fail(w, "retention raises the start to %lld too early", (long long)start_offset);

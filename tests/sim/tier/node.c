@@ -104,6 +104,7 @@ static void job_begin(struct world *w, struct node *node)
                                          .delete_delay_ms = DELETE_DELAY_MS,
                                          .sweep_ms = w->compacts ? 10000 : 4000,
                                          .fanout = 3,
+                                         .may_replace = true,
                                          .uploads_max = w->late_ms > 0 ? 1 : 3,
                                          .point = w->point_ms > 0 ? w->now_ms / w->point_ms : -1,
                                          .cleaner = {w->now_ms < 40000 ? w->map_bytes : 4000, 200,

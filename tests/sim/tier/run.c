@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 #include "proto/base/ids.h"
 #include "tests/sim/tier/world.h"
 
@@ -110,6 +111,9 @@ static void metadata_make(struct world *w)
     image_put_topic(w->metadata->img, topic);
     metadata_load_resource(w->metadata, RESOURCE_TIER, TIER_RESOURCE,
                            (struct image_config){SLICE(TIER_STORES), SLICE("id")});
+    metadata_load_resource(
+        w->metadata, RESOURCE_FEATURE, FEATURES_RESOURCE,
+        (struct image_config){SLICE(LEVEL_FEATURE), w->fault_ms == 600 ? SLICE("4") : SLICE("5")});
 }
 
 struct partition_tier head_now(const struct world *w)
@@ -133,9 +137,17 @@ enum error_code metadata_commit(struct world *w, const struct tier_commit *c)
     trace(w, "commit in epoch %d on version %lld: %lld to %lld, %s", c->leader_epoch,
           (long long)c->version, (long long)c->start_offset, (long long)c->end_offset,
           error_name(err));
+    if (err == ERR_NONE && c->leader_epoch < w->state.leader_epoch)
+        fail(w, "a replaced leader has changed the head");
     w->counters[COMMITS] += err == ERR_NONE;
     w->counters[FENCED] += err == ERR_FENCED_LEADER_EPOCH;
-    w->counters[COPIED_ANEW] += err == ERR_NONE && c->end_offset < 0;
+    w->counters[COPIED_ANEW] += err == ERR_NONE && c->end_offset < 0 && w->config.log.tier.enabled;
+    bool left = err == ERR_NONE && c->end_offset < 0 && !w->config.log.tier.enabled;
+    FOR_EACH (n, w->state.isr, left ? w->state.isr_count : 0) {
+        const struct partition *p = w->nodes[*n].r.partition;
+        if (p != NULL && log_start_offset(p->log) > head_now(w).start_offset)
+            fail(w, "the store is given up, and node %d lacks some of its records", *n);
+    }
     check_named(w);
     if (w->compacts && err == ERR_NONE)
         keys_check_store(w, false);
@@ -152,8 +164,11 @@ static void switch_tier(struct world *w)
                 on ? SLICE("true") : SLICE_NULL);
     if (w->late_ms == 0)
         w->local_only_until = on ? (int64_t)w->truth.count : INT64_MAX;
-    if (!on)
-        tier_switch_off(&(struct apply){.m = w->metadata, .changes = &changes}, TOPIC_ID);
+    topic->partitions[0].leader = w->state.leader;
+    topic->partitions[0].leader_epoch = w->state.leader_epoch;
+    tier_switch(&(struct apply){.m = w->metadata, .changes = &changes}, TOPIC_ID, on);
+    w->state.partition_epoch += topic_of(w)->partitions[0].leader_epoch - w->state.leader_epoch;
+    w->state.leader_epoch = topic_of(w)->partitions[0].leader_epoch;
     vec_deinit(&changes.list);
     w->counters[SWITCHES]++;
 }

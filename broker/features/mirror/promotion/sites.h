@@ -11,8 +11,6 @@
 
 #include "broker/features/mirror/task.h"
 
-#define MIRROR_CONSISTENT "consistent" /* "true": the mirror keeps a point (failover_points.h) */
-
 /* The source's answer to MirrorFacts. NULL after a problem. */
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,
                                               struct mirror_facts_request in);

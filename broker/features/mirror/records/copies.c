@@ -263,6 +263,11 @@ void copy_serve(struct copy *c, const struct mirror_need *need)
                    "partition %d has records of format 0 or 1 at offset %" PRId64
                    "; only a copy that begins after them can go on",
                    index, need->offset);
+    else if (need->kind == NEED_STORED)
+        topic_stop(c->topic,
+                   "partition %d has to be copied again from offset %" PRId64
+                   ", but records in the store cannot be cut; delete the topic here",
+                   index, need->offset);
     else if (need->kind == NEED_HISTORY)
         topic_stop(c->topic,
                    "partition %d of the source does not continue the copy at offset %" PRId64

@@ -57,6 +57,10 @@ static void the_start_never_goes_back_also_when_the_tier_is_switched_off(void **
     assert_int_equal(commit(n, 0, 2, 0, 20), ERR_NONE);
     assert_int_equal(head(n)->start_offset, 4);
     enable(n, "false");
+    assert_int_equal(head(n)->end_offset, 20); /* until its leader gives it up, in a new epoch */
+    assert_int_equal(commit(n, 0, 3, 0, 30), ERR_FENCED_LEADER_EPOCH);
+    assert_int_equal(commit(n, 1, 3, 0, -1), ERR_NONE);
+    assert_int_equal(commit(n, 1, 4, 0, 30), ERR_INVALID_CONFIG);
     assert_int_equal(head(n)->life, 4);
     assert_int_equal(head(n)->start_offset, 4);
     assert_int_equal(head(n)->end_offset, 4);

@@ -1,0 +1,78 @@
+/*
+ * Gives up the head of a partition whose tier is switched off. Until then the store serves it, and
+ * no disk deletes anything. The switch begins a leader epoch, in which followers report where their
+ * disks begin.
+ *
+ * 1. What local.retention.* or compaction has taken from a disk is deleted, unless it is held.
+ * 2. A follower that has left out more copies the log anew, if the leader has all of it.
+ * 3. When each replica has what the head names, the head is emptied.
+ */
+#include <errno.h>
+
+#include "proto/base/logging.h"
+#include "replication/partition/partition_tier.h"
+#include "replication/tier/job_internal.h"
+
+/* The highest start of a disk that is not above `bound`. */
+static int64_t next_start(const struct partition *p, int64_t bound)
+{
+    int64_t start = p->tier.start_offset;
+    FOR_EACH (f, p->followers, p->state.replicas_count) {
+        int64_t own = f->node_id == p->node_id ? log_start_offset(p->log) : f->log_start_offset;
+        start = own <= bound ? MAX(start, own) : start;
+    }
+    return start;
+}
+
+static bool all_are_whole(const struct partition *p)
+{
+    FOR_EACH (f, p->followers, p->state.replicas_count)
+        if (f->node_id != p->node_id &&
+            (f->log_start_offset > p->tier.start_offset || f->end_offset < p->tier.end_offset))
+            return false;
+    return true;
+}
+
+/* Returns true if one more follower has to copy anew (isr_must_start_over()). */
+static bool order_copies(struct partition *p)
+{
+    bool any = false;
+    FOR_EACH (f, p->followers, p->state.replicas_count) {
+        if (f->log_start_offset <= p->tier.start_offset || f->deleted_early)
+            continue;
+        f->checked_start = f->log_start_offset;
+        f->deleted_early = any = true;
+    }
+    return any;
+}
+
+int leave_run(struct job *job)
+{
+    struct log_limits limits = log_local_limits(&job->config);
+    struct partition_tier next = job->head;
+    int64_t kept_end = 0;
+    int err = limits.ms >= 0 || limits.bytes >= 0 ? expire_first_kept(job, limits, &kept_end) : 0;
+    /* Segments end anywhere, so a disk may begin inside that object. */
+    int64_t bound = MIN(MAX(kept_end - 1, job->index.compaction.cleaned_offset), job->held_offset);
+    bool commits = false;
+    mutex_lock(&job->r->lock);
+    struct partition *p = job_partition(job);
+    if (p != NULL && partition_tier_is_leaving(p) && p->tier.version == job->head.version) {
+        bool whole = log_start_offset(p->log) <= p->tier.start_offset;
+        next.start_offset = next_start(p, bound);
+        if (next.start_offset >= next.end_offset || (whole && all_are_whole(p)))
+            next.end_offset = -1;
+        /* Any commit makes an idle leader look at its followers. */
+        commits = next.end_offset < 0 || next.start_offset > p->tier.start_offset ||
+                  (whole && order_copies(p));
+    }
+    mutex_unlock(&job->r->lock);
+    if (!commits)
+        return err;
+    *job->outcome = (struct tier_outcome){0};
+    job->work->leave_tries = 0;
+    if ((err = job_commit(job, &job->index, &next)) == 0 && next.end_offset < 0)
+        LOG_INFO("a partition has left the store", "topic=" SLICE_FMT " partition=%d start=%lld",
+                 SLICE_ARG(job->r->topic), job->r->index, (long long)next.start_offset);
+    return err != 0 ? err : 1;
+}
