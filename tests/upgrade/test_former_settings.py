@@ -111,3 +111,12 @@ def test_empty_keys_of_kafka_that_a_release_ignored_are_warnings(tmp_path):
     assert len(keys) > 50 and start(server(SECOND), tmp_path, port, lines)[0]
     serves, log = start(BINARY, tmp_path, port, lines)
     assert serves and "the default -2 is used" in log, log
+
+
+def test_a_number_of_fetchers_that_a_release_ignored_is_a_warning(tmp_path):
+    port = port_block()
+    for value in "", "-1", '"4"', "4 # one for each disk":
+        setting = f"num.replica.fetchers={value}"
+        assert start(server(THIRD), tmp_path, port, setting)[0]
+        serves, log = start(BINARY, tmp_path, port, setting)
+        assert serves and "what you expect key=num.replica.fetchers" in log, log

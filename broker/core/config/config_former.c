@@ -129,15 +129,19 @@ static char *empty_before(const struct config_given *g, const struct config_name
 bool config_takes_anything(enum config_key key)
 {
     return key == CONFIG_SOCKET_SEND_BYTES || key == CONFIG_SOCKET_RECEIVE_BYTES ||
-           key == CONFIG_REPLICA_RECEIVE_BYTES;
+           key == CONFIG_REPLICA_RECEIVE_BYTES || key == CONFIG_REPLICA_FETCHERS;
 }
 
-static const char *no_buffer_size(const struct config_given *g, const struct config_name *name,
-                                  char value[24])
+static const char *no_number(const struct config_given *g, const struct config_name *name,
+                             char value[24])
 {
-    int64_t bytes;
-    if (!config_takes_anything(name->key) || config_parse_number(name->key, g->value, &bytes) == 0)
+    int64_t n;
+    if (!config_takes_anything(name->key) || config_parse_number(name->key, g->value, &n) == 0)
         return NULL;
+    if (name->key == CONFIG_REPLICA_FETCHERS) {
+        snprintf(value, 24, "0");
+        return "the default is used; write a number of connections, or 0";
+    }
     snprintf(value, 24, "-1");
     return "the kernel chooses the size; write a number of bytes, or -1";
 }
@@ -148,7 +152,7 @@ char *config_former_value(const struct config *c, const struct config_given *g,
     char text[24] = "0";
     const char *value = text, *meaning = zero_retention(c, g, name);
     if (meaning == NULL)
-        meaning = no_buffer_size(g, name, text);
+        meaning = no_number(g, name, text);
     if (meaning == NULL)
         meaning = ignored_before(g, name, text);
     FOR_EACH (f, FORMER, ARRAY_COUNT(FORMER))
