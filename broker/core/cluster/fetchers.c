@@ -48,6 +48,7 @@ struct lane {
     struct client *client; /* NULL: the leader's address is not known yet */
     struct event *timer;
     struct fetcher *fetcher;
+    bool failing; /* only then may it end the trouble, which all lanes of a leader share */
     bool stopped;
 };
 
@@ -189,13 +190,16 @@ static void partitions_take(struct lane *p, int64_t number, const struct fetch_t
 }
 
 /* A leader may answer pings, and still refuse fetches or lose large answers. */
-static void outcome_note(const struct lane *p, int err, enum error_code code) ON(NET)
+static void outcome_note(struct lane *p, int err, enum error_code code) ON(NET)
 {
     struct troubles *t = p->fetchers->parts.self->troubles;
     if (code == ERR_NONE) {
-        troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
+        if (p->failing)
+            troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
+        p->failing = false;
     } else if (err != -ECANCELED && p->client != NULL) {
         char address[280];
+        p->failing = true;
         client_address(p->client, address, sizeof(address));
         troubles_note(t, TROUBLE_FETCH, p->node_id, address,
                       err == 0 ? error_name(code) : client_error_text(p->client, err));

@@ -2,9 +2,13 @@
 import contextlib
 import os
 import pathlib
+import re
+import select
 import shutil
 import signal
 import socket
+import socketserver
+import threading
 import time
 
 import pytest
@@ -222,3 +226,41 @@ def test_num_replica_fetchers_spreads_one_leader_over_threads_and_changes_under_
     cluster.await_isr("lanes", 3)
     cluster.kill(1)
     check_history(load.acks, read_all(cluster.bootstrap(), "lanes", partitions))
+
+
+class LosingRelay(socketserver.BaseRequestHandler):
+    """Stands before a broker, and ends each connection whose answer has the word LOST."""
+    LOST = b"never-arrives"
+
+    def handle(self):
+        with contextlib.suppress(OSError), socket.create_connection(self.server.broker) as broker:
+            other = {broker: self.request, self.request: broker}
+            while True:
+                for end in select.select(list(other), [], [])[0]:
+                    data = end.recv(1 << 16)
+                    if not data or self.LOST in data:
+                        return
+                    other[end].sendall(data)
+
+
+@pytest.fixture
+def relay():
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), LosingRelay) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+        yield server
+        server.shutdown()
+
+
+def test_an_idle_connection_does_not_hide_that_another_gets_no_records(make_cluster, relay):
+    cluster = make_cluster(3, num_replica_fetchers=2, replica_fetch_wait_max_ms=100)
+    relay.broker = "127.0.0.1", cluster.port
+    cluster.stop(1)
+    cluster.settings["advertised.listeners"] = f"PLAINTEXT://127.0.0.1:{relay.server_address[1]}"
+    cluster.start(1)
+    with cluster.connect(1) as conn:
+        spec = api.topic_spec("lanes", -1, -1, [(p, [1, 2]) for p in range(20)])
+        assert api.create_topics(conn, [spec])["lanes"].error == 0
+        batch = records.batch([LosingRelay.LOST * 10])
+        until(lambda: api.produce(conn, "lanes", batch, acks=1).error == 0)
+    until(lambda: re.search("a trouble lasts.*kind=fetch peer=1", cluster.log(2)), 20, "a warning")
