@@ -26,7 +26,8 @@ def proxy(server):
 @pytest.fixture(scope="module")
 def settings(server, proxy):
     return {**tier_settings(""), **server.settings(PREFIX, proxy.endpoint),
-            "remote_storage_timeout_ms": 1000, "remote_storage_sweep_interval_ms": 500}
+            "remote_storage_sweep_interval_ms": 500,  # SeaweedFS needs seconds for 1000 deletions
+            "remote_storage_timeout_ms": 10000 if server.kind == "seaweedfs" else 1000}
 
 
 class Bucket(Tier):
@@ -175,5 +176,5 @@ def test_a_deleted_topic_leaves_nothing_also_where_bulk_deletes_are_refused(tier
     with proxy.faulty(watch):
         with tier.nodes.connect(1) as conn:
             api.delete_topics(conn, [topic])
-        until(lambda: not tier.store.keys(folder), what="an empty folder")
+        until(lambda: not tier.store.keys(folder), 90, "an empty folder")
     assert bool(singles) != bulk
