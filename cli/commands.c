@@ -38,6 +38,7 @@ static const struct option RESTORE[] = {
     {AT_TIME},
     {0, "dry-run", NULL, "read everything, and only say what would come back"},
     {0, "accept-loss", NULL, "give up newer records in the tier's store"},
+    {0, "store-lost", NULL, "the tier's store is gone: take all records from the backup"},
     {0, "nodes", "ID,ID", "restore on these nodes; the first gets the metadata"},
     {STORE_CONFIG},
     {OWNER},

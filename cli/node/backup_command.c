@@ -40,8 +40,8 @@ int run_backup(struct cluster *c, const struct args *a)
 /* The backup of one node has none of the choices of a store. */
 static int refuse_store_options(const struct args *a, const char *dir)
 {
-    static const char *const NAMES[] = {"at",    "dry-run", "accept-loss",
-                                        "nodes", "owner",   "store-config"};
+    static const char *const NAMES[] = {"at",    "dry-run",      "accept-loss", "nodes",
+                                        "owner", "store-config", "store-lost"};
     FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES))
         if (arg(a, *name) != NULL)
             return say(STATUS_USAGE,
@@ -145,6 +145,11 @@ static int restore_from_store(const struct config *c, struct restore_options *o,
     o->choice.cluster_id = id != NULL && *id != '\0' ? id : NULL;
     if (rc == 0 && arg(a, "nodes") != NULL)
         rc = nodes_read(o, arg(a, "nodes"));
+    if (rc == 0 && o->nodes.count > 1 && arg(a, "at") != NULL && arg(a, "at")[0] == '-')
+        rc = say(STATUS_USAGE,
+                 "--at %s would be another time on each of --nodes. Name one from `millrace backup "
+                 "list`",
+                 arg(a, "at"));
     if (rc == 0 && arg(a, "store-config") != NULL) {
         rc = store_config_read(&store, a);
         o->store = &store;
@@ -166,6 +171,7 @@ int run_restore(struct cluster *c, const struct args *a)
                                       .dir = a->words.items[1],
                                       .dry_run = arg(a, "dry-run") != NULL,
                                       .accepts_loss = arg(a, "accept-loss") != NULL,
+                                      .store_is_lost = arg(a, "store-lost") != NULL,
                                       .first = arg(a, "first"),
                                       .uncut = arg(a, "uncut") != NULL,
                                       .uncut_compacted = arg(a, "uncut-compacted") != NULL,

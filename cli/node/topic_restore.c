@@ -14,6 +14,7 @@
 #include "cli/node/store_options.h"
 #include "cli/node/topic_batches.h"
 #include "cli/output/table.h"
+#include "coord/image/topic_config.h"
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
@@ -247,13 +248,14 @@ static int topic_create_closed(struct returning *k)
     FOR_EACH (it, MEANWHILE, meanwhile_count(k))
         setting_add(&closed, slice_from_text((*it)[0]), slice_from_text((*it)[1]));
     FOR_EACH (it, k->topic.configs, k->topic.configs_count)
-        setting_add(&closed, it->name, it->value);
+        if (!slice_equals_text(it->name, TOPIC_DELETE_ENABLE)) /* half a topic has to be deleted */
+            setting_add(&closed, it->name, it->value);
     return topic_create(k, &closed, false);
 }
 
 static int topic_open(struct returning *k)
 {
-    struct incremental_alter_configs_config changes[ARRAY_COUNT(MEANWHILE)];
+    struct incremental_alter_configs_config changes[ARRAY_COUNT(MEANWHILE) + 1];
     struct incremental_alter_configs_resource topic = {
         .resource_type = TOPIC_RESOURCE, .resource_name = k->topic.name, .configs = changes};
     struct incremental_alter_configs_request in = {.resources = &topic, .resources_count = 1};
@@ -266,6 +268,10 @@ static int topic_open(struct returning *k)
             .config_operation = own != NULL ? CONFIG_SET : CONFIG_DELETE,
             .value = own != NULL ? own->value : SLICE_NULL};
     }
+    const struct create_topics_config *guard = setting_find(&k->topic, SLICE(TOPIC_DELETE_ENABLE));
+    if (guard != NULL)
+        changes[topic.configs_count++] = (struct incremental_alter_configs_config){
+            .name = guard->name, .config_operation = CONFIG_SET, .value = guard->value};
     int status = cluster_ask(k->c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
     FOR_EACH (it, out.responses, status == STATUS_DONE ? out.responses_count : 0)
         if (it->error_code != ERR_NONE)

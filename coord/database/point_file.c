@@ -126,12 +126,31 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
     return sqlite3_finalize(row) == SQLITE_OK && ok;
 }
 
+static bool read_gone(sqlite3 *db, const char *table, const char *sql, struct point_file *out)
+{
+    sqlite3_stmt *row = NULL;
+    if (database_lacks_table(db, table))
+        return true;
+    bool ok = sqlite3_prepare_v2(db, sql, -1, &row, NULL) == SQLITE_OK;
+    while (ok && sqlite3_step(row) == SQLITE_ROW) {
+        struct slice id = database_column(row, 0), name = database_column(row, 1);
+        if (id.size != sizeof(struct uuid))
+            continue;
+        struct point_gone gone = {.name = name.size > 0 ? slice_to_text(name) : NULL};
+        memcpy(&gone.topic_id, id.data, id.size);
+        vec_push(&out->gone, gone);
+    }
+    return sqlite3_finalize(row) == SQLITE_OK && ok;
+}
+
 int point_file_read(const char *path, bool with_heads, struct point_file *out)
 {
     sqlite3 *db = NULL;
     *out = (struct point_file){0};
     bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
-              read_head(db, out) && read_logs(db, with_heads, out);
+              read_head(db, out) && read_logs(db, with_heads, out) &&
+              read_gone(db, "deleted_topics", "SELECT topic_id, name FROM deleted_topics", out) &&
+              read_gone(db, "removals", "SELECT topic_id, '' FROM removals WHERE node_id<0", out);
     return end(db, ok, out->reason);
 }
 
@@ -201,6 +220,9 @@ void point_file_deinit(struct point_file *file)
         buffer_deinit(&log->head);
         buffer_deinit(&log->saved.pieces);
     }
+    FOR_EACH (gone, file->gone.items, file->gone.count)
+        free(gone->name);
+    vec_deinit(&file->gone);
     vec_deinit(&file->logs);
     vec_deinit(&file->brokers);
 }

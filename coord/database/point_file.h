@@ -34,12 +34,19 @@ struct point_log {
     bool drops_head; /* all records are on that node, and are uploaded again */
 };
 
+/* A deleted topic. */
+struct point_gone {
+    struct uuid topic_id;
+    char *name; /* owned; NULL: it was purged */
+};
+
 struct point_file {
     int64_t applied_index, generation;
     char cluster_id[64];
     char store_id[32]; /* "": the cluster has no store. A restore may empty it */
     VEC(int32_t) brokers;
     VEC(struct point_log) logs; /* by topic and partition */
+    VEC(struct point_gone) gone;
     char reason[POINT_REASON_SIZE];
 };
 

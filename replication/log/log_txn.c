@@ -28,6 +28,11 @@ void log_each_producer(struct log *log, void (*each)(void *arg, const struct log
     }
 }
 
+bool log_knows_producer(const struct log *log, int64_t producer_id)
+{
+    return find(log, producer_id) != NULL;
+}
+
 bool log_txn_is_open(const struct log *log, int64_t producer_id, int16_t epoch)
 {
     const struct producer *p = find(log, producer_id);

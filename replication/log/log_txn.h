@@ -24,6 +24,7 @@ struct log_producer {
 void log_each_producer(struct log *log, void (*each)(void *arg, const struct log_producer *p),
                        void *arg);
 
+bool log_knows_producer(const struct log *log, int64_t producer_id);
 /* Whether this epoch of the producer has an open transaction here. */
 bool log_txn_is_open(const struct log *log, int64_t producer_id, int16_t epoch);
 /* The offset of the producer's last marker that this process saw; -1: none. */

@@ -74,6 +74,10 @@ static int check_options(const struct coming *k)
 static int check_url(const struct coming *k, int found)
 {
     const char *url = store_is_wanted(k->config) ? config_text(k->config, CONFIG_STORE_URL) : "";
+    if (found == 0 && !k->m.is_backup && k->options->store_is_lost) {
+        fprintf(stderr, "millrace: --store-lost needs a backup, and this is the tier's store\n");
+        return -EINVAL;
+    }
     if ((found == 0 ? k->m.is_backup : *url == '\0') || !k->config->is_broker ||
         slice_equal(without_slash(url), without_slash(k->m.stored.url)))
         return found;
@@ -128,6 +132,21 @@ static bool may_give_up(const struct coming *k)
 
 /* --- The tier's store --- */
 
+/* Several nodes must all use it, or none. Otherwise one leaves records in the store, and the
+ * metadata of another one does not name them. */
+static int do_without_tier(const struct coming *k)
+{
+    bool alone = k->options->nodes.count <= 1;
+    if (alone && may_give_up(k))
+        return 0;
+    fprintf(
+        stderr,
+        "millrace: the cluster had a tier, whose store may have newer records. This node needs "
+        "the brokers' remote.* settings, and must reach it. If it is lost, add --store-lost%s\n",
+        alone ? "" : " on all of --nodes");
+    return -EINVAL;
+}
+
 /* Its newest point is all that there is. So that is restored, even if it lacks objects. */
 static int check_heads(struct coming *k)
 {
@@ -161,11 +180,8 @@ static int use_tier(struct coming *k)
     err = stored_report(&k->tier,
                         tier_check_store(&k->tier.hands, &options,
                                          slice_from_text(m->file.store_id), &k->tier.outcome));
-    if (err != 0 && !may_give_up(k))
-        fprintf(stderr, "millrace: the tier's store may have newer records than the backup. If it "
-                        "is lost, add --accept-loss\n");
     if (err != 0)
-        return may_give_up(k) ? 0 : err;
+        return do_without_tier(k);
     k->has_tier = true;
     k->newer = (struct newer){.stored = &k->tier, .file = &m->file, .each = newer_seen, .arg = k};
     m->parts.stored = &k->tier;
@@ -188,18 +204,9 @@ static int find_sources(struct coming *k)
     k->m.parts.uncut = k->options->uncut;
     if (err != 0 || !k->m.is_backup)
         return err != 0 ? err : check_heads(k);
-    if (k->m.file.store_id[0] == '\0' || k->options->take_over == NULL)
+    if (k->m.file.store_id[0] == '\0' || k->options->take_over == NULL || k->options->store_is_lost)
         return 0;
-    if (store_is_wanted(k->config))
-        return use_tier(k);
-    /* All nodes must come to the same heads. */
-    if (k->options->nodes.count <= 1 && may_give_up(k))
-        return 0;
-    fprintf(stderr,
-            "millrace: the cluster had a tier, whose store may have newer records. Give "
-            "this node's file the brokers' remote.* settings%s\n",
-            k->options->nodes.count <= 1 ? ", or add --accept-loss" : "");
-    return -EINVAL;
+    return store_is_wanted(k->config) ? use_tier(k) : do_without_tier(k);
 }
 
 static int check_former(struct coming *k)
@@ -288,6 +295,9 @@ static void print_summary(const struct coming *k)
         longer += m->is_backup && r->log->log_end_offset > r->needed_end;
         print_log(k, r);
     }
+    FOR_EACH (gone, m->file.gone.items, k->options->take_over != NULL ? m->file.gone.count : 0)
+        if (gone->name != NULL)
+            printf("The deleted topic %s cannot be undeleted after a restore.\n", gone->name);
     time_text(m->point->written_ms, taken);
     time_text(m->newest_ms, newest);
     printf("%s %" PRId64 " %spartitions; %.1f MB of them %s.\n",

@@ -5,6 +5,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+static void end_note(struct newer *n, struct slice key, int64_t end_offset)
+{
+    if (end_offset > (intptr_t)map_find(&n->ends, key))
+        map_put(&n->ends, key, (void *)(intptr_t)end_offset);
+}
+
 static void piece_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
 {
     struct newer *n = arg;
@@ -13,10 +19,41 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
         return;
     if (same && n->each != NULL)
         n->each(n->arg, tail, piece);
-    if ((!same || tail->index > n->file->applied_index) &&
-        piece->end_offset > piece->start_offset &&
-        piece->end_offset > (intptr_t)map_find(&n->ends, MAP_KEY(piece->key)))
-        map_put(&n->ends, MAP_KEY(piece->key), (void *)(intptr_t)piece->end_offset);
+    if ((!same || tail->index > n->file->applied_index) && piece->end_offset > piece->start_offset)
+        end_note(n, MAP_KEY(piece->key), piece->end_offset);
+}
+
+static bool is_gone(const struct point_file *file, struct uuid topic_id)
+{
+    FOR_EACH (gone, file->gone.items, file->gone.count)
+        if (uuid_equal(gone->topic_id, topic_id))
+            return true;
+    return false;
+}
+
+/* Topics may have been created or tiered since. Without tails, only their folders tell. */
+static int objects_find(struct newer *n)
+{
+    struct stored *s = n->stored;
+    struct stored_keys folders = {0};
+    size_t at = strlen(s->prefix);
+    int err = stored_list_objects(s, n->file->logs.items, n->file->logs.count)
+                  ?: stored_list(s, s->prefix, &folders);
+    FOR_EACH (folder, folders.list.items, folders.list.count) {
+        struct point_log log = {.tiered = true};
+        if (err == 0 && strlen(folder->text) == at + UUID_TEXT_SIZE &&
+            uuid_from_text(slice_of(folder->text + at, UUID_TEXT_SIZE - 1), &log.topic_id) == 0 &&
+            map_find(&s->listed, MAP_KEY(log.topic_id)) == NULL && !is_gone(n->file, log.topic_id))
+            err = stored_list_objects(s, &log, 1);
+    }
+    vec_deinit(&folders.list);
+    MAP_FOR_EACH (entry, &s->objects) {
+        const struct stored_entries *found = entry->value;
+        FOR_EACH (e, found->list.items, found->list.count)
+            if (e->generation >= n->file->generation)
+                end_note(n, entry->key, e->end_offset);
+    }
+    return err;
 }
 
 int newer_find(struct newer *n)
@@ -33,7 +70,7 @@ int newer_find(struct newer *n)
         err = restore_points_read_pieces(&s->hands, s->prefix, &n->all, &reader, &s->outcome);
         err = stored_report(s, err) == -EBADMSG ? 0 : err;
     }
-    return err == 0 ? stored_list_objects(s, n->file->logs.items, n->file->logs.count) : err;
+    return err == 0 ? objects_find(n) : err;
 }
 
 int newer_tell(struct newer *n)
@@ -41,11 +78,7 @@ int newer_tell(struct newer *n)
     int lines = 0;
     FOR_EACH (log, n->file->logs.items, n->file->logs.count) {
         struct piece_key key = {log->topic_id, log->partition};
-        struct stored_entries found = stored_objects(n->stored, log);
         int64_t end = (intptr_t)map_remove(&n->ends, MAP_KEY(key));
-        FOR_EACH (e, found.list.items, found.list.count)
-            if (e->generation >= n->file->generation)
-                end = MAX(end, e->end_offset);
         if (end <= MAX(log->log_end_offset, log->saved.end_offset))
             continue;
         fprintf(stderr,

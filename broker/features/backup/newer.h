@@ -12,7 +12,7 @@ struct newer {
     void *arg;
 
     struct restore_objects all;
-    struct map ends; /* struct piece_key -> the highest end offset in later tails */
+    struct map ends; /* struct piece_key -> the highest end offset in objects and later tails */
 };
 
 /* Lists the objects, and reads the lists of the tails. Prints why it fails. */

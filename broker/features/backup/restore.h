@@ -31,6 +31,7 @@ struct restore_options {
     const struct config *store; /* the settings for `dir`; NULL: those of the node */
     VEC(int32_t) nodes; /* the first gets the metadata, and the brokers among them the records */
     bool accepts_loss;
+    bool store_is_lost; /* the tier's store is not asked */
     bool dry_run;
     bool checks_tails_only, reads_nothing; /* a dry run for `tier verify` */
     /* Makes this node the only voter, with the metadata in this file. */

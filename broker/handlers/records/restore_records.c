@@ -1,6 +1,6 @@
 /* RestoreRecords: the batches of `millrace topic restore`. Unlike Produce, it takes batches that
- * lack some of their offsets, and keeps their times. No producer can write to the topic. So a batch
- * below the log's end is one that was sent before. */
+ * lack some of their offsets, and keeps their times. No producer can write to the topic, and it
+ * gets no markers. So a batch below the log's end is one that was sent before. */
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 #include "coord/image/topic_rules.h"

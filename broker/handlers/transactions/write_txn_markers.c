@@ -5,6 +5,7 @@
 #include "broker/node.h"
 #include "proto/records.h"
 #include "replication/log/log_txn.h"
+#include "replication/reads.h"
 
 #define COMMIT_WAIT_MS 5000 /* after this time the coordinator asks again */
 
@@ -12,13 +13,19 @@ struct marker_check {
     struct batch_header header;
     int32_t coordinator_epoch;
     bool strict;
+    bool is_closed; /* the topic takes no records of producers */
+    bool is_needless;
 };
 
 static enum error_code check(void *arg, struct partition *p)
 {
-    const struct marker_check *c = arg;
+    struct marker_check *c = arg;
     if (partition_role(p) != PARTITION_LEADER)
         return ERR_NOT_LEADER_OR_FOLLOWER;
+    /* `millrace topic restore` may be filling it, and a marker would take a record's offset. */
+    c->is_needless = c->is_closed && !log_knows_producer(partition_log(p), c->header.producer_id);
+    if (c->is_needless)
+        return ERR_POLICY_VIOLATION;
     return log_check_marker(partition_log(p), &c->header, c->coordinator_epoch, c->strict);
 }
 
@@ -30,8 +37,11 @@ static enum error_code write_marker(struct request *req, struct replica *r,
         .type = in->transaction_result ? CONTROL_COMMIT : CONTROL_ABORT,
         .coordinator_epoch = in->coordinator_epoch,
     };
+    struct validate_rules rules;
+    replica_rules(r, &rules);
     struct marker_check c = {.coordinator_epoch = in->coordinator_epoch,
-                             .strict = in->transaction_version >= 2};
+                             .strict = in->transaction_version >= 2,
+                             .is_closed = rules.message_bytes_max == 0};
     struct partition_append_result result;
     struct buffer batch = {0};
     batch_build_named_control(&batch, in->producer_id, in->producer_epoch, &marker,
@@ -42,7 +52,7 @@ static enum error_code write_marker(struct request *req, struct replica *r,
     if (err == ERR_NONE)
         request_await_watermark(req, r, &result, error_code);
     buffer_deinit(&batch);
-    return err;
+    return c.is_needless ? ERR_NONE : err;
 }
 
 static enum error_code write_to(struct request *req, struct slice topic_name, int32_t index,

@@ -1,12 +1,13 @@
 """`millrace backup create`, and what comes back from it: the cluster, or one topic."""
 import json
 import shutil
+import subprocess
 import threading
 
 import pytest
 
 import manual
-from backups import lose_everything, millrace
+from backups import BINARY, lose_everything, millrace
 from commands import set_topic
 from load import read_messages
 from messages import ask
@@ -229,10 +230,69 @@ def test_a_restore_takes_what_is_newer_in_the_tier_or_says_what_it_gives_up(make
 
     lose_everything(cluster)
     shutil.rmtree(store)
-    assert "--accept-loss" in millrace("restore", cluster, 1, url, status=1)
+    assert "--store-lost" in millrace("restore", cluster, 1, url, status=1)
     come_back(cluster, url, "--accept-loss")
     until(lambda: tier.offset("t", EARLIEST_LOCAL).offset == 100, what="uploads to a new store")
     assert values_of(cluster, "t") == [values[:100]]
+
+
+def test_topics_that_were_deleted_tiered_or_made_around_a_backup(make_cluster, tmp_path):
+    """The store has no restore points that would tell of them."""
+    url = tmp_path / "backup"
+    cluster = make_cluster(1, deleted_topic_retention_ms=3600000, **tier_settings(tmp_path / "s"))
+    tier = Tier(cluster, None)
+    values = tier.fill(cluster.create_topic("t", replicas=1), 10)
+    tier.fill(tier.create_topic("deleted", replicas=1), 5)
+    tier.await_only_in_store("deleted", 5)
+    said("topic", "delete", "deleted", "--yes", "-b", cluster.bootstrap())
+    create(cluster, url)
+    told = millrace("restore", cluster, 1, url, "--dry-run")
+    set_topic(cluster.bootstrap(), "t", "remote.storage.enable", "true")
+    set_topic(cluster.bootstrap(), "t", "local.retention.ms", "1")
+    values += tier.fill("t", 20)
+    tier.fill(tier.create_topic("later", replicas=1), 5)
+    tier.await_only_in_store("t", 30)
+    tier.await_only_in_store("later", 5)
+    assert "gives up 1 partitions" in millrace("restore", cluster, 1, url, "--dry-run", status=1)
+    assert "deleted cannot be undeleted" in told
+    come_back(cluster, url, "--accept-loss")
+    assert values_of(cluster, "t") == [values]
+
+
+def test_all_restored_nodes_use_the_store_or_none(make_cluster, tmp_path):
+    cluster, url = make_cluster(3, **tier_settings(tmp_path / "store")), tmp_path / "backup"
+    tier = Tier(cluster, tmp_path / "store")
+    values = tier.fill(tier.create_topic("t"), 20)
+    tier.await_only_in_store("t", 20)
+    create(cluster, url)
+    lose_everything(cluster)
+    words = url, "--nodes", "1,2,3"
+    with tier.store_gone():
+        assert "on all of" in millrace("restore", cluster, 1, *words, "--at", "now", status=1)
+    assert "another time" in millrace("restore", cluster, 1, *words, "--at=-1s", status=1)
+    for node in cluster.ids():
+        millrace("restore", cluster, node, *words, "--store-lost")
+    shutil.rmtree(tier.store)
+    cluster.start(1)
+    cluster.up_again()
+    assert values_of(cluster, "t") == [values]
+
+
+def test_half_of_a_protected_topic_can_be_deleted(make_cluster, tmp_path):
+    cluster, url = make_cluster(3), tmp_path / "backup"
+    Tier(cluster, None).fill(cluster.create_topic("t", delete_topic_enable="false"), 5)
+    create(cluster, url)
+    cluster.stop(3)
+    restore = "topic", "restore", "t", url, "-b", cluster.address(1), "--as"
+    with subprocess.Popen([BINARY, *restore, "half", "-c", "min.insync.replicas=3"]) as stuck:
+        try:
+            until(lambda: cluster.seen_by(1, "half"), what="the topic")
+        finally:
+            stuck.kill()
+    delete = "topic", "delete", "--yes", "-b", cluster.address(1)
+    said(*delete, "half")
+    said(*restore, "whole")
+    assert "delete.topic.enable" in said(*delete, "whole", status=1)
 
 
 def test_passwords_leave_a_broker_only_encrypted(make_cluster, tmp_path):
@@ -266,6 +326,12 @@ def test_restored_batches_count_once_and_only_in_a_closed_topic(make_cluster):
                        batches=data[:len(data) - cut])["error_code"]
 
     assert send("open", 0) == POLICY_VIOLATION
+    producer = transactional(cluster, "refused")
+    for topic in "closed", "open":  # the second one waits for the markers of the first
+        producer.begin_transaction()
+        producer.produce(topic, "x")
+        assert producer.flush(30) == 0
+        producer.abort_transaction(30)
     assert [send("closed", *offsets) for offsets in ([0], [0], [0, 1])] == [0] * 3
     assert send("closed", 3) == OFFSET_OUT_OF_RANGE and send("closed", 2, cut=1) == INVALID_RECORD
     assert values_of(cluster, "closed") == [[b"0", b"1"]]
