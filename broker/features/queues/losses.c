@@ -22,16 +22,20 @@ void losses_tell(struct queue *q)
         return;
     struct replica *r = queue_replica(q);
     struct slice topic = r != NULL ? r->topic : SLICE("-");
-#define WHERE "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d"
-#define HERE  SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition
     if (c->dropped > q->told.dropped)
-        LOG_WARN("unfinished records of a queue were deleted", WHERE " records=%ld", HERE,
+        LOG_WARN("unfinished records of a queue were deleted",
+                 "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d records=%ld",
+                 SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition,
                  (long)(c->dropped - q->told.dropped));
     if (c->discarded > q->told.discarded)
-        LOG_WARN("a queue gave up records without dead letters", WHERE " records=%ld", HERE,
+        LOG_WARN("a queue gave up records without dead letters",
+                 "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d records=%ld",
+                 SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition,
                  (long)(c->discarded - q->told.discarded));
     if (q->sp.saw_gaps && !q->told_gaps)
-        LOG_WARN("a queue skips offsets that compaction has removed", WHERE, HERE);
+        LOG_WARN("a queue skips offsets that compaction has removed",
+                 "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d",
+                 SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition);
     replica_unref(r);
     q->told = *c;
     q->told_gaps = q->sp.saw_gaps;
