@@ -183,6 +183,10 @@ class Site:
         return {row["key"]: row["value"] for row in self.ask("config", "get", kind, name)
                 if row["source"] in (1, 8)}
 
+    def stored(self):
+        """The topics that have a tier, or still need its objects."""
+        return {row["topic"] for row in self.do("tier", "status")[0]["topics"]}
+
     def settle(self):
         """Waits until all nodes serve, and all replicas are in sync and in their places."""
         def look():

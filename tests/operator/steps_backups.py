@@ -107,7 +107,9 @@ def restore(w):
 @step("backups", lambda w: [(n,) for n in w.site.nodes if n <= w.site.size and may_restore(w)],
       0.7, lingers=True)
 def restore_from_store(w, node):
-    """Topics without a tier come back empty, and the command has to say so."""
+    """Topics without a tier come back empty, and the command has to say so. One that is still
+    leaving its tier comes back in part, so the operator deletes it."""
+    leaving = [name for name in w.site.stored() if not w.topics[name].tiered]
     w.site.rest()
     said = rebuild(w, w.site.nodes, {node: [f"file://{w.site.store}"]})
     for name, topic in w.topics.items():
@@ -115,6 +117,8 @@ def restore_from_store(w, node):
             expect(name in said, "silence", f"{name} comes back empty, but: {said}")
             topic.records, topic.offsets = [], dict.fromkeys(topic.offsets, 0)
         topic.let_jobs_repeat()
+    for name in leaving:
+        delete(w, name)
 
 
 # ---- backups of the whole cluster

@@ -1,6 +1,6 @@
 """Topics, their settings and their tier."""
 from model import LOCAL, TIER, Topic
-from sites import eventually, offers
+from sites import eventually, expect, offers
 from steps import step, topics, when
 from steps_clients import await_begun, write
 
@@ -116,6 +116,8 @@ def tier_off(w, name):
     topic = w.topics[name]
     change(w, name, {TIER: "false", "remote.log.delete.on.disable": "true"})
     w.give_up_objects(topic)
+    if topic.settings.get(LOCAL) == "1":
+        eventually(lambda: expect(name not in w.site.stored(), "stuck", f"{name} keeps its tier"))
     if topic.thinned:
         w.site.rest()
         starts = [p["first_offset"] for p in w.site.partitions(name)]
