@@ -33,17 +33,21 @@ static bool all_are_whole(const struct partition *p)
     return true;
 }
 
-/* Returns true if one more follower has to copy anew (isr_must_start_over()). */
-static bool order_copies(struct partition *p)
+/* Returns true if one more follower has to copy anew (isr_must_start_over()). It empties its log,
+ * whose newest records the store lacks. So it waits until all others are in sync. */
+static bool order_copy(struct partition *p)
 {
-    bool any = false;
+    struct follower *next = NULL;
     FOR_EACH (f, p->followers, p->state.replicas_count) {
-        if (f->log_start_offset <= p->tier.start_offset || f->deleted_early)
-            continue;
-        f->checked_start = f->log_start_offset;
-        f->deleted_early = any = true;
+        if (follower_lacks_start(p, f))
+            return false;
+        next = f->log_start_offset > p->tier.start_offset ? f : next;
     }
-    return any;
+    if (next == NULL || p->state.isr_count < p->state.replicas_count)
+        return false;
+    next->checked_start = next->log_start_offset;
+    next->deleted_early = true;
+    return true;
 }
 
 int leave_run(struct job *job)
@@ -64,7 +68,7 @@ int leave_run(struct job *job)
             next.end_offset = -1;
         /* Any commit makes an idle leader look at its followers. */
         commits = next.end_offset < 0 || next.start_offset > p->tier.start_offset ||
-                  (whole && order_copies(p));
+                  (whole && order_copy(p));
     }
     mutex_unlock(&job->r->lock);
     if (!commits)

@@ -144,6 +144,7 @@ static struct slice store_failure(struct request *req)
     return arena_printf(&req->arena, "%s", s.failing_ms >= 0 ? s.reason : s.cache.reason);
 }
 
+/* A topic whose tier is switched off counts as long as it needs the store. */
 static void tiered_topic_put(struct buffer *b, const struct image_topic *t)
 {
     int64_t objects = 0, bytes = 0, offsets = 0;
@@ -154,6 +155,8 @@ static void tiered_topic_put(struct buffer *b, const struct image_topic *t)
         bytes += p->tier->bytes;
         offsets += p->tier->end_offset - p->tier->start_offset;
     }
+    if (objects == 0 && !topic_config_is_true(image_topic_config(t, TIER_ENABLE)))
+        return;
     json_open(b, '[');
     json_text(b, t->name);
     json_number(b, t->partitions_count);
@@ -175,8 +178,7 @@ static struct slice tier_status(struct request *req)
     json_number(&b, image_tier_point_ms(img));
     json_close(&b, ']');
     FOR_EACH (t, img->topics, img->topics_count)
-        if (topic_config_is_true(image_topic_config(*t, TIER_ENABLE)))
-            tiered_topic_put(&b, *t);
+        tiered_topic_put(&b, *t);
     json_close(&b, ']');
     struct slice text = arena_copy(&req->arena, buffer_slice(&b));
     buffer_deinit(&b);

@@ -1,5 +1,8 @@
 """No disk gives up records on the word of the metadata, and no switch takes the last copy."""
+import pathlib
+import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -78,6 +81,7 @@ def test_the_objects_of_a_tier_that_is_off_go_when_each_replica_is_whole(tier, l
     topic, values, whole, short = with_one_whole_disk(tier, f"off-{leader_lacks}")
     if leader_lacks:
         lead(tier, topic, short)
+    change(tier, topic, "min.insync.replicas", "2" if leader_lacks else "1")
     change(tier, topic, "remote.storage.enable", "false")
     if leader_lacks:
         assert values_read(tier, topic) == values
@@ -89,6 +93,8 @@ def test_the_objects_of_a_tier_that_is_off_go_when_each_replica_is_whole(tier, l
     assert values_read(tier, topic) == values
     assert tier.disk_starts(topic) == [0, 0, 0]
     assert not list(tier.nodes.data(short).glob("*-stray"))
+    rests = re.findall(rf"isr shrink proposed.* topic={topic} .* to=(\S+)", tier.nodes.log(whole))
+    assert rests and str(whole) not in rests, "the newest records were on one disk"
 
 
 def test_what_the_store_has_lost_is_uploaded_again_before_the_disks_delete_it(tier):
@@ -125,6 +131,22 @@ def test_records_stay_on_the_disks_while_the_store_cannot_be_read(tier):
         tier.fill(tier.create_topic("unsent"), 5)
         await_why(tier, "unsent", "because they are not uploaded yet")
     until(lambda: tier.disk_starts(topic) == [100] * 3, 60, "empty disks")
+
+
+def test_a_stale_mount_is_a_failing_store(make_cluster, tmp_path, monkeypatch):
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", tmp_path / "stale.so",
+                    pathlib.Path(__file__).with_name("stale_mount.c")], check=True)
+    monkeypatch.setenv("LD_PRELOAD", str(tmp_path / "stale.so"))
+    monkeypatch.setenv("STALE_MOUNT", str(tmp_path / "stale"))
+    monkeypatch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
+    tier = Tier(make_cluster(1, **tier_settings(tmp_path / "store")), tmp_path / "store")
+    topic, _ = in_both_places(tier, "stale", 700, replicas=1)
+    until(lambda: tier.keys(topic, ".page"), what="a page")
+    (tmp_path / "stale").touch()
+    change(tier, topic, "local.retention.ms", "1")
+    until(lambda: tier.disk_starts(topic) != [0] or "the store fails" in tier.nodes.log(1))
+    assert tier.disk_starts(topic) == [0]
+    await_why(tier, topic, "from offset 0 on, because it has not read them back")
 
 
 def test_a_record_from_the_future_keeps_no_segment_on_the_disk(tier):

@@ -280,7 +280,7 @@ static int run(struct pools *pools, enum pools_call kind, struct store_call *cal
                  err == -ENOENT   ? "the object is missing"
                  : err == -ERANGE ? "the object is too short"
                                   : strerror(-err));
-    return err;
+    return err == -ESTALE ? -EIO : err; /* from NFS; to the tier it would mean no failure */
 }
 
 static void folder_free(struct pools *pools)
