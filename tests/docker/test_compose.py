@@ -114,6 +114,7 @@ class Compose(unittest.TestCase):
         """Runs the service `secrets` in a folder, without chown. Returns the nodes' settings."""
         if not same_container:
             (volumes / "env-is-written").unlink(missing_ok=True)
+            (volumes / "has-refused").unlink(missing_ok=True)
         script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }; . "$0"'
         subprocess.run(["bash", "-c", script, f"{ROOT}/deploy/docker-setup"], cwd=volumes,
                        check=True, capture_output=True, text=True,
@@ -234,6 +235,9 @@ class Compose(unittest.TestCase):
         brokers = "broker-1 broker-2 broker-3 broker-4"
         self.assertIn(f"stop {brokers} && MILLRACE_SECURITY=on docker compose up -d {brokers}\n",
                       self.refusal(self.set_up, volumes, MILLRACE_SECURITY="on"))
+        (volumes / "data-4/quorum/lock").unlink()  # as after `stop`; then comes `start`
+        self.refusal(self.set_up, volumes, same_container=True, MILLRACE_SECURITY="on")
+        self.assertTrue(self.is_closed(volumes, "on"))
 
 
 def main():
