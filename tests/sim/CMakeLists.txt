@@ -185,8 +185,8 @@ finds_mutants(sim_flush 210-1 211-10 212-2 213-115)
 finds_mutants(sim_files 41-53 43-53 50-61 56-131 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
-finds_mutants(sim_tier 140-1 141-1 142-1 143-1 144-14 145-67 146-4 147-1 148-1 149-9
-              170-3 171-27)
+finds_mutants(sim_tier 140-1 141-1 142-1 143-1 144-32 145-67 146-28 147-1 148-1 149-9
+              170-3 171-117)
 finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-225 109-1 110-2)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-17 25-4 45-1 46-6 47-79 62-14 63-8 64-3)
