@@ -82,15 +82,6 @@ static bool pays(const struct writer *w, int64_t bytes)
     return costs_favour_journal(atomic_load(&w->sync_us), bytes);
 }
 
-static void costs_renew(struct writer *w)
-{
-    int64_t quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
-    mutex_lock(&w->lock);
-    costs_limit(&w->costs, quickest_us);
-    atomic_store(&w->sync_us, w->costs.sync_us);
-    mutex_unlock(&w->lock);
-}
-
 static void commit(struct writer *w)
 {
     int err = journal_commit(w->journal, clock_monotonic_ms());
@@ -109,8 +100,13 @@ static void commit(struct writer *w)
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
         replica_unref(&t->entry->base);
     vec_clear(&w->taken);
-    costs_renew(w);
-    journal_write_behind(w->journal, costs_sync_bytes(atomic_load(&w->sync_us)));
+    int64_t quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
+    mutex_lock(&w->lock);
+    costs_limit(&w->costs, quickest_us);
+    atomic_store(&w->sync_us, w->costs.sync_us);
+    mutex_unlock(&w->lock);
+    /* Not by the cost: that cannot rise while the journal takes all flushes. */
+    journal_write_behind(w->journal, costs_sync_bytes(quickest_us));
 }
 
 static void add(struct writer *w, struct replica_entry *e)
