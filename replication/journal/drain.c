@@ -71,13 +71,6 @@ int drain_await(struct drain *d, int threads)
     return d->error == 0 && d->full ? -ENOSPC : d->error;
 }
 
-int drain_finish(struct drain *d, int threads)
-{
-    int err = drain_await(d, threads);
-    drain_drop(d);
-    return err;
-}
-
 void drain_drop(struct drain *d)
 {
     FOR_EACH (seg, d->segments.items, (ptrdiff_t)d->segments.count)

@@ -144,7 +144,7 @@ int journal_close(struct journal *j)
 {
     struct drain drain;
     journal_drain_begin(j, &drain);
-    int err = MUTANT(MUTANT_JOURNAL_NOT_DRAINED) ? 0 : drain_finish(&drain, j->place.threads);
+    int err = MUTANT(MUTANT_JOURNAL_NOT_DRAINED) ? 0 : drain_await(&drain, j->place.threads);
     drain_drop(&drain);
     if (j->kept == 0)
         j->kept = err;

@@ -240,7 +240,7 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
         err = 0;
     }
     if (err == 0 && !MUTANT(MUTANT_REPLAY_UNSYNCED))
-        err = drain_finish(&r.drain, place->threads);
+        err = drain_await(&r.drain, place->threads);
     drain_drop(&r.drain);
     /* Without the note, a crash has cut the journal's creation short. */
     if (err == 0 && r.damage != NULL && (noted_id != 0 || r.header.id != 0))

@@ -290,7 +290,8 @@ static void only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all(void **state
             assert_int_equal(segment_write(seg, (const uint8_t *)"x", 1, &cut_error), 0);
             vec_push(&drain.segments, seg);
         }
-        assert_int_equal(drain_finish(&drain, threads), 0);
+        assert_int_equal(drain_await(&drain, threads), 0);
+        drain_drop(&drain);
         assert_int_equal(synced, SEGMENTS);
         assert_int_equal(written_back > 0, threads > 1);
     }
