@@ -158,6 +158,8 @@ static int blocks_use(struct replay *r, int64_t noted_id)
 {
     int64_t unit = r->place->unit, end = r->place->fs->size(r->place->fs->arg, r->file);
     int err = end < 0 ? (int)end : header_load(r, noted_id);
+    if (r->each != NULL && r->damage != NULL && end > unit)
+        return -EBADMSG; /* only a start knows the id by which the blocks are found */
     if (end < r->header.file_size)
         r->damage = "it is cut short";
     for (int64_t at = unit, cached = 0, size; err == 0 && at < end && r->header.id != 0;) {

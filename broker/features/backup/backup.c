@@ -76,6 +76,10 @@ static int read_journals(struct backup *b)
                     dir);
             return -EAGAIN;
         }
+        if (err == -EBADMSG) {
+            fprintf(stderr, "millrace: the journal of %s is damaged; start the node first\n", dir);
+            return -EAGAIN;
+        }
         b->failures += place_report(err, "read the journal in", dir) != 0;
     }
     return 0;

@@ -566,6 +566,14 @@ static void a_log_that_changes_during_the_comparison_lacks_nothing(void **state)
     assert_int_equal(has_more(&fs, folders[0]), 0);
 }
 
+static void a_comparison_fails_if_the_header_is_damaged(void **state)
+{
+    (void)state;
+    (void)three_blocks();
+    flip(10);
+    assert_int_equal(has_more(&fs_real, folders[0]), -EBADMSG);
+}
+
 static void a_checkpoint_tells_of_a_lost_last_block(void **state)
 {
     (void)state;
@@ -668,6 +676,7 @@ int main(void)
         JOURNAL_TEST(a_journal_that_is_cut_short_is_reported),
         JOURNAL_TEST(a_missing_journal_is_reported),
         JOURNAL_TEST(a_log_that_changes_during_the_comparison_lacks_nothing),
+        JOURNAL_TEST(a_comparison_fails_if_the_header_is_damaged),
         JOURNAL_TEST(a_checkpoint_tells_of_a_lost_last_block),
         JOURNAL_TEST(no_single_failure_loses_what_was_acknowledged),
     };
