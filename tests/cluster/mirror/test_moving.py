@@ -447,16 +447,16 @@ def test_the_way_back_keeps_offsets_also_after_a_kill_within_transactions(here, 
 
 @pytest.mark.skipif(moves.is_kafka_wanted(), reason="Kafka cannot undelete")
 def test_a_topic_follows_again_after_an_undelete_on_either_side(here, source):
-    source.create("undone-a")
-    source.send("undone-a", ["a"])
-    here.begin("undone")
-    until(lambda: here.values("undone-a") == ["a"])
+    source.create("revived-a")
+    source.send("revived-a", ["a"])
+    here.begin("revived")
+    until(lambda: here.values("revived-a") == ["a"])
     for count, side in enumerate((source, here), 2):
-        side.run("topic", "delete", "undone-a", "--yes")
-        until(lambda side=side: here.states("undone") == {
-            "undone-a": "following" if side is here else "stopped"})
-        side.run("topic", "undelete", "undone-a", "--replace")
-        assert here.states("undone") == {"undone-a": "stopped"}
-        here.mirror("resume", "undone", "undone-a")
-        source.send("undone-a", ["a"])
-        until(lambda count=count: here.values("undone-a") == ["a"] * count)
+        side.run("topic", "delete", "revived-a", "--yes")
+        until(lambda side=side: here.states("revived") == {
+            "revived-a": "following" if side is here else "stopped"})
+        side.run("topic", "undelete", "revived-a", "--replace")
+        assert here.states("revived") == {"revived-a": "stopped"}
+        here.mirror("resume", "revived", "revived-a")
+        source.send("revived-a", ["a"])
+        until(lambda count=count: here.values("revived-a") == ["a"] * count)
