@@ -110,7 +110,10 @@ def fail_back(w):
             remove(w.copy, name)
     if "rights" in w.avoided:
         access_clear(w.copy)
-    w.copy.do("mirror", "failback", w.site.name, "--source", w.site.bootstrap(), "-y")
+    if any(w.lost_topics.get(name) == topic.number for name, topic in w.topics.items()):
+        w.copy.do("mirror", "failback", w.site.name, "--source", w.site.bootstrap(), "-y")
+    else:
+        w.copy.do("mirror", "create", w.site.name, "--source", w.site.bootstrap())
     users_copy(w)
 
 
