@@ -50,9 +50,9 @@ static void only_a_mark_makes_a_store_of_a_folder(void **state)
 {
     struct fixture *f = *state;
     struct store_call call = {.key = "c/t/", .size = -1};
-    assert_int_equal(put(f, "c/t/0", "a"), -EIO);
-    assert_int_equal(RUN(f, list, &call), -EIO);
-    assert_int_equal(RUN(f, get, &call), -EIO);
+    assert_int_equal(put(f, "c/t/0", "a"), -ENODEV);
+    assert_int_equal(RUN(f, list, &call), -ENODEV);
+    assert_int_equal(RUN(f, get, &call), -ENODEV);
     assert_int_not_equal(access(f->root, F_OK), 0);
     assert_int_equal(put(f, "c/stores/id", "a"), 0);
     assert_int_equal(RUN(f, list, &call), 0);
