@@ -54,11 +54,8 @@ static int32_t decided_by(const struct node *n, const struct image *img)
     return status.leader || wiring_is_complete(n->wiring, img) ? status.leader_id : -1;
 }
 
-static void on_published(void *arg, struct image *img)
+static void parts_tell(struct node *n, struct image *img)
 {
-    struct node *n = arg;
-    if (!atomic_load(&n->up))
-        return; /* parts_are_up() repeats it */
     replica_throttle_published(n->replica_throttle, img);
     SUBSYSTEMS_CALL(&n->subsystems, published, img);
     wiring_published(n->wiring, img);
@@ -66,6 +63,16 @@ static void on_published(void *arg, struct image *img)
     groups_published(n->groups);
     txns_published(n->txns, img);
     events_published(n->events, img, decided_by(n, img));
+}
+
+static void on_published(void *arg, struct image *img)
+{
+    struct node *n = arg;
+    if (!atomic_load(&n->up))
+        return; /* parts_are_up() repeats it */
+    mutex_lock(&n->telling);
+    parts_tell(n, img);
+    mutex_unlock(&n->telling);
 }
 
 static void on_groups_changed(void *arg, const struct slice *ids, size_t count)
@@ -428,16 +435,14 @@ static int events_begin(struct node *n)
 /* From now on the callbacks use the parts. What was published and reported before is repeated. */
 static void parts_are_up(struct node *n)
 {
+    mutex_init(&n->telling);
+    mutex_lock(&n->telling);
     atomic_store(&n->up, true);
-    struct image *img = NULL, *newest;
-    /* The quorum may publish a newer image while an older one is repeated. */
-    while ((newest = quorum_image(n->quorum)) != img) {
-        image_unref(img);
-        img = newest;
-        on_published(n, img);
-    }
+    struct image *img = quorum_image(n->quorum);
+    if (img != NULL)
+        parts_tell(n, img);
+    mutex_unlock(&n->telling);
     image_unref(img);
-    image_unref(newest);
     struct quorum_status status;
     quorum_status(n->quorum, &status);
     on_status_changed(n, &status);

@@ -55,7 +55,8 @@ struct node {
     struct services services;
     struct subsystems subsystems; /* the features */
 
-    _Atomic bool up; /* all parts have started, and callbacks may use them */
+    _Atomic bool up;      /* all parts have started, and callbacks may use them */
+    struct mutex telling; /* held while the parts are told of an image; it exists from `up` on */
 };
 
 /* Starts all parts in order. Clients are accepted once the controller has unfenced this broker, or
