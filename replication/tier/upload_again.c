@@ -2,8 +2,8 @@
  * Uploads records again whose object or page the store has lost.
  *
  * Any replica may put the very same bytes under the same key. That is not possible for a page, or
- * if the object comes out differently. Then the leader commits a new object in its place, as
- * compaction does. What does not fit in stays an entry without an object, and is next.
+ * if the object comes out differently. Then the leader commits new objects in its place, as
+ * compaction does. It commits only when all are stored, because the old ones may be intact.
  */
 #include <errno.h>
 
@@ -43,20 +43,48 @@ static int exchange(struct job *job, struct slice entries, const struct tier_ent
     return err;
 }
 
+/* Puts the last entries into pages, so that the head stays short. */
+static int fold(struct job *job, struct buffer *entries)
+{
+    int fanout = job->options->fanout;
+    for (;;) {
+        struct tier_index index = {.entries = buffer_slice(entries)};
+        struct tier_entry page;
+        int first = tier_index_full_run(&index, fanout);
+        if (first < 0)
+            return 0;
+        int err = job_put_page(job, tier_entries_part(index.entries, first, fanout), &page);
+        if (err != 0)
+            return err;
+        entries->size = (size_t)first * TIER_ENTRY_SIZE;
+        tier_entry_append(entries, &page);
+    }
+}
+
+/* Stores `o` and further objects up to `end`, and appends their entries. */
+static int put_all(struct job *job, struct object *o, int64_t end, struct buffer *entries)
+{
+    for (;;) {
+        int64_t next = o->entry.end_offset;
+        o->entry.compacted = true;
+        tier_entry_append(entries, &o->entry);
+        int err = put_as(job, o, &o->entry);
+        if (err != 0 || (err = fold(job, entries)) != 0 || next >= end)
+            return err;
+        object_deinit(o);
+        *o = (struct object){0};
+        if ((err = object_make(job, o, next, end)) != 0)
+            return err;
+        if (o->ranges_count == 0)
+            return -ENODATA;
+    }
+}
+
 static int replace(struct job *job, struct object *o, const struct tier_entry *lost)
 {
     struct buffer others = {0}, entries = {0};
     struct tier_index index = job->index;
-    struct tier_entry rest = *lost;
-    o->entry.compacted = true;
-    rest.base_offset = o->entry.end_offset;
-    rest.bytes = MAX(lost->bytes - o->entry.bytes, (int64_t)1);
-    rest.objects = 1;
-    rest.level = 0;
-    tier_entry_append(&others, &o->entry);
-    if (rest.base_offset < rest.end_offset)
-        tier_entry_append(&others, &rest);
-    int err = put_as(job, o, &o->entry);
+    int err = put_all(job, o, lost->end_offset, &others);
     if (err == 0)
         err = exchange(job, index.entries, lost, buffer_slice(&others), &entries);
     index.entries = buffer_slice(&entries);
@@ -65,8 +93,8 @@ static int replace(struct job *job, struct object *o, const struct tier_entry *l
         index.dropped_bytes = index.dropped_objects = 0;
     job->work->oldest_at = -1;
     compact_drop(job->work);
-    if (err == 0 && (err = job_commit(job, &index, &job->head)) == 0)
-        job->work->read_back.suspect = rest;
+    if (err == 0)
+        err = job_commit(job, &index, &job->head);
     buffer_deinit(&others);
     buffer_deinit(&entries);
     return err;
