@@ -12,7 +12,7 @@
 static void separate(struct buffer *b)
 {
     uint8_t last = b->size > 0 ? b->data[b->size - 1] : '{';
-    if (strchr("{[:\n", last) == NULL)
+    if (last != ':' && last != '{' && last != '[' && last != '\n' && last != 0)
         buffer_append(b, ",", 1);
 }
 
@@ -27,16 +27,15 @@ void json_close(struct buffer *b, char bracket)
     buffer_append(b, &bracket, 1);
 }
 
-void json_number(struct buffer *b, int64_t value)
+void json_raw(struct buffer *b, struct slice value)
 {
     separate(b);
-    buffer_printf(b, "%lld", (long long)value);
+    buffer_append_slice(b, value);
 }
 
 void json_bool(struct buffer *b, bool value)
 {
-    separate(b);
-    buffer_printf(b, "%s", value ? "true" : "false");
+    json_raw(b, value ? SLICE("true") : SLICE("false"));
 }
 
 static void escape(struct buffer *b, uint8_t c)
@@ -72,10 +71,15 @@ void json_text(struct buffer *b, struct slice text)
     buffer_append(b, "\"", 1);
 }
 
+void json_key_slice(struct buffer *b, struct slice key)
+{
+    json_text(b, key);
+    buffer_append(b, ":", 1);
+}
+
 void json_key(struct buffer *b, const char *key)
 {
-    json_text(b, slice_from_text(key));
-    buffer_append(b, ":", 1);
+    json_key_slice(b, slice_from_text(key));
 }
 
 void json_bytes(struct buffer *b, struct slice bytes)
@@ -103,11 +107,60 @@ void json_key_number(struct buffer *b, const char *key, int64_t value)
     json_number(b, value);
 }
 
+size_t json_count(const struct json *value)
+{
+    size_t count = 0;
+    for (const struct json *at = value->first; at != NULL; at = at->next)
+        count++;
+    return count;
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const struct json *const *x = a, *const *y = b;
+    return slice_compare((*x)->key, (*y)->key);
+}
+
+const struct json **json_items(const struct json *value, bool sorted)
+{
+    const struct json **items = mem_zalloc((json_count(value) + 1) * sizeof(*items));
+    size_t count = 0;
+    for (const struct json *at = value->first; at != NULL; at = at->next)
+        items[count++] = at;
+    if (sorted && value->kind == JSON_MAP)
+        qsort(items, count, sizeof(*items), by_key);
+    return items;
+}
+
+void json_print(struct buffer *b, const struct json *value, bool sorted)
+{
+    bool map = value->kind == JSON_MAP;
+    if (map || value->kind == JSON_LIST) {
+        const struct json **items = json_items(value, sorted);
+        json_open(b, map ? '{' : '[');
+        for (const struct json **at = items; *at != NULL; at++) {
+            if (map)
+                json_key_slice(b, (*at)->key);
+            json_print(b, *at, sorted);
+        }
+        json_close(b, map ? '}' : ']');
+        free(items);
+    } else if (value->kind == JSON_STRING) {
+        json_text(b, value->text);
+    } else if (value->kind == JSON_TRUE || value->kind == JSON_FALSE) {
+        json_bool(b, value->kind == JSON_TRUE);
+    } else {
+        json_raw(b, value->kind == JSON_NUMBER ? value->text : SLICE("null"));
+    }
+}
+
 /* --- reading --- */
 
 struct reader {
     struct arena *arena;
     const uint8_t *at, *end;
+    int depth_max;
+    bool is_strict;
 };
 
 static void skip_blanks(struct reader *r)
@@ -177,7 +230,28 @@ static int read_string(struct reader *r, struct slice *out)
     }
     *out = arena_copy(r->arena, buffer_slice(&text));
     buffer_deinit(&text);
-    return rc;
+    return r->is_strict && !utf8_is_valid(*out) ? -EINVAL : rc;
+}
+
+static bool take_digits(struct reader *r)
+{
+    const uint8_t *from = r->at;
+    while (r->at < r->end && *r->at >= '0' && *r->at <= '9')
+        r->at++;
+    return r->at > from;
+}
+
+static bool is_strict_number(struct slice text)
+{
+    struct reader r = {.at = text.data, .end = text.data + text.size};
+    take(&r, "-");
+    bool good = (take(&r, "0") || take_digits(&r)) && (!take(&r, ".") || take_digits(&r));
+    if (good && (take(&r, "e") || take(&r, "E"))) {
+        if (!take(&r, "+"))
+            take(&r, "-");
+        good = take_digits(&r);
+    }
+    return good && r.at == r.end;
 }
 
 static struct json *read_value(struct reader *r, int depth);
@@ -215,7 +289,7 @@ static struct json *read_value(struct reader *r, int depth)
 {
     struct json *out = arena_alloc(r->arena, sizeof(*out));
     skip_blanks(r);
-    if (out == NULL || depth > DEPTH_MAX || r->at == r->end)
+    if (out == NULL || depth > r->depth_max || r->at == r->end)
         return NULL;
     bool map = *r->at == '{';
     if (take(r, "null")) {
@@ -236,19 +310,31 @@ static struct json *read_value(struct reader *r, int depth)
             r->at++;
         out->kind = JSON_NUMBER;
         out->text = slice_of(from, (size_t)(r->at - from));
-        return out->text.size > 0 ? out : NULL;
+        return (r->is_strict ? is_strict_number(out->text) : out->text.size > 0) ? out : NULL;
     }
     return out;
 }
 
-struct json *json_read_until(struct arena *arena, struct slice text, size_t *stop)
+static struct json *read_whole(struct reader r, struct slice text, size_t *stop)
 {
-    struct reader r = {.arena = arena, .at = text.data, .end = text.data + text.size};
+    r.at = text.data;
+    r.end = text.data + text.size;
     struct json *out = read_value(&r, 0);
     if (out != NULL)
         skip_blanks(&r);
     *stop = (size_t)(r.at - text.data);
     return r.at == r.end ? out : NULL;
+}
+
+struct json *json_read_until(struct arena *arena, struct slice text, size_t *stop)
+{
+    return read_whole((struct reader){.arena = arena, .depth_max = DEPTH_MAX}, text, stop);
+}
+
+struct json *json_read_strict(struct arena *arena, struct slice text, int depth_max, size_t *stop)
+{
+    struct reader r = {.arena = arena, .depth_max = depth_max, .is_strict = true};
+    return read_whole(r, text, stop);
 }
 
 struct json *json_read(struct arena *arena, struct slice text)

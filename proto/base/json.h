@@ -12,7 +12,15 @@
 void json_open(struct buffer *b, char bracket);
 void json_close(struct buffer *b, char bracket);
 void json_key(struct buffer *b, const char *key);
+void json_key_slice(struct buffer *b, struct slice key);
+/* A value that is JSON text already. */
+void json_raw(struct buffer *b, struct slice value);
 void json_number(struct buffer *b, int64_t value);
+void json_unsigned(struct buffer *b, uint64_t value);
+/* As few digits as give the same number again: 0.1, 2.0, 1e+30. What JSON has no number for becomes
+ * the string "NaN", "Infinity" or "-Infinity". */
+void json_double(struct buffer *b, double value);
+void json_float(struct buffer *b, float value);
 void json_bool(struct buffer *b, bool value);
 /* A null slice is written as null. Bytes that are no UTF-8 stay as they are. */
 void json_text(struct buffer *b, struct slice text);
@@ -36,5 +44,14 @@ struct json {
 struct json *json_read(struct arena *arena, struct slice text);
 /* The same. *stop is the position of the byte at which it gave up. */
 struct json *json_read_until(struct arena *arena, struct slice text, size_t *stop);
+/* The same with another limit for the depth. It also refuses numbers such as +1, 01 and 1., and
+ * strings that are no UTF-8. */
+struct json *json_read_strict(struct arena *arena, struct slice text, int depth_max, size_t *stop);
+/* Writes a value without blanks. Numbers stay as they were read. `sorted`: keys by their bytes. */
+void json_print(struct buffer *b, const struct json *value, bool sorted);
+/* The number of values in a list or a map. */
+size_t json_count(const struct json *value);
+/* Returns these values in an array that ends with NULL, and that the caller frees. */
+const struct json **json_items(const struct json *value, bool sorted);
 /* The value of a key, or NULL. */
 const struct json *json_get(const struct json *map, const char *key);

@@ -24,11 +24,23 @@ size_t utf8_size(const uint8_t *p, size_t left)
     return 0;
 }
 
+static bool are_ascii(const uint8_t p[8])
+{
+    uint64_t word;
+    memcpy(&word, p, 8);
+    return (word & 0x8080808080808080u) == 0;
+}
+
 bool utf8_is_valid(struct slice s)
 {
     size_t size = 1;
-    for (size_t i = 0; i < s.size && size > 0; i += size)
-        size = utf8_size(s.data + i, s.size - i);
+    for (size_t i = 0; i < s.size && size > 0; i += size) {
+        /* The last word overlaps the one before it. */
+        if (s.size >= 8 && are_ascii(s.data + MIN(i, s.size - 8)))
+            size = 8;
+        else
+            size = s.data[i] < 0x80 ? 1 : utf8_size(s.data + i, s.size - i);
+    }
     return size > 0;
 }
 
