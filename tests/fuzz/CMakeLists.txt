@@ -28,6 +28,9 @@ function(fuzz_target name)
   set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz TIMEOUT 120)
 endfunction()
 
+add_library(fuzz_format STATIC EXCLUDE_FROM_ALL format.c)
+target_link_libraries(fuzz_format PUBLIC mr_proto)
+
 fuzz_target(requests test_fill)
 fuzz_target(records mr_proto)
 fuzz_target(groups mr_coord)

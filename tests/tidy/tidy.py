@@ -77,7 +77,7 @@ SOURCE_FOLDERS = ("proto", "replication", "coord", "broker", "cli")
 
 # Modules that get time, I/O and threads from their caller, so that the simulator controls them.
 PURE = re.compile(r"(replication/(partition/\w+|queues/\w+|waiters)|coord/groups/[\w/]+|"
-                  r"proto/client/\w+|"
+                  r"proto/(client|formats)/[\w/]+|"
                   r"coord/(controller/controller|metadata/(placement|slots|elect|txn\w*)))\.c$")
 
 CHECKS = {}

@@ -1,0 +1,18 @@
+/* The limits for schemas and records of all types. What exceeds one is refused, with the reason. */
+#pragma once
+
+#define SCHEMA_TEXT_MAX    (1 << 20)
+#define SCHEMA_IMPORTS_MAX 1000       /* references, with the indirect ones */
+#define SCHEMA_MEMORY_MAX  (64 << 20) /* a parsed schema with its references; a record's JSON */
+
+/* Of JSON text, in brackets. A nested Avro record takes three or four. */
+#define SCHEMA_JSON_DEPTH_MAX 400
+/* Of records, messages, lists and maps inside each other. */
+#define SCHEMA_DEPTH_MAX 100
+
+#define SCHEMA_COMPARE_STEPS_MAX 2000000
+#define SCHEMA_OBSTACLES_MAX     20 /* a comparison names no more */
+
+#define SCHEMA_OUTPUT_MAX (16 << 20) /* one record, decoded or encoded */
+/* The values in a record of `size` bytes. Some values take no bytes. */
+#define SCHEMA_STEPS_MAX(size) (256 + 16 * (size))
