@@ -2,10 +2,12 @@
 #include "coord/controller/restart.h"
 
 #include "coord/controller/report.h"
+#include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/topic_config.h"
+#include "coord/metadata/voters.h"
 
 #define SHOWN_MAX 20 /* most lines of one kind */
 
@@ -91,8 +93,19 @@ static bool is_stuck(const struct image *img, int32_t node_id)
     return b != NULL && b->demotion.kind == DEMOTION_STUCK;
 }
 
+/* A standby that will get a vote if one is free, or NULL. */
+static const struct quorum_member *next_voter(const struct restart *r,
+                                              const struct quorum_member *members, int count)
+{
+    FOR_EACH (m, members, count)
+        if (!m->voter && remains(r, m->node_id) && !drain_is_wanted(r->img, m->node_id) &&
+            !broker_is_demoted(r->img, m->node_id))
+            return m;
+    return NULL;
+}
+
 /* Returns false if the other live voters are not a majority. A quorum of one or two voters always
- * loses its majority, so there all other voters being up is enough. */
+ * loses its majority, so there all other voters being up is enough, unless it is about to grow. */
 static bool quorum_check(struct restart *r, const struct quorum_member *members, int count)
 {
     int voters = 0, others = 0;
@@ -101,6 +114,11 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
         voters += m->voter;
         votes = votes || (m->voter && m->node_id == r->node_id);
         others += m->voter && remains(r, m->node_id) && !is_stuck(r->img, m->node_id);
+    }
+    const struct quorum_member *next = next_voter(r, members, count);
+    if (votes && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {
+        buffer_printf(r->out, "wait      quorum: node %d does not vote yet\n", next->node_id);
+        return false;
     }
     int needed = MIN(voters / 2 + 1, voters - 1);
     if (votes && voters <= 2)

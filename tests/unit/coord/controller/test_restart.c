@@ -4,8 +4,9 @@
 #include "coord/controller/report.h"
 #include "coord/controller/restart.h"
 #include "coord/image/demotion.h"
+#include "coord/metadata/voters.h"
 
-static const struct quorum_member VOTERS[] = {{1, true, "a:1"}, {2, true, "b:1"}, {3, true, "c:1"}};
+static struct quorum_member members[] = {{1, true, "a:1"}, {2, true, "b:1"}, {3, true, "c:1"}};
 
 static struct reach reach;
 
@@ -22,7 +23,7 @@ static bool may_stop(struct kit *k, int voters, int32_t node_id, const char *wan
 {
     struct quorum_status status = {.leader_id = 1};
     struct buffer text = {0};
-    struct restart_facts facts = {kit_image(k), &status, VOTERS, voters, &reach};
+    struct restart_facts facts = {kit_image(k), &status, members, voters, &reach};
     bool may = restart_check(&facts, node_id, &text);
     buffer_append(&text, "", 1);
     if (strstr((const char *)text.data, wanted) == NULL)
@@ -72,6 +73,24 @@ static void the_quorum_keeps_its_majority(void **state)
     assert_true(may_stop(&k, 2, 1, "pauses    quorum: this node is one of only two voters"));
     assert_true(may_stop(&k, 1, 2, "may stop")); /* it does not vote */
     assert_false(may_stop(&k, 3, 9, "there is no node 9\n"));
+    kit_deinit(&k);
+}
+
+static void a_node_with_a_new_disk_gets_its_vote_back_first(void **state)
+{
+    struct kit k;
+    (void)state;
+    begin(&k);
+    struct command_config_op op = {
+        .name = VOTERS_COUNT, .operation = CONFIG_SET, .value = SLICE("3")};
+    struct alter_configs three = {.topic = SLICE_NULL, .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(&k, alter_configs, &three), ERR_NONE);
+    members[0].voter = false;
+    assert_false(may_stop(&k, 3, 2, "wait      quorum: node 1 does not vote yet\n"));
+    assert_true(may_stop(&k, 3, 1, "may stop"));
+    assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
+    assert_true(may_stop(&k, 3, 2, "one of only two voters")); /* waiting does not help */
+    members[0].voter = true;
     kit_deinit(&k);
 }
 
@@ -142,6 +161,7 @@ int main(void)
         cmocka_unit_test(a_replica_that_is_needed_holds_its_broker),
         cmocka_unit_test(what_no_waiting_changes_is_said_and_allowed),
         cmocka_unit_test(the_quorum_keeps_its_majority),
+        cmocka_unit_test(a_node_with_a_new_disk_gets_its_vote_back_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
