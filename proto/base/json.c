@@ -132,7 +132,7 @@ const struct json **json_items(const struct json *value, bool sorted)
     return items;
 }
 
-void json_print(struct buffer *b, const struct json *value, bool sorted)
+void json_write(struct buffer *b, const struct json *value, bool sorted)
 {
     bool map = value->kind == JSON_MAP;
     if (map || value->kind == JSON_LIST) {
@@ -141,7 +141,7 @@ void json_print(struct buffer *b, const struct json *value, bool sorted)
         for (const struct json **at = items; *at != NULL; at++) {
             if (map)
                 json_key_slice(b, (*at)->key);
-            json_print(b, *at, sorted);
+            json_write(b, *at, sorted);
         }
         json_close(b, map ? '}' : ']');
         free(items);

@@ -48,7 +48,7 @@ struct json *json_read_until(struct arena *arena, struct slice text, size_t *sto
  * strings that are no UTF-8. */
 struct json *json_read_strict(struct arena *arena, struct slice text, int depth_max, size_t *stop);
 /* Writes a value without blanks. Numbers stay as they were read. `sorted`: keys by their bytes. */
-void json_print(struct buffer *b, const struct json *value, bool sorted);
+void json_write(struct buffer *b, const struct json *value, bool sorted);
 /* The number of values in a list or a map. */
 size_t json_count(const struct json *value);
 /* Returns these values in an array that ends with NULL, and that the caller frees. */
