@@ -13,6 +13,10 @@
 #define SCHEMA_COMPARE_STEPS_MAX 2000000
 #define SCHEMA_OBSTACLES_MAX     20 /* a comparison names no more */
 
+/* JSON Schema counts smaller steps, and also each $ref and branch as a level. */
+#define JSON_SCHEMA_STEPS_MAX (10 * SCHEMA_COMPARE_STEPS_MAX)
+#define JSON_SCHEMA_DEPTH_MAX 1000
+
 #define SCHEMA_OUTPUT_MAX (16 << 20) /* one record, decoded or encoded */
 /* The values in a record of `size` bytes. Some values take no bytes. */
 #define SCHEMA_STEPS_MAX(size) (256 + 16 * (size))

@@ -13,7 +13,7 @@ static const struct {
 
     [SCHEMA_PROTOBUF] = {"PROTOBUF", NULL},
 
-    [SCHEMA_JSON] = {"JSON", NULL},
+    [SCHEMA_JSON] = {"JSON", &JSON_SCHEMA_FORMAT},
 };
 
 struct schema {

@@ -15,6 +15,7 @@
 #define NEST_MAX         250
 #define NAME_STEPS_MAX   1000000
 #define RULE_STEPS_MAX   100000 /* a subject that needs more matches no rule */
+#define SEARCH_HEAP_KIB  32
 #define WORKSPACE_MARGIN 8192
 #define CASE_ROOM        3 /* one letter may become this many in the other case */
 #define WHOLE            (PCRE2_ANCHORED | PCRE2_ENDANCHORED)
@@ -141,6 +142,14 @@ uint32_t regex_groups(const struct regex *re)
 bool regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups)
 {
     return from <= text.size && backtrack(re, text, from, 0, groups);
+}
+
+int regex_search(struct regex *re, struct slice text, uint32_t steps_max)
+{
+    pcre2_set_match_limit(re->context, steps_max);
+    pcre2_set_heap_limit(re->context, SEARCH_HEAP_KIB);
+    int rc = pcre2_match(re->code, text.data, text.size, 0, 0, re->match, re->context);
+    return rc >= 0 ? 1 : rc == PCRE2_ERROR_NOMATCH ? 0 : -1;
 }
 
 void regex_change_case(struct buffer *text, bool upper)

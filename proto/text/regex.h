@@ -25,6 +25,9 @@ bool regex_matches(const struct regex *re, struct slice text);
 uint32_t regex_groups(const struct regex *re);
 /* Finds the next match. groups[0] is all of it, and regex_groups() follow. Unused ones are null. */
 bool regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups);
+/* 1 if a part of the text matches, or 0. -1 if that takes more steps at one place in the text. It
+ * is not thread-safe, and the new limit stays. */
+int regex_search(struct regex *re, struct slice text, uint32_t steps_max);
 /* Changes all letters of valid UTF-8. It is here because PCRE2 has the tables. */
 void regex_change_case(struct buffer *text, bool upper);
 

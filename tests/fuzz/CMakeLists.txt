@@ -33,6 +33,7 @@ target_link_libraries(fuzz_format PUBLIC mr_proto)
 
 fuzz_target(requests test_fill)
 fuzz_target(records mr_proto)
+fuzz_target(json_schema fuzz_format)
 fuzz_target(groups mr_coord)
 fuzz_target(files mr_replication)
 fuzz_target(login mr_broker)
