@@ -14,38 +14,40 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "proto/base/mutant.h"
-#include "replication/journal/gathered.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 
-#define UNCACHE_BYTES (8 << 20) /* what was read would push records out of the page cache */
+#define UNCACHE_BYTES (8 << 20)  /* what was read would push records out of the page cache */
+#define RUNS_BYTES    (16 << 20) /* each segment's run may reach an equal part of this */
+
+/* Entries that follow each other in a segment. A write for each would take most of the time. */
+struct run {
+    struct segment *seg; /* NULL: its entries are void */
+    int64_t position;
+    struct buffer bytes;
+};
 
 struct replay {
     const struct journal_place *place;
-    /* Uses an entry that counts. Returns 0, or something else that ends the replay. */
-    int (*use)(struct replay *r, struct segment *seg, const struct journal_entry *entry);
-    journal_visit *each; /* for what the segments lack */
+    journal_visit *each; /* for what the segments lack; NULL: the entries are written */
     void *arg;
     struct fs_file file;
     struct journal_header header;
     const char *damage; /* NULL: none */
     struct buffer block, compared;
     VEC(struct journal_numbers) numbers; /* of the blocks */
-    struct map segments; /* mark and base offset -> its segment; the replay, if it is void */
-    struct drain drain;  /* has the references */
-    struct gathered gathered;
+    struct map runs;                     /* mark and base offset -> struct run */
+    struct drain drain;                  /* has the references */
     int64_t entries, bytes;
 };
 
-/* *out is NULL if the entry is void: its mark is gone, or retention has deleted its segment. */
-static int segment_of(struct replay *r, const struct journal_entry *entry, struct segment **out)
+/* An entry is void if its mark is gone, or retention has deleted its segment. */
+static int run_of(struct replay *r, const struct journal_entry *entry, struct run **out)
 {
     const struct fs *fs = r->place->fs;
     char dir[FS_PATH_MAX], path[FS_PATH_MAX];
     int64_t key[] = {entry->mark, entry->segment};
-    void *known = map_find(&r->segments, MAP_KEY(key));
-    *out = known != r ? known : NULL;
-    if (known != NULL)
+    if ((*out = map_find(&r->runs, MAP_KEY(key))) != NULL)
         return 0;
     snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(entry->folder));
     struct segment *seg = segment_new(fs, dir, entry->segment);
@@ -58,18 +60,39 @@ static int segment_of(struct replay *r, const struct journal_entry *entry, struc
         vec_push(&r->drain.segments, seg);
     else
         segment_unref(seg);
-    *out = err == 0 ? seg : NULL;
-    (void)map_put(&r->segments, MAP_KEY(key), err == 0 ? (void *)seg : r);
+    *out = mem_zalloc(sizeof(**out));
+    (*out)->seg = err == 0 ? seg : NULL;
+    (void)map_put(&r->runs, MAP_KEY(key), *out);
     return err == -ENOENT || err == -ENOTDIR ? 0 : err;
+}
+
+static int run_write(struct run *run)
+{
+    struct segment *seg = run->seg;
+    int err = segment_acquire(seg);
+    if (err == 0) {
+        err = fs_write_at(seg->fs, seg->log.file, run->bytes.data, run->bytes.size, run->position);
+        file_cache_wrote(seg->files, &seg->log);
+        segment_release(seg);
+    }
+    if (err != 0)
+        LOG_ERROR("cannot write an entry of the journal", "segment=%s reason=\"%s\"", seg->path,
+                  strerror(-err));
+    buffer_deinit(&run->bytes);
+    return err;
 }
 
 /* The batches are written even if the segment seems to have them. After a failed sync, the page
  * cache has bytes that the disk lacks. */
-static int entry_write(struct replay *r, struct segment *seg, const struct journal_entry *entry)
+static int entry_write(struct replay *r, struct run *run, const struct journal_entry *entry)
 {
     r->entries++;
     r->bytes += (int64_t)entry->batches.size;
-    return gathered_add(&r->gathered, seg, entry);
+    bool follows = entry->position == run->position + (int64_t)run->bytes.size;
+    int err = follows || run->bytes.size == 0 ? 0 : run_write(run);
+    run->position = entry->position - (int64_t)run->bytes.size;
+    buffer_append_slice(&run->bytes, entry->batches);
+    return err == 0 && run->bytes.size > RUNS_BYTES / r->runs.count ? run_write(run) : err;
 }
 
 /* Returns 1 if the segment lacks the batches, 0 or -errno. */
@@ -104,11 +127,11 @@ static int entry_compare(struct replay *r, struct segment *seg, const struct jou
 static int entries_use(struct replay *r, struct slice rest)
 {
     struct journal_entry entry;
-    struct segment *seg;
+    struct run *run;
     int found, err = 0;
     while (err == 0 && (found = journal_entry_next(&rest, &entry)) > 0)
-        if ((err = segment_of(r, &entry, &seg)) == 0 && seg != NULL)
-            err = r->use(r, seg, &entry);
+        if ((err = run_of(r, &entry, &run)) == 0 && run->seg != NULL)
+            err = r->each ? entry_compare(r, run->seg, &entry) : entry_write(r, run, &entry);
     if (found < 0)
         r->damage = "an entry is not understood";
     return err;
@@ -174,7 +197,7 @@ static int blocks_use(struct replay *r, int64_t noted_id)
     return err;
 }
 
-/* 0, -ENOENT if there is no journal, or what r->use() or the disk returned. */
+/* 0, -ENOENT if there is no journal, or what r->each() or the disk returned. */
 static int file_use(struct replay *r, int64_t noted_id)
 {
     const struct fs *fs = r->place->fs;
@@ -184,14 +207,18 @@ static int file_use(struct replay *r, int64_t noted_id)
     if (err != 0)
         return err;
     err = blocks_use(r, noted_id);
-    if (err == 0)
-        err = gathered_write(&r->gathered);
-    gathered_deinit(&r->gathered);
+    MAP_FOR_EACH (each, &r->runs) {
+        struct run *run = each->value;
+        if (err == 0 && run->bytes.size > 0)
+            err = run_write(run);
+        buffer_deinit(&run->bytes);
+        free(run);
+    }
     fs->close(fs->arg, r->file);
     buffer_deinit(&r->block);
     buffer_deinit(&r->compared);
     vec_deinit(&r->numbers);
-    map_deinit(&r->segments);
+    map_deinit(&r->runs);
     return err == -ENOENT ? -EIO : err;
 }
 
@@ -231,7 +258,7 @@ static int doubt(const struct journal_place *place, const char *damage)
 
 int journal_replay(const struct journal_place *place, int64_t noted_id)
 {
-    struct replay r = {.place = place, .use = entry_write};
+    struct replay r = {.place = place};
     int64_t started_ms = clock_monotonic_ms();
     int err = file_use(&r, noted_id);
     size_t segments = r.drain.segments.count;
@@ -259,7 +286,7 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
 int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each, void *arg)
 {
     struct journal_place place = {.fs = fs, .dir = dir, .unit = JOURNAL_UNIT};
-    struct replay r = {.place = &place, .use = entry_compare, .each = each, .arg = arg};
+    struct replay r = {.place = &place, .each = each, .arg = arg};
     int found = file_use(&r, 0);
     drain_drop(&r.drain);
     return found == -ENOENT ? 0 : found;

@@ -51,6 +51,39 @@ static void one_sync_makes_the_appends_of_all_partitions_durable(void **state)
     replicas_close(rs);
 }
 
+static struct {
+    int count, error;
+} writes;
+
+static int counted_write(void *arg, struct fs_file file, const struct iovec *parts, int count,
+                         int64_t position)
+{
+    writes.count++;
+    return writes.error != 0 ? writes.error : fs_real.write(arg, file, parts, count, position);
+}
+
+static void a_replay_joins_the_entries_of_a_segment_and_tells_an_error(void **state)
+{
+    (void)state;
+    int64_t ends[2];
+    struct replicas *rs = start();
+    for (int i = 0; i < 20; i++)
+        ends[i % 2] = journaled(rs, leader(rs, i % 2));
+    lose_power(rs);
+    struct fs fs = fs_real;
+    fs.write = counted_write;
+    struct journal_place place = {.fs = &fs, .dir = folders[0], .unit = JOURNAL_UNIT};
+    writes.error = -ENOSPC;
+    assert_int_equal(journal_replay(&place, 0), -ENOSPC);
+    writes.error = writes.count = 0;
+    assert_int_equal(journal_replay(&place, 0), 0);
+    assert_int_equal(writes.count, 3); /* the third one empties the journal */
+    rs = start();
+    for (int i = 0; i < 2; i++)
+        assert_whole(rs, i, ends[i]);
+    replicas_close(rs);
+}
+
 static int refuse_direct(void *arg, struct fs_file file, bool on)
 {
     (void)arg, (void)file, (void)on;
@@ -653,6 +686,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         JOURNAL_TEST(one_sync_makes_the_appends_of_all_partitions_durable),
+        JOURNAL_TEST(a_replay_joins_the_entries_of_a_segment_and_tells_an_error),
         JOURNAL_TEST(a_file_system_without_direct_writes_gets_ordinary_ones),
         JOURNAL_TEST(a_quiet_folder_has_no_journal),
         JOURNAL_TEST(a_large_append_is_written_once),
