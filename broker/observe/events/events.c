@@ -2,6 +2,7 @@
 #include "broker/observe/events/events.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "broker/observe/events/from_images.h"
 #include "broker/observe/events/from_log.h"
@@ -12,6 +13,7 @@
 #include "proto/base/utf8.h"
 
 #define PAUSE_MS       500 /* between two writes, so that changes come together */
+#define TRIES          5
 #define IDLE_MS        3600000
 #define TEXT_BYTES_MAX 1000
 #define IMAGES_MAX     16
@@ -248,19 +250,36 @@ static void lost_write(struct events *e, int64_t time_ms)
         e->lost = 0;
 }
 
-static void queue_write(struct events *e, struct list *queue)
+/* Returns how many events were not written. */
+static int64_t items_write(struct events *e, struct list *queue, struct image *before)
 {
-    int64_t time_ms = 0;
-    for (struct list *link; (link = list_pop_front(queue)) != NULL;) {
-        struct item *it = CONTAINER_OF(link, struct item, link);
+    image_unref(e->recorded);
+    e->recorded = before != NULL ? image_ref(before) : NULL;
+    LIST_FOR_EACH (it, queue, struct item, link) {
         if (it->img != NULL)
             image_write(e, it);
         else
             events_table_add(e->table, &it->row, EVENTS_ORIGINAL);
-        time_ms = it->row.time_ms;
-        item_free(it);
     }
-    e->lost += events_table_commit(e->table);
+    return events_table_commit(e->table);
+}
+
+/* The first events that fail are tried again. They tell why, and a full disk needs a moment to free
+ * its reserve. */
+static void queue_write(struct events *e, struct list *queue)
+{
+    struct image *before = e->recorded != NULL ? image_ref(e->recorded) : NULL;
+    int64_t time_ms = 0, lost = items_write(e, queue, before);
+    for (int tries = 1; lost > 0 && e->lost == 0 && tries < TRIES; tries++) {
+        usleep(PAUSE_MS * 1000);
+        lost = items_write(e, queue, before);
+    }
+    image_unref(before);
+    for (struct list *link; (link = list_pop_front(queue)) != NULL;) {
+        time_ms = CONTAINER_OF(link, struct item, link)->row.time_ms;
+        item_free(CONTAINER_OF(link, struct item, link));
+    }
+    e->lost += lost;
     if (e->lost > 0 && time_ms > 0)
         lost_write(e, time_ms);
 }

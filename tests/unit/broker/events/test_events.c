@@ -188,6 +188,27 @@ static void rows_that_cannot_be_written_are_counted_and_later_ones_are_kept(void
     assert_int_equal(find("", "", -1), 2);
 }
 
+static void folder_returns(void *arg, const char *event, const char *fmt, va_list facts)
+{
+    (void)arg, (void)event, (void)fmt, (void)facts;
+    (void)mkdir(dir, 0700);
+}
+
+static void events_outlast_a_moment_in_which_they_cannot_be_written(void **state)
+{
+    (void)state;
+    struct events *e = events_new(1);
+    struct log_listener at_the_warning = {folder_returns, NULL};
+    log_set_listener(&at_the_warning);
+    assert_int_equal(rmdir(dir), 0);
+    events_add(e, &(struct events_row){.kind = SLICE("disk")});
+    assert_int_equal(events_start(e, events_table_new(dir, ROWS_MAX, BYTES_MAX)), 0);
+    events_stop(e);
+    events_free(e);
+    assert_int_equal(find("disk", "", -1), 1);
+    assert_int_equal(find("skipped", "", -1), 0);
+}
+
 static void a_full_queue_skips_frequent_events_first_and_says_so(void **state)
 {
     (void)state;
@@ -287,6 +308,7 @@ int main(void)
         TEST(a_kind_that_floods_the_table_pushes_out_only_itself),
         TEST(a_damaged_file_is_begun_anew),
         TEST(rows_that_cannot_be_written_are_counted_and_later_ones_are_kept),
+        TEST(events_outlast_a_moment_in_which_they_cannot_be_written),
         TEST(a_full_queue_skips_frequent_events_first_and_says_so),
         TEST(an_undone_promotion_is_named_also_if_the_topic_is_new),
         TEST(each_state_of_a_mirrored_topic_is_recorded_however_short),
