@@ -15,16 +15,18 @@
 
 #define FILE_NAME ".millrace-reserve"
 #define ROOM      2 /* this many times the reserve must be free before appends are accepted again */
+/* A start sees more free space than there is: the metadata log has not allocated its files yet. */
+#define ROOM_AT_START 3
 
 static void file_path(const struct log_dir *dir, char path[FS_PATH_MAX])
 {
     snprintf(path, FS_PATH_MAX, "%s/" FILE_NAME, dir->path);
 }
 
-static bool has_room(const struct replicas *rs, const struct log_dir *dir)
+static bool has_room(const struct replicas *rs, const struct log_dir *dir, int times)
 {
     int64_t free_bytes = rs->fs->free_bytes(rs->fs->arg, dir->path);
-    return free_bytes >= 0 && free_bytes >= ROOM * rs->options.reserve_bytes;
+    return free_bytes >= 0 && free_bytes / times >= rs->options.reserve_bytes;
 }
 
 /* If the file system cannot reserve blocks, there is no reserve. A full disk is noticed all the
@@ -61,7 +63,7 @@ void reserve_open(struct replicas *rs)
         struct log_dir *dir = &rs->dirs[i];
         if (dir->failed || rs->options.reserve_bytes <= 0)
             continue;
-        if (is_held(rs, dir) || has_room(rs, dir))
+        if (is_held(rs, dir) || has_room(rs, dir, ROOM_AT_START))
             hold(rs, dir);
         else
             reserve_give(rs, i); /* the little space that is left is needed for making room */
@@ -84,7 +86,7 @@ void reserve_give(struct replicas *rs, int index)
 bool reserve_help(struct replicas *rs, int index)
 {
     const struct log_dir *dir = &rs->dirs[index];
-    if (rs->options.reserve_bytes <= 0 || atomic_load(&dir->full) || has_room(rs, dir))
+    if (rs->options.reserve_bytes <= 0 || atomic_load(&dir->full) || has_room(rs, dir, ROOM))
         return false;
     reserve_give(rs, index);
     return true;
@@ -92,7 +94,7 @@ bool reserve_help(struct replicas *rs, int index)
 
 void reserve_tick(struct log_dir *dir)
 {
-    if (!atomic_load(&dir->full) || !has_room(dir->owner, dir))
+    if (!atomic_load(&dir->full) || !has_room(dir->owner, dir, ROOM))
         return;
     hold(dir->owner, dir);
     atomic_store(&dir->full, false);

@@ -7,7 +7,8 @@
 static atomic_bool disk_full;
 static _Atomic int64_t free_bytes;
 static atomic_int refused;
-static atomic_bool packed; /* writes fail until the reserve is released */
+static _Atomic int64_t lent_bytes; /* free only at the next look, as those of the metadata log */
+static atomic_bool packed;         /* writes fail until the reserve is released */
 
 static bool reserve_is_held(void)
 {
@@ -36,7 +37,7 @@ static int64_t few_bytes(void *arg, const char *path)
 {
     (void)arg;
     (void)path;
-    return atomic_load(&free_bytes);
+    return atomic_load(&free_bytes) + atomic_exchange(&lent_bytes, 0);
 }
 
 static struct replicas *start_on_small_disk(void)
@@ -109,7 +110,13 @@ static void a_start_on_a_full_disk_keeps_what_is_left_for_deleting(void **state)
     replica_unref(r);
     replicas_close(rs);
 
-    atomic_store(&free_bytes, 2 * RESERVE);
+    atomic_store(&free_bytes, RESERVE);
+    atomic_store(&lent_bytes, 3 * RESERVE / 2);
+    rs = start_on_small_disk();
+    assert_false(reserve_is_held());
+    replicas_close(rs);
+
+    atomic_store(&free_bytes, 3 * RESERVE);
     rs = start_on_small_disk();
     assert_true(reserve_is_held());
     replicas_close(rs);
