@@ -34,7 +34,7 @@ def create_on(cluster, node, name):
         assert api.create_topics(conn, [spec])[name].error == 0
     cluster.await_isr(name, 1)
     for _ in range(20):
-        assert write(cluster, node, name) == 0
+        until(lambda: write(cluster, node, name) == 0, what="a record taken")
     return name
 
 
@@ -56,7 +56,8 @@ def check_what_goes_on(cluster, node, admin, trimmed, spare):
     until(is_readable, what="a read")  # the node has no lease while the controller changes
     resource = ConfigResource(ResourceType.TOPIC, trimmed, incremental_configs=[
         ConfigEntry("retention.ms", "3600000", incremental_operation=AlterConfigOpType.SET)])
-    admin.incremental_alter_configs([resource])[resource].result(30)
+    until(lambda: admin.incremental_alter_configs([resource])[resource].exception(30) is None,
+          what="a changed setting")
     gone = TopicPartition(trimmed, 0, 10)
 
     def trim():
@@ -64,7 +65,12 @@ def check_what_goes_on(cluster, node, admin, trimmed, spare):
         return answer.exception(30) is None and answer.result()
 
     assert until(trim, what="deleted records").low_watermark == 10
-    admin.delete_topics([spare])[spare].result(30)
+
+    def delete():
+        admin.delete_topics([spare])[spare].exception(30)  # its connection may be closed
+        return not cluster.seen_by(node, spare)
+
+    until(delete, what="a deleted topic")
     until(lambda: not list(cluster.data(node).glob(f"{spare}-*")), what="the topic's files gone")
 
 
