@@ -13,12 +13,14 @@ from xml.etree import ElementTree
 from ctests import names_of
 
 LINES_MAX, CAUSES_MAX, COLUMNS_MAX = 40, 30, 200
+LAST_MAX = 18  # the causes of all failures stand once more in so many lines at the end
 # How pytest and unittest name a case that they have skipped.
 SKIPPED_CASE = re.compile(r"(?m)^SKIPPED (.*)|^(.* \.\.\. skipped .*)")
 # How pytest, unittest, cmocka, the sanitizers and our own programs name a failure. The nodes' logs
 # often follow it, so the last lines alone would not show it.
 CAUSE = re.compile(r"^(E +\S|> |_+ \w.* _+$|\S+\.py:\d+: |FAIL|ERROR|\w*Error\b|failed: |"
-                   r"\[ +(ERROR|LINE|FAILED) +\])|Sanitizer|runtime error|check failed|^ +#[0-3] ")
+                   r"\[ +(ERROR|LINE|FAILED) +\])|Sanitizer|runtime error|check failed|FINDING|"
+                   r"^ +#[0-3] ")
 
 
 def telling_lines(output):
@@ -65,6 +67,9 @@ def summary(tests, long_names):
     for test in failed:
         yield f"\n---- {test.get('name')} failed after {float(test.get('time')):.0f} s"
         yield from telling_lines(output_of(test))
+    for test in failed:
+        causes = [line for line in telling_lines(output_of(test)) if CAUSE.search(line)]
+        yield from (f"{test.get('name')}: {line}" for line in causes[:LAST_MAX // len(failed)])
     if failed:
         yield "\nfailed: " + " ".join(test.get("name") for test in failed)
 

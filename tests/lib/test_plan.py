@@ -87,7 +87,7 @@ class Summary(unittest.TestCase):
                                      "skipped: part: [1] a.py:3: no npm",
                                      "left out (tests/run --long): slow"])
         self.assertEqual(lines[5:45], ["E  assert 1 == 2", *map(str, range(462, 501))])
-        self.assertEqual(lines[-1], "\nfailed: red unbuilt")
+        self.assertEqual(lines[-2:], ["red: E  assert 1 == 2", "\nfailed: red unbuilt"])
 
 
 if __name__ == "__main__":
