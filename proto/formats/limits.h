@@ -5,6 +5,10 @@
 #define SCHEMA_IMPORTS_MAX 1000       /* references, with the indirect ones */
 #define SCHEMA_MEMORY_MAX  (64 << 20) /* a parsed schema with its references; a record's JSON */
 
+#define AVRO_NAME_MAX         1024    /* bytes, with the namespace */
+#define AVRO_PRECISION_MAX    1000    /* a decimal with more digits is shown as bytes */
+#define AVRO_ENCODE_STEPS_MAX 4000000 /* for a record, or for all defaults of a schema */
+
 /* Of JSON text, in brackets. A nested Avro record takes three or four. */
 #define SCHEMA_JSON_DEPTH_MAX 400
 /* Of records, messages, lists and maps inside each other. */

@@ -9,7 +9,7 @@ static const struct {
     const char *name;
     const struct format *format;
 } TYPES[] = {
-    [SCHEMA_AVRO] = {"AVRO", NULL},
+    [SCHEMA_AVRO] = {"AVRO", &AVRO_FORMAT},
 
     [SCHEMA_PROTOBUF] = {"PROTOBUF", NULL},
 

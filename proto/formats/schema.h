@@ -23,6 +23,9 @@ struct schema_source {
     /* All references, also indirect ones, each once, and each behind those that it needs. */
     const struct schema_import *imports;
     size_t imports_count;
+    /* A registry has it already, so records may use it. Faults that do not keep them from being
+     * read are let pass, such as an Avro default that does not fit. */
+    bool is_stored;
 };
 
 enum schema_form {
