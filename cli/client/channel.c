@@ -13,6 +13,7 @@
 #include "cli/client/login.h"
 #include "proto/base/clock.h"
 #include "proto/client/exchange.h"
+#include "proto/client/singly.h"
 #include "proto/client/versions.h"
 #include "proto/errors.h"
 #include "proto/frame.h"
@@ -173,6 +174,24 @@ int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void 
     }
     /* The answer points into the frame, which therefore lives as long as the arena. */
     return rc > 0 ? decode(c, arena_copy(arena, buffer_slice(&c->in)), arena, out) : rc;
+}
+
+int channel_ask_any(struct channel *c, int16_t api_key, int16_t version, const void *in,
+                    struct arena *arena, void *out, int64_t timeout_ms)
+{
+    int32_t count;
+    if (version > singly_version(api_key))
+        return channel_ask(c, api_key, version, in, arena, out, timeout_ms);
+    const void **each = singly_split(api_key, in, arena, &count);
+    for (int32_t i = 0; i < count; i++) {
+        void *answer = arena_need(arena, api_find(api_key)->response.struct_size);
+        int rc = channel_ask(c, api_key, version, each[i], arena, answer, timeout_ms);
+        if (rc < 0)
+            return rc;
+        each[i] = answer;
+    }
+    singly_join(api_key, in, each, arena, out);
+    return 0;
 }
 
 int channel_level(const struct channel *c)

@@ -73,3 +73,6 @@ int channel_answer(struct channel *c, struct arena *arena, void *out) MUST_CHECK
  * arena. -ETIMEDOUT after timeout_ms. */
 int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
                 struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;
+/* The same, but `in` and `out` have their newest form in any version (proto/client/singly.h). */
+int channel_ask_any(struct channel *c, int16_t api_key, int16_t version, const void *in,
+                    struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;

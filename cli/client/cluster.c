@@ -13,11 +13,6 @@
 #define CONNECT_AGAIN_MS   3000
 #define METADATA_VERSION   12
 
-/* Answers of older versions have another form. These came with Kafka 3.0. */
-static const struct {
-    int16_t api_key, version;
-} NEEDED[] = {{API_FIND_COORDINATOR, 4}, {API_OFFSET_FETCH, 8}};
-
 /* A wrong address behind a good one only gives a warning, because it may never be needed. */
 int cluster_prepare(struct cluster *c)
 {
@@ -114,11 +109,8 @@ static bool first_again(struct cluster *c)
 
 int16_t cluster_version(const struct channel *channel, int16_t api_key, int16_t version_max)
 {
-    int16_t version = channel_version(channel, api_key, version_max), needed = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(NEEDED); i++)
-        if (NEEDED[i].api_key == api_key)
-            needed = NEEDED[i].version;
-    if (version >= needed)
+    int16_t version = channel_version(channel, api_key, version_max);
+    if (version >= 0)
         return version;
     say(STATUS_REFUSED, "the broker at %s:%d is too old for this, or does not serve it: %s",
         channel->host, channel->port, api_find(api_key)->name);
@@ -134,8 +126,9 @@ int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int
     int16_t version = cluster_version(channel, api_key, version_max);
     if (version < 0)
         return STATUS_REFUSED;
-    int rc = channel_ask(channel, api_key, version, in, &c->arena, out,
-                         setting_number(&c->settings, "request.timeout.ms", REQUEST_TIMEOUT_MS));
+    int rc =
+        channel_ask_any(channel, api_key, version, in, &c->arena, out,
+                        setting_number(&c->settings, "request.timeout.ms", REQUEST_TIMEOUT_MS));
     bool unknown = (rc == -ECONNRESET || rc == -EPROTO) && c->rules.sasl == NULL;
     return rc == 0 ? STATUS_DONE
                    : say(STATUS_UNREACHED, "the broker at %s:%d did not answer %s: %s%s",
