@@ -45,7 +45,7 @@ static const struct refusal {
     {TOPIC_USE_IN_STREAMS, INTERNAL, ERR_STREAMS_INVALID_TOPOLOGY, NULL},
     {TOPIC_ENABLE_TIER, INTERNAL, ERR_INVALID_CONFIG,
      "An internal topic cannot use tiered storage"},
-    /* A copy may be cut below its high watermark. topic_settings.c knows when that is rare. */
+    /* From LEVEL_TIER_HOLDS on, topic_settings.c lets a copy upload. */
     {TOPIC_UPLOAD, INTERNAL | COPIES, ERR_POLICY_VIOLATION, NULL},
     {TOPIC_COPY_BY_MIRROR, INTERNAL, INVALID, NULL},
 };

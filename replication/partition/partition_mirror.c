@@ -380,3 +380,51 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     mirror_forget_deleted(p);
     return err;
 }
+
+int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stable_offset)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    struct mirror_lasting *l = &p->mirror.lasting;
+    int64_t point = m->holds ? m->held_offset : 0;
+    if (!partition_is_mirrored(p) || !m->consistent)
+        return stable_offset;
+    if (l->next_end <= point)
+        *l = (struct mirror_lasting){l->next_offset, stable_offset, p->high_watermark};
+    if (l->next_end <= point)
+        l->offset = l->next_offset;
+    return MIN(stable_offset, MAX(from, MIN(l->offset, point)));
+}
+
+/* --- A source without topic ids --- */
+
+static bool last_batch(struct partition *p, struct batch_header *h)
+{
+    int64_t last = log_end_offset(p->log) - 1, at;
+    return last >= log_start_offset(p->log) && position(p).offset == last + 1 &&
+           p->state.mirror.lost_end_offset <= last &&
+           segment_find(p->log->segments.items[log_segment_floor(p->log, last)], last, &at, h) > 0;
+}
+
+bool partition_mirror_can_recognize(struct partition *p)
+{
+    struct batch_header h;
+    return last_batch(p, &h);
+}
+
+/* A batch that was converted does not show that it has lost its first records. */
+static bool may_be_compacted(const struct batch_header *h)
+{
+    return h->records_count <= h->last_offset_delta || batch_has_delete_horizon(h) ||
+           (h->leader_epoch < 0 && batch_codec(h) != CODEC_NONE);
+}
+
+bool partition_mirror_recognizes(struct partition *p, const struct fetched *answer)
+{
+    struct batch_header ours, theirs;
+    if (!last_batch(p, &ours) || batch_header_decode(answer->records, &theirs) < 0)
+        return true;
+    if (p->config.log.compact_enabled && (theirs.base_offset > batch_last_offset(&ours) ||
+                                          may_be_compacted(&ours) || may_be_compacted(&theirs)))
+        return true;
+    return theirs.base_offset == ours.base_offset && theirs.crc == ours.crc;
+}

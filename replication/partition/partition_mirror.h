@@ -39,7 +39,7 @@ enum mirror_need_kind {
     NEED_LOST,   /* have the metadata note that [offset, end_offset) is lost */
     NEED_START,  /* ask the source where its log starts, for partition_mirror_started() */
     NEED_BEGIN,  /* call partition_mirror_begin() with `offset`, which waits for the disk */
-    NEED_FORMAT, /* give up: the batch at `offset` is older than format 2 */
+    NEED_FORMAT, /* give up: the caller could not convert the old message at `offset` */
     NEED_STORED, /* give up: it would have to be cut at `offset`, which the store has */
     NEED_HISTORY /* give up: the source's log does not reach `offset`, and cannot say why */
 };
@@ -75,7 +75,21 @@ bool partition_mirror_end(const struct partition *p, struct mirror_position *out
 /* Where the log starts if it follows its source's start; 0 if it does not. */
 int64_t partition_mirror_start(const struct partition *p);
 
+/* How far the records from `from` to the last stable offset may go to a store, where nothing can be
+ * cut. With failover points, their transactions must have ended before the point. */
+int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stable_offset);
+
+/* For a source without topic ids. Returns false if there is no last batch to compare with. */
+bool partition_mirror_can_recognize(struct partition *p);
+/* Whether the source's answer to a Fetch of this log's last offset may be from the same log. */
+bool partition_mirror_recognizes(struct partition *p, const struct fetched *answer);
+
 /* --- For partition.c --- */
+
+struct mirror_lasting {
+    int64_t offset;
+    int64_t next_offset, next_end; /* a last stable offset, and the high watermark at that time */
+};
 
 struct partition_mirror {
     bool unready;        /* this leader has not cut its log, or not ended the transactions, yet */
@@ -88,6 +102,7 @@ struct partition_mirror {
     /* Not 0: it has emptied its log, and a follower below this may have stale records. */
     int64_t purged_offset;
     struct mirror_need cut; /* what the next leader epoch does */
+    struct mirror_lasting lasting;
 };
 
 bool partition_is_mirrored(const struct partition *p);

@@ -35,6 +35,7 @@ static enum error_code cut_off(struct partition *p, int64_t offset, int64_t anew
     p->high_watermark =
         MAX(MIN(p->high_watermark, log_end_offset(p->log)), log_start_offset(p->log));
     p->mirror.source_start_offset = p->mirror.begun_offset = 0;
+    p->mirror.lasting = (struct mirror_lasting){0};
     return err;
 }
 

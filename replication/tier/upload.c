@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "proto/base/mutant.h"
+#include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/object.h"
 
@@ -42,6 +43,7 @@ static struct plan plan_of(const struct tier_work *work, struct partition *p,
                         .end = MUTANT(MUTANT_TIER_UNSTABLE_UPLOADED)
                                    ? p->high_watermark
                                    : log_last_stable_offset(p->log, p->high_watermark)};
+    plan.end = partition_mirror_lasting(p, plan.from, plan.end);
     if (c->copy_disabled || !c->enabled)
         plan.end = plan.from;
     plan.due_end = closed_end(p->log, plan.from, plan.end, options->age);

@@ -19,10 +19,13 @@ struct partition_mirroring mirroring_of(const struct image *img, const struct im
     struct mirror_partition p = topic_mirror_partition(topic, index);
     struct slice keeps =
         image_resource_config(img, RESOURCE_MIRROR, topic->mirror->name, SLICE(MIRROR_KEEP_LONGER));
+    struct slice consistent =
+        image_resource_config(img, RESOURCE_MIRROR, topic->mirror->name, SLICE(MIRROR_CONSISTENT));
     return (struct partition_mirroring){.writers = writers_of(topic),
                                         .cuts = p.cuts,
                                         .holds = p.held_offset >= 0,
                                         .keeps_longer = slice_equals_text(keeps, "true"),
+                                        .consistent = !slice_is_null(consistent),
                                         .end_epoch = p.end_epoch,
                                         .own_epoch = p.own_epoch,
                                         .end_offset = p.end_offset,

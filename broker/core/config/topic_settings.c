@@ -133,15 +133,11 @@ static bool has_objects(const struct image_topic *topic)
     return false;
 }
 
-/* What the store has cannot be cut. A mirror does that as a matter of course if it goes back to a
- * consistent point, or begins its first copy of a compacted log anew. */
-static bool uploads(const struct image *img, const struct image_topic *topic, bool compacted)
+/* partition_mirror_lasting() says how far a mirror's copy uploads. */
+static bool uploads(const struct image *img, const struct image_topic *topic)
 {
-    if (!topic_is_mirrored(topic) || level_of(img) < LEVEL_TIER_HOLDS)
-        return topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, NULL) == ERR_NONE;
-    return (!compacted || has_objects(topic)) &&
-           slice_is_null(image_resource_config(img, RESOURCE_MIRROR, topic->mirror->name,
-                                               SLICE(MIRROR_CONSISTENT)));
+    return (topic_is_mirrored(topic) && level_of(img) >= LEVEL_TIER_HOLDS) ||
+           topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, NULL) == ERR_NONE;
 }
 
 /* A topic that may not upload still reads the objects that it has. One that leaves the tier still
@@ -155,7 +151,7 @@ static void tier_settings(const struct config *c, const struct image *img,
     int64_t lag_ms = NUMBER("remote.copy.lag.ms", TIER_LAG_MS);
     int64_t lag_bytes = NUMBER("remote.copy.lag.bytes", TIER_LAG_BYTES);
     bool asked = img != NULL && topic != NULL && image_topic_is_tiered(img, topic);
-    bool may_upload = asked && uploads(img, topic, out->compact_enabled);
+    bool may_upload = asked && uploads(img, topic);
     tier->enabled = may_upload || (asked && has_objects(topic));
     tier->copy_disabled =
         !may_upload ||

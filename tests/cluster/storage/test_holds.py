@@ -90,6 +90,37 @@ def test_a_sources_tier_is_counted_and_its_copy_uploads_while_it_follows(sites):
     assert west.run("consume", "large", "-e", "-f", "%o ").split() == [*map(str, range(52, 225))]
 
 
+def test_a_compacted_copy_uploads_while_it_follows(sites):
+    east, west = sites
+    east.create("keys", cleanup_policy="compact")
+    east.send("keys", VALUES, key="k")
+    west.mirror("create", east, "keys")
+    until(lambda: west.partitions("keys"))
+    west.change("keys", TIERED | {"local.retention.ms": "1"})
+    west.tier.await_only_in_store("keys", 20)
+    west.run("mirror", "verify", "keys")
+
+
+def test_a_consistent_copy_uploads_what_no_failover_can_undo(sites):
+    east, west = sites
+    east.create("point")
+    east.send("point", VALUES)
+    producer = east.transactional("point")
+    moves.begin(producer, "point", "late")
+    west.mirror("create", east, "point", "--consistent")
+    until(lambda: west.partitions("point"))
+    west.change("point", TIERED | {"local.retention.ms": "1"})
+    west.tier.await_uploaded("point", 20)
+    producer.commit_transaction(60)
+    until(lambda: "late" in west.read("point"))
+    west.tier.fill(west.tier.create_topic("uploaded-later", replicas=1), 5)
+    west.tier.await_only_in_store("uploaded-later", 5)
+    said = west.run("mirror", "failover", "point", "--consistent", "--yes")
+    kept = VALUES if "set aside" in said else [*VALUES, "late"]  # a newer point may have it
+    assert west.send("point", ["own"]) == []
+    until(lambda: west.read("point") == [*kept, "own"])
+
+
 def test_a_tiered_topic_changes_sides(sites):
     east, west = sites
     east.tier.create_topic("turn", replicas=1)

@@ -9,6 +9,7 @@
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "coord/image/image_tier.h"
 #include "coord/quorum/quorum_mirrors.h"
 #include "proto/base/clock.h"
 
@@ -53,8 +54,19 @@ static void holds_move(struct mirror_task *task, const struct mirror_facts_respo
         for (int32_t i = 0; i < t->partitions_count; i++)
             offsets[i] = t->partitions[i].end_offset;
         bool compacts = topic_config_list_has(task->img, topic, "cleanup.policy", "compact", &node);
-        watch_hold(task, topic, compacts ? offsets : NULL, t->partitions_count);
+        watch_hold(task, topic,
+                   compacts || image_topic_is_tiered(task->img, topic) ? offsets : NULL,
+                   t->partitions_count);
     }
+}
+
+/* No failover goes back behind the first point. So the first copy may upload up to it. */
+static void first_holds_move(struct mirror_task *task, const struct mirror_facts_response *point)
+{
+    struct slice stored;
+    if (quorum_read_mirror_point(task->parts->quorum, task->name, &task->arena, &stored) == 0 &&
+        stored.size == 0)
+        holds_move(task, point);
 }
 
 static void store(struct mirror_task *task, struct slice value)
@@ -98,6 +110,7 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
         api_find(API_MIRROR_FACTS)->response.encode(&w, 0, point);
         wire_writer_deinit(&w);
     }
+    first_holds_move(task, point);
     for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS;
          !has_arrived(task, point, topics, count); usleep(POLL_US))
         if (clock_monotonic_ms() > end_ms)
