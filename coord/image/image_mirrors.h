@@ -20,6 +20,17 @@
 #define MIRROR_CONSISTENT  "consistent"  /* "true": the mirror keeps a point (failover_points.h) */
 #define MIRROR_KEEP_LONGER "keep.longer" /* "true": the source's log start is not taken over */
 
+#define MIRROR_EXCEPT "except" /* a regular expression of topics that are not copied */
+#define MIRROR_ACCEPT "accept" /* differences that hold nothing up (coord/compare/compare.h) */
+
+/* Beginnings of the topics with which providers run a cluster. A mirror copies one only if its
+ * pattern has the whole name. */
+#define MIRROR_PROVIDERS_TOPICS                                                                    \
+    "__remote_log_metadata,__amazon_msk_canary,__strimzi_canary,strimzi.cruisecontrol.,"           \
+    "__CruiseControlMetrics,__KafkaCruiseControl,__confluent.support.,_confluent-metrics,"         \
+    "_confluent-telemetry-,_confluent-link-,_confluent-tier-,_confluent_balancer_,_redpanda,"      \
+    "__redpanda"
+
 #define MIRROR_NAME_MAX   100
 #define MIRROR_REASON_MAX 400
 

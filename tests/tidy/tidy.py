@@ -41,10 +41,11 @@ ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
 ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl/jaas_file.h",
                 "broker/core/access/users/scram_keys.h", "broker/core/access/acl/authorizer.h",
                 "broker/core/access/oauth/client_token.h",
-                "broker/core/net/tls_revoked.h", "coord/image/acl.h"}}
+                "broker/core/net/tls_revoked.h", "coord/image/acl.h", "coord/compare/compare.h"}}
 # Subfolders that may include only the listed sibling folders.
 ROOM_MAY_INCLUDE = {
     "coord/image": set(),
+    "coord/compare": {"coord/image"},
     "coord/metadata": {"coord/image"},
     "coord/database": {"coord/image", "coord/metadata"},
     "coord/groups": {"coord/image", "coord/metadata"},
