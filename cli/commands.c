@@ -254,14 +254,17 @@ static const struct option MIRROR_CREATE[] = {
     {0, "source", "HOST:PORT,...", "brokers of the cluster that is copied"},
     {0, "topics", "REGEX,...", "only topics whose whole name matches"},
     {0, "groups", "REGEX,...", "only groups whose whole name matches"},
-    {0, "without", "WHAT,...", "do not follow groups, settings, acls or quotas"},
+    {0, "except", "REGEX,...", "leave out topics whose whole name matches"},
+    {0, "without", "WHAT,...", "leave out groups, queues, settings, acls, quotas or users"},
+    {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {'r', "replicas", "COUNT", "of new topics (default: as at the source)"},
     {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
     {0, "keep-longer", NULL, "keep records that the source deletes, by the retention here"},
     {0, "consistent", NULL, "keep a point for failover --consistent; the source is Millrace"},
     {0}};
-/* `mirror failback` skips the first. */
+/* `mirror failback` skips the first two. */
 static const struct option MIRROR_REVERSE[] = {
+    {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {0, "timeout", "MS", "take writes again after this time (default: 30000)"},
     {0, "source", "HOST:PORT,...", "brokers of the other cluster"},
     {0, "topics", "REGEX,...", "only topics whose whole name matches"},
@@ -278,10 +281,12 @@ static const struct option MIRROR_STATUS[] = {{'p', "partitions", NULL, "show ea
 static const struct option MIRROR_RESUME[] = {
     {0, "from", "PARTITION:OFFSET,...", "skip the records of one topic up to these offsets"}, {0}};
 static const struct option MIRROR_VERIFY[] = {
+    {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {0, "source-config", "FILE", "properties for the source (default: this node's file)"},
     {0, "after", "FILE", "go on where this output of verify --json has ended"},
     {0}};
 static const struct option MIRROR_PROMOTE[] = {
+    {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {0, "timeout", "MS", "undo the promotion after this time (default: 30000)"},
     {0, "fence", NULL, "make the source refuse records: max.message.bytes=0"},
     {0, "keep-way-back", NULL, "stop retention and compaction at what the source lacks"},
@@ -576,7 +581,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Takes writes here at once, without the source.\n"
      "What was not copied is missing. See docs/two-sites.md.",
      run_mirror_failover, CONNECTED},
-    {"mirror", "failback", "MIRROR", 1, 1, MIRROR_REVERSE + 1,
+    {"mirror", "failback", "MIRROR", 1, 1, MIRROR_REVERSE + 2,
      "Lets this cluster follow the one that has taken over from it.\n"
      "Records that only this cluster has are set aside.",
      run_mirror_turn, CONNECTED},

@@ -1,6 +1,6 @@
 /* The commands that check, create and change a mirror. The broker talks to the source. */
 #include "cli/commands.h"
-#include "cli/mirror/sides.h"
+#include "cli/mirror/compare.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 #include "proto/text/names.h"
@@ -11,7 +11,8 @@
 
 /* Options that are settings of the mirror. */
 static const char *const SETTINGS[][2] = {
-    {"topics", "topics"},           {"groups", "groups"},
+    {"topics", "topics"},           {"except", "except"},
+    {"accept", "accept"},           {"groups", "groups"},
     {"replicas", "replicas"},       {"without", "without"},
     {"rate", "bytes.per.second"},   {"consistent", "consistent"},
     {"keep-longer", "keep.longer"}, {"cluster-id", "source.cluster.id"}};
@@ -43,6 +44,16 @@ static void settings_read_options(struct cluster *c, const struct args *a,
                                                                  : sets && *given == '\0' ? NULL
                                                                                           : given)};
     }
+}
+
+/* Here --accept holds for this command only. */
+static int accept_once(struct cluster *c, const struct args *a, struct alter_mirror_request *in)
+{
+    if (in->settings == NULL)
+        settings_read_options(c, a, in);
+    FOR_EACH (s, in->settings, in->settings_count)
+        s->name = slice_equals_text(s->name, "accept") ? SLICE("accept.once") : s->name;
+    return accepts_check(a);
 }
 
 int run_mirror_create(struct cluster *c, const struct args *a)
@@ -154,6 +165,8 @@ int run_mirror_promote(struct cluster *c, const struct args *a)
     in.fence = arg(a, "fence") != NULL;
     in.holds = arg(a, "keep-way-back") != NULL;
     if (status == STATUS_DONE)
+        status = accept_once(c, a, &in);
+    if (status == STATUS_DONE)
         status = confirm(a, "Stop copying %s of mirror %s for good, and take writes here?",
                          in.topics_count > 0 ? "these topics" : "all topics", a->words.items[0]);
     int64_t began_ms = clock_monotonic_ms();
@@ -216,6 +229,8 @@ int run_mirror_turn(struct cluster *c, const struct args *a)
         return say(STATUS_USAGE, "name the other cluster's brokers: --source HOST:PORT,...");
     int status = reverses ? arg_number(a, "timeout", 1, INT32_MAX, &limit_ms) : STATUS_DONE;
     in.timeout_ms = (int32_t)limit_ms;
+    if (status == STATUS_DONE)
+        status = accept_once(c, a, &in);
     if (status == STATUS_DONE)
         status =
             confirm(a,

@@ -21,6 +21,7 @@ int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *
     struct describe_configs_result all;
     bool deletes = false;
     w->expired_ms = INT64_MIN;
+    w->read_ms = clock_wall_ms();
     int status = config_describe(c, 2, topic, NULL, 0, &all);
     if (status != STATUS_DONE)
         return status;
@@ -49,9 +50,18 @@ static void differ(struct comparing *w, int64_t offset, const char *difference)
     w->difference = offset >= w->mirror_end && difference != NOT_THERE ? FORGOTTEN : difference;
 }
 
-static bool has_expired_here(const struct comparing *w, const struct cursor *source)
+/* Whether the source's records below `end` are rightly gone here: by retention, or because the
+ * source has deleted them since they were read. */
+static bool is_deleted_here(const struct comparing *w, struct cursor *source,
+                            const struct cursor *here, int64_t end)
 {
-    return source->next <= w->at_here.start && source->h.max_timestamp < w->expired_ms;
+    if (end > here->start)
+        return false;
+    if (MAX(source->h.max_timestamp, 0) - MAX(clock_wall_ms() - w->read_ms, 0) < w->expired_ms)
+        return true;
+    if (end > source->start)
+        cursor_read_start(source);
+    return end <= source->start;
 }
 
 /* --- Batch by batch --- */
@@ -72,6 +82,23 @@ static bool same_content(const struct cursor *a, const struct cursor *b)
     return a->h.base_timestamp == b->h.base_timestamp && slice_equal(body_of(a), body_of(b));
 }
 
+/* A batch without a leader epoch was converted. The cursor has not compressed it again. */
+static bool same_batch(const struct cursor *source, const struct cursor *here)
+{
+    struct buffer scratch = {0};
+    struct slice body;
+    if (slice_equal(source->batch, here->batch))
+        return true;
+    bool same = source->h.leader_epoch < 0 && source->next == here->next &&
+                source->h.attributes == (here->h.attributes & ~BATCH_CODEC_MASK) &&
+                source->h.base_timestamp == here->h.base_timestamp &&
+                source->h.max_timestamp == here->h.max_timestamp &&
+                batch_body(here->batch, &here->h, BODY_BYTES_MAX, &scratch, &body) == 0 &&
+                slice_equal(body, body_of(source));
+    buffer_deinit(&scratch);
+    return same;
+}
+
 static int batches_compare(struct comparing *w, struct cursor *source, struct cursor *here)
 {
     int status = cursor_step(source);
@@ -80,17 +107,17 @@ static int batches_compare(struct comparing *w, struct cursor *source, struct cu
     while (status == STATUS_DONE && w->difference == NULL && (source->has || here->has)) {
         int64_t there = source->has ? source->h.base_offset : INT64_MAX;
         int64_t ours = here->has ? here->h.base_offset : INT64_MAX;
-        if (there < ours && !has_expired_here(w, source))
+        if (there < ours && !is_deleted_here(w, source, here, source->next))
             differ(w, MAX(there, w->at_source.start), NOT_HERE);
-        else if (ours < there)
+        else if (ours < there && here->next > source->start)
             differ(w, ours, NOT_THERE);
         else if (ours == there &&
-                 !(ours >= w->mirror_end ? same_content(source, here)
-                                         : slice_equal(source->batch, here->batch)))
+                 !(ours >= w->mirror_end ? same_content(source, here) : same_batch(source, here)))
             differ(w, ours, OTHER);
         w->bytes += ours == there ? (int64_t)here->batch.size : 0;
-        status = cursor_step(source);
-        if (status == STATUS_DONE && ours == there)
+        if (there <= ours)
+            status = cursor_step(source);
+        if (status == STATUS_DONE && ours <= there)
             status = cursor_step(here);
     }
     return status;
@@ -172,8 +199,8 @@ static int records_walk(struct comparing *w, struct walk *source, struct walk *h
     while (status == STATUS_DONE && w->difference == NULL &&
            (offset = MIN(source->offset, here->offset)) < (doubts->count > 0 ? INT64_MAX : end)) {
         bool there = source->offset == offset, ours = here->offset == offset;
-        bool excused =
-            (there && ours) || offset >= end || (there && has_expired_here(w, source->cursor));
+        bool excused = (there && ours) || offset >= end ||
+                       (there && is_deleted_here(w, source->cursor, here->cursor, offset + 1));
         if (there && ours && !same_record(w, source, here))
             differ(w, offset, OTHER);
         w->bytes += there && ours ? (int64_t)here->record.size : 0;
@@ -192,10 +219,10 @@ static int records_compare(struct comparing *w, struct cursor *source, struct cu
     struct walk b = {.cursor = here, .from = here->next};
     struct map doubts = {0};
     int status = records_walk(w, &a, &b, &doubts);
-    bool complete = w->difference == NULL;
+    bool complete = status == STATUS_DONE && w->difference == NULL;
     MAP_FOR_EACH (entry, &doubts) {
         struct doubt *doubt = entry->value;
-        if (complete)
+        if (complete && doubt->offset >= source->start)
             differ(w, doubt->offset, doubt->difference);
         free(doubt);
     }
@@ -211,6 +238,9 @@ int compare_partition(struct comparing *w)
     int64_t from = MAX(w->from, there->start), end = MIN(there->end, ours->end);
     struct cursor source = {.lead = w->source, .next = from, .end = end};
     struct cursor here = {.lead = w->here, .next = MAX(from, ours->start), .end = end};
+    source.skips = here.skips = true;
+    source.start = there->start;
+    here.start = ours->start;
     if (w->compacted) {
         source.committed = here.committed = true;
         source.end = there->stable;
@@ -219,6 +249,7 @@ int compare_partition(struct comparing *w)
     int status = (w->compacted ? records_compare : batches_compare)(w, &source, &here);
     if (there->end > ours->end)
         differ(w, MAX(ours->end, from), NOT_HERE);
+    w->error_code = source.error_code != ERR_NONE ? source.error_code : here.error_code;
     cursor_deinit(&source);
     cursor_deinit(&here);
     return status;

@@ -10,7 +10,9 @@ struct comparing {
     int64_t mirror_end; /* from here on only the content counts: Kafka has numbered it anew */
     bool compacted;     /* the newest record of each key counts */
     int64_t expired_ms; /* retention may have deleted batches here that are older */
+    int64_t read_ms;    /* when that was so */
     /* results */
+    int16_t error_code; /* why a side could not be read */
     int64_t bytes;
     int64_t offset;         /* of the first difference */
     const char *difference; /* NULL: there is none */
@@ -20,3 +22,8 @@ struct comparing {
 int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *w) MUST_CHECK;
 /* Returns an exit status. A difference is no error. */
 int compare_partition(struct comparing *w) MUST_CHECK;
+
+/* --- verify.c --- */
+
+/* Refuses a value of --accept that names no difference. Returns an exit status. */
+int accepts_check(const struct args *a) MUST_CHECK;

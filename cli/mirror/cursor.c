@@ -3,6 +3,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
+#include "proto/records_old.h"
 
 #define FETCH_BYTES   (1 << 20)
 #define FETCH_VERSION 12 /* the last one with names */
@@ -14,11 +15,23 @@ void cursor_deinit(struct cursor *k)
     arena_init(&k->arena, 0);
     map_deinit(&k->aborting);
     k->aborting = (struct map){0};
+    buffer_deinit(&k->converted);
     k->rest = SLICE_NULL;
     k->has = false;
 }
 
 ORDER_BY(by_first_offset, struct fetch_aborted_transaction, first_offset)
+
+void cursor_read_start(struct cursor *k)
+{
+    struct list_offsets_partition p = {k->lead.partition, -1, OFFSET_FIRST};
+    struct list_offsets_topic topic = {k->lead.topic, &p, 1};
+    struct list_offsets_request in = {.replica_id = -1, .topics = &topic, .topics_count = 1};
+    struct list_offsets_response out;
+    if (lead_ask(&k->lead, API_LIST_OFFSETS, 7, &in, &k->arena, &out) && out.topics_count == 1 &&
+        out.topics->partitions_count == 1 && out.topics->partitions->error_code == ERR_NONE)
+        k->start = MAX(k->start, out.topics->partitions->offset);
+}
 
 /* An answer without a batch counts as a passing error: a new leader's watermark may be low. */
 static int16_t fetch_once(struct cursor *k)
@@ -55,11 +68,16 @@ static int16_t fetch_once(struct cursor *k)
         k->next = k->end; /* compaction has left nothing up to the end */
     else if (got->error_code == ERR_NONE && k->rest.size == 0)
         return ERR_OFFSET_NOT_AVAILABLE;
+    if (records_have_old(k->rest)) {
+        records_convert(k->rest, false, &k->converted);
+        k->rest = buffer_slice(&k->converted);
+    }
     return got->error_code;
 }
 
-static int fail(const struct cursor *k, int16_t err)
+static int fail(struct cursor *k, int16_t err)
 {
+    k->error_code = err;
     const char *hint = err == ERR_OFFSET_OUT_OF_RANGE ? "the records were deleted" : NULL;
     return say_refused(err, slice_from_text(hint), "topic " SLICE_FMT ", partition %d, offset %lld",
                        SLICE_ARG(k->lead.topic), k->lead.partition, (long long)k->next);
@@ -69,9 +87,14 @@ static int fetch(struct cursor *k)
 {
     int64_t deadline_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
     int16_t err;
-    while ((err = fetch_once(k)) != ERR_NONE)
-        if (!lead_again(&k->lead, err, deadline_ms))
+    while (k->next < k->end && (err = fetch_once(k)) != ERR_NONE) {
+        if (err == ERR_OFFSET_OUT_OF_RANGE && k->skips)
+            cursor_read_start(k);
+        if (k->start > k->next)
+            k->next = k->start;
+        else if (!lead_again(&k->lead, err, deadline_ms))
             return fail(k, err);
+    }
     return STATUS_DONE;
 }
 

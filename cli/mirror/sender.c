@@ -113,22 +113,45 @@ static int16_t coordinator_ask(struct stand_in *t, int16_t api_key, const void *
     return err;
 }
 
-/* Goes on with the transaction that an earlier run has left open. */
-static int16_t txn_adopt(struct way *w, struct stand_in *t)
+static const struct describe_producers_partition *producers_read(struct way *w)
 {
     struct describe_producers_topic topic = {w->source.topic, &w->source.partition, 1};
     struct describe_producers_request in = {.topics = &topic, .topics_count = 1};
     struct describe_producers_response out;
     if (!lead_ask(&w->source, API_DESCRIBE_PRODUCERS, 0, &in, &w->source.cluster->arena, &out) ||
         out.topics_count != 1 || out.topics->partitions_count != 1)
+        return NULL;
+    return out.topics->partitions;
+}
+
+/* Goes on with the transaction that an earlier run has left open. */
+static int16_t txn_adopt(struct way *w, struct stand_in *t)
+{
+    const struct describe_producers_partition *p = producers_read(w);
+    if (p == NULL)
         return ERR_NETWORK_EXCEPTION;
-    const struct describe_producers_partition *p = out.topics->partitions;
     FOR_EACH (it, p->active_producers, p->active_producers_count)
         if (it->producer_id == t->producer_id && it->producer_epoch == t->epoch)
             t->sequence = it->last_sequence == INT32_MAX ? 0 : it->last_sequence + 1;
     t->open = true;
     w->open++;
     return p->error_code;
+}
+
+/* Before Kafka 3.0, the partition tells only how many transactions are open. */
+static int16_t txn_rule_out(struct way *w)
+{
+    const struct describe_producers_partition *p = producers_read(w);
+    int64_t open = 0;
+    if (p == NULL || p->error_code != ERR_NONE)
+        return p != NULL ? p->error_code : ERR_NETWORK_EXCEPTION;
+    FOR_EACH (it, p->active_producers, p->active_producers_count)
+        open += it->current_txn_start_offset >= 0;
+    if (open <= (int64_t)w->open)
+        return ERR_TRANSACTIONAL_ID_NOT_FOUND;
+    say(STATUS_DONE,
+        "an earlier run has left a transaction open. Going on with it needs Kafka 3.0");
+    return ERR_UNSUPPORTED_VERSION;
 }
 
 /* InitProducerId would abort an open transaction, and its marker would take an offset. */
@@ -140,8 +163,11 @@ static int16_t producer_find(struct way *w, struct stand_in *t)
     struct init_producer_id_request in = {id, TXN_TIMEOUT_MS, .producer_id = -1,
                                           .producer_epoch = -1};
     struct init_producer_id_response out;
-    int16_t err = coordinator_ask(t, API_DESCRIBE_TRANSACTIONS, &question, &known);
-    if (err == ERR_NONE &&
+    const struct channel *any = w->source.cluster->first;
+    bool tells = any == NULL || channel_version(any, API_DESCRIBE_TRANSACTIONS, 0) == 0;
+    int16_t err =
+        tells ? coordinator_ask(t, API_DESCRIBE_TRANSACTIONS, &question, &known) : txn_rule_out(w);
+    if (tells && err == ERR_NONE &&
         slice_equals_text(known.transaction_states->transaction_state, "Ongoing")) {
         t->producer_id = known.transaction_states->producer_id;
         t->epoch = known.transaction_states->producer_epoch;

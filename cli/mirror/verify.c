@@ -3,16 +3,20 @@
 #include "cli/commands.h"
 #include "cli/mirror/compare.h"
 #include "cli/output/table.h"
+#include "coord/compare/compare.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 #include "proto/text/text_file.h"
 
 #define CATCH_UP_MS 10000
+#define PAUSE_MS    500
+#define REQUEST_MS  30000
 
 struct verifying {
     struct sides sides;
     struct map earlier; /* "topic partition" -> 1 + the offset up to which it was equal */
     int64_t partitions, different, bytes;
+    int64_t began_ms; /* of the comparison of all else */
 };
 
 static struct slice earlier_key(struct arena *arena, struct slice topic, struct slice partition)
@@ -80,7 +84,7 @@ static bool is_behind(const struct readings *r)
 static int readings_take(struct sides *s, const struct describe_mirrors_topic *topic,
                          struct readings *r)
 {
-    bool follows = slice_equals_text(topic->state, "following");
+    bool follows = slice_equals_text(topic->state, "following") && !s->mirror.paused;
     int64_t deadline_ms = clock_monotonic_ms() + (follows ? CATCH_UP_MS : 0);
     int status = bounds_read(s->here, topic->name, &r->before, &r->before_count);
     if (status == STATUS_DONE)
@@ -125,9 +129,13 @@ static int partition_verify(struct verifying *v, const struct describe_mirrors_t
         w.difference = "a transaction is open on one side only";
         w.offset = MIN(w.at_source.stable, w.at_here.stable);
     }
-    if (status == STATUS_DONE)
-        report(v, &w);
-    return status;
+    if (status != STATUS_DONE) {
+        w.difference = "the records from here on could not be compared";
+        w.offset = w.from;
+    }
+    report(v, &w);
+    /* Each further partition would wait for a cluster that is down. */
+    return w.error_code == ERR_NETWORK_EXCEPTION ? status : STATUS_DONE;
 }
 
 static int topic_verify(struct verifying *v, const struct describe_mirrors_topic *topic)
@@ -150,21 +158,70 @@ static int topic_verify(struct verifying *v, const struct describe_mirrors_topic
     return status;
 }
 
-/* The broker compares groups, settings, ACLs and quotas, because it knows which ones it copies. */
+/* --- All but the records --- */
+
+int accepts_check(const struct args *a)
+{
+    if (compare_accepts_are_valid(slice_from_text(arg(a, "accept"))))
+        return STATUS_DONE;
+    return say(
+        STATUS_USAGE,
+        "--accept takes the names that mirror verify shows in brackets, whole or up to a colon");
+}
+
+/* NULL: it cannot be reached now. */
+static struct channel **channel_to(struct cluster *c, int32_t broker)
+{
+    struct metadata_response m;
+    bool any = broker == COMPARE_ANY_BROKER;
+    if ((any ? c->first == NULL : cluster_node(c, broker) == NULL) &&
+        !cluster_metadata_again(c, NULL, 0, &m))
+        return NULL;
+    struct cluster_node *node = cluster_node(c, broker);
+    return any ? &c->first : node != NULL && cluster_stream(c, node) ? &node->stream : NULL;
+}
+
+static enum error_code ask(void *arg, const struct compare_question *q, struct arena *arena,
+                           void *out)
+{
+    struct sides *s = &((struct verifying *)arg)->sides;
+    struct channel **channel = channel_to(q->side == AT_SOURCE ? &s->source : s->here, q->broker);
+    if (channel == NULL)
+        return ERR_NETWORK_EXCEPTION;
+    int16_t version = channel_version(*channel, q->api_key, q->version_max);
+    if (version < 0)
+        return ERR_UNSUPPORTED_VERSION;
+    if (channel_ask_any(*channel, q->api_key, version, q->in, arena, out, REQUEST_MS) == 0)
+        return ERR_NONE;
+    channel_close(*channel);
+    *channel = NULL;
+    return ERR_NETWORK_EXCEPTION;
+}
+
+static int64_t pause_once(void *arg)
+{
+    pause_ms(PAUSE_MS);
+    return clock_monotonic_ms() - ((const struct verifying *)arg)->began_ms;
+}
+
 static int rest_verify(struct verifying *v, const struct args *a)
 {
     struct cluster *c = v->sides.here;
-    struct alter_mirror_request in = {
-        .action = SLICE("compare"),
-        .mirror = v->sides.mirror.name,
-        .topics = cluster_names(c, a->words.items + 1, (int)a->words.count - 1),
-        .topics_count = (int32_t)a->words.count - 1};
-    struct alter_mirror_response out;
+    struct compare_order order = {.mirror = v->sides.mirror.name,
+                                  .topics =
+                                      cluster_names(c, a->words.items + 1, (int)a->words.count - 1),
+                                  .topics_count = (int32_t)a->words.count - 1,
+                                  .accepted = slice_from_text(arg(a, "accept")),
+                                  .user = slice_from_text(v->sides.source.rules.user),
+                                  .patience_ms = CATCH_UP_MS,
+                                  .ask = ask,
+                                  .pause = pause_once,
+                                  .arg = v};
+    int32_t count;
     char size[24];
-    int status = mirror_alter(c, &in, &out);
-    if (status != STATUS_DONE)
-        return status;
-    status = findings_print(c, out.findings, out.findings_count);
+    v->began_ms = clock_monotonic_ms();
+    const struct mirror_finding *findings = compare_run(&order, &c->arena, &count);
+    int status = findings_print(c, findings, count);
     bytes_text(v->bytes, size);
     if (!c->json)
         printf("%lld of %lld partitions are equal. %s were compared.\n",
@@ -175,6 +232,8 @@ static int rest_verify(struct verifying *v, const struct args *a)
 int run_mirror_verify(struct cluster *c, const struct args *a)
 {
     static struct verifying v; /* static, because settings are kept until the end */
+    if (accepts_check(a) != STATUS_DONE)
+        return STATUS_USAGE;
     int status = sides_open(&v.sides, c, a);
     if (status == STATUS_DONE && arg(a, "after") != NULL)
         status = earlier_read(&v, arg(a, "after"));

@@ -13,19 +13,24 @@ import pytest
 import manual
 import moves
 import txn
+from connect import Worker
 from frameworks import Program
 from load import Load
 from millrace_cluster import until
 from raw import api
+from test_connect import SINK, SOURCE
 from test_streams import Lines, counts
 
 KAFKA_NODES = int(os.environ.get("MILLRACE_KAFKA_NODES", "1"))
+IS_LONG = KAFKA_NODES > 1 or moves.is_kafka_wanted()
 
 
 @pytest.fixture(scope="module")
 def kafka(tmp_path_factory):
     made = moves.start_kafka(tmp_path_factory.mktemp("kafka"), KAFKA_NODES,
-                             {"metadata.log.max.record.bytes.between.snapshots": 1000})
+                             {"metadata.log.max.record.bytes.between.snapshots": 1000,
+                              "log.retention.check.interval.ms": 500,
+                              "log.initial.task.delay.ms": 0}, tls=KAFKA_NODES > 1)
     yield made
     made.cluster.down(wipe=True)
 
@@ -187,8 +192,9 @@ def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make
         apps.start_streams(kafka)
         apps.await_work(kafka)
         follow("Create a mirror")
-        metadata_copy(kafka, tmp_path)
-        follow("Copy the passwords")
+        if not moves.is_old_kafka():
+            metadata_copy(kafka, tmp_path)
+            follow("Copy the passwords")
         if KAFKA_NODES >= 3:
             kill_kafka_leader(kafka, cluster, apps)
         with controller_killed():
@@ -230,6 +236,42 @@ def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make
         apps.check(kafka)
 
 
+@pytest.mark.skipif(not IS_LONG, reason="a long test")
+def test_connect_goes_on_here_while_the_source_lives_on(kafka, make_cluster, tmp_path):
+    here = moves.Target(make_cluster, tmp_path, kafka)
+    source, sink = tmp_path / "source", tmp_path / "sink"
+    lines = [f"line-{number}" for number in range(200)]
+    own = {"config_storage_replication_factor": -1, "status_storage_replication_factor": -1}
+    kafka.create("__amazon_msk_canary")
+    kafka.create("connect-short", retention_ms=3000, segment_ms=500)
+    here.give_login("old")
+
+    def carry(first, end):
+        with open(source, "a", encoding="ascii") as file:
+            file.write("".join(f"{line}\n" for line in lines[first:end]))
+        until(lambda: sink.exists() and lines[end - 1] in sink.read_text(), 120, "the sink")
+    with Load(kafka.bootstrap(), "__amazon_msk_canary", 1, rate=10):
+        with (Load(kafka.bootstrap(), "connect-short", 1, rate=20) as short,
+              Worker(tmp_path, kafka.bootstrap(), **own) as worker):
+            worker.await_up()
+            here.mirror("create", "old", "--topics", "connect.*,_.*",
+                        "--accept", "lost:connect-short")
+            kafka.create("connect-lines")
+            worker.create("source", SOURCE, file=str(source), topic="connect-lines")
+            worker.create("sink", SINK, file=str(sink), topics="connect-lines")
+            carry(0, 100)
+            here.mirror("verify", "old")
+            short.finish()
+            worker.process.terminate()
+            worker.process.wait(120)
+        here.mirror("promote", "old", "--yes")
+    with Worker(tmp_path, here.bootstrap(), **own) as worker:
+        worker.await_up()
+        carry(100, 200)
+    assert sink.read_text().split() == here.values("connect-lines") == lines
+
+
+@pytest.mark.skipif(moves.is_old_kafka(), reason="ZooKeeper has its users")
 def test_users_keep_their_passwords_from_a_snapshot_and_the_log(kafka, make_cluster, tmp_path):
     for user in "early", "changed", "removed", "taken":
         kafka.set_password(user, f"first-of-{user}")

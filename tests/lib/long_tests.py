@@ -16,6 +16,10 @@ LONG = {
     "sidebyside_kafka": (2, "clients/sidebyside/run -q --kafka --every-version"),
     "frameworks_long": (2, "frameworks/run -q -m long"),
     "frameworks_move_three_nodes": (2, "MILLRACE_KAFKA_NODES=3 frameworks/run -q test_move.py"),
+    **{f"frameworks_move_from_{version.replace('.', '_')}":
+       (2, f"MILLRACE_SOURCE=kafka-{version} frameworks/run -q test_move.py")
+       for version in ("2.8", "3.4")},
+    "cluster_old_kafka_3_4": (2, "MILLRACE_SOURCE=kafka-3.4 cluster/run -q test_old_kafka.py"),
     "cluster_moving_from_kafka": (2, f"MILLRACE_SOURCE=kafka {MOVING}"),
     "cluster_moving_from_kafka_3_0": (2, f"MILLRACE_SOURCE=kafka-3.0 {MOVING}"),
     "console_keycloak": (2, "console/run -q long_keycloak.py"),

@@ -13,22 +13,24 @@ from confluent_kafka.admin import (AclBinding, AclBindingFilter, AclOperation, A
                                    UserScramCredentialDeletion, UserScramCredentialUpsertion)
 
 from backups import BINARY
+from certificates import Authority, to_pkcs12
 from guarded import AUTHORIZER
 from millrace_cluster import SLOWER, until
 from ports import port_block
 
 sys.path.append(str(pathlib.Path(__file__).parent / "kafka"))
 from kafka_cluster import KafkaCluster  # noqa: E402
-from old_kafka import OldKafka  # noqa: E402
+from old_kafka import VERSIONS, OldKafka  # noqa: E402
 
-SOURCE = os.environ.get("MILLRACE_SOURCE", "millrace")  # or kafka, or kafka-3.0
+SOURCE = os.environ.get("MILLRACE_SOURCE", "millrace")  # or kafka, or a key of VERSIONS
 PASSWORD = "password-of-mirror"
 YEAR_MS = "31536000000"
 # Clients without a login may do everything, so that the tests can set things up.
 GUARDED = {"authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS",
            "group.initial.rebalance.delay.ms": 0, "sasl.enabled.mechanisms": "SCRAM-SHA-256",
            "connection.failed.authentication.delay.ms": 0}
-RIGHTS = ["read,write,describe-configs,alter-configs --topic *", "read --group *",
+RIGHTS = ["read,write,describe-configs,alter-configs --topic *",
+          "read,describe-configs --group *",
           "write --transactional-id *", "describe,describe-configs --cluster"]
 
 
@@ -155,29 +157,37 @@ def begin(producer, topic, *values):
 class Source(Side):
     """`address` is its listener with logins. Its user `mirror` has all that a mirror needs."""
 
-    def __init__(self, cluster, address):
+    def __init__(self, cluster, address, trusted=None):
         super().__init__(cluster)
-        self.address = address
+        self.address, self.trusted = address, trusted
         self.set_password("mirror", PASSWORD)
         for right in RIGHTS:
             self.run("acl", "allow", "mirror", *right.split())
 
 
-def start_kafka(folder, count=1, settings=None):
+def start_kafka(folder, count=1, settings=None, name=SOURCE, tls=False):
     first = port_block() // 10 * 10 + 10
-    is_old = SOURCE == "kafka-3.0"
-    kafka = (OldKafka if is_old else KafkaCluster)(folder, {
+    protocol, trusted = "SASL_SSL" if tls else "SASL_PLAINTEXT", None
+    settings = {
         **GUARDED, "log.retention.ms": YEAR_MS, "default.replication.factor": count,
-        **({"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"} if is_old else {}),
-        **(settings or {}),
-        "more.listeners": f"SASL_PLAINTEXT://127.0.0.1:{first // 10}{{node}}",
+        "log.cleaner.dedupe.buffer.size": 4 << 20, **(settings or {}),
+        "more.listeners": f"LOGINS://127.0.0.1:{first // 10}{{node}}",
         "listener.security.protocol.map":
-            "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config":
-            "org.apache.kafka.common.security.scram.ScramLoginModule required;"})
+            f"PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGINS:{protocol}",
+        "listener.name.logins.scram-sha-256.sasl.jaas.config":
+            "org.apache.kafka.common.security.scram.ScramLoginModule required;"}
+    if tls:
+        authority = Authority(folder / "certificates")
+        trusted = authority.file
+        settings |= {"ssl.keystore.type": "PKCS12", "ssl.keystore.password": "of-kafka",
+                     "ssl.keystore.location": to_pkcs12(authority.sign("kafka"), "of-kafka")}
+    if name in VERSIONS:
+        settings["authorizer.class.name"] = "kafka.security.authorizer.AclAuthorizer"
+    kafka = OldKafka(folder, settings, name) if name in VERSIONS else KafkaCluster(folder, settings)
     try:
         kafka.up(count)
-        return Source(kafka, ",".join(f"127.0.0.1:{first + node}" for node in kafka.nodes()))
+        return Source(kafka, ",".join(f"127.0.0.1:{first + node}" for node in kafka.nodes()),
+                      trusted)
     except BaseException:
         kafka.down(wipe=True)
         raise
@@ -201,8 +211,10 @@ class Target(Side):
                                             "default.replication.factor": 3}))
 
     def give_login(self, name, user="mirror", password=PASSWORD):
+        trusted = self.source.trusted
+        protocol = f"SASL_SSL\nssl.ca.location={trusted}" if trusted else "SASL_PLAINTEXT"
         (self.folder / f"{name}.properties").write_text(
-            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"
+            f"security.protocol={protocol}\nsasl.mechanism=SCRAM-SHA-256\n"
             f"sasl.username={user}\nsasl.password={password}\n")
 
     def mirror(self, verb, name, *words, **options):
@@ -218,3 +230,7 @@ class Target(Side):
 
 def is_kafka_wanted():
     return SOURCE.startswith("kafka")
+
+
+def is_old_kafka():
+    return SOURCE in VERSIONS

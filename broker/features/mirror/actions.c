@@ -3,11 +3,13 @@
 
 #include <ctype.h>
 
+#include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "coord/compare/compare.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/order.h"
@@ -39,7 +41,7 @@ static int64_t number_of(struct slice text, int64_t max)
 static bool without_is_valid(struct slice rest)
 {
     for (struct slice word; names_next(&rest, &word);)
-        if (!names_have(SLICE("groups,settings,acls,quotas"), word))
+        if (!names_have(SLICE("groups,queues,settings,acls,quotas,users"), word))
             return false;
     return true;
 }
@@ -50,8 +52,11 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
     bool absent = slice_is_null(s->value);
     if (s->value.size > VALUE_MAX || (s->value.size > 0 && memchr(s->value.data, 0, s->value.size)))
         return "a text of at most 4000 bytes";
-    if (slice_equals_text(s->name, MIRROR_TOPICS) || slice_equals_text(s->name, MIRROR_GROUPS))
+    if (slice_equals_text(s->name, MIRROR_TOPICS) || slice_equals_text(s->name, MIRROR_GROUPS) ||
+        slice_equals_text(s->name, MIRROR_EXCEPT))
         return NULL;
+    if (slice_equals_text(s->name, MIRROR_ACCEPT) || slice_equals_text(s->name, ACCEPT_ONCE))
+        return compare_accepts_are_valid(s->value) ? NULL : "names that mirror verify shows";
     if (slice_equals_text(s->name, MIRROR_CLUSTER_ID) && is_new)
         return absent || s->value.size > 0 ? NULL : "an id";
     if (slice_equals_text(s->name, MIRROR_REPLICAS))
@@ -63,7 +68,9 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
         slice_equals_text(s->name, MIRROR_CONSISTENT))
         return absent || slice_equals_text(s->value, "true") ? NULL : "true";
     if (slice_equals_text(s->name, MIRROR_WITHOUT))
-        return without_is_valid(s->value) ? NULL : "some of groups, settings, acls and quotas";
+        return without_is_valid(s->value)
+                   ? NULL
+                   : "some of groups, queues, settings, acls, quotas and users";
     return "left out: it is unknown";
 }
 
@@ -72,9 +79,13 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
 static struct slice setting_stored(struct arena *arena, const struct alter_mirror_setting *s)
 {
     bool groups = slice_equals_text(s->name, MIRROR_GROUPS);
-    bool patterns = groups || slice_equals_text(s->name, MIRROR_TOPICS);
+    bool patterns = groups || slice_equals_text(s->name, MIRROR_TOPICS) ||
+                    slice_equals_text(s->name, MIRROR_EXCEPT);
     struct buffer b = {0};
-    if (s->value.size == 0 || (!patterns && !slice_equals_text(s->name, MIRROR_WITHOUT)))
+    if (slice_equals_text(s->name, ACCEPT_ONCE))
+        return SLICE_NULL;
+    if (s->value.size == 0 ||
+        (!patterns && !names_have(SLICE(MIRROR_WITHOUT "," MIRROR_ACCEPT), s->name)))
         return s->value;
     for (struct slice rest = s->value, entry; names_next_pattern(&rest, &entry);)
         buffer_printf(&b, "%s" SLICE_FMT,
@@ -156,7 +167,7 @@ static bool check(struct action *a)
 
 static bool compare(struct action *a)
 {
-    check_copy(a->task, a->topics, a->count);
+    differences_tell(a->task, a->in);
     return true;
 }
 
@@ -197,16 +208,18 @@ static bool set(struct action *a)
     if (suppose(a) == NULL ||
         (!slice_is_null(in->source) && topics_ask(task, NULL, 0, false) == NULL))
         return false;
-    FOR_EACH (s, in->settings, in->settings_count)
+    FOR_EACH (s, in->settings, in->settings_count) {
+        struct slice value = setting_stored(&task->arena, s);
         ops[count++] = (struct command_config_op){
-            s->name, slice_is_null(s->value) ? CONFIG_DELETE : CONFIG_SET,
-            setting_stored(&task->arena, s)};
+            s->name, slice_is_null(value) ? CONFIG_DELETE : CONFIG_SET, value};
+    }
     if (!slice_is_null(in->source))
         ops[count++] = (struct command_config_op){SLICE(MIRROR_SOURCE), CONFIG_SET, in->source};
     bool chooses = false;
     FOR_EACH (op, ops, count)
         chooses = chooses || slice_equals_text(op->name, MIRROR_TOPICS) ||
-                  slice_equals_text(op->name, MIRROR_GROUPS);
+                  slice_equals_text(op->name, MIRROR_GROUPS) ||
+                  slice_equals_text(op->name, MIRROR_EXCEPT);
     struct metadata_request all = {.topics_count = -1};
     const struct metadata_response *m =
         chooses ? task_try(task, SOURCE_ANY, API_METADATA, &all, "its topics") : NULL;
@@ -337,6 +350,9 @@ static bool promote(struct action *a)
         return false;
     if (a->count == 0)
         return true;
+    if (!differences_are_accepted(task, in) || !task_refresh(task) || !topics_find(a) ||
+        !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED))
+        return false;
     a->out->attempt = promote_begin(
         task, a->topics, a->count,
         (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0), in->timeout_ms);
@@ -423,6 +439,7 @@ static bool failover(struct action *a)
 static bool turn(struct action *a)
 {
     struct turn t = {.reverses = slice_equals_text(a->in->action, "reverse"),
+                     .accepted = differences_accepted_by(a->in),
                      .timeout_ms = a->in->timeout_ms};
     if (t.reverses && (t.timeout_ms <= 0 || t.timeout_ms > TURN_MS_MAX))
         return task_problem(a->task, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);

@@ -8,9 +8,6 @@ void actions_run(struct mirror_task *task, const struct alter_mirror_request *in
 void status_run(struct mirror_task *task, const struct describe_mirrors_request *in,
                 struct arena *arena, struct describe_mirrors_response *out);
 
-/* Names the ranges that the source has deleted before they were copied. */
-void status_tell_lost(struct mirror_task *task, const struct image_topic *topic);
-
 /* --- check.c --- */
 
 /* Reads the source of a mirror that does not exist yet, and says what a mirror would do. Returns
@@ -18,5 +15,3 @@ void status_tell_lost(struct mirror_task *task, const struct image_topic *topic)
 const struct metadata_response *check_source(struct mirror_task *task);
 /* Names each part of the patterns for topics and groups that matches nothing at the source. */
 void check_patterns(struct mirror_task *task, const struct metadata_response *m);
-/* Reports how groups, settings, ACLs and quotas differ. */
-void check_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count);

@@ -1,15 +1,19 @@
 /* Looks at a source without changing anything. */
 #include "broker/features/mirror/actions.h"
+#include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
-#include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
-#include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/requests.h"
+#include "proto/records_old.h"
 
 static bool allows(const struct metadata_topic_result *topic, enum acl_operation operation)
 {
     return topic->topic_authorized_operations == INT32_MIN ||
            (topic->topic_authorized_operations & 1 << operation) != 0;
 }
+
+#define SAMPLE_BYTES  16384      /* of each partition */
+#define SAMPLES_BYTES (16 << 20) /* of a broker */
 
 #define LATEST         (-1)
 #define EARLIEST       (-2)
@@ -19,6 +23,7 @@ struct chosen {
     const struct metadata_topic_result *topic;
     double bytes, offsets; /* on one replica's disk */
     double stored;         /* offsets that only the source's object store has */
+    int64_t *starts;       /* by partition */
     int64_t *local_starts; /* by partition; -1: not known */
 };
 
@@ -55,6 +60,8 @@ static void offsets_take(struct chosen *c, const struct list_offsets_topic_resul
             p->partition_index < 0 || p->partition_index >= c->topic->partitions_count)
             continue;
         int64_t *local = &c->local_starts[p->partition_index];
+        if (when == EARLIEST)
+            c->starts[p->partition_index] = p->offset;
         if (when == EARLIEST_LOCAL)
             *local = p->offset;
         else if (*local >= 0 && when == EARLIEST)
@@ -117,27 +124,88 @@ static void stored_tell(struct mirror_task *task, const struct metadata_response
                         "remote.storage.enable=true and a local.retention.ms.");
 }
 
+static void unreadable(struct mirror_task *task, struct slice topic)
+{
+    task_problem(task,
+                 "The source refuses the records of topic " SLICE_FMT
+                 ": the mirror's user needs READ on it.",
+                 SLICE_ARG(topic));
+}
+
+static void sample_tell(struct mirror_task *task, const struct fetch_topic_result *t)
+{
+    FOR_EACH (p, t->partitions, t->partitions_count) {
+        if (records_have_old(p->records.bytes))
+            task_note(task,
+                      "Topic " SLICE_FMT
+                      " has records in a format from before Kafka 0.11. They are "
+                      "converted, and keep their offsets.",
+                      SLICE_ARG(t->topic));
+        if (p->error_code == ERR_TOPIC_AUTHORIZATION_FAILED)
+            unreadable(task, t->topic);
+        else if (p->error_code != ERR_NONE && p->error_code != ERR_OFFSET_OUT_OF_RANGE &&
+                 (!error_is_retriable(p->error_code) || p->error_code == ERR_CORRUPT_MESSAGE))
+            task_problem(task,
+                         "The source does not give the records of topic " SLICE_FMT
+                         ", partition %d: %s.",
+                         SLICE_ARG(t->topic), p->partition_index, error_name(p->error_code));
+    }
+}
+
+/* Reads the beginning of each partition that this broker leads. */
+static void samples_read(struct mirror_task *task, int32_t broker, const struct map *chosen)
+{
+    struct fetch_request in;
+    fetch_request_init(&in);
+    in.max_bytes = SAMPLES_BYTES;
+    in.topics = fetch_topic_array(&task->arena, (int32_t)chosen->count);
+    MAP_FOR_EACH (entry, chosen) {
+        const struct chosen *c = entry->value;
+        int32_t count = c->topic->partitions_count;
+        struct fetch_topic led = {entry->key,
+                                  .partitions = fetch_partition_array(&task->arena, count)};
+        FOR_EACH (p, c->topic->partitions, count) {
+            if (p->leader_id != broker || p->partition_index < 0 || p->partition_index >= count)
+                continue;
+            struct fetch_partition *first = &led.partitions[led.partitions_count++];
+            first->partition = p->partition_index;
+            first->fetch_offset = c->starts[p->partition_index];
+            first->partition_max_bytes = SAMPLE_BYTES;
+        }
+        if (led.partitions_count > 0)
+            in.topics[in.topics_count++] = led;
+    }
+    const struct fetch_response *out =
+        in.topics_count > 0 ? task_try(task, broker, API_FETCH, &in, "its first records") : NULL;
+    for (int32_t i = 0; out != NULL && i < out->responses_count; i++)
+        sample_tell(task, &out->responses[i]);
+}
+
 static void topics_tell(struct mirror_task *task, const struct metadata_response *m)
 {
     struct map chosen = {0};
     int64_t partitions = 0;
     int16_t replicas = 0;
     FOR_EACH (topic, m->topics, m->topics_count) {
+        if (!topic->is_internal && !topics_choose(task, topic->name) &&
+            (task->topics == NULL || regex_matches(task->topics, topic->name)))
+            task_note(task, "Topic " SLICE_FMT " is left out.", SLICE_ARG(topic->name));
         if (topic->partitions_count <= 0 || topic->is_internal || !topics_choose(task, topic->name))
             continue;
         struct chosen *c = TASK_ARRAY(task, struct chosen, 1);
-        *c = (struct chosen){topic,
+        *c = (struct chosen){topic, .starts = TASK_ARRAY(task, int64_t, topic->partitions_count),
                              .local_starts = TASK_ARRAY(task, int64_t, topic->partitions_count)};
         FOR_EACH (start, c->local_starts, topic->partitions_count)
             *start = -1;
         map_put(&chosen, topic->name, c);
         partitions += topic->partitions_count;
         replicas = MAX(replicas, topics_replicas(task, topic));
+        if (uuid_is_zero(topic->topic_id))
+            task_note(
+                task,
+                "The source has no topic ids. A topic is known by its name and its last batch.");
         if (!allows(topic, ACL_READ))
-            task_problem(task,
-                         "The source refuses the records of topic " SLICE_FMT
-                         ": the mirror's user needs READ on it.",
-                         SLICE_ARG(topic->name));
+            unreadable(task, topic->name);
     }
     double bytes = chosen.count > 0 ? bytes_read(task, m, &chosen) : -1;
     if (chosen.count == 0)
@@ -151,6 +219,8 @@ static void topics_tell(struct mirror_task *task, const struct metadata_response
         task_note(task, "One replica of all of them takes %.1f %s.",
                   bytes / (bytes < 1e9 ? 1e6 : 1e9), bytes < 1e9 ? "MB" : "GB");
     stored_tell(task, m, &chosen);
+    FOR_EACH (b, m->brokers, m->brokers_count)
+        samples_read(task, b->node_id, &chosen);
     map_deinit(&chosen);
 }
 
@@ -166,8 +236,8 @@ static void unmatched_tell(struct mirror_task *task, const char *key, struct map
         MAP_FOR_EACH (name, names)
             any = any || regex_matches(re, name->key);
         if (!any)
-            task_note(task, "None of the source's %s matches \"" SLICE_FMT "\".", key,
-                      SLICE_ARG(one));
+            task_note(task, "None of the source's %s matches \"" SLICE_FMT "\".",
+                      strcmp(key, MIRROR_GROUPS) == 0 ? "groups" : "topics", SLICE_ARG(one));
         regex_free(re);
     }
 }
@@ -189,6 +259,7 @@ void check_patterns(struct mirror_task *task, const struct metadata_response *m)
             map_put(&groups, out->groups[k].group_id, task);
     }
     unmatched_tell(task, MIRROR_TOPICS, &topics);
+    unmatched_tell(task, MIRROR_EXCEPT, &topics);
     if (listed)
         unmatched_tell(task, MIRROR_GROUPS, &groups);
     map_deinit(&topics);
@@ -209,6 +280,8 @@ const struct metadata_response *check_source(struct mirror_task *task)
     }
     task_note(task, "The source is cluster " SLICE_FMT ". Brokers: %d.", SLICE_ARG(m->cluster_id),
               m->brokers_count);
+    if (!requests_check(task, m))
+        return NULL;
     task->dry = true;
     topics_tell(task, m);
     check_patterns(task, m);
@@ -220,62 +293,12 @@ const struct metadata_response *check_source(struct mirror_task *task)
     bool known = acls_copy(task, &acls);
     if (quotas_copy(task, &quotas) && known)
         task_note(task, "ACLs: %d. Quotas: %d.", acls, quotas);
-    (void)users_missing(task, false);
+    if (task_copies(task, "users") && users_missing(task, false) < 0)
+        task_note(task, "So verify and promote cannot compare the users. Add --without users.");
+    differences_of_brokers(task);
     task_note(task,
               "Not copied: delegation tokens, settings of groups, and what is in the files of the "
               "source's brokers, such as super.users and the rules for principals.");
     task->dry = false;
     return m;
-}
-
-static bool nothing(struct mirror_task *task)
-{
-    (void)task;
-    return true;
-}
-
-static void rest_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count)
-{
-    const struct image_topic **copying = TASK_ARRAY(task, const struct image_topic *, count);
-    int32_t found = 0, ignored;
-    FOR_EACH (topic, topics, count) {
-        const struct image_topic *now = image_find_topic_by_id(task->img, (*topic)->id);
-        if (topic_mirror_state(now) == MIRROR_FOLLOWING)
-            copying[found++] = now;
-    }
-    (void)settings_copy(task, copying, found);
-    if (task_is_over(task))
-        return;
-    (void)acls_copy(task, &ignored);
-    (void)quotas_copy(task, &ignored);
-}
-
-/* What has changed a moment ago is no difference. So the mirror first does what it would do
- * soon. */
-void check_copy(struct mirror_task *task, const struct image_topic **topics, int32_t count)
-{
-    struct groups_seen seen;
-    bool paused = task_is_paused(task);
-    const struct metadata_response *m = topics_ask(task, NULL, -1, false);
-    if (m == NULL)
-        return;
-    check_patterns(task, m);
-    if (!paused)
-        rest_copy(task, topics, count);
-    task->dry = task_refresh(task);
-    if (!task->dry)
-        return;
-    rest_copy(task, topics, count);
-    if (offsets_compare(task, paused ? nothing : offsets_freshen, &seen))
-        task_note(task, "Groups whose offsets were compared: %d.", seen.groups);
-    FOR_EACH (topic, m->topics, task_is_over(task) ? 0 : m->topics_count)
-        if (!topic->is_internal && topics_choose(task, topic->name) &&
-            !task_owns(task, image_find_topic(task->img, topic->name)) &&
-            slice_is_null(ledger_get(task, LEDGER_PROMOTED, MAP_KEY(topic->topic_id))))
-            task_problem(task, "The source's topic " SLICE_FMT " is not copied yet.",
-                         SLICE_ARG(topic->name));
-    FOR_EACH (topic, topics, count)
-        status_tell_lost(task, *topic);
-    (void)users_missing(task, false);
-    task->dry = false;
 }

@@ -2,6 +2,7 @@
 #include "broker/features/mirror/progress.h"
 
 #include "broker/features/mirror/control.h"
+#include "broker/features/mirror/metadata/choice.h"
 
 #define LATEST (-1)
 
@@ -109,7 +110,7 @@ struct source_ends *source_ends_read(struct mirror_task *task, const struct meta
     FOR_EACH (source, m->topics, m->topics_count) {
         struct source_ends *ends = map_find(&by_name, source->name);
         if (ends == NULL || source->error_code != ERR_NONE ||
-            !uuid_equal(source->topic_id, topics[ends - all]->mirror->source_id))
+            !choice_is_source(topics[ends - all], source->topic_id))
             continue;
         *ends = (struct source_ends){source, source->partitions_count,
                                      TASK_ARRAY(task, int64_t, source->partitions_count)};

@@ -1,18 +1,27 @@
 /* DescribeMirrors: the states from the metadata, the lag from the leaders, and what holds it up. */
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/progress.h"
+#include "coord/compare/compare.h"
 
-void status_tell_lost(struct mirror_task *task, const struct image_topic *topic)
+static void lost_tell(struct mirror_task *task, const struct image_topic *topic)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct mirror_partition p = topic_mirror_partition(topic, i);
-        if (p.lost_end_offset > 0)
+        if (p.lost_end_offset <= 0)
+            continue;
+        struct slice name = compare_lost_name(&task->arena, topic->name, i, p.lost_end_offset);
+        struct slice range = arena_printf(
+            &task->arena,
+            "Offsets %lld to %lld of topic " SLICE_FMT ", partition %d, were not copied",
+            (long long)p.lost_offset, (long long)p.lost_end_offset - 1, SLICE_ARG(topic->name), i);
+        if (compare_is_accepted(mirror_setting(task->mirror, MIRROR_ACCEPT), name))
+            task_note(task, SLICE_FMT ". That is accepted.", SLICE_ARG(range));
+        else
             task_problem(task,
-                         "Offsets %lld to %lld of topic " SLICE_FMT
-                         ", partition %d, were not copied: "
-                         "the source had deleted them, or they were skipped.",
-                         (long long)p.lost_offset, (long long)p.lost_end_offset - 1,
-                         SLICE_ARG(topic->name), i);
+                         SLICE_FMT ": the source had deleted them, or they were skipped. "
+                                   "To accept that, add " SLICE_FMT
+                                   " to millrace mirror set --accept.",
+                         SLICE_ARG(range), SLICE_ARG(name));
     }
 }
 
@@ -37,7 +46,7 @@ static void topic_tell(struct mirror_task *task, const struct image_topic *topic
         task_note(task,
                   "The way back is open: retention and compaction stop at what the source lacks, "
                   "until the mirror is deleted.");
-    status_tell_lost(task, topic);
+    lost_tell(task, topic);
 }
 
 static void partitions_describe(struct mirror_task *task, const struct image_topic *topic,

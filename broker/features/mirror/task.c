@@ -5,29 +5,17 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/features/mirror/requests.h"
 #include "coord/quorum/pending.h"
+#include "proto/client/singly.h"
 #include "proto/text/names.h"
 
 #define SOURCE_MS      8000
+#define SLOW_MS        60000
 #define PEER_MS        3000
 #define COMMAND_MS     8000
 #define COMMANDS_AHEAD 500
 #define KIND_SHOWN     5
-
-/* The versions in which a question is asked. All of them came with Kafka 3.0 at the latest. */
-static const struct {
-    int16_t api_key, min, max;
-} VERSIONS[] = {{API_METADATA, 10, 12},
-                {API_LIST_OFFSETS, 4, 8},
-                {API_OFFSET_FETCH, 8, 9},
-                {API_FIND_COORDINATOR, 4, 4},
-                {API_LIST_GROUPS, 4, 5},
-                {API_DESCRIBE_CONFIGS, 1, 4},
-                {API_DESCRIBE_ACLS, 1, 3},
-                {API_DESCRIBE_CLIENT_QUOTAS, 0, 1},
-                {API_DESCRIBE_LOG_DIRS, 1, 4},
-                {API_INCREMENTAL_ALTER_CONFIGS, 0, 1},
-                {API_FETCH, 12, 12}};
 
 void task_init(struct mirror_task *task, const struct services *parts)
 {
@@ -69,7 +57,8 @@ static void filters_free(struct mirror_task *task)
 {
     regex_free(task->topics);
     regex_free(task->groups);
-    task->topics = task->groups = NULL;
+    regex_free(task->except);
+    task->topics = task->groups = task->except = NULL;
 }
 
 void task_end(struct mirror_task *task)
@@ -128,6 +117,7 @@ bool task_suppose(struct mirror_task *task, const struct image_resource *mirror)
     buffer_append_slice(&task->connected, wanted);
     filters_free(task);
     return filter_make(task, MIRROR_TOPICS, &task->topics) &&
+           filter_make(task, MIRROR_EXCEPT, &task->except) &&
            filter_make(task, MIRROR_GROUPS, &task->groups);
 }
 
@@ -165,12 +155,18 @@ const struct image_topic **task_topics(struct mirror_task *task, int states, int
     return topics;
 }
 
-bool task_is_over(struct mirror_task *task)
+bool mirror_is_over(const struct image *img, struct slice name)
 {
     int seen = 0, over = MIRROR_BIT(MIRROR_PROMOTED);
-    FOR_EACH (topic, task->img->topics, task->img->topics_count)
-        seen |= task_owns(task, *topic) ? MIRROR_BIT((*topic)->mirror->state) : 0;
+    FOR_EACH (topic, img->topics, img->topics_count)
+        if ((*topic)->mirror != NULL && slice_equal((*topic)->mirror->name, name))
+            seen |= MIRROR_BIT((*topic)->mirror->state);
     return (seen & ~MIRROR_BIT(MIRROR_STOPPED)) == over;
+}
+
+bool task_is_over(struct mirror_task *task)
+{
+    return mirror_is_over(task->img, task->name);
 }
 
 /* --- Sentences --- */
@@ -246,7 +242,8 @@ struct mirror_finding *task_findings(const struct mirror_task *task, struct aren
 struct asked {
     struct mirror_task *task;
     const struct api_info *api;
-    const struct question *question;
+    struct question *question;
+    bool singly;
     int16_t version; /* -1: there is no answer */
     struct buffer bytes;
 };
@@ -254,7 +251,8 @@ struct asked {
 struct asking {
     struct asked *all;
     size_t count;
-    bool of_peers;
+    bool of_peers, quietly;
+    bool singly;          /* in the form of proto/client/singly.h */
     const char *optional; /* what is asked for; NULL: the answer is needed */
 };
 
@@ -273,12 +271,16 @@ static void answer_keep(struct asked *a, int16_t version, const void *response, 
 
 static void source_said(void *arg, const struct source_answer *answer)
 {
-    answer_keep(arg, answer->version, answer->response, answer->why);
+    struct asked *a = arg;
+    a->question->unserved = answer->err == -ENOTSUP;
+    snprintf(a->task->user, sizeof(a->task->user), "%s", answer->user != NULL ? answer->user : "");
+    answer_keep(a, answer->version, answer->response, answer->why);
 }
 
 static void peer_said(void *arg, int err, const void *response)
 {
-    answer_keep(arg, 0, err == 0 ? response : NULL, "");
+    struct asked *a = arg;
+    answer_keep(a, a->question->version, err == 0 ? response : NULL, "");
 }
 
 static void peer_send(struct mirror_task *task, struct asked *a) ON(NET)
@@ -291,19 +293,21 @@ static void peer_send(struct mirror_task *task, struct asked *a) ON(NET)
         return;
     }
     map_put(&task->clients, MAP_KEY(id), client);
-    client_send(client, a->api->key, 0, a->question->in, PEER_MS, peer_said, a);
+    client_send(client, a->api->key, a->question->version, a->question->in,
+                a->question->is_slow ? SLOW_MS : PEER_MS, peer_said, a);
 }
 
 static void source_ask(struct mirror_task *task, struct asked *a) ON(NET)
 {
+    struct source_need need = source_need_of(a->api->key);
     struct source_request r = {.broker = a->question->broker,
                                .api_key = a->api->key,
                                .message = a->question->in,
-                               .timeout_ms = SOURCE_MS};
-    FOR_EACH (v, VERSIONS, ARRAY_COUNT(VERSIONS)) {
-        r.version_min = v->api_key == r.api_key ? v->min : r.version_min;
-        r.version_max = v->api_key == r.api_key ? v->max : r.version_max;
-    }
+                               .version_min = need.version_min,
+                               .version_max = need.version_max,
+                               .timeout_ms = a->question->is_slow ? SLOW_MS : SOURCE_MS};
+    if (a->singly)
+        r.version_min = r.version_max = singly_version(r.api_key);
     if (task->source == NULL)
         task->source = source_new(
             task->thread, &(struct source_options){
@@ -329,12 +333,43 @@ static void send_all(void *arg)
     }
 }
 
+static struct arena *arena_of(struct mirror_task *task, const struct question *q)
+{
+    return q->arena != NULL ? q->arena : &task->arena;
+}
+
 static const void *answer_decode(struct mirror_task *task, const struct asked *a)
 {
-    void *out = arena_need(&task->arena, a->api->response.struct_size);
+    struct arena *arena = arena_of(task, a->question);
+    void *out = arena_need(arena, a->api->response.struct_size);
     struct wire_reader r;
-    wire_reader_init(&r, arena_copy(&task->arena, buffer_slice(&a->bytes)), &task->arena);
+    wire_reader_init(&r, arena_copy(arena, buffer_slice(&a->bytes)), arena);
     return a->api->response.decode(&r, a->version, out) == 0 ? out : NULL;
+}
+
+static bool ask(struct mirror_task *task, int16_t api_key, struct question *questions,
+                struct asking asking);
+
+static void ask_singly(struct mirror_task *task, int16_t api_key, struct question *q,
+                       struct asking asking)
+{
+    struct arena *arena = arena_of(task, q);
+    int32_t count;
+    const void **each = singly_split(api_key, q->in, arena, &count);
+    struct question *all = TASK_ARRAY(task, struct question, count);
+    for (int32_t i = 0; i < count; i++)
+        all[i] = (struct question){q->broker, each[i], .arena = arena};
+    asking.count = (size_t)count;
+    asking.singly = true;
+    bool whole = ask(task, api_key, all, asking);
+    q->unserved = all->unserved;
+    if (!whole)
+        return;
+    for (int32_t i = 0; i < count; i++)
+        each[i] = all[i].out;
+    void *out = arena_need(arena, api_find(api_key)->response.struct_size);
+    singly_join(api_key, q->in, each, arena, out);
+    q->out = out;
 }
 
 static bool ask(struct mirror_task *task, int16_t api_key, struct question *questions,
@@ -343,21 +378,24 @@ static bool ask(struct mirror_task *task, int16_t api_key, struct question *ques
     bool all = true;
     asking.all = TASK_ARRAY(task, struct asked, asking.count);
     for (size_t i = 0; i < asking.count; i++)
-        asking.all[i] = (struct asked){task, api_find(api_key), &questions[i], .version = -1};
+        asking.all[i] =
+            (struct asked){task, api_find(api_key), &questions[i], asking.singly, .version = -1};
     if (asking.count > 0)
         net_call_wait(task->thread, send_all, &asking);
     semaphore_wait(&task->answered, asking.count);
     for (size_t i = 0; i < asking.count; i++) {
         struct asked *a = &asking.all[i];
         questions[i].out = a->version >= 0 ? answer_decode(task, a) : NULL;
-        all = all && questions[i].out != NULL;
         struct slice why = a->version < 0 ? buffer_slice(&a->bytes) : SLICE("bad answer");
-        if (questions[i].out == NULL && asking.optional != NULL)
+        if (questions[i].unserved && !asking.singly && singly_version(api_key) >= 0)
+            ask_singly(task, api_key, &questions[i], asking);
+        else if (questions[i].out == NULL && asking.optional != NULL)
             task_note(task, "The source does not name %s: " SLICE_FMT ".", asking.optional,
                       SLICE_ARG(why));
-        else if (questions[i].out == NULL && !asking.of_peers)
+        else if (questions[i].out == NULL && !asking.of_peers && !asking.quietly)
             task_problem(task, "Node %d cannot use the source: " SLICE_FMT ".",
                          task->parts->self->id, SLICE_ARG(why));
+        all = all && questions[i].out != NULL;
         buffer_deinit(&a->bytes);
     }
     return all;
@@ -367,6 +405,12 @@ bool task_ask_all(struct mirror_task *task, int16_t api_key, struct question *qu
                   size_t count)
 {
     return ask(task, api_key, questions, (struct asking){.count = count});
+}
+
+void task_ask_quietly(struct mirror_task *task, int16_t api_key, struct question *questions,
+                      size_t count)
+{
+    ask(task, api_key, questions, (struct asking){.count = count, .quietly = true});
 }
 
 void task_ask_peers(struct mirror_task *task, int16_t api_key, struct question *questions,

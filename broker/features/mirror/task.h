@@ -17,7 +17,7 @@
 #define MIRROR_TOPICS   "topics"   /* a regular expression; absent: all */
 #define MIRROR_GROUPS   "groups"   /* likewise */
 #define MIRROR_REPLICAS "replicas" /* absent: as at the source, if there are enough brokers */
-#define MIRROR_WITHOUT  "without"  /* some of groups, settings, acls and quotas, with commas */
+#define MIRROR_WITHOUT  "without"  /* kinds of state, with commas */
 
 struct finding {
     struct mirror_finding said;
@@ -32,6 +32,8 @@ struct mirror_task {
     const struct image_resource *mirror; /* of `img`, or one that is not created yet */
     struct slice name;
     struct regex *topics, *groups; /* NULL: all */
+    struct regex *except;          /* NULL: none */
+    char user[256];                /* at the source, since its first answer; "": it has no name */
     bool exists;                   /* the mirror is in the metadata */
     bool dry;                      /* it changes nothing, and reports differences */
     enum { ACLS_UNTRIED, ACLS_COPIED, ACLS_FAILED } acls; /* since task_begin() */
@@ -78,6 +80,7 @@ const struct image_topic **task_topics(struct mirror_task *task, int states, int
 #define MIRROR_ALL_STATES (-1)
 #define MIRROR_COPYING    (MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_CLOSING))
 /* Whether the move is over: topics were promoted, and none is copied any more. */
+bool mirror_is_over(const struct image *img, struct slice name);
 bool task_is_over(struct mirror_task *task);
 
 /* --- Sentences. Of each format only the first few are kept. --- */
@@ -95,7 +98,11 @@ struct mirror_finding *task_findings(const struct mirror_task *task, struct aren
 struct question {
     int32_t broker; /* of the source also SOURCE_ANY */
     const void *in;
-    const void *out; /* NULL: there is no answer */
+    const void *out;     /* NULL: there is no answer */
+    bool unserved;       /* there is none because the source lacks this request */
+    bool is_slow;        /* the answer may take a minute */
+    int16_t version;     /* for a broker of this cluster */
+    struct arena *arena; /* for the answer; NULL: the task's */
 };
 /* Sends all at once, and waits. A missing answer is a problem. Returns whether all have come. */
 bool task_ask_all(struct mirror_task *task, int16_t api_key, struct question *questions,
@@ -107,6 +114,9 @@ struct question *task_ask_each(struct mirror_task *task, const struct metadata_r
 /* Asks the source what a mirror can do without. A missing answer is only a note. */
 const void *task_try(struct mirror_task *task, int32_t broker, int16_t api_key, const void *in,
                      const char *what);
+/* Like task_ask_all(), but it says nothing about a missing answer. */
+void task_ask_quietly(struct mirror_task *task, int16_t api_key, struct question *questions,
+                      size_t count);
 /* Asks brokers of this cluster. A missing answer is no problem by itself. */
 void task_ask_peers(struct mirror_task *task, int16_t api_key, struct question *questions,
                     size_t count);

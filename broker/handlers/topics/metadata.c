@@ -4,6 +4,7 @@
 #include "broker/core/cluster/wiring.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
+#include "broker/features/mirror/metadata/choice.h"
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/handlers/topics/topic_create.h"
 #include "broker/node.h"
@@ -267,18 +268,22 @@ static bool is_created(struct request *req, const struct metadata_topic *t)
            (always || access_check_topic(req, t->name, ACL_CREATE) == ERR_NONE);
 }
 
+/* A name that a mirror chooses is left to it. Otherwise the source's topic could not be copied. */
 static bool create_missing(struct request *req, const struct metadata_request *in)
 {
     thread_assert(&NET);
     struct submissions *all = NULL;
+    struct claims claims = {0};
     for (int i = 0; i < in->topics_count; i++) {
-        if (!is_created(req, &in->topics[i]))
+        if (!is_created(req, &in->topics[i]) ||
+            claims_have(&claims, req->image, in->topics[i].name))
             continue;
         if (all == NULL)
             all = submissions_new(req, config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS),
                                   finish);
         topic_create_default(req, all, &in->topics[i].name, created);
     }
+    claims_deinit(&claims);
     if (all == NULL)
         return false;
     submissions_changed(all); /* another client may have created the topic at the same time */

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+import moves
 from certificates import Authority
 from commands import BINARY
 from guarded import acl, create_acls, guarded_node
@@ -109,3 +110,23 @@ def test_produce_and_consume_outlive_their_tokens(command, provider, monkeypatch
         finally:
             writer.kill()
             reader.kill()
+
+
+def test_a_mirror_logs_in_with_tokens_that_expire(command, node, provider, make_cluster, tmp_path,
+                                                  monkeypatch):
+    here = moves.Side(make_cluster(1, mirror_config_dir=tmp_path))
+    create = ("mirror", "create", "old", "--source", node.address("SASL_PLAINTEXT"),
+              "--topics", "mirrored", "--without", "acls")
+    run(command("topic create mirrored"))
+    command("old", LIBRDKAFKA.replace(SECRET, "wrong"))  # writes old.properties
+    assert "provider refuses the client" in here.run(*create, status=1)
+    command("old", f'{JAAS} clientId="robot" clientSecret="{SECRET}";')
+    monkeypatch.setattr(provider, "life_s", 4 * SLOWER)
+    here.run(*create)
+    granted = provider.granted
+    until(lambda: provider.granted >= granted + 6, 60, "new tokens")
+    provider.life_s = 600
+    subprocess.run(command("produce mirrored"), input=b"later\n", check=True)
+    until(lambda: here.values("mirrored") == ["later"])
+    here.run("mirror", "verify", "old", "--accept", "users")
+    assert SECRET not in here.cluster.log(1)

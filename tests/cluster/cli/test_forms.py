@@ -90,6 +90,8 @@ USES = {
     "move start --plan": (FILE, PLAN, "move start --plan % --dry-run", "own +1"),
     "mirror check --source": (ADDRESSES, BOTH, "mirror check new --source %", "Topics: 3"),
     "mirror check --topics": (LIST, "orders,sp.*", f"{CHECK} --topics %", "Topics: 2"),
+    "mirror check --except": (LIST, "orders,sp.*", f"{CHECK} --except %", "Topics: 1"),
+    "mirror verify --accept": (LIST, "acls,users:ann", "mirror verify old --accept %", "equal"),
     "mirror check --groups": (LIST, "billing,audit", f"{CHECK} --groups %", "Groups: 2"),
     "mirror check --without": (LIST, "acls,groups", f"{CHECK} --topics spare --without %",
                                "No problems"),
@@ -97,6 +99,8 @@ USES = {
     **{f"mirror set --{name}": (LIST, sample, f"mirror set old --{name} %; {SQL}", stored)
        for name, sample, stored in (("topics", "orders,ord.*", r"orders\|ord\.\*"),
                                     ("groups", "billing,audit", r"billing\|audit"),
+                                    ("except", "spare,oth.*", r"spare\|oth\.\*"),
+                                    ("accept", "lost,users:ann", "lost,users:ann"),
                                     ("without", "acls,quotas", "acls,quotas"))},
     "mirror resume --from": (LIST, "0:1,1:1", "mirror resume old none --from %", "opic none"),
     "mirror verify --after": (FILE, '{"topic":"orders","partition":0,"equal_to":1}\n{}\n',
@@ -139,7 +143,8 @@ NO_FORMS = {
     "doctor --bundle", "cluster snapshot FILE", "cluster restore FILE",  # written, or binary
     # These cannot be repeated. They send the request of `mirror check`, which one function reads.
     *(f"mirror {verb} --{name}" for verb in ("create", "failback", "reverse")
-      for name in ("source", "topics", "groups", "without")),
+      for name in ("source", "topics", "groups", "without", "except", "accept")),
+    "mirror check --accept", "mirror promote --accept",
 }
 # The help of Kafka's tools does not say what a value is. These are single values, or have a syntax
 # of Kafka's own.

@@ -23,7 +23,7 @@ from raw.streams_groups import Members, subtopology
 from target import Target
 
 UNKNOWN_TOPIC, NOT_LEADER, LOADING, NOT_ENOUGH_REPLICAS = 3, 6, 14, 19
-NEW_GROUPS = pytest.mark.skipif(moves.SOURCE == "kafka-3.0", reason="it has only classic groups")
+NEW_GROUPS = pytest.mark.skipif(moves.is_old_kafka(), reason="it has only classic groups")
 
 
 @pytest.fixture(scope="module")
@@ -93,6 +93,7 @@ def test_each_mistake_gets_one_message_and_changes_nothing(here, source):
     assert "There are no mirrors" in here.run("mirror", "status")
     assert here.partitions("wrong") == 0 and here.acls("mirror") == []
     assert moves.PASSWORD not in "".join(here.cluster.log(node) for node in here.cluster.ids())
+    source.set_password("blind", None)
 
 
 def test_a_user_without_rights_on_the_cluster_can_mirror_its_topics(here, source):
@@ -102,6 +103,7 @@ def test_a_user_without_rights_on_the_cluster_can_mirror_its_topics(here, source
     here.give_login("tenant", "tenant", "password-of-tenant")
     said = here.mirror("check", "tenant", "--without", "acls,quotas")
     assert "does not name its SCRAM users: CLUSTER_AUTHORIZATION_FAILED" in said
+    source.set_password("tenant", None)
 
 
 def test_topics_settings_acls_and_quotas_follow_the_source(here, source):

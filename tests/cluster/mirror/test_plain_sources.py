@@ -1,4 +1,4 @@
-"""Sources that do not tell what `mirror check` only reports."""
+"""Sources that lack a request, or delete records while they are read."""
 import contextlib
 import socket
 import socketserver
@@ -9,8 +9,9 @@ import pytest
 
 import moves
 from millrace_cluster import until
+from raw import api
 
-API_VERSIONS, LOG_DIRS, SCRAM_USERS = 18, 35, 50
+FETCH, API_VERSIONS, LOG_DIRS, QUOTAS, SCRAM_USERS = 1, 18, 35, 48, 50
 
 
 def frame(stream):
@@ -29,6 +30,8 @@ class Relay(socketserver.StreamRequestHandler):
                 key, version = struct.unpack_from(">hh", request, 4)
                 if key == SCRAM_USERS and request.endswith(b"\0\0"):
                     continue
+                if key == FETCH and b"millrace-mirror" not in request:
+                    self.server.before_fetch()
                 broker.sendall(request)
                 answer = bytearray(frame(answers))
                 if key == API_VERSIONS:
@@ -43,25 +46,57 @@ class Relay(socketserver.StreamRequestHandler):
 @pytest.fixture
 def relay():
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as server:
-        server.daemon_threads = True
+        server.daemon_threads, server.before_fetch = True, lambda: None
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         yield server
         server.shutdown()
 
 
-@pytest.mark.parametrize("hidden, note", [
-    (SCRAM_USERS, "does not name its SCRAM users"), (LOG_DIRS, "does not name the size"),
-    (None, "lack a password here (1): ann")], ids=["users", "sizes", "null-list"])
-def test_a_question_that_only_informs_stops_no_move(make_cluster, relay, hidden, note):
+@pytest.fixture
+def sides(make_cluster, relay):
     address = f"127.0.0.1:{relay.server_address[1]}"
     nodes = make_cluster(0, advertised_listeners=f"PLAINTEXT://{address}")
     relay.broker, relay.hidden = ("127.0.0.1", nodes.port), None
     source, here = moves.Side(nodes.up(1)), moves.Side(make_cluster(1))
     nodes.create_topic("orders", replicas=1)
+    return source, here, address
+
+
+@pytest.mark.parametrize("hidden, note", [
+    (SCRAM_USERS, "does not name its SCRAM users"), (LOG_DIRS, "does not name the size"),
+    (None, "lack a password here (1): ann")], ids=["users", "sizes", "null-list"])
+def test_a_question_that_only_informs_stops_no_move(sides, relay, hidden, note):
+    source, here, address = sides
     source.set_password("ann", "hers")
     assert source.send("orders", ["a"]) == []
     relay.hidden = hidden
     assert note in here.run("mirror", "check", "old", "--source", address)
     here.run("mirror", "create", "old", "--source", address)
     until(lambda: here.partitions("orders") and here.values("orders") == ["a"])
-    here.run("mirror", "verify", "old")
+    name = "users:unseen" if hidden == SCRAM_USERS else "users:ann"
+    assert name in here.run("mirror", "verify", "old", status=1)
+    here.run("mirror", "verify", "old", "--accept", name)
+
+
+def test_check_names_the_step_that_needs_a_missing_request(sides, relay):
+    _, here, address = sides
+    relay.hidden = QUOTAS
+    check = "mirror", "check", "old", "--source", address
+    assert "cannot copy quotas. Add --without quotas" in here.run(*check, status=1)
+    here.run(*check, "--without", "quotas")
+
+
+def test_verify_goes_on_where_retention_has_moved_the_start(sides, relay):
+    source, here, address = sides
+    source.send("orders", range(9), **{"batch.num.messages": 1})
+    here.run("mirror", "create", "old", "--source", address)
+
+    def delete_below(offset):
+        with source.cluster.connect(1) as conn:
+            api.delete_records(conn, "orders", offset)
+    here.await_no_lag("old")
+    relay.before_fetch = lambda: (delete_below(3), until(lambda: here.values("orders")[0] == "3"))
+    assert "1 of 1 partitions are equal" in here.run("mirror", "verify", "old")
+    here.run("mirror", "pause", "old")
+    relay.before_fetch = lambda: delete_below(6)
+    assert " 0 B were" not in here.run("mirror", "verify", "old")

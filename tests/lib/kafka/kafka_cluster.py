@@ -31,7 +31,7 @@ def build_dir():
     return path
 
 
-def class_path(pom=HERE / "pom.xml", name="kafka"):
+def class_path(pom=HERE / "pom.xml", name="kafka", options=()):
     """Returns a project's class path, by default the server's. Maven resolves it once, and it is
     cached in the build folder under `name`."""
     cache = build_dir() / f"{name}-class-path.txt"
@@ -39,7 +39,7 @@ def class_path(pom=HERE / "pom.xml", name="kafka"):
         text = cache.read_text().strip()
         if all(os.path.exists(jar) for jar in text.split(":")):
             return text
-    subprocess.run(["mvn", "-q", "-B", "-f", str(pom),
+    subprocess.run(["mvn", "-q", "-B", "-f", str(pom), *options,
                     "dependency:build-classpath", f"-Dmdep.outputFile={cache}"],
                    check=True, stdout=subprocess.DEVNULL)
     cache.touch()  # Maven does not rewrite the file if nothing changed

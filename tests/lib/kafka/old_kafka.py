@@ -1,14 +1,19 @@
-"""Apache Kafka 3.0 with one ZooKeeper: the oldest source of a mirror."""
+"""Apache Kafka with one ZooKeeper, as the source of a mirror."""
 import subprocess
 
 from kafka_cluster import HERE, QUICK_START, KafkaCluster
+
+VERSIONS = {"kafka-2.8": "2.8.2", "kafka-3.0": "3.0.2", "kafka-3.4": "3.4.1"}
 
 
 class OldKafka(KafkaCluster):
     """ZooKeeper is a child of this process, and ends with down()."""
 
-    ARTIFACTS = HERE / "old-pom.xml", "old-kafka"
-    zookeeper = None
+    def __init__(self, folder, settings, name):
+        super().__init__(folder, settings)
+        version = VERSIONS[name]
+        self.ARTIFACTS = HERE / "old-pom.xml", f"kafka-{version}", [f"-Dkafka.version={version}"]
+        self.zookeeper = None
 
     def down(self, wipe=False):
         if self.zookeeper:

@@ -174,3 +174,19 @@ int client_token_message(struct client_token *t, struct buffer *out, struct buff
     buffer_append(out, "\1", 2);
     return err;
 }
+
+int64_t client_token_left_ms(struct client_token *t)
+{
+    mutex_lock(&t->lock);
+    int64_t renew_ms = t->renew_ms;
+    mutex_unlock(&t->lock);
+    return renew_ms - clock_wall_ms();
+}
+
+void client_token_free(struct client_token *t)
+{
+    https_free(t->https);
+    text_wipe(&t->token);
+    mutex_deinit(&t->lock);
+    free(t);
+}

@@ -14,3 +14,6 @@ struct client_token *client_token_new(const struct settings *s, struct buffer *w
  * threads may call it. Returns 0, or with a sentence in `why`: -EINVAL for a bad file, -EACCES if
  * the provider refuses, and -EIO if it gives no token. */
 int client_token_message(struct client_token *t, struct buffer *out, struct buffer *why) MUST_CHECK;
+/* How long the last message may be used for new logins; 0 or less: that is not known. */
+int64_t client_token_left_ms(struct client_token *t);
+void client_token_free(struct client_token *t);

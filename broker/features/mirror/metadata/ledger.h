@@ -11,7 +11,7 @@
 enum ledger_kind {
     LEDGER_ACL = 'a',      /* "begun" until the ACL is there, then "made" */
     LEDGER_QUOTA = 'q',    /* the value that was copied last */
-    LEDGER_PROMOTED = 'p', /* of a topic's id at the source: it is not copied a second time */
+    LEDGER_PROMOTED = 'p', /* of a topic's id there, or else its name: it is not copied again */
     LEDGER_FENCE = 'f',    /* of a topic's name: its max.message.bytes there; "": the default */
     LEDGER_BACK = 'b',     /* of a topic's name: `mirror back` writes to the source */
 };

@@ -1,8 +1,8 @@
 /* Finds the source's topics, and creates them here with the same ids. */
+#include "broker/features/mirror/metadata/choice.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "coord/image/image_deleted.h"
-#include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
 
@@ -24,10 +24,7 @@ const struct metadata_response *topics_ask(struct mirror_task *task,
 
 bool topics_choose(const struct mirror_task *task, struct slice name)
 {
-    return topic_name_valid(name) &&
-           topic_allows(topic_kind_of_name(name), TOPIC_COPY_BY_MIRROR, NULL) == ERR_NONE &&
-           !slice_equals_text(name, "__remote_log_metadata") &&
-           (task->topics == NULL || regex_matches(task->topics, name));
+    return choice_has(task->mirror, task->topics, task->except, name);
 }
 
 int16_t topics_replicas(const struct mirror_task *task, const struct metadata_topic_result *source)
@@ -109,12 +106,13 @@ static bool existing_follow(struct mirror_task *task, const struct image_topic *
     if (!task_owns(task, topic))
         return task_problem(task,
                             "Topic " SLICE_FMT " exists here already. Delete it here, or leave "
-                            "it out with --topics.",
+                            "it out with --except.",
                             SLICE_ARG(topic->name));
     if (!task->dry && topic_is_mirrored(topic) &&
         source->partitions_count > topic->partitions_count &&
-        uuid_equal(topic->mirror->source_id, source->topic_id)) {
+        choice_is_source(topic, source->topic_id)) {
         struct mirror_topic c = command_of(task, source);
+        c.source_id = topic->mirror->source_id;
         submit(task, &c, "add partitions to topic");
     }
     return true;
@@ -128,6 +126,13 @@ static bool acls_are_here(struct mirror_task *task)
         (void)acls_copy(task, &ignored);
     return task->dry || task->acls == ACLS_COPIED ||
            task_problem(task, "New topics of the source wait until its ACLs are copied.");
+}
+
+static bool was_promoted(struct mirror_task *task, const struct metadata_topic_result *source)
+{
+    return !slice_is_null(ledger_get(task, LEDGER_PROMOTED, source->name)) ||
+           (!uuid_is_zero(source->topic_id) &&
+            !slice_is_null(ledger_get(task, LEDGER_PROMOTED, MAP_KEY(source->topic_id))));
 }
 
 bool topics_copy(struct mirror_task *task, const struct metadata_response *m)
@@ -144,8 +149,7 @@ bool topics_copy(struct mirror_task *task, const struct metadata_response *m)
             continue;
         if (topic != NULL && (!over || task_owns(task, topic)))
             all = existing_follow(task, topic, source) && all;
-        else if (topic != NULL ||
-                 !slice_is_null(ledger_get(task, LEDGER_PROMOTED, MAP_KEY(source->topic_id))))
+        else if (topic != NULL || was_promoted(task, source))
             continue;
         else if (over)
             task_note(task,

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "broker/features/mirror/actions.h"
+#include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/failover_points.h"
@@ -157,6 +158,9 @@ static const struct alter_mirror_response *source_alter(struct mirror_task *task
 {
     struct alter_mirror_request in = {
         .action = slice_from_text(action), .mirror = p->mirror, .timeout_ms = timeout_ms};
+    struct alter_mirror_setting compared = {SLICE(ACCEPT_ONCE), SLICE("all")}; /* before the seal */
+    in.settings = &compared;
+    in.settings_count = 1;
     in.topics = TASK_ARRAY(task, struct slice, p->count);
     FOR_EACH (t, p->theirs, timeout_ms > 0 ? p->count : 0)
         if ((*t)->state == MIRROR_FOLLOWING)
@@ -315,6 +319,9 @@ bool sites_turn(struct mirror_task *task, struct turn *t)
         return task_problem(
             task, "The other cluster still follows this one. Use millrace mirror reverse, or "
                   "fail over there first.");
+    if (p.following > 0 &&
+        (!differences_ask_source(task, p.mirror, t->accepted) || !pairs_find(task, &p)))
+        return false;
     if (p.promoted < p.count && ((created && !mirror_create(task, t->mirror, m->cluster_id)) ||
                                  !hand_over(task, &p, t->timeout_ms, created)))
         return false;

@@ -20,6 +20,7 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
                     bool consistent);
 
 struct turn {
+    struct slice accepted;         /* differences */
     struct image_resource *mirror; /* as it shall be; it has room for one more setting */
     bool reverses;
     int32_t timeout_ms;                /* of the promotion */

@@ -59,10 +59,15 @@ bool transactions_copy(struct mirror_task *task, const struct metadata_response 
     struct list_transactions_request all = {.duration_filter = -1};
     struct import_txns epoch_only = {self_stamp_ms(task->parts->self), coordinator_epoch,
                                      .txns_count = 0};
-    FOR_EACH (q, task_ask_each(task, m, API_LIST_TRANSACTIONS, &all), m->brokers_count) {
-        const struct list_transactions_response *out = q->out;
+    FOR_EACH (broker, m->brokers, m->brokers_count) {
+        struct question q = {.broker = broker->node_id, .in = &all};
+        task_ask_quietly(task, API_LIST_TRANSACTIONS, &q, 1);
+        const struct list_transactions_response *out = q.out;
+        if (q.unserved) /* before Kafka 3.0; the last stable offsets show what is open */
+            continue;
         if (out == NULL)
-            return false;
+            return task_problem(task, "Broker %d of the source does not list its transactions.",
+                                q.broker);
         if (out->error_code != ERR_NONE)
             return task_denied(task, out->error_code, "its transactions", "DESCRIBE on their ids");
         for (int32_t from = 0; from < out->transaction_states_count; from += IDS_AT_ONCE) {
@@ -71,7 +76,7 @@ bool transactions_copy(struct mirror_task *task, const struct metadata_response 
                                                        count};
             for (int32_t i = 0; i < count; i++)
                 in.transactional_ids[i] = out->transaction_states[from + i].transactional_id;
-            if (!some_copy(task, q->broker, &in, attempt, coordinator_epoch))
+            if (!some_copy(task, q.broker, &in, attempt, coordinator_epoch))
                 return false;
         }
     }

@@ -9,7 +9,9 @@ void watch_note_promoted(struct mirror_task *task)
     int32_t count;
     const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_PROMOTED), &count);
     FOR_EACH (topic, topics, count) {
-        struct slice id = MAP_KEY((*topic)->mirror->source_id);
+        struct slice id = uuid_is_zero((*topic)->mirror->source_id)
+                              ? (*topic)->name
+                              : MAP_KEY((*topic)->mirror->source_id);
         if (slice_is_null(ledger_get(task, LEDGER_PROMOTED, id)))
             ledger_put(task, LEDGER_PROMOTED, id, SLICE("true"));
     }

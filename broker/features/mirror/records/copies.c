@@ -35,6 +35,7 @@ struct copy *copy_new(struct copied_topic *topic, int32_t index)
 static void session_change(struct copy *c, struct source_session *to) ON(NET)
 {
     struct source_session *from = c->session;
+    c->known_in = from == to ? c->known_in : 0;
     if (from != NULL && from != to)
         fetcher_leave(from->fetcher, &c->key);
     mutex_lock(&owner(c)->lock);
@@ -260,7 +261,7 @@ void copy_serve(struct copy *c, const struct mirror_need *need)
         begin(c, need->offset);
     else if (need->kind == NEED_FORMAT)
         topic_stop(c->topic,
-                   "partition %d has records of format 0 or 1 at offset %" PRId64
+                   "partition %d has damaged records of format 0 or 1 at offset %" PRId64
                    "; only a copy that begins after them can go on",
                    index, need->offset);
     else if (need->kind == NEED_STORED)

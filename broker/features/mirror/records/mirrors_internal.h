@@ -25,7 +25,10 @@ struct copy {
     struct copied_topic *topic;
     int32_t leader, source_epoch; /* at the source; leader -1: Metadata has to tell */
     struct mirror_position at;    /* last asked for */
-    struct list rest_link;        /* in mirrors.resting: it is out of its session until resume_ms */
+    /* Without a topic id, each break in the copy ends with a look at the source's last batch. */
+    bool probes;           /* that is what it has asked for */
+    int64_t known_in;      /* the session's `life` in which that was the same; 0: none */
+    struct list rest_link; /* in mirrors.resting: it is out of its session until resume_ms */
     int64_t resume_ms;
     struct list watch_link; /* in mirrors.watched: its watermark is behind the source's */
     int64_t sample_offset, sample_ms;
@@ -57,7 +60,8 @@ struct source_session {
     struct arena arena; /* of the request that is out */
     int64_t number;     /* of that request; 0: none is out */
     int64_t resume_ms;
-    bool unsure; /* it has failed: Metadata must confirm its partitions first */
+    int64_t life; /* 1, and one more with each failure */
+    bool unsure;  /* it has failed: Metadata must confirm its partitions first */
     /* under the lock */
     int64_t heard_ms;
     char why[SOURCE_WHY_MAX];

@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/messages.h"
+#include "proto/records_old.h"
 
 #define FETCH_BY_NAME   12 /* the first version in which the source finds where logs differ */
 #define FETCH_BY_ID     13
@@ -61,6 +62,40 @@ static void refused(struct copy *c, enum error_code err) ON(NET)
         leaders_doubt(c->topic->mirror);
 }
 
+static enum error_code probe_step(void *arg, struct partition *p, struct partition_effects *fx)
+{
+    (void)fx;
+    return partition_mirror_recognizes(p, arg) ? ERR_NONE : ERR_INCONSISTENT_TOPIC_ID;
+}
+
+/* For a topic without an id. A log that has diverged may be a new topic's, so nothing is cut. If
+ * the last offset is out of range, the next Fetch finds out why. */
+static void identity_take(struct source_session *l, struct copy *c, struct fetched *answer) ON(NET)
+{
+    enum error_code err = c->probes ? copy_step(l->mirror->all, &c->key, false, probe_step, answer)
+                                    : ERR_INCONSISTENT_TOPIC_ID;
+    bool has_batch = answer->records.size >= BATCH_HEADER_SIZE;
+    bool waits = answer->error_code == ERR_NONE && !has_batch;
+    fetcher_taken(l->fetcher, &c->key, waits ? FETCHED_NEWS : FETCHED_MOVED, clock_monotonic_ms());
+    if (err == ERR_INCONSISTENT_TOPIC_ID)
+        topic_stop(c->topic,
+                   "the source has another topic of this name now, or has lost records: partition "
+                   "%d differs before offset %" PRId64,
+                   c->key.index, c->at.offset);
+    if (err != ERR_NONE)
+        copy_rest(c, RETRY_MS);
+    else if (waits)
+        copy_say(c,
+                 "the source has not sent offset %" PRId64 ", by which topic %.200s is recognized",
+                 c->at.offset - 1, c->topic->name);
+    else
+        c->known_in = l->life;
+    if (err == ERR_NONE && has_batch) { /* an idle partition is in no later answer */
+        copy_heard(c, answer->high_watermark);
+        copy_say(c, NULL);
+    }
+}
+
 static void partition_take(struct source_session *l, struct copy *c,
                            const struct fetch_partition_result *r, struct out_of_range *unknown)
     ON(NET)
@@ -76,6 +111,10 @@ static void partition_take(struct source_session *l, struct copy *c,
     size_t bytes = t.answer.records.size;
     if (r->error_code != ERR_NONE && r->error_code != ERR_OFFSET_OUT_OF_RANGE) {
         refused(c, t.answer.error_code);
+        return;
+    }
+    if (c->probes || (uuid_is_zero(c->topic->source_id) && t.answer.diverging_epoch >= 0)) {
+        identity_take(l, c, &t.answer);
         return;
     }
     enum error_code err = copy_step(l->mirror->all, &c->key, bytes > 0, take_step, &t);
@@ -99,6 +138,18 @@ static void partition_take(struct source_session *l, struct copy *c,
     }
 }
 
+static void converted_take(struct source_session *l, struct copy *c,
+                           struct fetch_partition_result r, struct out_of_range *unknown) ON(NET)
+{
+    struct buffer converted = {0};
+    if (records_have_old(r.records.bytes)) {
+        records_convert(r.records.bytes, true, &converted);
+        r.records.bytes = buffer_slice(&converted);
+    }
+    partition_take(l, c, &r, unknown);
+    buffer_deinit(&converted);
+}
+
 static size_t topic_take(struct source_session *l, int64_t number, int16_t version,
                          const struct fetch_topic_result *r, struct out_of_range *unknown) ON(NET)
 {
@@ -113,7 +164,7 @@ static size_t topic_take(struct source_session *l, int64_t number, int16_t versi
         int32_t epoch;
         bytes += p->records.bytes.size;
         if (c != NULL && c->session == l && fetcher_takes(l->fetcher, number, &c->key, &epoch))
-            partition_take(l, c, p, unknown);
+            converted_take(l, c, *p, unknown);
     }
     return bytes;
 }
@@ -122,6 +173,7 @@ static void failed(struct source_session *l, const struct source_answer *a) ON(N
 {
     const struct fetch_response *r = a->response;
     char why[SOURCE_WHY_MAX];
+    l->life++;
     if (r != NULL && (r->error_code == ERR_FETCH_SESSION_ID_NOT_FOUND ||
                       r->error_code == ERR_INVALID_FETCH_SESSION_EPOCH))
         return; /* the next request opens a session */
@@ -169,8 +221,16 @@ static void answered(void *arg, const struct source_answer *a)
 
 static enum error_code position_step(void *arg, struct partition *p, struct partition_effects *fx)
 {
+    struct copy *c = arg;
+    struct mirror_position at;
     (void)fx;
-    return partition_mirror_position(p, arg) ? ERR_NONE : ERR_REPLICA_NOT_AVAILABLE;
+    if (!partition_mirror_position(p, &at))
+        return ERR_REPLICA_NOT_AVAILABLE;
+    c->at = at;
+    c->probes = uuid_is_zero(c->topic->source_id) && c->known_in != c->session->life &&
+                partition_mirror_can_recognize(p);
+    c->known_in = c->probes ? 0 : c->session->life;
+    return ERR_NONE;
 }
 
 static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher_position *out)
@@ -178,13 +238,11 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
     thread_assert(&NET);
     const struct mirrors *ms = arg;
     struct copy *c = copy_find(ms, key);
-    struct mirror_position at;
-    if (copy_step(ms, key, false, position_step, &at) != ERR_NONE)
+    if (copy_step(ms, key, false, position_step, c) != ERR_NONE)
         return false;
-    c->at = at;
-    *out = (struct fetcher_position){.fetch_offset = at.offset,
+    *out = (struct fetcher_position){.fetch_offset = c->at.offset - c->probes,
                                      .log_start_offset = -1,
-                                     .last_fetched_epoch = at.last_epoch,
+                                     .last_fetched_epoch = c->probes ? -1 : c->at.last_epoch,
                                      .leader_epoch = c->source_epoch};
     return true;
 }
@@ -305,6 +363,7 @@ struct source_session *session_get(struct mirror *m, int32_t broker, const struc
     l->mirror = m;
     l->broker = broker;
     l->index = index;
+    l->life = 1;
     l->fetcher = fetcher_new(BACKOFF_MS);
     l->timer = evtimer_new(m->all->thread->base, on_turn, l);
     CHECK(l->timer != NULL);

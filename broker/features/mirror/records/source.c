@@ -151,8 +151,10 @@ static bool addresses_read(struct source *s)
 static void call_end(struct call *c, int err, const char *why, const void *response)
 {
     struct source *s = c->connection->source;
-    struct source_answer answer = {err, why, c->version, versions_level(&c->connection->versions),
-                                   response};
+    const struct source_login *login = c->connection->login;
+    struct source_answer answer = {err,        why,
+                                   c->version, versions_level(&c->connection->versions),
+                                   response,   login != NULL ? login->user : NULL};
     c->answered(c->arg, &answer);
     free(c);
     release(s);
@@ -184,6 +186,12 @@ static void waiting_fail(struct connection *l, int err, const char *why)
         call_end(CONTAINER_OF(link, struct call, link), err, why, NULL);
 }
 
+static void login_forget(struct source *s)
+{
+    source_login_unref(s->login);
+    s->login = NULL;
+}
+
 /* Ends a connection that is not up yet. */
 static void connection_fail(struct connection *l, int err, const char *fmt, ...) ON(NET)
     PRINTF(3, 4);
@@ -203,8 +211,9 @@ static void connection_fail(struct connection *l, int err, const char *fmt, ...)
         connection_start(l);
         return;
     }
-    source_login_unref(s->login);
-    s->login = NULL;
+    /* A source that is down must not cost a token for each attempt. */
+    if (err != -ECONNREFUSED || s->login == NULL || s->login->stale_ms == 0)
+        login_forget(s);
     waiting_fail(l, err, why);
 }
 
@@ -214,7 +223,7 @@ static void connection_broke(struct connection *l, int err) ON(NET)
     if (err == -EPROTO)
         connection_fail(l, err, "failed in TLS: %s", client_reason(l->client));
     else if (connected && l->versions.api_keys == NULL)
-        connection_fail(l, err, "does not answer as Kafka 3.0 or later. %s %s",
+        connection_fail(l, err, "does not answer as Kafka 2.8 or later. %s %s",
                         l->login->tls != NULL ? "Check security.protocol and the certificates in"
                                               : "If it needs TLS, set security.protocol in",
                         l->login->path);
@@ -360,7 +369,8 @@ static void login_told(struct connection *l, const void *response)
     else if (rc == 0)
         cluster_ask(l);
     else
-        connection_fail(l, -EACCES, "refused the login of %.64s: " SLICE_FMT, l->login->user,
+        connection_fail(l, -EACCES, "refused the login of %.64s: " SLICE_FMT,
+                        l->login->user != NULL ? l->login->user : "the token",
                         SLICE_ARG(buffer_slice(&why)));
     buffer_deinit(&why);
 }
@@ -386,7 +396,7 @@ static void versions_told(struct connection *l, const void *response)
     if (size > 0)
         memcpy(l->versions.api_keys, r->api_keys, size);
     if (r->error_code != ERR_NONE || versions_choose(r, API_FETCH, INT16_MAX) < 12) {
-        connection_fail(l, -ENOTSUP, "is no broker of Kafka 3.0 or later");
+        connection_fail(l, -ENOTSUP, "is no broker of Kafka 2.8 or later");
         return;
     }
     if (l->login->mechanism == NULL) {
@@ -477,6 +487,8 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     thread_assert(&NET);
     struct source *s = arg;
     s->holds++;
+    if (s->login != NULL && s->login->stale_ms != 0 && s->login->stale_ms <= clock_monotonic_ms())
+        login_forget(s);
     if (!s->addresses_good)
         fail_down_lines(s, "the source's address must be host:port, or several with commas");
     for (size_t i = 0; i < s->connections.count && s->addresses_good && !s->freed; i++) {

@@ -1,5 +1,5 @@
 /*
- * A client of another cluster, the source of a mirror: Apache Kafka 3.0 and later, or Millrace.
+ * A client of another cluster, the source of a mirror: Apache Kafka 2.8 and later, or Millrace.
  *
  * It belongs to one NET thread, and connects with the first request. Each new connection asks for
  * the versions, logs in, and checks the cluster's id. Certificates and the password are in the file
@@ -44,6 +44,7 @@ struct source_answer {
     int16_t version;
     int level;            /* the broker's metadata level; 0: it is not Millrace */
     const void *response; /* NULL after an error */
+    const char *user;     /* who has logged in by a password; may be NULL */
 };
 typedef void source_answered(void *arg, const struct source_answer *answer);
 

@@ -6,26 +6,42 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/core/access/oauth/client_token.h"
+#include "proto/base/clock.h"
 #include "proto/text/address.h"
+#include "proto/text/text_file.h"
+
+#define TOKEN_MS_MIN 500 /* for one whose life is not known */
 
 static const char *credential(const struct source_login *l, const char *key)
 {
     return setting(setting(&l->file, key) != NULL ? &l->file : &l->jaas, key);
 }
 
+static bool token_read(struct source_login *l, struct buffer *why)
+{
+    struct client_token *t = client_token_new(&l->file, why);
+    if (t == NULL)
+        return false;
+    int err = client_token_message(t, &l->token, why);
+    int64_t left_ms = client_token_left_ms(t);
+    l->password = (const char *)l->token.data;
+    l->stale_ms = clock_monotonic_ms() + MAX(left_ms, TOKEN_MS_MIN);
+    client_token_free(t);
+    return err == 0;
+}
+
 /* The JAAS file in KAFKA_OPTS is the node's own, so it is not read. */
 static bool sasl_read(struct source_login *l, struct buffer *why)
 {
     size_t said = why->size;
-    if (settings_want_token(&l->file)) {
-        buffer_printf(
-            why, "sasl.mechanism=OAUTHBEARER is not supported for a mirror. Use PLAIN or SCRAM");
-        return false;
-    }
+    bool by_token = settings_want_token(&l->file);
     if (settings_mechanism(&l->file, &l->mechanism, why) < 0 ||
-        settings_jaas(&l->file, NULL, &l->jaas, why) < 0)
+        settings_jaas(&l->file, NULL, by_token ? &l->file : &l->jaas, why) < 0)
         return false;
     why->size = said;
+    if (by_token)
+        return token_read(l, why);
     l->user = credential(l, "sasl.username");
     l->password = credential(l, "sasl.password");
     if (l->user != NULL && l->password != NULL)
@@ -108,6 +124,7 @@ void source_login_unref(struct source_login *l)
     tls_context_free(l->tls);
     properties_deinit(&l->file.all);
     properties_deinit(&l->jaas.all);
+    text_wipe(&l->token);
     free(l->path);
     free(l);
 }
