@@ -163,6 +163,11 @@ static void on_applied(void *arg, const struct image *img)
     subsystems_applied(&n->subsystems, img);
 }
 
+static void on_put_off(void *arg, const struct image *img, struct map *handovers)
+{
+    subsystems_put_off(&((struct node *)arg)->subsystems, img, handovers);
+}
+
 static void on_roles_lost(void *arg)
 {
     const struct node *n = arg;
@@ -344,6 +349,7 @@ static int cluster_start(struct node *n)
                                   .replicas = n->replicas,
                                   .fetchers = n->fetchers,
                                   .applied = on_applied,
+                                  .put_off = on_put_off,
                                   .arg = n};
     int rc = wiring_start(&wiring, &n->wiring);
     n->barrier = (struct barrier){

@@ -27,6 +27,14 @@ void subsystems_applied(struct subsystems *all, const struct image *img)
     mutex_unlock(&all->lock);
 }
 
+void subsystems_put_off(struct subsystems *all, const struct image *img, struct map *handovers)
+{
+    mutex_lock(&all->lock);
+    if (!all->stopped)
+        SUBSYSTEMS_CALL(all, put_off, img, handovers);
+    mutex_unlock(&all->lock);
+}
+
 void subsystems_stop(struct subsystems *all, enum stop_step step)
 {
     mutex_lock(&all->lock);

@@ -10,6 +10,7 @@
 
 struct events_rows;
 struct exposition;
+struct map;
 struct node_facts_replica;
 struct request;
 struct why;
@@ -55,6 +56,9 @@ struct subsystem {
     void (*published)(void *state, const struct image *img);
     /* The replicas have the roles of this image. On one BACKGROUND thread, until STOP_WORK. */
     void (*applied)(void *state, const struct image *img);
+    /* Adds the partitions (struct handover_key) whose handovers should not begin yet. On that
+     * thread, before the replicas get the image, and again and again while there are any. */
+    void (*put_off)(void *state, const struct image *img, struct map *handovers);
     /* See quorum_callbacks.groups_changed. */
     void (*groups_changed)(void *state, const struct slice *ids, size_t count);
     /* Whether a starting node should wait a moment before it serves. `img` may be NULL. */
@@ -111,7 +115,7 @@ struct subsystems {
         };
         void *states[SUBSYSTEMS_COUNT];
     };
-    struct mutex lock; /* held during applied() */
+    struct mutex lock; /* held during applied() and put_off() */
     bool stopped;      /* guarded by lock */
 };
 
@@ -128,6 +132,7 @@ struct subsystems {
 
 int subsystems_start(const struct services *services) MUST_CHECK;
 void subsystems_applied(struct subsystems *all, const struct image *img);
+void subsystems_put_off(struct subsystems *all, const struct image *img, struct map *handovers);
 void subsystems_stop(struct subsystems *all, enum stop_step step);
 bool subsystems_are_awaited(const struct subsystems *all, const struct image *img);
 

@@ -1,6 +1,7 @@
 /* The value is in a file in memory, so a command that does not read it blocks nothing. */
 #include "cli/records/job.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -11,6 +12,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/ids.h"
+
+#define GRACE_MS      2000
 #define KEY_BYTES_MAX 32768 /* the kernel limits the environment */
 #define LOOK_MS       10    /* where the kernel has no descriptors for processes */
 
@@ -92,4 +97,69 @@ int job_wait(struct job *j, int wait_ms)
     if (ended < 0)
         return EXIT_FAILURE; /* its status is lost, so it does not count as done */
     return WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
+}
+
+/* --- Stopping. A process group of its own would take the terminal from the command. --- */
+
+struct family {
+    VEC(int32_t) pids;
+};
+
+/* Returns -1 if the process has ended. */
+static int parent_of(int pid)
+{
+    char text[256], state;
+    int parent;
+    snprintf(text, sizeof(text), "/proc/%d/stat", pid);
+    FILE *file = fopen(text, "re");
+    if (file == NULL)
+        return -1;
+    const char *rest = fgets(text, sizeof(text), file) != NULL ? strrchr(text, ')') : NULL;
+    fclose(file);
+    return rest != NULL && sscanf(rest, ") %c %d", &state, &parent) == 2 && state != 'Z' ? parent
+                                                                                         : -1;
+}
+
+static void family_send(const struct family *f, int signal)
+{
+    FOR_EACH (pid, f->pids.items, f->pids.count)
+        kill(*pid, signal);
+}
+
+/* Adds the descendants, and sends the signal. All stand still meanwhile, so that none is missed. */
+static void family_end(struct family *f, int signal)
+{
+    DIR *all = opendir("/proc");
+    for (size_t known = 0; all != NULL && known < f->pids.count; rewinddir(all)) {
+        known = f->pids.count;
+        family_send(f, SIGSTOP);
+        for (const struct dirent *entry; (entry = readdir(all)) != NULL;) {
+            int pid = (int)strtol(entry->d_name, NULL, 10); /* 0 for other names */
+            if (pid > 0 && !ids_contain(f->pids.items, (int)known, pid) &&
+                ids_contain(f->pids.items, (int)known, parent_of(pid)))
+                vec_push(&f->pids, pid);
+        }
+    }
+    if (all != NULL)
+        closedir(all);
+    family_send(f, signal);
+    family_send(f, SIGCONT);
+}
+
+void job_stop(struct job *j)
+{
+    struct family f = {0};
+    vec_push(&f.pids, j->pid);
+    family_end(&f, SIGTERM);
+    for (int64_t end_ms = clock_monotonic_ms() + GRACE_MS;
+         f.pids.count > 0 && clock_monotonic_ms() < end_ms;) {
+        (void)poll(NULL, 0, LOOK_MS);
+        for (size_t i = f.pids.count; i-- > 0;)
+            if (parent_of(f.pids.items[i]) < 0)
+                vec_remove(&f.pids, i);
+    }
+    family_end(&f, SIGKILL);
+    vec_deinit(&f.pids);
+    while (job_wait(j, GRACE_MS) < 0)
+        kill(j->pid, SIGKILL); /* there is no /proc */
 }

@@ -14,3 +14,5 @@ struct job {
 int job_start(struct job *j, const char *command, const struct shown *record) MUST_CHECK;
 /* Returns the exit status as a shell shows it, or -1 if the command still runs after wait_ms. */
 int job_wait(struct job *j, int wait_ms);
+/* Ends a command that still runs, with its descendants: SIGTERM, and two seconds later SIGKILL. */
+void job_stop(struct job *j);

@@ -16,13 +16,15 @@
 
 #define WAIT_MS        500 /* for records, divided among the leaders */
 #define ANSWER_MS      15000
+#define RENEW_MS       1000 /* a renewal also tells whether the lock is lost */
 #define AGAIN_MS       100
 #define RECORDS_MAX    500
 #define FETCH_BYTES    (16 << 20)
 #define BODY_BYTES_MAX (1u << 30)
+#define VERSION_RENEW  2
 #define MODE_EXACT     1 /* record_limit (KIP-1206) */
 
-enum { GAP, ACCEPT, RELEASE, REJECT, RENEW };
+enum { LOST = -1, GAP, ACCEPT, RELEASE, REJECT, RENEW };
 enum { SHELL_CANNOT_RUN = 126, SHELL_NOT_FOUND = 127 };
 
 struct worker {
@@ -34,12 +36,12 @@ struct worker {
     int8_t verdict;      /* for printed records */
     struct map sessions; /* node id -> struct session */
     bool busy;           /* the last round had records */
-    int32_t lock_ms;
     int status;
 };
 
 struct session {
     int32_t node;
+    int16_t version;     /* of its last request */
     int32_t epoch;       /* of the next request */
     uint32_t parts_hash; /* of the partitions that it was opened with */
 };
@@ -53,6 +55,9 @@ struct delivery {
     int32_t range; /* in acquired_records: the one that `next` is in, or before */
     int64_t next;  /* the offsets below it have their verdicts */
     VEC(struct acknowledgement_batch) verdicts;
+    int32_t lock_ms;
+    int64_t lock_end_ms;
+    bool renews; /* the leader allows that, as far as is known */
 };
 
 /* --- The group --- */
@@ -119,7 +124,17 @@ static void beat_if_due(struct worker *w)
 
 /* --- Sessions --- */
 
-/* Returns false if the leader did not answer. Its session, and the locks, have ended then. */
+static struct session *session_get(struct worker *w, int32_t node)
+{
+    struct session *s = map_find(&w->sessions, MAP_KEY(node));
+    if (s == NULL) {
+        map_put(&w->sessions, MAP_KEY(node), s = mem_zalloc(sizeof(*s)));
+        s->node = node;
+    }
+    return s;
+}
+
+/* Returns false if the leader did not answer. Its session has ended then. */
 static bool session_ask(struct worker *w, struct session *s, int16_t api_key, const void *in,
                         void *out)
 {
@@ -129,6 +144,7 @@ static bool session_ask(struct worker *w, struct session *s, int16_t api_key, co
                           : -1;
     if (version >= 0 &&
         channel_ask(node->stream, api_key, version, in, &w->cluster->arena, out, ANSWER_MS) == 0) {
+        s->version = version;
         s->epoch = s->epoch < INT32_MAX ? s->epoch + 1 : 1;
         return true;
     }
@@ -139,8 +155,29 @@ static bool session_ask(struct worker *w, struct session *s, int16_t api_key, co
     return false;
 }
 
-static int16_t acknowledge(struct worker *w, const struct delivery *d,
-                           struct acknowledgement_batch *batches, size_t count)
+/* Opens a session at the partition's present leader. After a planned change it has the locks. */
+static int16_t leader_follow(struct worker *w, struct delivery *d)
+{
+    struct metadata_response m;
+    struct share_topic_partition partition = {.partition_index = d->in->partition_index};
+    struct share_fetch_request in = {.group_id = w->member.group,
+                                     .member_id = slice_from_text(w->member.id),
+                                     .topics = &(struct share_topic){d->topic_id, &partition, 1},
+                                     .topics_count = 1};
+    struct share_fetch_response out;
+    w->reader.leaders_unknown = true;
+    if (!cluster_metadata_again(w->cluster, &d->topic, 1, &m) || m.topics_count != 1)
+        return ERR_NETWORK_EXCEPTION;
+    FOR_EACH (p, m.topics->partitions, m.topics->partitions_count)
+        if (p->partition_index == partition.partition_index && p->leader_id >= 0)
+            d->session = session_get(w, p->leader_id);
+    *d->session = (struct session){.node = d->session->node};
+    return session_ask(w, d->session, API_SHARE_FETCH, &in, &out) ? out.error_code
+                                                                  : ERR_NETWORK_EXCEPTION;
+}
+
+static int16_t acknowledge_send(struct worker *w, struct delivery *d,
+                                struct acknowledgement_batch *batches, size_t count)
 {
     struct share_topic_partition partition = {d->in->partition_index, batches, (int32_t)count};
     struct share_topic topic = {d->topic_id, &partition, 1};
@@ -151,14 +188,54 @@ static int16_t acknowledge(struct worker *w, const struct delivery *d,
                                            .topics = &topic,
                                            .topics_count = 1};
     struct share_acknowledge_response out;
-    if (d->session->epoch == 0 || !session_ask(w, d->session, API_SHARE_ACKNOWLEDGE, &in, &out))
+    if (!session_ask(w, d->session, API_SHARE_ACKNOWLEDGE, &in, &out))
         return ERR_NETWORK_EXCEPTION;
-    if (out.error_code != ERR_NONE) {
-        d->session->epoch = 0;
+    if (out.error_code != ERR_NONE)
         return out.error_code;
-    }
-    bool whole = out.responses_count == 1 && out.responses->partitions_count == 1;
-    return whole ? out.responses->partitions->error_code : ERR_UNKNOWN_SERVER_ERROR;
+    if (out.responses_count != 1 || out.responses->partitions_count != 1)
+        return ERR_UNKNOWN_SERVER_ERROR;
+    /* Only the message tells a group that forbids renewals from a lock that is lost. */
+    char *message = slice_to_text(out.responses->partitions->error_message);
+    d->renews = d->renews && (message == NULL || strcasestr(message, "renew") == NULL);
+    free(message);
+    d->lock_ms = out.acquisition_lock_timeout_ms > 0 ? out.acquisition_lock_timeout_ms : d->lock_ms;
+    return out.responses->partitions->error_code;
+}
+
+static bool is_passing(int16_t error)
+{
+    return error_is_retriable(error) || error == ERR_SHARE_SESSION_NOT_FOUND ||
+           error == ERR_INVALID_SHARE_SESSION_EPOCH || error == ERR_SHARE_SESSION_LIMIT_REACHED;
+}
+
+static bool may_still_hold(int16_t error)
+{
+    return is_passing(error) && error != ERR_UNKNOWN_TOPIC_ID;
+}
+
+static int16_t acknowledge(struct worker *w, struct delivery *d,
+                           struct acknowledgement_batch *batches, size_t count)
+{
+    struct arena kept = cluster_scratch(w->cluster);
+    int16_t error = d->session->epoch == 0 ? leader_follow(w, d) : ERR_NONE;
+    if (error == ERR_NONE)
+        error = acknowledge_send(w, d, batches, count);
+    if (is_passing(error))
+        d->session->epoch = 0;
+    cluster_scratch_end(w->cluster, kept);
+    return error;
+}
+
+static void verdicts_send(struct worker *w, struct delivery *d)
+{
+    int16_t error;
+    while (may_still_hold(error = acknowledge(w, d, d->verdicts.items, d->verdicts.count)) &&
+           clock_monotonic_ms() < d->lock_end_ms)
+        pause_ms(AGAIN_MS);
+    if (error != ERR_NONE)
+        (void)say_refused(error, SLICE("they may be delivered again"),
+                          "records of " SLICE_FMT "-%d were not acknowledged", SLICE_ARG(d->topic),
+                          d->in->partition_index);
 }
 
 /* --- Records --- */
@@ -176,7 +253,7 @@ static void verdict_add(struct delivery *d, int64_t first, int64_t last, int typ
         d->verdicts.count > 0 ? &d->verdicts.items[d->verdicts.count - 1] : NULL;
     if (before != NULL && before->last_offset + 1 == first && *before->acknowledge_types == type)
         before->last_offset = last;
-    else
+    else if (type != LOST)
         vec_push(&d->verdicts, batch_of(first, last, type));
     d->next = last + 1;
 }
@@ -196,25 +273,40 @@ static const struct share_fetch_acquired_record *gaps_add(struct delivery *d, in
     return NULL;
 }
 
-/* Runs the command. Meanwhile the member stays in its group, and renews the lock. */
-static int command_run(struct worker *w, const struct delivery *d, const struct shown *record)
+/* Renews the lock if it is time. Returns false if it is lost. */
+static bool lock_keep(struct worker *w, struct delivery *d, int64_t offset)
 {
-    struct acknowledgement_batch renew = batch_of(record->offset, record->offset, RENEW);
+    struct acknowledgement_batch renew = batch_of(offset, offset, RENEW);
+    int64_t asked_ms = clock_monotonic_ms();
+    if (d->renews && asked_ms >= d->lock_end_ms - d->lock_ms + MIN(RENEW_MS, d->lock_ms / 3)) {
+        int16_t error = acknowledge(w, d, &renew, 1);
+        if (error == ERR_NONE)
+            d->lock_end_ms = asked_ms + d->lock_ms;
+        else if (d->renews && !may_still_hold(error))
+            return false;
+    }
+    return clock_monotonic_ms() < d->lock_end_ms;
+}
+
+/* Runs the command, and returns its verdict. Meanwhile the member stays in its group. */
+static int command_run(struct worker *w, struct delivery *d, const struct shown *record)
+{
     struct job job;
-    int64_t renew_ms = clock_monotonic_ms() + w->lock_ms / 3;
     int rc = job_start(&job, w->command, record);
     if (rc < 0) {
         w->status = say(STATUS_REFUSED, "cannot run the command: %s", strerror(-rc));
         return RELEASE;
     }
-    while ((rc = job_wait(&job, AGAIN_MS)) < 0) {
+    while ((rc = job_wait(&job, AGAIN_MS)) < 0 && lock_keep(w, d, record->offset))
         beat_if_due(w);
-        if (clock_monotonic_ms() >= renew_ms)
-            renew_ms = acknowledge(w, d, &renew, 1) == ERR_NONE
-                           ? clock_monotonic_ms() + w->lock_ms / 3
-                           : INT64_MAX;
+    if (rc < 0) {
+        job_stop(&job);
+        say(STATUS_DONE, SLICE_FMT "-%d, offset %lld, delivery %d: %s, so the command was stopped",
+            SLICE_ARG(record->topic), record->partition, (long long)record->offset,
+            record->delivery,
+            d->renews ? "the lock is lost" : "the lock has ended and may not be renewed");
     }
-    if (rc != 0)
+    if (rc > 0)
         say(STATUS_DONE, SLICE_FMT "-%d, offset %lld, delivery %d: status %d, %s",
             SLICE_ARG(record->topic), record->partition, (long long)record->offset,
             record->delivery, rc, rc == EX_DATAERR ? "rejected" : "released");
@@ -223,7 +315,7 @@ static int command_run(struct worker *w, const struct delivery *d, const struct 
                                         "does not use up the deliveries of all records");
     w->printer.printed_ms = clock_monotonic_ms();
     w->reader.stopped = --w->printer.left == 0;
-    return rc == 0 ? ACCEPT : rc == EX_DATAERR ? REJECT : RELEASE;
+    return rc < 0 ? LOST : rc == 0 ? ACCEPT : rc == EX_DATAERR ? REJECT : RELEASE;
 }
 
 static bool goes_on(const struct worker *w)
@@ -271,13 +363,8 @@ static void partition_deliver(struct worker *w, struct delivery *d)
         (void)gaps_add(d, INT64_MAX);
     printer_flush(&w->printer);
     w->reader.stopped = w->reader.stopped || w->printer.error != 0;
-    int16_t error = d->verdicts.count > 0 && w->printer.error == 0
-                        ? acknowledge(w, d, d->verdicts.items, d->verdicts.count)
-                        : ERR_NONE;
-    if (error != ERR_NONE)
-        (void)say_refused(error, SLICE("they may be delivered again"),
-                          "records of " SLICE_FMT "-%d were not acknowledged", SLICE_ARG(d->topic),
-                          d->in->partition_index);
+    if (d->verdicts.count > 0 && w->printer.error == 0)
+        verdicts_send(w, d);
     vec_deinit(&d->verdicts);
 }
 
@@ -314,12 +401,6 @@ static void topics_fill(struct worker *w, struct session *s, struct share_fetch_
     s->parts_hash = hash;
 }
 
-static bool is_passing(int16_t error)
-{
-    return error_is_retriable(error) || error == ERR_SHARE_SESSION_NOT_FOUND ||
-           error == ERR_INVALID_SHARE_SESSION_EPOCH || error == ERR_SHARE_SESSION_LIMIT_REACHED;
-}
-
 /* Returns false if the leader could not be asked, or has refused something. */
 static bool fetch(struct worker *w, struct session *s, int wait_ms)
 {
@@ -340,10 +421,16 @@ static bool fetch(struct worker *w, struct session *s, int wait_ms)
     int16_t error = out.error_code;
     struct slice message = out.error_message;
     s->epoch = error == ERR_NONE ? s->epoch : 0;
-    w->lock_ms = out.acquisition_lock_timeout_ms;
+    int64_t lock_end_ms = clock_monotonic_ms() + out.acquisition_lock_timeout_ms;
     FOR_EACH (topic, out.responses, out.responses_count)
         FOR_EACH (p, topic->partitions, topic->partitions_count) {
-            struct delivery d = {s, topic->topic_id, name_of(&w->member, topic->topic_id), .in = p};
+            struct delivery d = {s,
+                                 topic->topic_id,
+                                 name_of(&w->member, topic->topic_id),
+                                 .in = p,
+                                 .lock_ms = out.acquisition_lock_timeout_ms,
+                                 .lock_end_ms = lock_end_ms,
+                                 .renews = s->version >= VERSION_RENEW};
             if (p->error_code != ERR_NONE && (error == ERR_NONE || is_passing(error))) {
                 error = p->error_code;
                 message = p->error_message;
@@ -361,15 +448,9 @@ static bool fetch(struct worker *w, struct session *s, int wait_ms)
 static void round_run(struct worker *w)
 {
     struct map leaders = {0};
-    FOR_EACH (part, w->reader.parts.items, w->reader.parts.count) {
-        struct session *s = map_find(&w->sessions, MAP_KEY(part->leader));
-        if (s == NULL) {
-            map_put(&w->sessions, MAP_KEY(part->leader), s = mem_zalloc(sizeof(*s)));
-            s->node = part->leader;
-        }
-        if (s->node >= 0)
-            map_put(&leaders, MAP_KEY(s->node), s);
-    }
+    FOR_EACH (part, w->reader.parts.items, w->reader.parts.count)
+        if (part->leader >= 0)
+            map_put(&leaders, MAP_KEY(part->leader), session_get(w, part->leader));
     int64_t beat_in_ms = MAX(w->member.beat_ms - clock_monotonic_ms(), 1);
     int wait_ms = printer_patience_ms(&w->printer, (int)MIN(beat_in_ms, WAIT_MS));
     bool smooth = leaders.count > 0, was_busy = w->busy;

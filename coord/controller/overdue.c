@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "coord/image/image_shares.h"
 #include "proto/base/logging.h"
 
 struct key {
@@ -40,6 +41,18 @@ static void end(const struct image *img, const struct image_topic *t, int32_t in
              p->leader, p->successor);
 }
 
+static bool is_overdue(const struct image *img, struct uuid topic_id, int64_t waited_ms)
+{
+    int count;
+    const struct image_share *rows = image_shares(img, &count);
+    if (waited_ms < OVERDUE_MS)
+        return false;
+    FOR_EACH (row, rows, count)
+        if (uuid_equal(row->topic_id, topic_id))
+            return waited_ms >= OVERDUE_MS + HANDOVER_MEMBERS_MS_MAX + HANDOVER_STORE_MS;
+    return true;
+}
+
 void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
                   struct controller_effects *fx)
 {
@@ -55,7 +68,7 @@ void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
             int64_t *since_ms = mem_alloc(sizeof(*since_ms));
             *since_ms = known_ms != NULL ? *known_ms : now_ms;
             map_put(&next.since, MAP_KEY(key), since_ms);
-            if (now_ms - *since_ms >= OVERDUE_MS)
+            if (is_overdue(img, (*t)->id, now_ms - *since_ms))
                 end(img, *t, i, fx);
         }
     overdue_deinit(o);

@@ -133,6 +133,9 @@
  * the queues of its topic at once. */
 #define LEVEL_QUEUE_STARTS 5
 
+/* The stored state of a queue may have locks. */
+#define LEVEL_STORED_LOCKS 5
+
 /* A node has several batches of commands on their way (command_batch.ahead). */
 #define LEVEL_BATCHES_OVERLAP 5
 

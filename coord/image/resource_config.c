@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "coord/image/topic_name.h"
+#include "proto/handover.h"
 
 #define DELAY_MAX_MS (3650 * 86400000LL)
 
@@ -39,6 +40,8 @@ const struct topic_config group_configs[] = {
      "How often a share group delivers a record at most.", false},
     {"share.delivery.delay.ms", CONFIG_LONG, "0", NULL, 0, DELAY_MAX_MS, NULL,
      "How long after its timestamp a record is due.", true},
+    {"share.handover.wait.ms", CONFIG_INT, "20000", NULL, 0, HANDOVER_MEMBERS_MS_MAX, NULL,
+     "How long a planned change of leader waits for the share group's held records.", true},
     {"share.heartbeat.interval.ms", CONFIG_INT, "5000", "group.share.heartbeat.interval.ms", 1,
      INT32_MAX, NULL, "Time between two heartbeats of a share group's member.", false},
     {"share.isolation.level", CONFIG_STRING, "read_uncommitted", NULL, 0, 0,

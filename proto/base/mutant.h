@@ -132,6 +132,8 @@ enum mutant {
     MUTANT_TIER_TOMBSTONE_EARLY = 149,     /* it goes although an older object was not cleaned */
     MUTANT_TIER_REPLACED_GO_AT_ONCE = 170, /* replaced objects are deleted without the delay */
     MUTANT_TIER_COPIES_MIXED = 171,        /* a purged log is uploaded after another one */
+    MUTANT_SHARE_LOCKS_UNSTORED = 180,     /* a leader hands over without its locks */
+    MUTANT_SHARE_LOCKS_CUT_SHORT = 181,    /* the next leader ends them at once */
     MUTANT_HANDOVER_AWAITS_NOBODY = 190,   /* a leader is ready before its successor has all */
     MUTANT_HANDOVER_APPENDS = 191,         /* a leader appends during its handover */
     MUTANT_MOVE_WITHOUT_HANDOVER = 192,    /* a move removes the leader at once */

@@ -127,6 +127,12 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
         p->state.absent = state->absent;
         p->state.mirror = state->mirror;
         p->state.mirror.commits = SLICE_NULL;
+        if (state->successor.named && !p->state.successor.named) { /* it was put off */
+            p->state.successor = state->successor;
+            if (!p->leaving)
+                handover_restart(p, now_ms);
+            handover_step(p, now_ms, fx);
+        }
         return ERR_NONE;
     }
 

@@ -67,3 +67,8 @@ enum handover_verdict partition_leave(struct partition *p, int64_t now_ms)
     p->leaving = true;
     return p->role == PARTITION_LEADER ? judge(p, now_ms) : HANDOVER_READY;
 }
+
+bool partition_stays(const struct partition *p)
+{
+    return p->role == PARTITION_LEADER && !handover_runs(p);
+}

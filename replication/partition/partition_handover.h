@@ -9,6 +9,8 @@
  * same ISR. It counts only in its partition epoch, and appends go on only in a later one. So no
  * late verdict elects a replica that lacks records. coord/metadata/metadata_handover.c acts on it.
  *
+ * The node may put a handover off: it applies the state without the successor, and later with it.
+ *
  * A node that stops waits for the whole ISR, because one command then elects all its successors.
  *
  * Markers and the state of queues are refused like other batches, and their senders try again. A
@@ -26,3 +28,5 @@
 /* This node stops: the replica takes no more batches. Call it until the verdict is not
  * HANDOVER_WAITS. A follower is always ready. */
 enum handover_verdict partition_leave(struct partition *p, int64_t now_ms);
+/* Whether it leads, and has not begun a handover. */
+bool partition_stays(const struct partition *p);

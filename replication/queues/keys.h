@@ -23,7 +23,7 @@ struct keys {
 void keys_deinit(struct keys *k); /* leaves it empty */
 size_t keys_bytes(const struct keys *k);
 
-/* Returns the hash of a key, and 0 for a null key. */
+/* Returns the hash of a key, and 0 for a null key. Stored locks have it, so it must not change. */
 uint64_t keys_hash(struct slice key);
 
 /* Adds a record above all others. Its hash is not 0. Returns true if it has to wait. */

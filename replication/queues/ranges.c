@@ -136,7 +136,7 @@ static bool continues(const struct span *low, const struct span *high)
     const struct share_range *a = &low->range, *b = &high->range;
     return a->end_offset == b->first_offset && a->state == b->state &&
            a->deliveries == b->deliveries && a->due_ms == b->due_ms && a->cause == b->cause &&
-           low->lock_end_ms == high->lock_end_ms && low->holder == high->holder &&
+           low->lock_end_ms == high->lock_end_ms && a->holder == b->holder &&
            low->width == high->width && low->unread == high->unread &&
            low->blocked == high->blocked;
 }

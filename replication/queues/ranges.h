@@ -15,8 +15,7 @@
 struct span {
     struct share_range range;
     int64_t lock_end_ms; /* acquired: monotonic clock */
-    uint64_t holder;     /* acquired: the member */
-    int32_t width;       /* how many records were in the first delivery; 0: not known */
+    int32_t width;       /* how many records were in the first delivery; 0: it was elsewhere */
     bool unread;         /* its keys and due times have to be read before it goes out */
     bool blocked;        /* an earlier record with its key is not finished */
 };

@@ -159,7 +159,7 @@ static void give_back(struct share_partition *sp, struct span held, struct backo
     }
     struct span now = held;
     now.range.state = SHARE_AVAILABLE;
-    now.holder = 0;
+    now.range.holder = 0;
     now.lock_end_ms = 0;
     if (backoff.wall_ms != 0)
         now.range.due_ms =
@@ -174,12 +174,30 @@ void share_release_all(struct share_partition *sp, uint64_t holder, bool clean,
 {
     struct backoff backoff = clean ? (struct backoff){0} : backoff_draw(sp, time);
     RANGES_FOR_EACH (s, &sp->ranges, SPAN_HELD, sp->start_offset) {
-        if (s.holder != holder || MUTANT(MUTANT_SHARE_CLOSE_KEEPS))
+        if (s.range.holder != holder || MUTANT(MUTANT_SHARE_CLOSE_KEEPS))
             continue;
         sp->counts.released += span_size(&s);
         give_back(sp, s, backoff);
     }
     share_advance(sp);
+}
+
+/* --- Another leader --- */
+
+void share_store_locks(struct share_partition *sp, bool stores)
+{
+    if (stores && !sp->stores_locks && !MUTANT(MUTANT_SHARE_LOCKS_UNSTORED))
+        RANGES_FOR_EACH (s, &sp->ranges, SPAN_HELD, sp->start_offset)
+            note_changed(sp, &s.range);
+    sp->stores_locks = stores;
+}
+
+bool share_awaits_answers(const struct share_partition *sp)
+{
+    RANGES_FOR_EACH (s, &sp->ranges, SPAN_HELD, sp->start_offset)
+        if (s.width != 0)
+            return true;
+    return false;
 }
 
 /* --- Acknowledgements --- */
@@ -222,7 +240,7 @@ static enum error_code ack_allowed(const struct share_partition *sp, const struc
     SHARE_FOR_EACH (s, sp, SPAN_ANY, a->first_offset, a->last_offset + 1) {
         if (s.range.state != SHARE_ACQUIRED)
             *reason = "The record is not acquired. Its lock has ended, or it was acknowledged.";
-        else if (s.holder != holder && !MUTANT(MUTANT_SHARE_ANY_HOLDER))
+        else if (s.range.holder != holder && !MUTANT(MUTANT_SHARE_ANY_HOLDER))
             *reason = "Another member has acquired the record.";
         if (*reason != NULL)
             break;
@@ -276,6 +294,10 @@ enum error_code share_acknowledge(struct share_partition *sp, const struct share
 {
     *reason = NULL;
     FOR_EACH (a, acks->items, acks->count) {
+        if (a->first_offset < sp->start_offset && a->answers[0] == SHARE_RENEW) {
+            *reason = "The record is finished, so it has no lock.";
+            return ERR_INVALID_RECORD_STATE;
+        }
         if (a->last_offset < sp->start_offset)
             continue;
         if (a > acks->items && a->first_offset == a[-1].last_offset) {
@@ -459,7 +481,9 @@ void share_init(struct share_partition *sp, const struct share_update *stored, b
             continue;
         blank.range.end_offset = r->first_offset;
         span_add_unread(sp, blank);
-        span_add_unread(sp, (struct span){.range = *r});
+        bool locked = r->state == SHARE_ACQUIRED && !MUTANT(MUTANT_SHARE_LOCKS_CUT_SHORT);
+        span_add_unread(
+            sp, (struct span){*r, .lock_end_ms = locked ? time.now_ms + rules->lock_ms : 0});
         sp->handed_end = blank.range.first_offset = r->end_offset;
     }
     blank.range.end_offset = INT64_MAX;
@@ -513,9 +537,10 @@ bool share_is_stored(const struct share_partition *sp, int64_t number)
 ORDER_BY(by_first_offset, struct share_interval, first_offset)
 
 /* A delivery counts only once it has ended. A schedule is read from the log again. */
-static struct share_range stored_form(struct share_range r)
+static struct share_range stored_form(const struct share_partition *sp, struct share_range r)
 {
-    if (r.state == SHARE_ACQUIRED) {
+    if (r.state == SHARE_ACQUIRED && !sp->stores_locks) {
+        r.holder = 0;
         r.state = SHARE_AVAILABLE;
         r.deliveries--;
     }
@@ -532,7 +557,7 @@ struct share_update share_update_take(struct share_partition *sp, int64_t *numbe
         qsort(sp->changed.items, sp->changed.count, sizeof(*sp->changed.items), by_first_offset);
     FOR_EACH (c, sp->changed.items, sp->changed.count) {
         SHARE_FOR_EACH (s, sp, SPAN_ANY, MAX(from, c->first_offset), c->end_offset)
-            vec_push(&sp->update, stored_form(s.range));
+            vec_push(&sp->update, stored_form(sp, s.range));
         from = MAX(from, c->end_offset);
     }
     vec_clear(&sp->changed);

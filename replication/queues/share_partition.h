@@ -65,6 +65,7 @@ struct share_partition {
     int64_t sleep_until_ms; /* ... before this time of the wall clock; 0: none sleeps */
     int64_t held, delayed, archiving, finished, blocked, read_and_ready; /* from the start on */
     struct share_counts counts;
+    bool stores_locks;
     bool saw_gaps;                      /* an unfinished offset had no record any more */
     VEC(struct share_interval) changed; /* since the last update */
     VEC(struct share_range) update;
@@ -112,7 +113,7 @@ struct share_acks {
 /* Checks what needs no state. Returns ERR_NONE or ERR_INVALID_REQUEST. */
 enum error_code share_acks_check(const struct share_acks *acks, const char **reason) MUST_CHECK;
 /* Applies all acknowledgements, which were checked, or none. Offsets below the start are passed
- * over. The member may be answered once share_last_number() is stored.
+ * over, but cannot be renewed. The member may be answered once share_last_number() is stored.
  *   ERR_INVALID_REQUEST       an offset was never handed out
  *   ERR_INVALID_RECORD_STATE  the member does not hold a record, or may not renew */
 enum error_code share_acknowledge(struct share_partition *sp, const struct share_acks *acks,
@@ -121,6 +122,13 @@ enum error_code share_acknowledge(struct share_partition *sp, const struct share
 /* Releases all that the member holds. If it has closed its session itself, there is no backoff. */
 void share_release_all(struct share_partition *sp, uint64_t holder, bool clean,
                        struct share_time time);
+
+/* Before a planned change of leader: the next update has the held records with their members. No
+ * time is stored, because the next leader gives each lock its whole duration again. Records may be
+ * handed out again only after a call with `false`. */
+void share_store_locks(struct share_partition *sp, bool stores);
+/* Whether a record is held that this leader has handed out. */
+bool share_awaits_answers(const struct share_partition *sp);
 
 /* The dead letters of these records are written. */
 void share_lettered(struct share_partition *sp, int64_t first_offset, int64_t end_offset);

@@ -127,7 +127,7 @@ void share_take_end(struct share_partition *sp, struct share_take *t, struct sha
             struct span now = s;
             now.range.state = SHARE_ACQUIRED;
             now.range.deliveries = r->deliveries;
-            now.holder = t->wish.holder;
+            now.range.holder = t->wish.holder;
             now.lock_end_ms = time.now_ms + sp->rules.lock_ms;
             now.width = s.width != 0 ? s.width : (int32_t)(r->end_offset - r->first_offset);
             share_change(sp, &s, now);

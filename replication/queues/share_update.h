@@ -12,7 +12,7 @@
 /* The numbers are Kafka's. */
 enum share_state {
     SHARE_AVAILABLE = 0,
-    SHARE_ACQUIRED = 1,  /* never stored: locks live only on the leader */
+    SHARE_ACQUIRED = 1,  /* stored only for a planned change of leader */
     SHARE_FINISHED = 2,  /* Kafka's acknowledged and archived; nothing tells them apart later */
     SHARE_ARCHIVING = 3, /* it is finished once its dead letter is written */
 };
@@ -27,6 +27,7 @@ struct share_range {
     int16_t deliveries; /* so far; 0 for a finished range */
     int8_t state;       /* enum share_state */
     int8_t cause;       /* enum share_cause; only while archiving */
+    uint64_t holder;    /* only while acquired: keys_hash() of the member's id */
 };
 
 /* Whether the range says what no range says, too. It then only erases what was stored before. */

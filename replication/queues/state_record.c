@@ -33,6 +33,8 @@ static void range_put(struct wire_writer *w, const struct share_range *range)
     wire_put_bool(w, range->due_ms != 0);
     if (range->due_ms != 0)
         wire_put_i64(w, range->due_ms);
+    if (range->state == SHARE_ACQUIRED)
+        wire_put_i64(w, (int64_t)range->holder);
 }
 
 void state_update_encode(struct buffer *out, const struct share_update *update)
@@ -77,6 +79,7 @@ bool state_walk_range(struct state_walk *w, struct share_range *out)
     out->state = wire_get_i8(&r);
     out->cause = wire_get_i8(&r);
     out->due_ms = wire_get_bool(&r) ? wire_get_i64(&r) : 0;
+    out->holder = out->state == SHARE_ACQUIRED ? (uint64_t)wire_get_i64(&r) : 0;
     if (r.err != 0)
         return false;
     w->rest = slice_of(r.at, wire_remaining(&r));
@@ -88,7 +91,8 @@ static bool range_is_valid(const struct share_range *r, int64_t from)
 {
     return r->first_offset >= from && r->end_offset > r->first_offset && r->deliveries >= 0 &&
            (r->state == SHARE_AVAILABLE || r->state == SHARE_FINISHED ||
-            r->state == SHARE_ARCHIVING);
+            r->state == SHARE_ARCHIVING ||
+            (r->state == SHARE_ACQUIRED && r->deliveries > 0 && r->due_ms == 0));
 }
 
 static bool updates_are_valid(struct slice updates)

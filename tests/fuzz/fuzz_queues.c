@@ -64,7 +64,8 @@ static void put(struct buffer *out, struct buffer *part)
 
 static void generate_update(struct rng *rng, struct buffer *out)
 {
-    static const int8_t STATES[] = {SHARE_AVAILABLE, SHARE_FINISHED, SHARE_ARCHIVING};
+    static const int8_t STATES[] = {SHARE_AVAILABLE, SHARE_ACQUIRED, SHARE_FINISHED,
+                                    SHARE_ARCHIVING};
     struct share_range ranges[4] = {0};
     int64_t offset = (int64_t)rng_below(rng, 10);
     struct share_update update = {.start_offset = offset, .ranges = ranges};

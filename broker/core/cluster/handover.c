@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/partition/partition_handover.h"
@@ -10,10 +11,30 @@
 
 #define LOOK_US 1000
 
-bool handover_holds(const struct self *self, const struct image *img,
-                    const struct image_partition *p)
+static enum error_code stay_check(void *arg, struct partition *p)
 {
-    if (p->successor < 0 && !atomic_load(&self->handing_over))
+    (void)arg;
+    return partition_stays(p) ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+/* Only queues put a handover off. */
+static bool is_put_off(struct replicas *replicas, const struct image *img, struct uuid topic_id,
+                       int32_t index)
+{
+    int queues;
+    (void)image_shares(img, &queues);
+    struct replica *r = queues > 0 ? replicas_find(replicas, topic_id, index) : NULL;
+    bool stays =
+        r != NULL && !replica_is_truncating(r) && replica_ask(r, stay_check, NULL) == ERR_NONE;
+    replica_unref(r);
+    return stays;
+}
+
+bool handover_holds(const struct self *self, struct replicas *replicas, const struct image *img,
+                    const struct image_topic *topic, int32_t index)
+{
+    if (!atomic_load(&self->handing_over) &&
+        (topic->partitions[index].successor < 0 || is_put_off(replicas, img, topic->id, index)))
         return false;
     /* What a broker still leads when it is shutting down has no successor. */
     const struct image_broker *b = image_find_broker(img, self->id);

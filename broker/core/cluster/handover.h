@@ -18,5 +18,11 @@ bool handover_has_successor(const struct image *img, int32_t node_id);
 void handover_begin(struct self *self, struct replicas *replicas, int64_t fence_ms);
 /* Returns true if batches for a partition that this node leads shall wait for a newer image. Any
  * thread. */
-bool handover_holds(const struct self *self, const struct image *img,
-                    const struct image_partition *p);
+bool handover_holds(const struct self *self, struct replicas *replicas, const struct image *img,
+                    const struct image_topic *topic, int32_t index);
+
+/* The key of a map of partitions whose handovers are put off. */
+struct handover_key {
+    struct uuid topic_id;
+    int32_t partition;
+};

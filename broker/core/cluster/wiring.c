@@ -7,6 +7,7 @@
 #include "broker/core/cluster/cordoning.h"
 #include "broker/core/cluster/departures.h"
 #include "broker/core/cluster/failures.h"
+#include "broker/core/cluster/handover.h"
 #include "broker/core/cluster/leftovers.h"
 #include "broker/core/cluster/log_reports.h"
 #include "broker/core/cluster/mirroring.h"
@@ -33,6 +34,8 @@
 #define REFUSED_PAUSE_MIN_MS 250
 #define REFUSED_PAUSE_MAX_MS 30000
 
+#define PUT_OFF_LOOK_MS 20
+
 struct refused {
     VEC(struct uuid) topics;
     int64_t pause_ms;
@@ -52,12 +55,13 @@ struct wiring {
     _Atomic int64_t index; /* of `applied`, -1: none yet; written under lock */
     struct image *applied; /* written by the BACKGROUND thread, under lock */
     _Atomic bool reported; /* the metadata knows what was found at the start */
-    bool cluster_checked;  /* BACKGROUND thread only, like the next nine */
+    bool cluster_checked;  /* BACKGROUND thread only, like the next ten */
     bool sorted_out;
     bool misses_logs; /* of a log folder that is gone */
     bool cluster_noted;
     struct partition_config defaults; /* for topics without settings of their own */
     struct map queue_holds;           /* of the image that is applied, or was last */
+    struct map put_off;               /* handovers, by struct handover_key */
     struct refused refused;
     struct failures *failures;
     struct log_reports *log_reports;
@@ -157,6 +161,9 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
             continue; /* the next start creates what is missing */
         struct partition_state state;
         state_of(img, p, self, by_logs, &state);
+        struct handover_key key = {topic->id, i};
+        if (state.successor.named && map_find(&w->put_off, MAP_KEY(key)) != NULL)
+            state.successor = (struct partition_successor){.node_id = -1};
         state.absent = partition_absent(img, topic, i);
         state.mirror = mirroring_of(img, topic, i, wall_ms);
         state.undeleted =
@@ -206,6 +213,28 @@ static void refused_turn(struct wiring *w)
         refused->pause_ms = REFUSED_PAUSE_MIN_MS;
 }
 
+/* Begins the handovers that are put off no longer. */
+static void put_off_turn(struct wiring *w)
+{
+    struct map before = w->put_off, topics = {0};
+    if (before.count == 0)
+        return;
+    w->put_off = (struct map){0};
+    w->parts.put_off(w->parts.arg, w->applied, &w->put_off);
+    MAP_FOR_EACH (entry, &before) {
+        struct handover_key key;
+        memcpy(&key, entry->key.data, sizeof(key));
+        const struct image_topic *topic = image_find_topic_by_id(w->applied, key.topic_id);
+        if (topic != NULL && map_find(&w->put_off, entry->key) == NULL &&
+            map_put(&topics, MAP_KEY(topic->id), w) == NULL)
+            topic_apply(w, w->applied, topic, topic);
+    }
+    if (topics.count > 0)
+        fetchers_update(w->parts.fetchers, w->applied);
+    map_deinit(&topics);
+    map_deinit(&before);
+}
+
 /* The shorter of two waits; -1 means for ever. */
 static int sooner(int a_ms, int b_ms)
 {
@@ -216,6 +245,7 @@ static int sooner(int a_ms, int b_ms)
 static int wait_ms(const struct wiring *w)
 {
     int ms = sooner(failures_wait_ms(w->failures), log_reports_wait_ms(w->log_reports));
+    ms = sooner(ms, w->put_off.count > 0 ? PUT_OFF_LOOK_MS : -1);
     if (w->refused.topics.count == 0)
         return ms;
     return sooner(ms, (int)MAX(w->refused.next_ms - clock_monotonic_ms(), 0));
@@ -455,6 +485,7 @@ static void image_apply(struct wiring *w, struct image *img)
     bool configs_changed = broker_configs_changed(before, img);
     if (configs_changed)
         topic_partition_config(w->parts.config, img, NULL, &w->defaults);
+    w->parts.put_off(w->parts.arg, img, &w->put_off); /* only put_off_turn() removes one */
     topics_and_holds_apply(w, img, configs_changed || presence_changed(before, img));
     if (atomic_load(&w->stopping)) { /* some roles may be missing */
         image_unref(img);
@@ -543,6 +574,7 @@ static void wiring_run(void *arg)
         inbox_drain(&w->inbox);
         image_take(w);
         if (w->applied != NULL && !atomic_load(&w->stopping)) {
+            put_off_turn(w);
             refused_turn(w);
             failures_turn(w->failures, w->applied);
             log_reports_turn(w->log_reports, w->applied);
@@ -678,6 +710,7 @@ void wiring_stop(struct wiring *w)
     pthread_join(w->thread, NULL);
     vec_deinit(&w->refused.topics);
     map_deinit(&w->queue_holds);
+    map_deinit(&w->put_off);
     inbox_close(&w->inbox);
     failures_free(w->failures);
     log_reports_free(w->log_reports);

@@ -10,6 +10,7 @@
 #include "broker/core/cluster/fetchers.h"
 #include "coord/quorum/quorum.h"
 
+struct map;
 struct wiring;
 
 struct wiring_parts {
@@ -20,6 +21,8 @@ struct wiring_parts {
     struct fetchers *fetchers;
     /* Called for each image whose roles are taken over. BACKGROUND thread. */
     void (*applied)(void *arg, const struct image *img);
+    /* See subsystem.put_off. The same thread. */
+    void (*put_off)(void *arg, const struct image *img, struct map *handovers);
     void *arg;
 };
 

@@ -34,6 +34,7 @@ struct share_settings share_settings_of(const struct config *c, const struct ima
         .heartbeat_ms = (int32_t)NUMBER("share.heartbeat.interval.ms"),
         .assignment_interval_ms = (int32_t)NUMBER("share.assignment.interval.ms"),
         .lock_ms = (int32_t)NUMBER("share.record.lock.duration.ms"),
+        .handover_ms = (int32_t)NUMBER("share.handover.wait.ms"),
         .delivery_limit = (int32_t)NUMBER("share.delivery.count.limit"),
         .locks_max = (int32_t)NUMBER("share.partition.max.record.locks"),
         .reset_duration_ms = share_reset_duration_ms(TEXT("share.auto.offset.reset")),

@@ -13,6 +13,7 @@ struct share_settings {
     int32_t assignment_interval_ms;
 
     int32_t lock_ms;
+    int32_t handover_ms;
     int32_t delivery_limit;
     int32_t locks_max;
     enum share_reset reset;

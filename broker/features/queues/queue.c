@@ -159,9 +159,10 @@ void queue_await_stored(struct queue *q, struct queue_wait *w)
         list_push_back(&q->waits, &w->link);
 }
 
-bool queue_is_quiet(const struct queue *q)
+static bool is_quiet(const struct queue *q) HOLDS(q->lock)
 {
-    return !q->started || (q->sp.held == 0 && share_is_stored(&q->sp, share_last_number(&q->sp)));
+    return !q->started ||
+           (!share_awaits_answers(&q->sp) && share_is_stored(&q->sp, share_last_number(&q->sp)));
 }
 
 /* A queue that finds no room keeps what it has, and works near its start until it has less. */
@@ -204,8 +205,7 @@ static void serve_wait_list(struct queue *q) HOLDS(q->lock)
 {
     struct share_look look;
     int64_t offset;
-    bool wanted =
-        !atomic_load(&q->queues->draining) && wait_list_wants(&q->wait_list, &q->sp, &offset);
+    bool wanted = !queue_yields(q) && wait_list_wants(&q->wait_list, &q->sp, &offset);
     bool there = wanted && queue_log_has(q, offset);
     struct share_seat *next = there ? wait_list_next(&q->wait_list) : NULL;
     if (next != NULL)
@@ -236,12 +236,13 @@ static bool follow(struct queue *q) HOLDS(q->lock)
     if (q->phase != QUEUE_SERVING && q->phase != QUEUE_LEAVING)
         return false;
     if (q->started) {
+        share_store_locks(&q->sp, q->settings.may_store_locks && queue_yields(q));
         update_send(q);
         charge_follow(q);
         starts_follow(q);
         losses_tell(q);
     }
-    if (q->phase == QUEUE_LEAVING && (queue_is_quiet(q) || clock_monotonic_ms() >= q->leave_ms)) {
+    if (q->phase == QUEUE_LEAVING && (is_quiet(q) || clock_monotonic_ms() >= q->leave_ms)) {
         queue_end(q);
         queues_sync_soon(q->queues);
         return false;
@@ -505,7 +506,9 @@ enum error_code queue_acknowledge(struct queue *q, const struct share_acks *acks
 void queue_release(struct queue *q, uint64_t holder, bool clean)
 {
     mutex_lock(&q->lock);
-    if (q->started)
+    /* Clients end their sessions at a former leader, although they still work on its records. */
+    bool passed_on = q->sp.stores_locks && (q->waited_ms != 0 || q->phase == QUEUE_LEAVING);
+    if (q->started && !passed_on)
         share_release_all(&q->sp, holder, clean, queue_time(q));
     queue_settle(q);
     mutex_unlock(&q->lock);

@@ -41,7 +41,7 @@ struct queue_wait {
  *   ERR_NOT_LEADER_OR_FOLLOWER      it has ended */
 enum error_code queue_acknowledge(struct queue *q, const struct share_acks *acks,
                                   struct queue_wait *w, const char **reason) MUST_CHECK;
-/* Calls share_release_all(). */
+/* Calls share_release_all(), unless the locks have passed to the next leader. */
 void queue_release(struct queue *q, uint64_t holder, bool clean);
 
 /* --- Fetching --- */

@@ -7,7 +7,7 @@
  *
  * Each phase also ends with GONE when the row changes, or when the claim is fenced.
  *
- * Lock order: queues.sync_lock, queues.lock, a queue's lock, a replica's lock.
+ * Lock order: queues.sync_lock or that of the sessions, queues.lock, a queue's, a replica's.
  */
 #pragma once
 
@@ -48,6 +48,8 @@ enum queue_phase { QUEUE_AWAITING, QUEUE_LOADING, QUEUE_SERVING, QUEUE_LEAVING, 
 /* The settings of a queue. */
 struct queue_settings {
     struct share_rules rules;
+    int32_t handover_ms;
+    bool may_store_locks; /* the cluster has LEVEL_STORED_LOCKS */
     enum share_reset reset;
     int64_t reset_duration_ms;
     bool read_committed;
@@ -90,6 +92,10 @@ struct queue {
     enum error_code log_error; /* the last one in the background */
     bool working;              /* queue_work() runs */
 
+    /* guarded by lock: a planned change of leader */
+    int64_t yield_ms;  /* since then no records go out; 0: none is planned */
+    int64_t waited_ms; /* the wait for the members ended then; 0: it has not */
+
     /* guarded by lock: the losses that were logged */
     struct share_counts told;
     bool told_gaps;
@@ -120,8 +126,6 @@ void queue_claim(struct queue *q) HOLDS(q->lock);
 void queue_start(struct queue *q, int64_t offset) HOLDS(q->lock);
 void queue_give_way(struct queue *q) HOLDS(q->lock);
 void queue_end(struct queue *q) HOLDS(q->lock);
-/* Whether no record is held and all changes are stored. */
-bool queue_is_quiet(const struct queue *q) HOLDS(q->lock);
 void queue_await_stored(struct queue *q, struct queue_wait *w) HOLDS(q->lock);
 
 /* Every change ends with this call. It sends the update, wakes a fetch, and arranges for the
@@ -150,6 +154,14 @@ int64_t queue_oldest_ms(struct queue *q) HOLDS(q->lock);
 bool queue_has_work(const struct queue *q) HOLDS(q->lock);
 /* Finds the start, or reads records. It takes a reference to the queue, and waits for the disk. */
 void queue_work(void *queue);
+
+/* --- yield.c --- */
+
+/* The hooks put_off and STOP_DRAIN. */
+void queues_put_off(void *state, const struct image *img, struct map *handovers);
+void queues_drain(void *state);
+/* Whether the queue is about to get another leader, and hands out nothing. */
+bool queue_yields(const struct queue *q) HOLDS(q->lock);
 
 /* --- losses.c --- */
 

@@ -237,7 +237,7 @@ static enum error_code take_locked(struct queue *q, struct taking *t) HOLDS(q->l
     bool again = true;
     if (q->phase == QUEUE_GONE)
         return ERR_NOT_LEADER_OR_FOLLOWER;
-    if (q->phase == QUEUE_LEAVING || atomic_load(&q->queues->draining))
+    if (queue_yields(q))
         return ERR_NONE;
     if (t->replica == NULL || !self_has_lease(q->queues->parts.self))
         return ERR_NOT_LEADER_OR_FOLLOWER;

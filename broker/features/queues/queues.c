@@ -1,6 +1,5 @@
 /* The table of queues. It follows the image: one queue for each row whose partition is led here. */
 #include <stdio.h>
-#include <unistd.h>
 
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/queues/queue_internal.h"
@@ -12,10 +11,8 @@
 #include "coord/image/queue_holds.h"
 #include "proto/base/clock.h"
 
-#define SYNC_MS       100 /* a queue that was fenced is loaded again after this time */
-#define DRAIN_MS      1000
-#define DRAIN_LOOK_US 2000
-#define ALL_PHASES    (~0u)
+#define SYNC_MS    100 /* a queue that was fenced is loaded again after this time */
+#define ALL_PHASES (~0u)
 
 /* State epochs are never given out twice, but the rows of one command share theirs. */
 struct queue_key {
@@ -151,6 +148,8 @@ static struct queue_settings settings_of(const struct queues *s, const struct im
                                            .backoff_ms = group->backoff_ms,
                                            .backoff_ms_max = group->backoff_max_ms,
                                            .retention_ms = -1},
+                                 .handover_ms = group->handover_ms,
+                                 .may_store_locks = level_of(img) >= LEVEL_STORED_LOCKS,
                                  .reset = group->reset,
                                  .reset_duration_ms = group->reset_duration_ms,
                                  .read_committed = group->read_committed,
@@ -301,27 +300,6 @@ static int queues_start(const struct services *parts, void **state)
     return 0;
 }
 
-/* Hands out no more records, and gives the members a moment to acknowledge those that they hold.
- * Later, during the handover, the state partitions take no updates. */
-static void queues_drain(void *state)
-{
-    struct queues *s = state;
-    int64_t end_ms = clock_monotonic_ms() + DRAIN_MS;
-    atomic_store(&s->draining, true);
-    struct queue_list list = queues_list(s, ALL_PHASES);
-    for (size_t i = 0; i < list.queues.count;) {
-        struct queue *q = list.queues.items[i];
-        mutex_lock(&q->lock);
-        bool quiet = q->phase == QUEUE_GONE || queue_is_quiet(q);
-        mutex_unlock(&q->lock);
-        if (quiet || clock_monotonic_ms() >= end_ms)
-            i++;
-        else
-            usleep(DRAIN_LOOK_US);
-    }
-    queue_list_deinit(&list);
-}
-
 static void timers_stop(void *arg)
 {
     thread_assert(&NET);
@@ -395,6 +373,8 @@ static void why_find(const struct queue *q, char why[QUEUE_WHY_SIZE]) HOLDS(q->l
     const char *waits = claim.state_waits[0] != '\0' ? claim.state_waits : claim.letters_wait;
     if (q->phase == QUEUE_AWAITING)
         waits = "The new leader waits until every other broker has let the queue go.";
+    else if (waits[0] == '\0' && queue_yields(q))
+        waits = "Its leader is about to change, and first waits for the held records.";
     snprintf(why, QUEUE_WHY_SIZE, "%s", waits);
     if (why[0] == '\0' && q->log_error != ERR_NONE)
         snprintf(why, QUEUE_WHY_SIZE, "The partition cannot be read now: %s.",
@@ -529,6 +509,7 @@ void queues_redrive(struct queues *s, const struct queues_redrive *redrive)
 const struct subsystem QUEUES_SUBSYSTEM = {
     .start = queues_start,
     .applied = queues_applied,
+    .put_off = queues_put_off,
     .member_lost = queues_connection_lost,
     .stop = {[STOP_DRAIN] = queues_drain, [STOP_WORK] = queues_stop, [STOP_FREE] = queues_free},
     .metrics = metrics_queues_print,

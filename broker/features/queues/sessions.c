@@ -18,7 +18,6 @@ struct sessions {
     int32_t count_max; /* constant */
     struct mutex lock;
     struct map table; /* guarded by lock, with the sessions' fields */
-    uint64_t holders; /* guarded by lock */
 };
 
 int session_partition_compare(const void *a, const void *b)
@@ -137,7 +136,7 @@ static enum error_code session_enter(struct sessions *ss, const struct session_r
         return ERR_SHARE_SESSION_LIMIT_REACHED;
     if (s == NULL) {
         s = created = mem_alloc(sizeof(*s));
-        *s = (struct session){.key = key_of(in), .holder = ++ss->holders};
+        *s = (struct session){.key = key_of(in), .holder = keys_hash(in->member)};
     }
     if (!partitions_change(s, in)) {
         session_free(created);
@@ -203,13 +202,11 @@ void sessions_lose(struct sessions *ss, uint64_t connection,
     FOR_EACH (s, lost.items, lost.count) {
         caller_dismiss(*s, true);
         map_remove(&ss->table, buffer_slice(&(*s)->key));
-    }
-    mutex_unlock(&ss->lock);
-    FOR_EACH (s, lost.items, lost.count) {
         struct session_view view = {(*s)->holder, (*s)->partitions.items,
                                     (int32_t)(*s)->partitions.count, 0};
         each(arg, group_of(*s), &view);
         session_free(*s);
     }
+    mutex_unlock(&ss->lock);
     vec_deinit(&lost);
 }

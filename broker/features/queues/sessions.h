@@ -34,7 +34,7 @@ struct session_request {
 };
 
 struct session_view {
-    uint64_t holder;                      /* the member, for as long as it has a session here */
+    uint64_t holder;                      /* the member; the same on every broker */
     struct session_partition *partitions; /* sorted, in the arena; for a fetch and for a close */
     int32_t count;
     int32_t turn; /* a fetch begins with this partition, modulo `count` */
@@ -56,7 +56,8 @@ void sessions_leave(struct sessions *ss, const struct session_request *in, int32
 void queues_release(struct queues *s, struct slice group, const struct session_view *view,
                     bool clean);
 
-/* Closes the sessions of a connection. each() is called for each of them, without a lock. */
+/* Closes the sessions of a connection. each() is called for each of them, under the table's lock.
+ * So the member cannot get records in a new session before that. */
 void sessions_lose(struct sessions *ss, uint64_t connection,
                    void (*each)(void *arg, struct slice group, const struct session_view *view),
                    void *arg);

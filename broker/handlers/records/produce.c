@@ -387,7 +387,7 @@ static bool is_handed_over(const struct request *req, const struct image_topic *
                            int32_t index)
 {
     return is_ours(req, topic, index) &&
-           handover_holds(&req->node->self, req->image, &topic->partitions[index]);
+           handover_holds(&req->node->self, req->node->replicas, req->image, topic, index);
 }
 
 /* A request that waits is the exception, so one look at its partitions finds both reasons. */

@@ -68,7 +68,10 @@ static void handed_over(struct request *req)
                 continue;
             enum error_code err = outcome_of(img, &named);
             o->error_code = (int16_t)err;
-            o->error_message = message_of(req, err, &named);
+            o->error_message =
+                err == ERR_REQUEST_TIMED_OUT
+                    ? SLICE("The election goes on. It waits for a replica or a queue.")
+                    : message_of(req, err, &named);
         }
     image_unref(img);
     request_reply(req);

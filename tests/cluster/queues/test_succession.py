@@ -1,83 +1,184 @@
 """A queue gets another leader: on purpose, after a kill, or while the former one is frozen."""
+import contextlib
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
+from confluent_kafka import AcknowledgeType, ShareConsumer
 
+from commands import BINARY
 from millrace_cluster import until
-from queue_member import ACCEPT, NOT_LEADER, RELEASE, Queue
-from raw import admin, wire
+from queue_member import ACCEPT, INVALID_RECORD_STATE, NOT_LEADER, RELEASE, RENEW, Queue
+from raw import admin
 from raw.records import now_ms
 
 LONG_MS = 60000  # longer than a connection's timeout: only a wake-up ends such a wait
 HOUR_MS = 3600000
+PATIENT = {"share_handover_wait_ms": 30000, "share_record_lock_duration_ms": LONG_MS}
+AWAIT_GO = "until [ -e go ] || [ ! -e said ]; do sleep 0.1; done"
 
 
 @pytest.fixture(scope="module")
 def settings():
-    return {"group_share_assignment_interval_ms": "0", "auto_leader_rebalance_enable": "false"}
+    return {"group_share_assignment_interval_ms": "0", "auto_leader_rebalance_enable": "false",
+            "group_share_min_record_lock_duration_ms": 1000}
 
 
-def move(q, node):
-    """Makes the node the leader, as the balancer does."""
+def elect(q, node):
+    """Begins to make the node the leader, as the balancer does."""
+    q.cluster.await_isr(q.topic, 3)
     with q.cluster.connect(node) as conn:
         admin.reassign(conn, q.topic, {0: [node] + [n for n in (1, 2, 3) if n != node]})
-        admin.elect_preferred(conn, q.topic, [0])
-    assert q.leader() == node
+
+        def begun():
+            admin.elect_preferred(conn, q.topic, [0], timeout_ms=500)
+            return q.leader() == node or yields(q)
+        until(begun, what="the election")
 
 
-def test_planned_move_lets_members_answer_first(shared):
-    def attempt():
-        q = Queue(shared, f"planned-{time.monotonic_ns()}")
-        q.produce(3)
-        successor = q.leader() % 3 + 1
-        with q.member() as old, q.member(successor) as new:
-            assert old.take(2, exact=True).offsets == [0, 1]
-            move(q, successor)
-            got = old.fetch(acks=[(0, 0, ACCEPT)])
-            assert got.ranges == []
-            if got.ack_error or old.ack((1, 1, ACCEPT)):
-                return False  # the machine needed more than the second that members get
-            assert new.take().ranges == [(2, 2, 1)]
-            got = old.fetch(wait_ms=LONG_MS)
-            assert (got.error, got.part()["current_leader"]["leader_id"]) == (NOT_LEADER, successor)
-        return True
-    until(attempt, what="an answer in time")
+def yields(q):
+    rows = q.call("DescribeQueues", 0, group=q.group)["rows"]
+    return any("about to change" in row["why"] for row in rows)
 
 
-def test_planned_move_does_not_wait_for_a_silent_member(shared):
-    q = Queue(shared, "silent")
-    q.produce(1)
+def await_leader(q, node):
+    until(lambda: all(q.cluster.partition(q.topic, node=n).leader == node for n in (1, 2, 3)))
+
+
+def start_again(q, node):
+    q.cluster.start(node)
+    for topic in q.topic, "__millrace_queues":
+        q.cluster.await_isr(topic, 3)
+
+
+@contextlib.contextmanager
+def worker(q, folder, command):
+    """Runs the command in the folder. Yields a function that returns what all workers wrote."""
+    with open(folder / "said", "a") as said, subprocess.Popen(
+            [BINARY, "queue", "consume", q.group, q.topic, "-b", q.cluster.bootstrap(), "--exec",
+             command], cwd=folder, stdout=said, stderr=said) as process:
+        try:
+            yield lambda: (folder / "said").read_text().splitlines()
+        finally:
+            (folder / "go").touch()
+            process.kill()
+
+
+def test_election_waits_for_held_records_while_producers_go_on(shared):
+    q = Queue(shared, "planned", **PATIENT)
+    q.produce(2)
+    leader = q.leader()
+    successor = leader % 3 + 1
+    with q.member() as old, q.member(successor) as new:
+        assert old.take().offsets == [0, 1]
+        elect(q, successor)
+        q.produce(1)
+        got = old.fetch(acks=[(0, 0, ACCEPT)])
+        assert (got.ack_error, got.ranges, q.leader()) == (0, [], leader)
+        assert old.ack((1, 1, ACCEPT)) == 0
+        assert new.take().ranges == [(2, 2, 1)]
+        got = old.fetch(wait_ms=LONG_MS)
+        assert (got.error, got.part()["current_leader"]["leader_id"]) == (NOT_LEADER, successor)
+
+
+def test_deliveries_go_on_when_an_election_is_called_off(shared):
+    q = Queue(shared, "called-off", **PATIENT)
+    q.produce(2)
+    leader = q.leader()
+    with q.member() as busy, q.member() as idle:
+        busy.take(1, exact=True)
+        elect(q, leader % 3 + 1)
+        waiting = idle.ask(wait_ms=LONG_MS)
+        elect(q, leader)
+        assert waiting().ranges == [(1, 1, 1)]
+
+
+def test_locks_of_a_silent_member_pass_to_the_next_leader(shared):
+    q = Queue(shared, "silent", share_handover_wait_ms=200, share_ordering="key",
+              share_record_lock_duration_ms=LONG_MS)
+    q.produce(2, keys=[b"a", b"b"])
     successor = q.leader() % 3 + 1
     with q.member() as silent, q.member() as idle, q.member(successor) as new:
-        silent.take()
+        assert silent.take().offsets == [0, 1]
         waiting = idle.ask(wait_ms=LONG_MS)
-        move(q, successor)
-        assert new.take().ranges == [(0, 0, 1)]
+        elect(q, successor)
+        await_leader(q, successor)
+        q.produce(2, keys=[b"a", b"c"])
+        assert new.take().ranges == [(3, 3, 1)]
         assert waiting().error == silent.ack((0, 0, ACCEPT)) == NOT_LEADER
+        assert new.ack((0, 0, ACCEPT)) == INVALID_RECORD_STATE
+        with q.member(successor, name=silent.name) as same:
+            assert same.fetch().ranges == []
+            assert same.ack((0, 0, ACCEPT)) == 0
+            assert same.ack((0, 0, RENEW)) == INVALID_RECORD_STATE
+            assert new.take().ranges == [(2, 2, 1)]
+        assert new.take().ranges == [(1, 1, 2)]
 
 
-def test_clean_stop_lets_members_answer_first(shared):
-    def attempt():
-        q = Queue(shared, f"stopped-{time.monotonic_ns()}")
-        q.produce(3)
-        leader = q.leader()
-        stops = shared.log(leader).count("stopping, handing")
-        with q.member() as old, ThreadPoolExecutor() as pool:
-            old.take(2, exact=True)
-            pool.submit(shared.stop, leader)
-            until(lambda: shared.log(leader).count("stopping, handing") > stops, what="the stop")
-            try:
-                in_time = old.ack((0, 1, ACCEPT)) == 0
-            except (wire.Closed, ConnectionError):
-                in_time = False  # the machine needed more than the second that members get
-        shared.await_leader(q.topic, other_than=leader)
-        with q.member() as new:
-            assert new.take().ranges == [(2, 2, 1)] or not in_time
-        shared.start(leader)
-        shared.await_isr("__millrace_queues", 3)
-        return in_time
-    until(attempt, what="an answer in time")
+def test_librdkafka_ends_its_job_before_the_leader_stops(shared):
+    q = Queue(shared, "stopped", share_ordering="key", **PATIENT)
+    q.produce([b"create", b"delete"], keys=[b"k"] * 2)
+    leader = q.leader()
+    waits = shared.log(leader).count("waiting for the held")
+    with ThreadPoolExecutor() as pool, ShareConsumer({
+            "bootstrap.servers": shared.bootstrap(), "group.id": q.group,
+            "share.acknowledgement.mode": "explicit"}) as member:
+        member.subscribe([q.topic])
+        job, = until(lambda: list(member.poll(0.1)), what="the first job")
+        stop = pool.submit(shared.stop, leader)
+        until(lambda: stop.done() or shared.log(leader).count("waiting for the held") > waits)
+        member.acknowledge(job, AcknowledgeType.ACCEPT)
+        assert not any(member.commit_sync().values())
+        stop.result()
+        job, = until(lambda: list(member.poll(0.1)), 60, "the second job")
+        assert (job.value(), job.delivery_count()) == (b"delete", 1)
+    start_again(q, leader)
+
+
+def test_long_job_of_a_worker_runs_once_through_an_election_and_a_rolling_restart(shared, tmp_path):
+    q = Queue(shared, "rolling", share_ordering="key", share_handover_wait_ms=0,
+              share_record_lock_duration_ms=LONG_MS)
+    q.produce([b"create", b"update", b"delete"], keys=[b"k"] * 3)
+    command = f"echo $(cat) $RECORD_DELIVERY; {AWAIT_GO}; echo ended"
+    with worker(q, tmp_path, command), worker(q, tmp_path, command) as said:
+        until(said, what="the first job")
+        successor = q.leader() % 3 + 1
+        elect(q, successor)
+        await_leader(q, successor)
+        for node in 1, 2, 3:
+            shared.stop(node)
+            start_again(q, node)
+        (tmp_path / "go").touch()
+        until(lambda: q.start_and_lag() == (3, 0), what="all jobs")
+        assert [line for line in said() if not line.startswith("millrace:")] == [
+            "create 1", "ended", "update 1", "ended", "delete 1", "ended"], said()
+
+
+def runs(pid):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return ") Z " not in Path(f"/proc/{pid}/stat").read_text()
+    return False
+
+
+def test_worker_stops_a_command_whose_lock_died_with_its_leader(shared, tmp_path):
+    q = Queue(shared, "lost", share_record_lock_duration_ms=LONG_MS)
+    q.produce(1)
+    leader = q.leader()
+    with worker(q, tmp_path, f"(trap '' TERM; {AWAIT_GO}) & echo $!; wait") as said:
+        child = int(until(said, what="the job")[0])
+        shared.kill(leader)
+        until(lambda: "the lock is lost" in str(said()) and not runs(child), what="the stop")
+    start_again(q, leader)
+
+
+def test_command_runs_until_the_end_of_a_lock_that_may_not_be_renewed(shared, tmp_path):
+    q = Queue(shared, "unrenewed", share_record_lock_duration_ms=1500,
+              share_renew_acknowledge_enable="false")
+    q.produce(1)
+    with worker(q, tmp_path, AWAIT_GO) as said:
+        assert "the lock has ended" in until(said, what="the stop")[0]
 
 
 def test_next_leader_goes_on_where_a_killed_one_was(shared):

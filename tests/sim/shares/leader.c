@@ -64,7 +64,8 @@ void leader_settle(struct world *w)
         struct share_update update = share_update_take(&w->sp, &sent.number);
         int64_t end = sent.start_offset = update.start_offset;
         FOR_EACH (r, update.ranges, update.ranges_count) {
-            EXPECT(w, end <= r->first_offset && r->state != SHARE_ACQUIRED, "a bad update");
+            EXPECT(w, end <= r->first_offset && (r->state != SHARE_ACQUIRED || w->yields),
+                   "a bad update");
             end = r->end_offset;
             vec_push(&sent.ranges, *r);
         }
@@ -129,11 +130,48 @@ void leader_crash(struct world *w)
     vec_clear(&w->answers);
     if (w->started)
         share_deinit(&w->sp);
-    w->started = w->looking = w->redriven = false;
+    w->started = w->yields = w->looking = w->redriven = false;
     FOR_EACH (f, w->fates, w->log_end) {
         f->holder = 0;
         f->deliveries = -1;
         f->not_before_ms = f->told_not_before_ms;
+    }
+    RANGES_FOR_EACH (s, &w->state_partition, SPAN_HELD, 0)
+        FOR_EACH (f, w->fates + s.range.first_offset, s.range.end_offset - s.range.first_offset) {
+            EXPECT(w, !f->told_finished, "%ld was finished, and is held again",
+                   (long)(f - w->fates));
+            COUNT(w, lock_outlived_crash);
+            f->holder = (int)s.range.holder;
+            f->deliveries = s.range.deliveries;
+            f->lock_end_ms = w->now_ms + w->rules.lock_ms;
+        }
+}
+
+/* The fates stay, so the members expect of the next leader all that they did of this one. */
+static void hand_over(struct world *w)
+{
+    say(w, "the leader hands over");
+    line_end(w);
+    share_deinit(&w->sp);
+    w->started = w->yields = w->looking = false;
+    FOR_EACH (f, w->fates, w->log_end)
+        if (f->holder != 0) {
+            COUNT(w, lock_passed_on);
+            f->lock_end_ms = w->now_ms + w->rules.lock_ms;
+        }
+    leader_start(w);
+}
+
+void leader_yield(struct world *w)
+{
+    if (!w->yields || draw(w, 5) == 0) {
+        w->counters[COUNT_called_off] += w->yields;
+        w->yields = !w->yields;
+        say(w, "a change of leader is %s", w->yields ? "planned" : "called off");
+        share_store_locks(&w->sp, w->yields);
+        leader_settle(w);
+    } else if (w->sent.count == 0) {
+        hand_over(w);
     }
 }
 

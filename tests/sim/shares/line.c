@@ -30,7 +30,7 @@ void line_leave(struct world *w, int member)
 void line_serve(struct world *w)
 {
     int64_t offset;
-    if (!wait_list_wants(&w->line, &w->sp, &offset) || offset >= w->log_end)
+    if (w->yields || !wait_list_wants(&w->line, &w->sp, &offset) || offset >= w->log_end)
         return;
     struct share_seat *next = wait_list_next(&w->line);
     const struct waiting *called = NULL;

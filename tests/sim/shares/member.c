@@ -120,7 +120,7 @@ bool member_fetch(struct world *w, int member)
     FOR_EACH (f, w->fates, w->log_end)
         held += f->holder != 0;
     w->counters[COUNT_window_full] += held >= w->rules.locks_max;
-    if (share_next(&w->sp, &offset) && offset < w->log_end) {
+    if (!w->yields && share_next(&w->sp, &offset) && offset < w->log_end) {
         EXPECT(w, held < w->rules.locks_max && !w->rules.paused, "records may not go out");
         if (w->first_start < 0)
             w->first_start = w->sp.start_offset;
@@ -190,6 +190,7 @@ static void range_answer(struct world *w, int member, struct share_range r, bool
         types[i] = same && i > 0 && types[0] != SHARE_GAP ? types[0] : types[i];
         holds = holds && (offset < start || w->fates[offset].holder == member);
     }
+    holds = holds && (r.first_offset >= start || types[0] != SHARE_RENEW);
     same = same && types[0] != SHARE_GAP;
     struct share_ack ack = {r.first_offset, r.end_offset - 1, types, same ? 1 : count};
     struct share_acks acks = {(uint64_t)member, &ack, 1, true};

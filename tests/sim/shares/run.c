@@ -8,7 +8,7 @@
 
 /* Each is the mean number of steps between two such events. 0: it does not happen. */
 struct plan {
-    int64_t crash, close, compact, deletion, redrive, configure, crowd;
+    int64_t crash, close, compact, deletion, redrive, configure, crowd, handover;
     int64_t state_slowness;
     int64_t state_ms; /* the state partition stores nothing before this time */
     struct share_rules rules;
@@ -62,6 +62,7 @@ static struct plan plan_draw(struct world *w, uint64_t seed)
     p.rules.backoff_ms = maybe(w, 1, 500);
     p.rules.backoff_ms_max = p.rules.backoff_ms + draw(w, 2000);
     schedule_draw(w, &p.rules);
+    p.handover = maybe(w, 30, 300);
     return p;
 }
 
@@ -70,9 +71,9 @@ static void plan_print(uint64_t seed)
     static struct world w;
     struct plan p = plan_draw(&w, seed);
     printf("plan: crash=%ld close=%ld compact=%ld deletion=%ld redrive=%ld configure=%ld crowd=%ld "
-           "by_key=%d by_header=%d delay_ms=%ld backoff_ms=%ld limit=%d\n",
+           "handover=%ld by_key=%d by_header=%d delay_ms=%ld backoff_ms=%ld limit=%d\n",
            (long)p.crash, (long)p.close, (long)p.compact, (long)p.deletion, (long)p.redrive,
-           (long)p.configure, (long)p.crowd, p.rules.by_key, p.rules.by_header,
+           (long)p.configure, (long)p.crowd, (long)p.handover, p.rules.by_key, p.rules.by_header,
            (long)p.rules.delay_ms, (long)p.rules.backoff_ms, p.rules.delivery_limit);
 }
 
@@ -123,6 +124,8 @@ static void step(struct world *w, const struct plan *p, bool calm)
     w->now_ms += draw(w, 30);
     if (!calm)
         faults(w, p);
+    if (happens(w, w->yields ? 8 : calm ? 0 : p->handover))
+        leader_yield(w);
     if (w->now_ms >= w->tick_ms) {
         int called = w->line.called;
         members_tick(w);

@@ -20,6 +20,9 @@
 #define COUNTERS(X)                                                                                \
     X(simulated_ms)                                                                                \
     X(acked)                                                                                       \
+    X(lock_passed_on)                                                                              \
+    X(lock_outlived_crash)                                                                         \
+    X(called_off)                                                                                  \
     X(crashes)                                                                                     \
     X(loaded_in_batch)                                                                             \
     X(window_full)                                                                                 \
@@ -53,7 +56,7 @@ struct fate {
     uint64_t key;
     int64_t timestamp_ms, due_ms;
 
-    /* under the present leader */
+    /* since the last crash */
     int holder; /* 1 to MEMBERS; 0: none */
     int64_t lock_end_ms;
     int deliveries;        /* -1: not delivered yet */
@@ -110,6 +113,7 @@ struct world {
     struct share_take take;
     struct share_look look;
     bool looking;
+    bool yields;   /* a change of leader is planned */
     bool redriven; /* since the last update */
     int64_t tick_ms;
     VEC(struct sent_update) sent;
@@ -149,6 +153,8 @@ void leader_start(struct world *w);
 /* Ends every change of the state: sends the update, and checks the figures. */
 void leader_settle(struct world *w);
 void leader_crash(struct world *w);
+/* The next step of a planned change of leader: it begins, ends, or is called off. */
+void leader_yield(struct world *w);
 void leader_look(struct world *w);
 void leader_redrive(struct world *w);
 void leader_write_letter(struct world *w);
