@@ -111,6 +111,9 @@ static const struct option QUEUE_REDRIVE[] = {
     {'c', "count", "COUNT", "stop after so many records"},
     {0, "from", "WHERE", "begin at other letters: beginning, OFFSET or @TIME, as in @-1h"},
     {'t', "topic", "TOPIC", "where the letters are, if not in the group's topic for them"},
+    {0, "copies", "HOW",
+     "also: if a record is deleted, produce its letter's copy,\n"
+     "which every group reads; only: do nothing else"},
     {0, "dry-run", NULL, "only count the records"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};

@@ -200,7 +200,9 @@ interface QueuePartition extends Depth {
 
 type QueueMember = Pick<Member, "id" | "client_id" | "host" | "partitions">;
 type QueueDetails = Queue & { member_list: QueueMember[]; partitions: QueuePartition[] };
-type Redriven = Record<"letters" | "redriven" | "gone", number>;
+type Redriven = Record<"letters" | "redriven" | "gone" | "copied" | "copyable", number> & {
+  remembered: boolean;
+};
 
 interface OffsetChange {
   topic: string;

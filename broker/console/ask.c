@@ -185,7 +185,7 @@ static bool mute_wait(struct call *c, int16_t api_key)
 /* --- On the call's thread --- */
 
 /* Requests to other brokers have fixed versions, so that they work during an upgrade. */
-static int16_t version_of(const struct api_info *api)
+static int16_t version_of(const struct api_info *api, const void *in)
 {
     static const struct {
         int16_t key, version;
@@ -196,6 +196,9 @@ static int16_t version_of(const struct api_info *api)
                  {API_DELETE_RECORDS, 2},
                  {API_DELETE_GROUPS, 2},
                  {API_CONSUMER_GROUP_DESCRIBE, 0}};
+    if (api->key == API_OFFSET_COMMIT &&
+        ((const struct offset_commit_request *)in)->retention_time_ms > 0)
+        return 4; /* the last one with that field */
     FOR_EACH (fixed, FIXED, ARRAY_COUNT(FIXED))
         if (fixed->key == api->key)
             return fixed->version;
@@ -205,7 +208,7 @@ static int16_t version_of(const struct api_info *api)
 static void flight_start(struct call *c, const struct api_info *api, const struct ask *ask,
                          struct flight *f)
 {
-    struct request_header header = {api->key, version_of(api), 0, SLICE(CLIENT_ID)};
+    struct request_header header = {api->key, version_of(api, ask->in), 0, SLICE(CLIENT_ID)};
     struct wire_writer w;
     wire_writer_init(&w, &f->frame);
     request_frame_encode(&w, &header, ask->in);
@@ -233,8 +236,8 @@ static void flight_end(struct call *c, const struct api_info *api, struct ask *a
         call_refuse_memory(c);
     ask->err = f->too_large ? c->error : f->err;
     if (ask->err == ERR_NONE &&
-        (response_header_decode(&r, api->key, version_of(api), &correlation_id) != 0 ||
-         api->response.decode(&r, version_of(api), out) != 0))
+        (response_header_decode(&r, api->key, version_of(api, ask->in), &correlation_id) != 0 ||
+         api->response.decode(&r, version_of(api, ask->in), out) != 0))
         ask->err = ERR_UNKNOWN_SERVER_ERROR;
     ask->out = ask->err == ERR_NONE ? out : NULL;
     if (f->muted_ms > 0)

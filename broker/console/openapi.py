@@ -279,8 +279,12 @@ route("DELETE queues/{group}/pause", "queue_pause", "Start deliveries again")
 route("POST topics/{topic}/redrive", "redrive",
       "Make the records of these dead letters available to their share group again",
       thing(letters=INT, redriven=INT, gone=said(INT, "Their records were deleted."), next=NEXT,
+            copied=INT, copyable=said(INT, "Of those gone: their letters have copies."),
+            remembered=said(BOOL, "The next redrive goes on here. It needs READ on GROUP.redrive."),
             until=said(TIME, "Send it with `after`, so that newer letters are left out.")),
-      query={"group": said(TEXT, "Required."), "from": said(TEXT, "oldest, offset:N or time:T."),
+      query={"group": said(TEXT, "Required."),
+             "from": said(TEXT, "oldest, offset:N or time:T. Else after the last redrive."),
+             "copies": said(word("none also only"), "Produce the copies of deleted records."),
              "until": WHEN, "partition": INT, "limit": LIMIT, "after": TEXT, **DRY})
 
 # ---- mirrors

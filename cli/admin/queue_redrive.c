@@ -1,26 +1,20 @@
 /*
  * millrace queue redrive: reads a group's dead letters, and has their records delivered to that
- * group again. Nothing is produced, so other groups see nothing.
+ * group again. Without --copies nothing is produced, so other groups see nothing.
  */
 #include "cli/admin/group.h"
 #include "cli/admin/queue.h"
 #include "cli/commands.h"
+#include "cli/records/producer.h"
 #include "cli/records/reader.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 #include "proto/base/map.h"
-#include "proto/text/letter_headers.h"
+#include "proto/client/redrive.h"
 
 #define STEP_MAX    1000 /* letters between two commits */
 #define WAIT_MS     200
 #define PATIENCE_MS 30000
-
-struct letter {
-    int32_t partition; /* this and the next: of the letter */
-    int64_t offset;
-    bool repeated; /* an earlier letter is about the same record */
-    struct letter_source source;
-};
 
 struct redrive {
     struct cluster *c;
@@ -29,10 +23,11 @@ struct redrive {
     int64_t rate, count_max;
     struct place *places; /* where each partition of that topic goes on */
     size_t places_count;
-    VEC(struct letter) letters;
-    struct arena names;
+    VEC(struct redrive_letter) letters;
+    struct arena names;         /* and copies */
     struct map topics, records; /* that the letters are about */
-    int64_t reopened, missing;
+    struct redriver driver;
+    int produce_status;
 };
 
 /* --- Finding the letters --- */
@@ -77,10 +72,20 @@ static int places_find(struct redrive *r, const char *from)
     return status;
 }
 
+/* Without --copies it only matters whether there are bytes. */
+static struct slice bytes_keep(struct redrive *r, struct slice bytes)
+{
+    if (slice_is_null(bytes))
+        return bytes;
+    return r->driver.copies == COPIES_NONE || bytes.size == 0 ? SLICE("")
+                                                              : arena_copy(&r->names, bytes);
+}
+
 static bool letter_take(void *arg, const struct shown *record)
 {
     struct redrive *r = arg;
-    struct letter l = {.partition = record->partition, .offset = record->offset};
+    struct redrive_letter l = {record->partition, record->offset,
+                               .timestamp_ms = record->timestamp};
     if (!letter_source_read(record->headers, &l.source) || !slice_equal(l.source.group, r->group))
         return true;
     const uint8_t *name = map_find(&r->topics, l.source.topic);
@@ -90,6 +95,9 @@ static bool letter_take(void *arg, const struct shown *record)
     }
     l.source.topic.data = name;
     l.source.group = r->group;
+    l.source.headers = bytes_keep(r, l.source.headers);
+    l.key = bytes_keep(r, record->key);
+    l.value = bytes_keep(r, record->value);
     struct {
         struct uuid topic_id;
         int64_t topic, partition, offset;
@@ -118,105 +126,93 @@ static int letters_read(struct redrive *r)
 
 /* --- Redriving --- */
 
-/* Returns an error code. It is a temporary one if the leader cannot be asked now. */
-static int16_t leader_ask(struct redrive *r, const struct letter_source *source,
-                          struct redrive_shares_request *in)
+/* These two return an error code. It is a temporary one if the leader cannot be asked now. */
+static int16_t leader_find(struct redrive *r, const struct letter_source *source,
+                           struct uuid *topic_id, struct cluster_node **node)
 {
     struct metadata_response m;
-    struct redrive_shares_response out;
-    struct cluster_node *node = NULL;
+    *node = NULL;
     if (!cluster_metadata_again(r->c, &source->topic, 1, &m) || m.topics_count != 1)
         return ERR_NETWORK_EXCEPTION;
     if (m.topics->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
         m.topics->error_code == ERR_INVALID_TOPIC_EXCEPTION ||
-        (m.topics->error_code == ERR_NONE && (!letter_source_is_in(source, m.topics->topic_id) ||
-                                              source->partition >= m.topics->partitions_count)))
+        (m.topics->error_code == ERR_NONE && source->partition >= m.topics->partitions_count))
         return ERR_GROUP_ID_NOT_FOUND;
-    if (m.topics->error_code != ERR_NONE)
-        return m.topics->error_code;
     FOR_EACH (p, m.topics->partitions, m.topics->partitions_count)
         if (p->partition_index == source->partition)
-            node = cluster_node(r->c, p->leader_id);
-    if (node == NULL || !cluster_stream(r->c, node))
-        return ERR_LEADER_NOT_AVAILABLE;
-    in->topic_id = m.topics->topic_id;
-    if (channel_ask(node->stream, API_REDRIVE_SHARES, 0, in, &r->c->arena, &out, PATIENCE_MS) !=
-        0) {
-        cluster_stream_close(node);
-        return ERR_NETWORK_EXCEPTION;
-    }
-    r->reopened += out.error_code == ERR_NONE ? out.reopened : 0;
-    return out.error_code;
+            *node = cluster_node(r->c, p->leader_id);
+    *topic_id = m.topics->topic_id;
+    return m.topics->error_code;
 }
 
-/* The offsets are sorted, and belong to the partition of `source`. */
-static int records_reopen(struct redrive *r, const struct letter_source *source, int64_t *offsets,
-                          int32_t count)
+static int16_t leader_ask(struct redrive *r, const struct letter_source *source,
+                          const struct redrive_shares_request *in,
+                          struct redrive_shares_response *out)
 {
-    struct redrive_shares_request in = {.group_id = r->group,
-                                        .partition = source->partition,
-                                        .offsets = offsets,
-                                        .offsets_count = count};
-    int64_t deadline_ms = clock_monotonic_ms() + PATIENCE_MS;
-    int16_t err;
-    do
-        err = leader_ask(r, source, &in);
-    while (interrupts_seen() == 0 && cluster_again(err, deadline_ms));
-    if (err == ERR_OFFSET_OUT_OF_RANGE && count > 1) {
-        int status = records_reopen(r, source, offsets, count / 2);
-        return status != STATUS_DONE
-                   ? status
-                   : records_reopen(r, source, offsets + count / 2, count - count / 2);
+    struct cluster_node *node;
+    int16_t err = leader_find(r, source, &(struct uuid){{0}}, &node);
+    if (err != ERR_NONE)
+        return err;
+    if (node == NULL || !cluster_stream(r->c, node))
+        return ERR_LEADER_NOT_AVAILABLE;
+    if (channel_ask(node->stream, API_REDRIVE_SHARES, 0, in, &r->c->arena, out, PATIENCE_MS) == 0)
+        return out->error_code;
+    cluster_stream_close(node);
+    return ERR_NETWORK_EXCEPTION;
+}
+
+static int16_t on_find(void *arg, const struct letter_source *source, struct uuid *topic_id)
+{
+    struct cluster_node *node;
+    for (int64_t deadline_ms = clock_monotonic_ms() + PATIENCE_MS;;) {
+        int16_t err = leader_find(arg, source, topic_id, &node);
+        if (interrupts_seen() != 0 || !cluster_again(err, deadline_ms))
+            return err;
     }
-    if (err == ERR_OFFSET_OUT_OF_RANGE || err == ERR_GROUP_ID_NOT_FOUND)
-        r->missing += count;
-    else if (err != ERR_NONE)
+}
+
+static int16_t on_ask(void *arg, const struct letter_source *source,
+                      const struct redrive_shares_request *in, struct redrive_shares_response *out)
+{
+    for (int64_t deadline_ms = clock_monotonic_ms() + PATIENCE_MS;;) {
+        int16_t err = leader_ask(arg, source, in, out);
+        if (interrupts_seen() != 0 || !cluster_again(err, deadline_ms))
+            return err;
+    }
+}
+
+static int16_t on_produce(void *arg, const struct redrive_letter *letters, size_t count)
+{
+    struct redrive *r = arg;
+    struct producer p;
+    int status = producer_start(&p, r->c, letters->source.topic);
+    for (const struct redrive_letter *l = letters; l < letters + count && status == STATUS_DONE;
+         l++)
+        status = producer_add(&p, l->source.partition, clock_wall_ms(), l->key, l->value,
+                              l->source.headers, l->source.headers_count);
+    r->produce_status = producer_finish(&p, (int64_t)count);
+    return r->produce_status == STATUS_DONE ? ERR_NONE : ERR_UNKNOWN_SERVER_ERROR;
+}
+
+/* The commit comes last. So after a failure, the next redrive repeats at most this step. */
+static int step_run(struct redrive *r, struct redrive_letter *letters, size_t count)
+{
+    FOR_EACH (l, letters, count)
+        r->places[l->partition].offset = l->offset + 1;
+    int16_t err = redrive_letters(&r->driver, letters, count);
+    if (r->produce_status != STATUS_DONE)
+        return r->produce_status;
+    if (err != ERR_NONE)
         return say_refused(err,
                            err == ERR_THROTTLING_QUOTA_EXCEEDED
                                ? SLICE("too many records wait there. Let the group work first")
                                : SLICE_NULL,
-                           "topic " SLICE_FMT ", partition %d", SLICE_ARG(source->topic),
-                           source->partition);
-    return STATUS_DONE;
-}
-
-static int partition_compare(const struct letter *a, const struct letter *b)
-{
-    int order = slice_compare(a->source.topic, b->source.topic);
-    if (order == 0)
-        order = memcmp(&a->source.topic_id, &b->source.topic_id, sizeof(struct uuid));
-    return order != 0 ? order : a->source.partition - b->source.partition;
-}
-
-static int source_compare(const void *one, const void *other)
-{
-    const struct letter *a = one, *b = other;
-    int order = partition_compare(a, b);
-    return order != 0
-               ? order
-               : (a->source.offset > b->source.offset) - (a->source.offset < b->source.offset);
-}
-
-/* The commit comes last. So after a failure, the next redrive repeats at most this step. */
-static int step_run(struct redrive *r, struct letter *letters, size_t count)
-{
-    int64_t offsets[STEP_MAX];
-    int32_t taken = 0;
-    int status = STATUS_DONE;
-    FOR_EACH (l, letters, count)
-        r->places[l->partition].offset = l->offset + 1;
-    qsort(letters, count, sizeof(*letters), source_compare);
-    for (size_t i = 0; i < count && status == STATUS_DONE; i++) {
-        if (!letters[i].repeated)
-            offsets[taken++] = letters[i].source.offset;
-        if (taken > 0 && (i + 1 == count || partition_compare(&letters[i], &letters[i + 1]) != 0)) {
-            status = records_reopen(r, &letters[i].source, offsets, taken);
-            taken = 0;
-        }
-    }
-    return status != STATUS_DONE ? status
-                                 : group_commit_for(r->c, r->progress_group, r->places,
-                                                    r->places_count, REDRIVE_RETENTION_MS);
+                           "topic " SLICE_FMT ", partition %d", SLICE_ARG(r->driver.failed->topic),
+                           r->driver.failed->partition);
+    if (r->driver.copies == COPIES_ONLY)
+        return STATUS_DONE;
+    return group_commit_for(r->c, r->progress_group, r->places, r->places_count,
+                            REDRIVE_RETENTION_MS);
 }
 
 /* A step is a tenth of a second's letters. A pause is not made up for by a burst. */
@@ -240,22 +236,47 @@ static int steps_run(struct redrive *r)
 
 static void tell(const struct redrive *r, bool dry)
 {
-    int64_t records = dry ? (int64_t)r->records.count : r->reopened;
+    int64_t records = dry ? (int64_t)r->records.count : r->driver.reopened;
     struct buffer b = {0};
     if (!r->c->json) {
         printf("%s %lld records\n", dry ? "would redrive" : "redrove", (long long)records);
+        if (r->driver.copies != COPIES_NONE && !dry)
+            printf("produced %lld copies\n", (long long)r->driver.copied);
         return;
     }
     json_open(&b, '{');
     json_key_text(&b, "group", r->group);
     json_key_number(&b, "records", records);
-    json_key_number(&b, "missing", r->missing);
+    json_key_number(&b, "missing", r->driver.gone);
+    json_key_number(&b, "copied", r->driver.copied);
     json_end(&b);
+}
+
+static int gone_tell(const struct redrive *r)
+{
+    int status =
+        say(STATUS_REFUSED,
+            "%lld records were left out: they are deleted, or the group has no offsets for "
+            "their topic. Their letters stay in " SLICE_FMT,
+            (long long)r->driver.gone, SLICE_ARG(r->topic));
+    if (r->driver.copyable == 0)
+        return status;
+    return say(status,
+               "%lld of these letters have a copy. To produce those as new records, which "
+               "every group reads, run this again with --copies only --from @%lld",
+               (long long)r->driver.copyable, (long long)r->driver.copyable_ms);
 }
 
 static int redrive(struct redrive *r, const struct args *a)
 {
     bool dry = arg(a, "dry-run") != NULL;
+    const char *copies = arg(a, "copies");
+    if (copies != NULL && strcmp(copies, "also") == 0)
+        r->driver.copies = COPIES_ALSO;
+    else if (copies != NULL && strcmp(copies, "only") == 0)
+        r->driver.copies = COPIES_ONLY;
+    else if (copies != NULL)
+        return say(STATUS_USAGE, "--copies takes \"also\" or \"only\"");
     int status = arg_number(a, "rate", 1, INT32_MAX, &r->rate);
     if (status == STATUS_DONE)
         status = arg_number(a, "count", 1, INT64_MAX, &r->count_max);
@@ -272,17 +293,14 @@ static int redrive(struct redrive *r, const struct args *a)
     if (status != STATUS_DONE)
         return status;
     if (!dry && r->records.count > 0 && arg(a, "yes") == NULL &&
-        !say_confirmed("Deliver %zu records to %s again?", r->records.count, a->words.items[0]))
+        !say_confirmed("Deliver %s%zu records to %s again?",
+                       r->driver.copies == COPIES_ONLY ? "the deleted ones of " : "",
+                       r->records.count, a->words.items[0]))
         return say(STATUS_USAGE, "nothing was redriven. Without a terminal, add --yes");
     interrupts_catch();
     status = dry ? STATUS_DONE : steps_run(r);
     tell(r, dry);
-    if (status == STATUS_DONE && r->missing > 0)
-        return say(STATUS_REFUSED,
-                   "%lld records were left out: they are deleted, or the group has no offsets for "
-                   "their topic. Their letters stay in " SLICE_FMT,
-                   (long long)r->missing, SLICE_ARG(r->topic));
-    return status;
+    return status == STATUS_DONE && r->driver.gone > 0 ? gone_tell(r) : status;
 }
 
 int run_queue_redrive(struct cluster *c, const struct args *a)
@@ -294,6 +312,8 @@ int run_queue_redrive(struct cluster *c, const struct args *a)
                         .topic = slice_from_text(arg(a, "topic")),
                         .rate = 1000,
                         .count_max = INT64_MAX};
+    r.driver = (struct redriver){
+        .group = r.group, .find = on_find, .ask = on_ask, .produce = on_produce, .arg = &r};
     arena_init(&r.names, 0);
     int status = redrive(&r, a);
     vec_deinit(&r.letters);

@@ -8,7 +8,9 @@ request
   topic_id   uuid
   partition  int32
   offsets    []int64  # at most 10,000
+  sought     []int64  tag=0  # in place of `offsets`: only asks whether the log has these
 
 response
   error_code  int16
   reopened    int32  # how many of the records were finished
+  found       int32  tag=0  # of those sought: all, or 0 from a broker that cannot look

@@ -21,17 +21,19 @@ bool letter_source_read(struct slice headers, struct letter_source *out)
 {
     struct slice name, value, id = SLICE_NULL;
     *out = (struct letter_source){.partition = -1, .offset = -1};
-    while (record_header_next(&headers, &name, &value) == 1) {
+    struct slice before = slice_of(headers.data, 0);
+    for (int32_t count = 0; record_header_next(&headers, &name, &value) == 1; count++) {
         if (slice_equals_text(name, LETTER_GROUP))
             out->group = value;
         else if (slice_equals_text(name, LETTER_TOPIC))
-            out->topic = value, id = SLICE_NULL;
+            out->topic = value, out->headers = before, out->headers_count = count, id = SLICE_NULL;
         else if (slice_equals_text(name, LETTER_TOPIC_ID))
             id = value;
         else if (slice_equals_text(name, LETTER_PARTITION))
             out->partition = (int32_t)number_of(value, INT32_MAX);
         else if (slice_equals_text(name, LETTER_OFFSET))
             out->offset = number_of(value, INT64_MAX);
+        before.size = (size_t)(headers.data - before.data);
     }
     return out->group.size > 0 && out->topic.size > 0 && out->partition >= 0 && out->offset >= 0 &&
            (slice_is_null(id) || uuid_from_text(id, &out->topic_id) == 0);

@@ -13,17 +13,14 @@
 #define LETTER_TOPIC_ID   "__dlq.errors.topic.id" /* Kafka lacks this one and the next */
 #define LETTER_NOT_COPIED "__dlq.errors.not.copied"
 
-/* A redrive commits how far it has read the letters. Its consumer group has the name of the share
- * group, and this. The offsets must not expire before the letters do. */
-#define REDRIVE_SUFFIX       ".redrive"
-#define REDRIVE_RETENTION_MS (100 * 365 * 86400000LL)
-
 /* The record that a letter is about. */
 struct letter_source {
     struct slice group, topic;
     struct uuid topic_id; /* zero: the letter has none */
     int32_t partition;
     int64_t offset;
+    struct slice headers; /* its own, if they were copied */
+    int32_t headers_count;
 };
 
 /* `headers` is as in struct record. Returns false if they are not those of a dead letter. */

@@ -1,7 +1,7 @@
 // One share group: its records over time, its members, pause and redrive.
 import { Charts } from "../lib/chart.js";
 import { href, pathOf, send, useApi, withParams } from "../lib/data.js";
-import { Action, Field, PositionFields, positionOf } from "../lib/forms.js";
+import { Action, Field, PositionFields, positionOf, Select } from "../lib/forms.js";
 import { pager, tabs } from "../lib/list.js";
 import { partitionLink } from "../lib/replicas.js";
 import {
@@ -31,7 +31,14 @@ const TABS = [
   ["why", "Why"],
 ];
 
+const COPIES = [
+  ["none", "Leave them out"],
+  ["also", "Produce their copies"],
+  ["only", "Produce their copies, and do nothing else"],
+];
+
 const SINCE = [
+  ["last", "The last redrive"],
   ["oldest", "The oldest letter"],
   ["time", "A time"],
 ];
@@ -71,7 +78,7 @@ function pause({ name, state }) {
  */
 async function redriveAll(topic, params, rate) {
   /** @type {Redriven} */
-  const sum = { letters: 0, redriven: 0, gone: 0 };
+  const sum = { letters: 0, redriven: 0, gone: 0, copied: 0, copyable: 0, remembered: true };
   /** @type {Params} */
   let place = {};
   do {
@@ -81,6 +88,9 @@ async function redriveAll(topic, params, rate) {
     sum.letters += page.letters;
     sum.redriven += page.redriven;
     sum.gone += page.gone;
+    sum.copied += page.copied;
+    sum.copyable += page.copyable;
+    sum.remembered = page.remembered;
     place = { after: page.next, until: page.until };
     const restMs = page.next && !params.dry_run ? (1000 * page.letters) / rate : 0;
     await new Promise((resolve) => setTimeout(resolve, restMs));
@@ -95,7 +105,8 @@ function redrive({ name, dead_letters: topic }) {
   const ask = (values, dryRun) => {
     const rate = Number(values.rate);
     const limit = dryRun ? LETTERS_A_PAGE : Math.min(rate, LETTERS_A_PAGE);
-    const params = { group: name, from: positionOf(values), limit, dry_run: dryRun || null };
+    const from = values.position === "last" ? null : positionOf(values);
+    const params = { group: name, from, limit, copies: values.copies, dry_run: dryRun || null };
     return redriveAll(topic, params, rate);
   };
   /** @param {Query} values */
@@ -105,14 +116,22 @@ function redrive({ name, dead_letters: topic }) {
   }
   /** @param {Query} values */
   async function run(values) {
-    const { redriven, gone } = await ask(values, false);
-    const lost = gone > 0 ? ` The topic no longer has ${counted(gone, "record")}.` : "";
-    return `Made ${counted(redriven, "record")} available again.${lost}`;
+    const { redriven, gone, copied, copyable, remembered } = await ask(values, false);
+    const repeats = !remembered && values.copies !== "only";
+    const sentences = [
+      `Made ${counted(redriven, "record")} available again.`,
+      copied > 0 && `Produced the copies of ${counted(copied, "record")}.`,
+      gone > 0 && `The topic no longer has ${counted(gone, "record")}.`,
+      copyable > 0 && `Redrive can produce the copies in ${counted(copyable, "letter")}.`,
+      repeats && `The next redrive repeats them, because you may not read group ${name}.redrive.`,
+    ];
+    return sentences.filter(Boolean).join(" ");
   }
   return html`<${Action} label="Redrive" kind="primary" run=${run} preview=${preview}>
-    <p>The records of the dead letters are delivered again, to this group only. The letters stay, so
-      a second redrive repeats them. Keep this page open until it ends.</p>
+    <p>The records of the dead letters are delivered again, to this group only. A copy is a new
+      record, which every group reads. Keep this page open until it ends.</p>
     <div class="fields"><${PositionFields} label="Letters since" options=${SINCE} /></div>
+    <${Select} label="Deleted records" name="copies" options=${COPIES} />
     <${Field} label="Records a second" name="rate" type="number" min="1" value="100" required />
   <//>`;
 }

@@ -13,33 +13,6 @@
 #define KEYS_MS_MAX     30000
 #define BATCH_BYTES_MAX (512 << 10)
 
-/* Sends the batch, empties the builder, and returns the offset. The batch is not sent again after
- * an error, because that could write it twice. */
-static int64_t batch_send(struct call *c, const struct spot *to, struct batch_builder *builder)
-{
-    struct buffer batch = {0};
-    CHECK(batch_builder_finish(builder, CODEC_NONE, 0, &batch) == 0);
-    batch_builder_deinit(builder);
-    batch_builder_init(builder);
-    struct produce_partition p = {.index = to->index, .records = buffer_slice(&batch)};
-    struct produce_topic topic = {
-        .name = to->topic->name, .partition_data = &p, .partition_data_count = 1};
-    struct produce_request in = {
-        .acks = -1, .timeout_ms = ASK_CHANGE_MS, .topic_data = &topic, .topic_data_count = 1};
-    if (spot_leader(to) < 0)
-        call_check(c, ERR_LEADER_NOT_AVAILABLE, SLICE_NULL);
-    const struct produce_response *out = ask_node(c, spot_leader(to), API_PRODUCE, &in);
-    buffer_deinit(&batch);
-    if (out == NULL || !ask_has(c, out->responses_count, 1) ||
-        !ask_has(c, out->responses->partition_responses_count, 1))
-        return -1;
-    const struct produce_partition_result *result = out->responses->partition_responses;
-    call_check(c, result->error_code,
-               result->record_errors_count > 0 ? result->record_errors->batch_index_error_message
-                                               : result->error_message);
-    return result->base_offset;
-}
-
 /* --- Sending --- */
 
 static int32_t partition_choose(const struct image_topic *topic, struct slice key)
@@ -75,7 +48,7 @@ void route_send(struct call *c)
                              buffer_slice(&headers), count);
         json_open(&c->out, '{');
         json_key_number(&c->out, "partition", to.index);
-        put_offset(&c->out, "offset", batch_send(c, &to, &builder));
+        put_offset(&c->out, "offset", spot_send(c, &to, &builder));
         json_close(&c->out, '}');
     }
     buffer_deinit(&headers);
@@ -148,11 +121,11 @@ static void tombstones_send(struct call *c, const struct spot *to, const struct 
     MAP_FOR_EACH (entry, keys) {
         size_t size = BATCH_HEADER_SIZE + builder.body.size + entry->key.size + KEY_BYTES_MORE;
         if (builder.header.records_count > 0 && (int64_t)size > MIN(most, BATCH_BYTES_MAX))
-            batch_send(c, to, &builder);
+            spot_send(c, to, &builder);
         batch_builder_append(&builder, clock_wall_ms(), entry->key, SLICE_NULL, SLICE(""), 0);
     }
     if (builder.header.records_count > 0)
-        batch_send(c, to, &builder);
+        spot_send(c, to, &builder);
 }
 
 /* Kafka refuses DeleteRecords on a topic that is only compacted. */

@@ -1,88 +1,122 @@
 /* Makes the records of dead letters available to their share group again, one page at a time. The
  * letters stay in their topic. */
+#include "proto/client/redrive.h"
+#include "broker/console/routes/group_facts.h"
 #include "broker/console/routes/routes.h"
+#include "broker/console/routes/spots.h"
 #include "broker/console/routes/topic_search.h"
 #include "proto/base/clock.h"
-#include "proto/base/order.h"
-#include "proto/text/letter_headers.h"
 
 #define LETTERS_MAX 1000
+#define BATCH_BYTES (16 << 10) /* of several copies */
 #define SEARCH_MS   3000
 
-/* What a letter says about its record. */
-struct origin {
-    const struct image_topic *topic;
-    int64_t partition, offset;
-};
+/* --- The records --- */
 
-struct tally {
-    int64_t letters, redriven, gone;
-};
-
-ORDER_BY_THREE(by_origin, struct origin, topic->name, partition, offset)
-
-/* The leader refuses all offsets if its log lacks one. Halving finds which. */
-static void offsets_redrive(struct call *c, int32_t leader, struct redrive_shares_request in,
-                            struct tally *t)
+static struct spot spot_of(const struct call *c, const struct letter_source *source)
 {
-    if (leader < 0)
-        call_check(c, ERR_LEADER_NOT_AVAILABLE, SLICE_NULL);
-    const struct redrive_shares_response *out = ask_node(c, leader, API_REDRIVE_SHARES, &in);
-    if (out == NULL)
-        return;
-    if (out->error_code != ERR_OFFSET_OUT_OF_RANGE) {
-        t->redriven += call_check(c, out->error_code, SLICE_NULL) ? out->reopened : 0;
-    } else if (in.offsets_count == 1) {
-        t->gone++;
-    } else {
-        struct redrive_shares_request rest = in;
-        in.offsets_count /= 2;
-        rest.offsets += in.offsets_count;
-        rest.offsets_count -= in.offsets_count;
-        offsets_redrive(c, leader, in, t);
-        offsets_redrive(c, leader, rest, t);
-    }
+    return (struct spot){.topic = image_find_topic(c->img, source->topic),
+                         .index = source->partition};
 }
 
-static void origins_redrive(struct call *c, struct slice group, struct origin *all, size_t count,
-                            struct tally *t)
+static int16_t on_find(void *call, const struct letter_source *source, struct uuid *topic_id)
 {
-    int64_t *offsets = CALL_ARRAY(c, int64_t, count);
-    qsort(all, count, sizeof(*all), by_origin);
-    for (size_t i = 0; i < count;) {
-        const struct origin *first = &all[i];
-        struct redrive_shares_request in = {group, first->topic->id, (int32_t)first->partition,
-                                            &offsets[i], 0};
-        for (; i < count && all[i].topic == first->topic && all[i].partition == in.partition; i++)
-            if (&all[i] == first || all[i].offset != all[i - 1].offset)
-                in.offsets[in.offsets_count++] = all[i].offset;
-        offsets_redrive(c, first->topic->partitions[in.partition].leader, in, t);
-    }
+    struct spot to = spot_of(call, source);
+    if (to.topic == NULL || image_find_partition(to.topic, to.index) == NULL)
+        return ERR_GROUP_ID_NOT_FOUND;
+    *topic_id = to.topic->id;
+    return spot_leader(&to) < 0 ? ERR_LEADER_NOT_AVAILABLE : ERR_NONE;
 }
 
-static struct tally letters_redrive(struct topic_search *h, struct slice group, bool dry_run)
+static int16_t on_ask(void *call, const struct letter_source *source,
+                      const struct redrive_shares_request *in, struct redrive_shares_response *out)
+{
+    struct call *c = call;
+    struct spot to = spot_of(c, source);
+    const struct redrive_shares_response *got =
+        ask_node(c, spot_leader(&to), API_REDRIVE_SHARES, in);
+    if (got == NULL)
+        return (int16_t)c->error;
+    *out = *got;
+    return got->error_code;
+}
+
+static int16_t on_produce(void *call, const struct redrive_letter *letters, size_t count)
+{
+    struct call *c = call;
+    struct spot to = spot_of(c, &letters->source);
+    struct batch_builder batch;
+    batch_builder_init(&batch);
+    FOR_EACH (l, letters, count) {
+        size_t size = batch.body.size + l->key.size + l->value.size + l->source.headers.size;
+        if (batch.body.size > 0 && size > BATCH_BYTES)
+            (void)spot_send(c, &to, &batch);
+        batch_builder_append(&batch, clock_wall_ms(), l->key, l->value, l->source.headers,
+                             l->source.headers_count);
+    }
+    (void)spot_send(c, &to, &batch);
+    batch_builder_deinit(&batch);
+    return (int16_t)c->error;
+}
+
+/* Returns how many letters are the group's. */
+static size_t letters_redrive(struct topic_search *h, struct redriver *r, bool dry_run)
 {
     struct call *c = h->call;
-    struct origin *all = CALL_ARRAY(c, struct origin, h->selection.hits.count + 1);
-    struct tally t = {0};
+    struct redrive_letter *all = CALL_ARRAY(c, struct redrive_letter, h->selection.hits.count + 1);
     size_t count = 0;
     FOR_EACH (one, h->selection.hits.items, h->selection.hits.count) {
-        struct origin *o = &all[count];
-        struct letter_source source;
-        if (!letter_source_read((*one)->hit.headers, &source) || !slice_equal(source.group, group))
+        const struct search_records_hit *hit = &(*one)->hit;
+        struct redrive_letter l = {hit->partition, hit->offset, hit->timestamp, .key = hit->key,
+                                   .value = hit->value};
+        struct uuid id;
+        if (!letter_source_read(hit->headers, &l.source) || !slice_equal(l.source.group, r->group))
             continue;
-        *o = (struct origin){image_find_topic(c->img, source.topic), source.partition,
-                             source.offset};
-        t.letters++;
-        if (o->topic == NULL || !letter_source_is_in(&source, o->topic->id) ||
-            image_find_partition(o->topic, source.partition) == NULL)
-            t.gone++;
-        else
-            count++;
+        all[count++] = l;
+        r->gone += dry_run && (on_find(c, &l.source, &id) == ERR_GROUP_ID_NOT_FOUND ||
+                               !letter_source_is_in(&l.source, id));
     }
-    if (!dry_run)
-        origins_redrive(c, group, all, count, &t);
-    return t;
+    if (!dry_run && call_ok(c))
+        call_check(c, redrive_letters(r, all, count), SLICE_NULL);
+    return count;
+}
+
+/* --- The place where the next redrive goes on --- */
+
+static void place_read(struct topic_search *h, struct group_facts *place)
+{
+    if (ask_catch_up(h->call))
+        facts_offsets(h->call, place, 1);
+    FOR_EACH (o, place->offsets.items, place->offsets.count)
+        if (uuid_equal(o->topic->id, h->topic->id) && (size_t)o->index < h->parts.count)
+            h->parts.items[o->index].at.position = o->committed;
+    facts_deinit(place, 1);
+}
+
+static void place_commit(struct topic_search *h, const struct group_facts *place)
+{
+    struct call *c = h->call;
+    struct offset_commit_partition *all =
+        offset_commit_partition_array(&c->arena, (int32_t)h->parts.count);
+    struct offset_commit_topic topic = {.name = h->topic->name, .partitions = all};
+    struct offset_commit_request in = {.group_id = place->name,
+                                       .generation_id_or_member_epoch = -1,
+                                       .member_id = SLICE(""),
+                                       .retention_time_ms = REDRIVE_RETENTION_MS,
+                                       .topics = &topic,
+                                       .topics_count = 1};
+    FOR_EACH (one, h->selection.hits.items, h->selection.hits.count) {
+        all[(*one)->hit.partition].partition_index = (*one)->hit.partition;
+        all[(*one)->hit.partition].committed_offset = (*one)->hit.offset + 1;
+    }
+    FOR_EACH (p, all, h->parts.count)
+        if (p->committed_offset > 0)
+            all[topic.partitions_count++] = *p;
+    const struct offset_commit_response *out =
+        ask_node(c, place->coordinator, API_OFFSET_COMMIT, &in);
+    if (out != NULL && ask_has(c, out->topics_count, 1))
+        FOR_EACH (p, out->topics->partitions, out->topics->partitions_count)
+            call_check(c, p->error_code, SLICE_NULL);
 }
 
 void route_redrive(struct call *c)
@@ -92,6 +126,13 @@ void route_redrive(struct call *c)
     bool dry_run = argument_flag(c, "dry_run", false);
     const struct json *after = argument(c, "after");
     struct position from = argument_position(c, "from", false);
+    int copies = argument_choice(c, "copies", "none, also, only");
+    struct redriver r = {group, MAX(copies, 0), on_find, on_ask, on_produce, .arg = c};
+    struct group_facts place =
+        facts_of(c, arena_printf(&c->arena, SLICE_FMT REDRIVE_SUFFIX, SLICE_ARG(group)));
+    bool goes_on = from.kind == POSITION_NONE && call_may(c, ACL_GROUP, group, ACL_READ);
+    bool remembers =
+        !dry_run && r.copies != COPIES_ONLY && call_may(c, ACL_GROUP, place.name, ACL_READ);
     struct topic_search h;
     if (from.kind == POSITION_BEFORE_END)
         call_invalid(c, "\"from\" has to be oldest, offset:N or time:T.");
@@ -103,16 +144,23 @@ void route_redrive(struct call *c)
     h.in.until_time = h.in.until_time >= 0 ? h.in.until_time : clock_wall_ms();
     if (after != NULL)
         topic_search_cursor_read(&h, after->text);
+    else if (goes_on)
+        place_read(&h, &place);
     topic_search_run(&h, limit > 0 ? limit : LETTERS_MAX, SEARCH_MS);
     FOR_EACH (part, h.parts.items, h.parts.count)
         if (part->at.state == PART_FAILED)
             call_fail(c, ERR_LEADER_NOT_AVAILABLE, "Partition %d of the letters cannot be read.",
                       part->at.index);
-    struct tally t = letters_redrive(&h, group, dry_run);
+    size_t letters = letters_redrive(&h, &r, dry_run);
+    if (remembers && letters > 0)
+        place_commit(&h, &place);
     json_open(&c->out, '{');
-    json_key_number(&c->out, "letters", t.letters);
-    json_key_number(&c->out, "redriven", t.redriven);
-    json_key_number(&c->out, "gone", t.gone);
+    json_key_number(&c->out, "letters", (int64_t)letters);
+    json_key_number(&c->out, "redriven", r.reopened);
+    json_key_number(&c->out, "gone", r.gone);
+    json_key_number(&c->out, "copied", r.copied);
+    json_key_number(&c->out, "copyable", r.copyable);
+    put_bool(&c->out, "remembered", remembers);
     put_time(&c->out, "until", h.in.until_time);
     topic_search_cursor_put(&h, &c->out);
     json_close(&c->out, '}');

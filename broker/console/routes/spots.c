@@ -87,3 +87,28 @@ bool spots_locate(struct call *c, struct spot *spots, size_t count, struct posit
     }
     return true;
 }
+
+int64_t spot_send(struct call *c, const struct spot *to, struct batch_builder *builder)
+{
+    struct buffer batch = {0};
+    CHECK(batch_builder_finish(builder, CODEC_NONE, 0, &batch) == 0);
+    batch_builder_deinit(builder);
+    batch_builder_init(builder);
+    struct produce_partition p = {.index = to->index, .records = buffer_slice(&batch)};
+    struct produce_topic topic = {
+        .name = to->topic->name, .partition_data = &p, .partition_data_count = 1};
+    struct produce_request in = {
+        .acks = -1, .timeout_ms = ASK_CHANGE_MS, .topic_data = &topic, .topic_data_count = 1};
+    if (spot_leader(to) < 0)
+        call_check(c, ERR_LEADER_NOT_AVAILABLE, SLICE_NULL);
+    const struct produce_response *out = ask_node(c, spot_leader(to), API_PRODUCE, &in);
+    buffer_deinit(&batch);
+    if (out == NULL || !ask_has(c, out->responses_count, 1) ||
+        !ask_has(c, out->responses->partition_responses_count, 1))
+        return -1;
+    const struct produce_partition_result *result = out->responses->partition_responses;
+    call_check(c, result->error_code,
+               result->record_errors_count > 0 ? result->record_errors->batch_index_error_message
+                                               : result->error_message);
+    return result->base_offset;
+}

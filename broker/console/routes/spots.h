@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/console/ask.h"
+#include "proto/records.h"
 #include "proto/text/position.h"
 
 #define OFFSET_LATEST   (-1)
@@ -23,3 +24,6 @@ int32_t spot_leader(const struct spot *p);
 /* Returns call_ok(). */
 bool spots_locate(struct call *c, struct spot *spots, size_t count,
                   struct position position) MUST_CHECK;
+/* Sends the batch, empties the builder, and returns the offset. The batch is not sent again after
+ * an error, because that could write it twice. */
+int64_t spot_send(struct call *c, const struct spot *to, struct batch_builder *builder);

@@ -451,61 +451,6 @@ struct queues_totals queues_totals(struct queues *s)
     return totals;
 }
 
-/* --- Redrive --- */
-
-struct redriving {
-    struct queue_wait wait;
-    struct queues_redrive redrive;
-    int32_t reopened;
-};
-
-static void redriven(struct queue_wait *w, enum error_code err)
-{
-    struct redriving *r = CONTAINER_OF(w, struct redriving, wait);
-    r->redrive.done(r->redrive.arg, err, r->reopened);
-    free(r);
-}
-
-static enum error_code reopen(struct queue *q, struct redriving *r) HOLDS(q->lock)
-{
-    const struct queues_redrive *in = &r->redrive;
-    if (q->phase < QUEUE_SERVING)
-        return ERR_COORDINATOR_LOAD_IN_PROGRESS;
-    if (q->phase > QUEUE_SERVING || queue_see_log(q) != ERR_NONE)
-        return ERR_NOT_LEADER_OR_FOLLOWER;
-    if (!q->started)
-        return ERR_GROUP_ID_NOT_FOUND;
-    FOR_EACH (offset, in->offsets, in->offsets_count)
-        if (*offset < q->sp.log_start_offset || *offset >= MAX(q->high_watermark, q->sp.handed_end))
-            return ERR_OFFSET_OUT_OF_RANGE;
-    if (!share_may_reopen(&q->sp, in->offsets_count))
-        return ERR_THROTTLING_QUOTA_EXCEEDED;
-    r->reopened = share_reopen(&q->sp, in->offsets, in->offsets_count);
-    queue_await_stored(q, &r->wait);
-    return ERR_NONE;
-}
-
-void queues_redrive(struct queues *s, const struct queues_redrive *redrive)
-{
-    struct redriving *r = mem_alloc(sizeof(*r));
-    *r = (struct redriving){.wait = {.done = redriven}, .redrive = *redrive};
-    struct image *img = quorum_image(s->parts.quorum);
-    const struct image_share *row =
-        img ? image_find_share(img, redrive->group, redrive->topic_id, redrive->partition) : NULL;
-    struct queue *q = row != NULL ? queues_find(s, row) : NULL;
-    enum error_code err = row == NULL ? ERR_GROUP_ID_NOT_FOUND : ERR_NOT_LEADER_OR_FOLLOWER;
-    if (q != NULL) {
-        mutex_lock(&q->lock);
-        err = reopen(q, r);
-        queue_settle(q);
-        mutex_unlock(&q->lock);
-    }
-    if (err != ERR_NONE)
-        redriven(&r->wait, err);
-    queue_unref(q);
-    image_unref(img);
-}
-
 const struct subsystem QUEUES_SUBSYSTEM = {
     .start = queues_start,
     .applied = queues_applied,

@@ -59,15 +59,16 @@ struct queues_redrive {
     struct slice group;
     struct uuid topic_id;
     int32_t partition;
-    const int64_t *offsets;
+    int64_t *offsets; /* valid until done(); they are sorted in place */
     int32_t offsets_count;
+    bool only_seeks; /* nothing is changed, but the errors are the same */
     /* Gets ERR_NONE once the change is stored, and how many records were finished and are
      * available now. It is called once, on any thread, maybe at once, and must only pass the work
      * on.
      *   ERR_NOT_LEADER_OR_FOLLOWER        ask the leader
      *   ERR_GROUP_ID_NOT_FOUND            the group has no state for this partition
      *   ERR_COORDINATOR_LOAD_IN_PROGRESS  ask again in a moment
-     *   ERR_OFFSET_OUT_OF_RANGE           the log lacks one of the offsets; nothing was changed
+     *   ERR_OFFSET_OUT_OF_RANGE           the log lacks one of the records; nothing was changed
      *   ERR_THROTTLING_QUOTA_EXCEEDED     the queue has too many ranges now; nothing was changed
      *   ERR_REQUEST_TIMED_OUT             the change may still be stored */
     void (*done)(void *arg, enum error_code err, int32_t reopened);

@@ -9,9 +9,11 @@
 static void redriven(void *arg, enum error_code err, int32_t reopened)
 {
     struct request *req = arg;
+    const struct redrive_shares_request *in = req->in;
     struct redrive_shares_response *out = req->out;
     out->error_code = (int16_t)err;
     out->reopened = reopened;
+    out->found = err == ERR_NONE ? in->sought_count : 0;
     request_resume(req, NULL, NULL);
 }
 
@@ -23,11 +25,13 @@ HANDLER(redrive_shares)
     if (access_refuses(req, ACL_GROUP, in->group_id, ACL_READ, &out->error_code) ||
         (topic != NULL && access_refuses(req, ACL_TOPIC, topic->name, ACL_READ, &out->error_code)))
         return;
+    bool seeks = in->sought_count > 0;
+    int32_t count = seeks ? in->sought_count : in->offsets_count;
     if (topic == NULL)
         out->error_code = ERR_UNKNOWN_TOPIC_ID;
     else if (image_find_partition(topic, in->partition) == NULL)
         out->error_code = ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    else if (in->offsets_count > OFFSETS_MAX)
+    else if (count > OFFSETS_MAX || (seeks && in->offsets_count > 0))
         out->error_code = ERR_INVALID_REQUEST;
     if (out->error_code != ERR_NONE) {
         request_reply(req);
@@ -38,8 +42,9 @@ HANDLER(redrive_shares)
                    &(struct queues_redrive){.group = in->group_id,
                                             .topic_id = in->topic_id,
                                             .partition = in->partition,
-                                            .offsets = in->offsets,
-                                            .offsets_count = in->offsets_count,
+                                            .offsets = seeks ? in->sought : in->offsets,
+                                            .offsets_count = count,
+                                            .only_seeks = seeks,
                                             .done = redriven,
                                             .arg = req});
 }

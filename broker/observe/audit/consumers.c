@@ -87,7 +87,8 @@ AUDIT(redrive_shares)
         audit_add(&a->change, SLICE_FMT "-%d=%lld..%lld records=%d", SLICE_ARG(topic),
                   in->partition, (long long)in->offsets[0],
                   (long long)in->offsets[in->offsets_count - 1], in->offsets_count);
-    audit_entry(a, out->error_code, "group", in->group_id, "records were redriven");
+    if (in->sought_count <= 0)
+        audit_entry(a, out->error_code, "group", in->group_id, "records were redriven");
 }
 
 AUDIT(delete_groups)

@@ -4,7 +4,10 @@ import subprocess
 import time
 from base64 import urlsafe_b64encode
 
+import pytest
+
 from commands import BINARY, set_topic
+from console_api import Api
 from millrace_cluster import until
 from queue_member import ACCEPT, REJECT, RELEASE, Queue
 from raw import api
@@ -14,6 +17,11 @@ ENABLE = "errors.deadletterqueue.group.enable"
 REJECTED = b"Offset rejected by client."
 OF_TOPIC = 2
 OF_CLUSTER = {"resource_type": 4, "resource_name": ""}
+
+
+@pytest.fixture(scope="module")
+def settings():
+    return {"log_cleaner_backoff_ms": 100}
 
 
 def lettered(cluster, name, create=True, copy=True, topic_settings=None, **fields):
@@ -206,6 +214,68 @@ def test_redrive_reaches_one_group_once_and_at_its_rate(shared):
         millrace(shared, "queue", "redrive", "again", "--yes", "--from", "beginning")
         assert member.take().ranges == [(1, 10, 1)]
     assert other.start_and_lag() == (12, 0)
+
+
+def reject_new(queue, values, **fields):
+    queue.produce(values, **fields)
+    reject_all(queue)
+    until(lambda: queue.start_and_lag()[1] == 0, what="the letters")
+
+
+def accept_all(queue):
+    with queue.member() as member:
+        got = member.take()
+        member.answer(got)
+    return got
+
+
+def console_redrive(queue, **query):
+    return Api(queue.cluster).do("POST", f"topics/dlq.{queue.group}/redrive", group=queue.group,
+                                 **query)
+
+
+def test_command_and_console_go_on_after_each_other(shared):
+    queue = lettered(shared, "both")
+    reject_new(queue, 6)
+    console_redrive(queue, limit=2)
+    assert accept_all(queue).offsets == [0, 1]
+    millrace(shared, "queue", "redrive", "both", "--yes", "--count", 2)
+    assert accept_all(queue).offsets == [2, 3]
+    assert console_redrive(queue, dry_run=True)["letters"] == 2
+    assert console_redrive(queue)["remembered"]
+    assert accept_all(queue).offsets == [4, 5]
+    assert millrace(shared, "queue", "redrive", "both") == "redrove 0 records\n"
+
+
+def test_redrive_says_that_compaction_has_removed_a_record(shared):
+    topic = shared.create_topic("compacted", cleanup_policy="compact", segment_ms="1",
+                                min_cleanable_dirty_ratio="0")
+    queue = lettered(shared, "compacted", topic=topic)
+    reject_new(queue, 3, keys=[b"a", b"b", b"c"])
+
+    def removed():
+        queue.produce(1, keys=[b"b"])
+        return "1" not in millrace(shared, "consume", topic, "-e", "-f", "%o ").split()
+    until(removed, what="the compaction")
+    said = millrace(shared, "queue", "redrive", "compacted", "--yes", status=1)
+    assert "redrove 2 records" in said and "1 records were left out" in said
+
+
+def test_copy_of_a_deleted_record_is_offered_and_produced(shared):
+    queue = lettered(shared, "expired")
+    copy = (b"k", b"old", [(b"trace", b"7")])
+    reject_new(queue, [b"old", b"kept"], keys=[b"k", None], headers=copy[2])
+    with shared.connect(queue.leader()) as conn:
+        assert api.delete_records(conn, queue.topic, 1) == (1, 0)
+    said = millrace(shared, "queue", "redrive", "expired", "--yes", status=1)
+    assert accept_all(queue).offsets == [1]
+    assert millrace(shared, "queue", "redrive", "expired", "--yes",
+                    *said.split("again with")[1].split()) == \
+        "redrove 0 records\nproduced 1 copies\n"
+    assert accept_all(queue).records == [(2, *copy)]
+    done = console_redrive(queue, copies="also", **{"from": "oldest"})
+    assert (done["redriven"], done["copied"], done["gone"]) == (1, 1, 0)
+    assert accept_all(queue).records[1:] == [(3, *copy)]
 
 
 def test_cluster_may_create_the_topic(shared):

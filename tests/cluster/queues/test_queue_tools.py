@@ -213,5 +213,6 @@ def test_a_letter_redrives_nothing_in_a_later_topic_of_the_same_name(shared):
         got = member.take()
         assert got.offsets == [1]
         member.answer(got)
-    done = Api(shared).do("POST", "topics/dlq.reborn/redrive", group="reborn")
+    done = Api(shared).do("POST", "topics/dlq.reborn/redrive", group="reborn",
+                          **{"from": "oldest"})
     assert (done["redriven"], done["gone"]) == (1, 2)

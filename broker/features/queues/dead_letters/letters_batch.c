@@ -104,3 +104,26 @@ enum error_code letters_batch_build(struct letters_batch *b, struct replica *sou
     batch_builder_deinit(&builder);
     return b->count > 0 ? ERR_NONE : err;
 }
+
+static int by_offset(const void *one, const void *other)
+{
+    const int64_t *a = one, *b = other;
+    return (*a > *b) - (*a < *b);
+}
+
+enum error_code letters_seek(struct replica *source, int64_t *offsets, int32_t count)
+{
+    struct reader reader = {.source = source};
+    enum error_code err = ERR_NONE;
+    if (count > 1)
+        qsort(offsets, (size_t)count, sizeof(*offsets), by_offset);
+    for (int32_t i = 0; i < count && err == ERR_NONE; i++) {
+        const struct record *record;
+        err = reader_find(&reader, offsets[i], &record);
+        if (err == ERR_NONE && record == NULL)
+            err = ERR_OFFSET_OUT_OF_RANGE;
+    }
+    buffer_deinit(&reader.batch);
+    buffer_deinit(&reader.inflated);
+    return err;
+}
