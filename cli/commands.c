@@ -483,6 +483,10 @@ const struct cli_command COMMAND_TABLE[] = {
      "Delivers the records of dead letters to their group again.\n"
      "It goes on where the last redrive has stopped. Other groups get nothing.",
      run_queue_redrive, CONNECTED},
+    {"queue", "reset", "GROUP", 1, 1, GROUP_RESET,
+     "Moves a queue's start, after showing it.\n"
+     "All records from there on are delivered anew, and all before it count as finished.",
+     run_group_reset, CONNECTED},
     {"queue", "pause", "GROUP", 1, 1, NULL,
      "Stops deliveries.\nMembers can still acknowledge the records that they hold.",
      run_queue_pause, CONNECTED},

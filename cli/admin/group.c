@@ -233,10 +233,10 @@ int group_look(struct cluster *c, struct slice id, struct group *out)
 int group_read(struct cluster *c, struct slice id, struct group *out)
 {
     int status = group_look(c, id, out);
-    struct slice hint =
-        out->error_code == ERR_GROUP_ID_NOT_FOUND
-            ? SLICE("there is no such consumer group. millrace queue describe shows share groups")
-            : SLICE_NULL;
+    struct slice hint = out->error_code == ERR_GROUP_ID_NOT_FOUND
+                            ? SLICE("there is no such consumer group. For a share group, use "
+                                    "millrace queue describe or millrace queue reset")
+                            : SLICE_NULL;
     return status != STATUS_DONE || out->error_code == ERR_NONE
                ? status
                : say_refused(out->error_code, hint, "group " SLICE_FMT, SLICE_ARG(id));

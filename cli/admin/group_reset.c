@@ -1,6 +1,8 @@
-/* Moves the committed offsets of a group. It shows first what it would do. */
+/* Moves the committed offsets of a group, or the start of a queue. It shows first what it would
+ * do. */
 #include "cli/admin/chosen.h"
 #include "cli/admin/group.h"
+#include "cli/admin/queue.h"
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/clock.h"
@@ -129,10 +131,17 @@ int group_commit_for(struct cluster *c, struct slice group, const struct place *
                 return say_refused(p->error_code,
                                    p->error_code == ERR_UNKNOWN_MEMBER_ID
                                        ? SLICE("the group has members: stop them first")
+                                   : p->error_code == ERR_GROUP_ID_NOT_FOUND
+                                       ? SLICE("for a share group, use millrace queue reset")
                                        : SLICE_NULL,
                                    "topic " SLICE_FMT ", partition %d",
                                    SLICE_ARG(out.topics[i].name), p->partition_index);
     return status;
+}
+
+static bool is_of_queue(const struct args *a)
+{
+    return strcmp(a->command->noun, "queue") == 0;
 }
 
 static int reset(struct cluster *c, const struct args *a, struct group *old,
@@ -155,13 +164,16 @@ static int reset(struct cluster *c, const struct args *a, struct group *old,
         return STATUS_DONE;
     if (arg(a, "yes") == NULL && !say_confirmed("Move the offsets?"))
         return say(STATUS_USAGE, "nothing was changed. Without a terminal, add --yes");
-    return group_commit(c, old->id, places, count);
+    return is_of_queue(a) ? queue_starts_set(c, old->id, places, count)
+                          : group_commit(c, old->id, places, count);
 }
 
 /* A group that does not exist yet may get offsets before its first member comes. */
 static int old_read(struct cluster *c, const struct args *a, struct group *old)
 {
     struct slice id = slice_from_text(a->words.items[0]);
+    if (is_of_queue(a))
+        return queue_starts_read(c, id, old);
     if (arg(a, "topic") == NULL)
         return group_read(c, id, old);
     return group_look(c, id, old);

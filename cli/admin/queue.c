@@ -1,4 +1,4 @@
-/* Shows share groups with their records, and pauses them. */
+/* Shows share groups with their records, pauses them, and moves their starts. */
 #include "cli/admin/queue.h"
 
 #include "cli/commands.h"
@@ -34,6 +34,58 @@ int queue_check(struct cluster *c, struct slice group)
 {
     struct describe_queues_response found;
     return queues_read(c, group, &found);
+}
+
+/* --- Start offsets --- */
+
+int queue_starts_read(struct cluster *c, struct slice group, struct group *out)
+{
+    struct describe_queues_response found = {0};
+    *out = (struct group){.id = group};
+    int status = queues_read(c, group, &found);
+    if (status != STATUS_DONE)
+        return status;
+    out->members_count = found.queues->size;
+    FOR_EACH (row, found.rows, found.rows_count) {
+        if (!row->loaded)
+            return say(STATUS_REFUSED, "the start of " SLICE_FMT "-%d is not known now. " SLICE_FMT,
+                       SLICE_ARG(row->topic), row->partition, SLICE_ARG(row->why));
+        group_part(out, row->topic, row->partition)->committed = row->start_offset;
+    }
+    return STATUS_DONE;
+}
+
+int queue_starts_set(struct cluster *c, struct slice group, const struct place *places,
+                     size_t count)
+{
+    struct alter_share_group_offsets_partition *next =
+        alter_share_group_offsets_partition_array(&c->arena, (int32_t)count);
+    struct alter_share_group_offsets_request in = {
+        .group_id = group,
+        .topics = alter_share_group_offsets_topic_array(&c->arena, (int32_t)count)};
+    struct alter_share_group_offsets_response out;
+    struct channel *channel;
+    FOR_EACH (p, places, count) {
+        if (p == places || !slice_equal(p[-1].topic, p->topic))
+            in.topics[in.topics_count++] =
+                (struct alter_share_group_offsets_topic){p->topic, next, 0};
+        in.topics[in.topics_count - 1].partitions_count++;
+        *next++ = (struct alter_share_group_offsets_partition){p->partition, p->offset};
+    }
+    int status = cluster_coordinator(c, group, &channel);
+    if (status == STATUS_DONE)
+        status = cluster_ask(c, channel, API_ALTER_SHARE_GROUP_OFFSETS, 0, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    if (out.error_code != ERR_NONE)
+        return say_refused(out.error_code, out.error_message, "queue " SLICE_FMT, SLICE_ARG(group));
+    FOR_EACH (t, out.responses, out.responses_count)
+        FOR_EACH (p, t->partitions, t->partitions_count)
+            if (p->error_code != ERR_NONE)
+                status = say_refused(p->error_code, p->error_message,
+                                     "topic " SLICE_FMT ", partition %d", SLICE_ARG(t->topic_name),
+                                     p->partition_index);
+    return status;
 }
 
 /* --- JSON --- */

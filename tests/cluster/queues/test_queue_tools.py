@@ -96,6 +96,21 @@ def test_jobs_that_end_without_an_accept_or_a_letter_leave_an_event(shared):
               what=event)
 
 
+def test_reset_moves_the_start_of_a_queue(shared):
+    queue = Queue(shared, "rewound", 2)
+    queue.produce([b"a", b"b", b"c"], 1)
+    consume, reset = ["queue", "consume", "rewound", "rewound"], ["reset", "rewound", "--yes"]
+    run(shared, *consume, "-c", 3)
+    for more in [], ["--topic", "rewound"]:
+        assert "millrace queue reset" in run(shared, "group", *reset, "--to", 0, *more, status=1)
+    until(lambda: described(queue)["lag"] == 0)
+    assert run(shared, "queue", *reset, "--to", "beginning", "--dry-run").split()[-5:] == [
+        "rewound", "1", "3", "0", "-3"]
+    run(shared, "queue", *reset, "--shift", -2)
+    assert run(shared, *consume, "-c", 2) == "b\nc\n"
+    assert "no share group" in run(shared, "queue", "reset", "nobody", "--to", 0, status=1)
+
+
 def test_mistakes_are_named(shared):
     assert "no share group" in run(shared, "queue", "pause", "nobody", status=1)
     assert "no share group" in run(shared, "queue", "describe", "nobody", status=1)
