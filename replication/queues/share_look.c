@@ -10,6 +10,7 @@
 #define SOON_MS          2000 /* a record that is due within this time gets its exact time */
 #define READY_LOCKS      4    /* so many times locks_max records are kept ready */
 #define DELAYED_KEYS_MAX 1000000
+#define TIME_MS_MIN      100000000000    /* 1973; less is a time in seconds, or a duration */
 #define TIME_MS_MAX      253402300799999 /* the end of the year 9999 */
 
 static bool has_enough(const struct share_partition *sp)
@@ -49,7 +50,7 @@ int64_t share_due_read(struct slice value)
            value.data[digits] <= '9')
         ms = ms * 10 + value.data[digits++] - '0';
     if (digits > 0 && digits == value.size)
-        return ms <= TIME_MS_MAX ? ms : SHARE_DUE_BAD;
+        return ms == 0 || (ms >= TIME_MS_MIN && ms <= TIME_MS_MAX) ? ms : SHARE_DUE_BAD;
     struct range range = {0};
     if (digits != 4 || value.size >= sizeof(text) - 1 || memchr(value.data, 0, value.size) != NULL)
         return SHARE_DUE_BAD;

@@ -362,12 +362,14 @@ void share_log_starts(struct share_partition *sp, int64_t offset)
     share_advance(sp);
 }
 
-void share_lettered(struct share_partition *sp, int64_t first_offset, int64_t end_offset)
+void share_lettered(struct share_partition *sp, int64_t first_offset, int64_t end_offset,
+                    bool written)
 {
     SHARE_FOR_EACH (s, sp, SPAN_ANY, first_offset, end_offset) {
         if (s.range.state != SHARE_ARCHIVING)
             continue;
-        sp->counts.lettered += span_size(&s);
+        sp->counts.lettered += written ? span_size(&s) : 0;
+        sp->counts.discarded += written ? 0 : span_size(&s);
         share_finish(sp, &s);
     }
     share_advance(sp);

@@ -130,8 +130,9 @@ void share_store_locks(struct share_partition *sp, bool stores);
 /* Whether a record is held that this leader has handed out. */
 bool share_awaits_answers(const struct share_partition *sp);
 
-/* The dead letters of these records are written. */
-void share_lettered(struct share_partition *sp, int64_t first_offset, int64_t end_offset);
+/* The dead letters of these records are written, or their group wants none any more. */
+void share_lettered(struct share_partition *sp, int64_t first_offset, int64_t end_offset,
+                    bool written);
 
 /* Whether there is room for the spans of share_reopen(). */
 bool share_may_reopen(const struct share_partition *sp, int32_t count);

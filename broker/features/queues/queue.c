@@ -391,12 +391,12 @@ static void on_stored(void *arg, int64_t number)
     mutex_unlock(&q->lock);
 }
 
-static void on_archived(void *arg, int64_t first, int64_t end)
+static void on_archived(void *arg, int64_t first, int64_t end, bool written)
 {
     struct queue *q = arg;
     mutex_lock(&q->lock);
     if (q->started)
-        share_lettered(&q->sp, first, end);
+        share_lettered(&q->sp, first, end, written);
     queue_settle(q);
     mutex_unlock(&q->lock);
 }

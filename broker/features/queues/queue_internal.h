@@ -98,7 +98,6 @@ struct queue {
 
     /* guarded by lock: the losses that were logged */
     struct share_counts told;
-    bool told_gaps;
     int64_t tell_after_ms;
 
     /* guarded by lock: the log, as it was last seen */

@@ -184,6 +184,8 @@ def test_records_are_finished_when_their_group_wants_no_letters_any_more(shared)
     await_reason(queue, 'does not begin with "dlq."')
     queue.configure(errors_deadletterqueue_topic_name="")
     until(lambda: queue.start_and_lag() == (2, 0))
+    until(lambda: "given-up: records were given up without dead letters: 2"
+          in millrace(shared, "events", "--kind", "queue"), what="the event")
 
 
 def test_redrive_reaches_one_group_once_and_at_its_rate(shared):

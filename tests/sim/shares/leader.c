@@ -231,7 +231,7 @@ void leader_write_letter(struct world *w)
             continue;
         for (int64_t offset = s.range.first_offset; offset < s.range.end_offset; offset++)
             w->fates[offset].has_letter = true;
-        share_lettered(&w->sp, s.range.first_offset, s.range.end_offset);
+        share_lettered(&w->sp, s.range.first_offset, s.range.end_offset, true);
     }
     leader_settle(w);
 }

@@ -37,7 +37,7 @@ struct letters {
     struct letters_office *office;
     struct buffer group, topic;
     struct state_key source;
-    void (*archived)(void *arg, int64_t first, int64_t end);
+    void (*archived)(void *arg, int64_t first, int64_t end, bool written);
     void *arg;
 
     /* guarded by the office's lock */
@@ -212,7 +212,7 @@ static void batch_stored(struct letters *l)
     l->sequence += l->batch.count;
     FOR_EACH (range, l->batch.ranges.items, l->batch.ranges.count) {
         ranges_erase(&l->todo, range->first_offset, range->end_offset);
-        l->archived(l->arg, range->first_offset, range->end_offset);
+        l->archived(l->arg, range->first_offset, range->end_offset, true);
     }
     batch_drop(l);
     if (l->large.count == 0)
@@ -330,7 +330,7 @@ static void letters_skip(struct letters *l)
     ranges_move(&l->todo, &l->large);
     RANGES_FOR_EACH (s, &l->todo, SPAN_ANY, 0) {
         ranges_erase(&l->todo, s.range.first_offset, s.range.end_offset);
-        l->archived(l->arg, s.range.first_offset, s.range.end_offset);
+        l->archived(l->arg, s.range.first_offset, s.range.end_offset, false);
     }
     reason_set(l, "");
     list_remove(&l->link);
@@ -361,7 +361,8 @@ static void letters_run(struct letters *l, const struct image *img) ON(NET)
 }
 
 struct letters *letters_new(struct letters_office *o, const struct state_key *key,
-                            void (*archived)(void *arg, int64_t first, int64_t end), void *arg)
+                            void (*archived)(void *arg, int64_t first, int64_t end, bool written),
+                            void *arg)
 {
     struct letters *l = mem_alloc(sizeof(*l));
     *l = (struct letters){

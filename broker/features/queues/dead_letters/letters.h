@@ -24,7 +24,8 @@ void letters_office_applied(struct letters_office *o, const struct image *img) O
 /* archived() tells of records whose letters are committed, or whose group wants none any more. Any
  * thread. */
 struct letters *letters_new(struct letters_office *o, const struct state_key *key,
-                            void (*archived)(void *arg, int64_t first, int64_t end), void *arg);
+                            void (*archived)(void *arg, int64_t first, int64_t end, bool written),
+                            void *arg);
 /* After both, archived() is not called any more. */
 void letters_halt(struct letters *l) ON(NET);
 void letters_free(struct letters *l) ON(NET);

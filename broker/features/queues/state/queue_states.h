@@ -48,8 +48,8 @@ struct claim_callbacks {
     void (*loaded)(void *arg, const struct share_update *state);
     /* All updates up to this number are on the disks of the state partition's in-sync replicas. */
     void (*stored)(void *arg, int64_t number);
-    /* These records, which were stored as archiving, have their dead letters now. */
-    void (*archived)(void *arg, int64_t first, int64_t end);
+    /* These records, which were stored as archiving, have their dead letters now, or need none. */
+    void (*archived)(void *arg, int64_t first, int64_t end, bool written);
     /* The row has changed, another claim has replaced this one, or another node leads before
      * loaded(). Nothing more is stored. Updates without stored() may or may not count. */
     void (*fenced)(void *arg);

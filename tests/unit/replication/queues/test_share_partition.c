@@ -322,6 +322,8 @@ static void due_time_is_milliseconds_or_a_date(void **unused)
                                       "12 ",
                                       "99999999999999999999",
                                       "soon",
+                                      "1800000000",
+                                      "3600000",
                                       "2027-01-15:end",
                                       "2027-01-15T08:00:00Zx"};
     assert_int_equal(share_due_read(SLICE("1800000000000")), WALL_MS);
