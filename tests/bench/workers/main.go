@@ -31,6 +31,8 @@ var (
 	batch     = flag.Int("batch", 1, "records that a member takes and acknowledges at a time")
 	span      = flag.Duration("time", 2*time.Second, "of the measurement")
 	delayed   = flag.Int("delayed", 0, "records in front of the others that are due in an hour or more")
+	jobs      = flag.Int("jobs", 0, "measure how busy the members are with so many uneven jobs")
+	worker    = flag.String("worker", "", "with -jobs: this binary of Millrace is the client")
 	failover  = flag.Bool("failover", false, "measure the longest pause, while the leader is killed")
 )
 
@@ -149,6 +151,10 @@ func main() {
 	time.AfterFunc(3*time.Minute, func() { log.Fatal("the load takes more than three minutes") })
 	q := map[string]func() queue{"kafka": openShareGroup, "rabbitmq": openQuorumQueue}[*kind]()
 	all := q.join(*members)
+	if *jobs > 0 {
+		uneven(q, all)
+		return
+	}
 	if *failover {
 		q.fill(fillChunk)
 		pause(q, all)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A share group on a topic of one partition, with franz-go.
+// A share group, with franz-go.
 type shareGroup struct {
 	*kgo.Client
 	admin *kadm.Client
@@ -31,9 +31,14 @@ func client(options ...kgo.Opt) *kgo.Client {
 
 func openShareGroup() queue {
 	q := shareGroup{Client: client(kgo.DefaultProduceTopic(*name), kgo.UnknownTopicRetries(200),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		kgo.ProducerBatchMaxBytes(16384), kgo.ProducerBatchCompression(kgo.NoCompression()))}
 	q.admin = kadm.NewClient(q.Client)
-	must(q.admin.CreateTopic(background, 1, 3, nil, *name))
+	partitions := int32(1)
+	if *jobs > 0 {
+		partitions = unevenPartitions
+	}
+	must(q.admin.CreateTopic(background, partitions, 3, nil, *name))
 	settings := map[string]string{"share.auto.offset.reset": "earliest"}
 	if *delayed > 0 {
 		settings["share.delay.header"] = "due"
@@ -95,6 +100,16 @@ func memberOf(c *kgo.Client) member {
 
 // join gives each member one turn, so that the measurement does not include their start.
 func (q shareGroup) join(count int) (all []member) {
+	if *jobs > 0 { // uneven() does that itself
+		for range count {
+			if *worker != "" {
+				all = append(all, command())
+			} else {
+				all = append(all, memberOf(newConsumer()))
+			}
+		}
+		return all
+	}
 	q.produce(*delayed, someTime)
 	ready := make(chan bool, count)
 	for range count {
