@@ -24,3 +24,9 @@
 #define SCHEMA_OUTPUT_MAX (16 << 20) /* one record, decoded or encoded */
 /* The values in a record of `size` bytes. Some values take no bytes. */
 #define SCHEMA_STEPS_MAX(size) (256 + 16 * (size))
+
+/* Protobuf schemas. A step is a byte of a name that is looked up, or of text that printing adds. */
+#define PB_STEPS_MAX    (32u << 20)
+#define PB_DEPTH_MAX    64   /* of messages, of an option's value, and of imports */
+#define PB_NAME_MAX     1024 /* the bytes of a full name */
+#define PB_REQUIRED_MAX 1024 /* fields in one message */

@@ -11,7 +11,7 @@ static const struct {
 } TYPES[] = {
     [SCHEMA_AVRO] = {"AVRO", &AVRO_FORMAT},
 
-    [SCHEMA_PROTOBUF] = {"PROTOBUF", NULL},
+    [SCHEMA_PROTOBUF] = {"PROTOBUF", &PROTOBUF_FORMAT},
 
     [SCHEMA_JSON] = {"JSON", &JSON_SCHEMA_FORMAT},
 };
