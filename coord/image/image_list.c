@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "coord/image/row_tree.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 
@@ -41,7 +42,8 @@ void image_list_unref(struct image_list *list)
 {
     if (list == NULL || atomic_fetch_sub_explicit(&list->refs, 1, memory_order_acq_rel) > 1)
         return;
-    for (int i = 0; i < list->count; i++) {
+    row_tree_unref(list->tree);
+    for (int i = 0; !list->kind->large && i < list->count; i++) {
         struct texts *texts = texts_of(list->kind, list->rows + (size_t)i * list->kind->size);
         if (texts != NULL && atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
             free(texts);
@@ -109,31 +111,46 @@ static void merge(struct image_list *next, const struct image_list *old, const c
     }
 }
 
+static void tree_edit(struct image_list *list, const char *row, int count, bool removed)
+{
+    const struct row_kind *kind = list->kind;
+    for (int i = 0; i < count; i++, row += kind->size) {
+        list->count += !removed - (row_tree_seek(list->tree, kind, row, ROW_AT) != NULL);
+        list->tree = (removed ? row_tree_remove : row_tree_put)(list->tree, kind, row);
+    }
+}
+
 void image_edit_rows(struct image *img, enum table_id table, const void *rows, int count,
                      bool removed)
 {
     const struct row_kind *kind = ROW_KINDS[table];
     struct image_list *old = img->lists[table];
-    struct image_list *next = mem_zalloc(sizeof(*next));
-    size_t room = (size_t)(old != NULL ? old->count : 0) + (size_t)(removed ? 0 : count);
-    char *sorted = mem_alloc((size_t)count * kind->size);
-    if (count > 0)
-        memcpy(sorted, rows, (size_t)count * kind->size);
-    qsort(sorted, (size_t)count, kind->size, kind->compare);
+    struct image_list *next = img->lists[table] = mem_zalloc(sizeof(*next));
+    int old_count = old != NULL ? old->count : 0;
     atomic_init(&next->refs, 1);
     next->kind = kind;
     next->version = img->index;
-    next->rows = mem_alloc(room * kind->size);
-    merge(next, old, sorted, count, removed);
-    free(sorted);
+    if (kind->large) {
+        next->count = old_count;
+        next->tree = old != NULL ? row_tree_ref(old->tree) : NULL;
+        tree_edit(next, rows, count, removed);
+    } else {
+        char *sorted = mem_alloc((size_t)count * kind->size);
+        if (count > 0)
+            memcpy(sorted, rows, (size_t)count * kind->size);
+        qsort(sorted, (size_t)count, kind->size, kind->compare);
+        next->rows = mem_alloc(((size_t)old_count + (size_t)(removed ? 0 : count)) * kind->size);
+        merge(next, old, sorted, count, removed);
+        free(sorted);
+    }
     image_list_unref(old);
-    img->lists[table] = next;
 }
 
 const void *image_rows(const struct image *img, enum table_id table, int *count)
 {
     const struct image_list *list = img->lists[table];
-    *count = list != NULL ? list->count : 0;
+    CHECK(list == NULL || !list->kind->large);
+    *count = image_rows_count(img, table);
     return list != NULL ? list->rows : NULL;
 }
 
@@ -142,5 +159,25 @@ const void *image_find_row(const struct image *img, enum table_id table, const v
     const struct image_list *list = img->lists[table];
     if (list == NULL || list->count == 0)
         return NULL;
+    if (list->kind->large)
+        return row_tree_seek(list->tree, list->kind, key, ROW_AT);
     return bsearch(key, list->rows, (size_t)list->count, list->kind->size, list->kind->compare);
+}
+
+const void *image_seek_row(const struct image *img, enum table_id table, const void *key,
+                           enum row_seek how)
+{
+    const struct image_list *list = img->lists[table];
+    CHECK(ROW_KINDS[table]->large);
+    return list != NULL ? row_tree_seek(list->tree, list->kind, key, how) : NULL;
+}
+
+size_t image_rows_bytes(const struct image *img, enum table_id table)
+{
+    return img->lists[table] != NULL ? row_tree_bytes(img->lists[table]->tree) : 0;
+}
+
+int image_rows_count(const struct image *img, enum table_id table)
+{
+    return img->lists[table] != NULL ? img->lists[table]->count : 0;
 }

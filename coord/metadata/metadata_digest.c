@@ -116,6 +116,12 @@ static void digest_list(struct wire_writer *w, const struct image *img, enum tab
 {
     static const int ACL_ORDER[] = {0, 1, 5, 6, 2, 3, 4};
     const struct row_kind *kind = ROW_KINDS[table];
+    if (kind->large) {
+        for (const void *row = NULL; (row = image_seek_row(img, table, row, ROW_AFTER)) != NULL;)
+            FOR_EACH (f, kind->fields, kind->fields_count)
+                digest_field(w, row, f);
+        return;
+    }
     int count;
     const char *row = image_rows(img, table, &count);
     if (table == TABLE_users) {
