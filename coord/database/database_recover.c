@@ -2,6 +2,7 @@
  * it. */
 #include "coord/database/database_internal.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/image_schemas.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/buffer.h"
 #include "proto/base/logging.h"
@@ -17,6 +18,21 @@ static const char TAKE_OVER[] = "BEGIN;"
 #include "coord/image/tables.def"
     ;
 
+/* Records and clients may have schema ids that this state does not know, even if it has no schemas.
+ * Two restores of one backup must not go on with the same id, either. So each second has its own
+ * 1,000 ids. Ids have only 31 bits, so that repeats after 4.5 hours. The period is a prime, which
+ * keeps restores at the same time of day apart. */
+static void schema_ids_skip(struct buffer *sql)
+{
+    buffer_printf(sql,
+                  "REPLACE INTO resource_configs"
+                  " SELECT %d, '" SCHEMA_IDS "', '" SCHEMA_IDS_FLOOR "',"
+                  " ifnull(max(id), 0) + 1000000 + strftime('%%s', 'now') %% 16381 * 1000"
+                  " FROM (SELECT last_id AS id FROM schema_subjects"
+                  " UNION ALL SELECT value+0 FROM resource_configs WHERE kind=%d);",
+                  RESOURCE_SCHEMAS, RESOURCE_SCHEMAS);
+}
+
 void database_take_over(struct database *s, int32_t node_id, bool own_log)
 {
     struct buffer sql = {0};
@@ -28,6 +44,7 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                   " strftime('%%s', 'now')) ON CONFLICT DO UPDATE"
                   " SET value=max(value+1, excluded.value+0);",
                   RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
+    schema_ids_skip(&sql);
     if (own_log)
         /* If this node is in sync or eligible, it has everything that was committed. So it need not
          * wait for replicas that are gone. Replicas that still exist follow it. */

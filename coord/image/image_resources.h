@@ -16,6 +16,7 @@ enum image_resource_kind {
     RESOURCE_FEATURE = 101, /* name: "cluster"; its settings are feature names with their levels */
     RESOURCE_MIRROR = 102,  /* image_mirrors.h */
     RESOURCE_TIER = 103,    /* image_tier.h */
+    RESOURCE_SCHEMAS = 107, /* image_schemas.h */
     RESOURCE_MIRROR_LEDGER = 110 /* what a mirror has made in this cluster */
 };
 

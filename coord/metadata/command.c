@@ -149,6 +149,58 @@ static void fields_demote_broker(const struct codec *k, struct demote_broker *c)
     codec_nullable(k, &c->demotion.partitions);
 }
 
+static void codec_subject_settings(const struct codec *k, struct subject_settings *s)
+{
+    codec_i8(k, &s->compatibility);
+    codec_i8(k, &s->normalize);
+    codec_i8(k, &s->mode);
+}
+
+static void codec_subject_seen(const struct codec *k, struct subject_seen *s)
+{
+    codec_slice(k, &s->name);
+    codec_i64(k, &s->revision);
+    codec_subject_settings(k, &s->settings);
+}
+
+static void fields_put_schema(const struct codec *k, struct put_schema *c)
+{
+    codec_subject_seen(k, &c->subject);
+    codec_i32(k, &c->version);
+    codec_bool(k, &c->deleted);
+    codec_i32(k, &c->schema.id);
+    codec_i8(k, &c->schema.type);
+    FOR_EACH (key, c->schema.keys, SCHEMA_KEYS)
+        codec_uuid(k, key);
+    codec_slice(k, &c->schema.metadata);
+    codec_slice(k, &c->schema.text);
+    CODEC_FOR_EACH (k, r, c->references, c->references_count, 11) {
+        codec_slice(k, &r->name);
+        codec_slice(k, &r->given_subject);
+        codec_slice(k, &r->subject);
+        codec_i32(k, &r->version);
+        codec_i32(k, &r->id);
+    }
+}
+
+static void fields_delete_schemas(const struct codec *k, struct delete_schemas *c)
+{
+    codec_subject_seen(k, &c->subject);
+    codec_i32(k, &c->version);
+    codec_bool(k, &c->permanent);
+}
+
+static void fields_set_subject(const struct codec *k, struct set_subject *c)
+{
+    codec_subject_seen(k, &c->subject);
+    codec_subject_settings(k, &c->settings);
+}
+
+static void fields_skip_schema_ids(const struct codec *k, struct skip_schema_ids *c)
+{
+    codec_i32(k, &c->count);
+}
+
 static void fields_create_topic(const struct codec *k, struct create_topic *c)
 {
     codec_slice(k, &c->name);

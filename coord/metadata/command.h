@@ -17,6 +17,7 @@
 #pragma once
 
 #include "coord/image/image_access.h"
+#include "coord/metadata/command_schemas.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
@@ -67,6 +68,10 @@
     X(TIME_OUT_TXN, 34, 1, time_out_txn, time_out_txn)                                             \
     X(COMPLETE_TXN, 35, 1, complete_txn, complete_txn)                                             \
     X(FORGET_TXN, 36, 1, forget_txn, forget_txn)                                                   \
+    X(PUT_SCHEMA, 100, 5, put_schema, put_schema)                                                  \
+    X(DELETE_SCHEMAS, 101, 5, delete_schemas, delete_schemas)                                      \
+    X(SET_SUBJECT, 102, 5, set_subject, set_subject)                                               \
+    X(SKIP_SCHEMA_IDS, 103, 5, skip_schema_ids, skip_schema_ids)                                   \
     X(ALTER_USERS, 40, 3, alter_users, alter_users)                                                \
     X(CREATE_ACLS, 41, 3, create_acls, change_acls)                                                \
     X(DELETE_ACLS, 42, 3, delete_acls, change_acls)                                                \

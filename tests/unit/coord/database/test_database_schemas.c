@@ -1,0 +1,120 @@
+/* The registry's commands where they race, its ids, and that the database gives its rows back. */
+#include "coord/image/image_list.h"
+#include "coord/image/image_schemas.h"
+#include "stored_kit.h"
+
+static struct subject_seen seen(struct node *n, const char *subject)
+{
+    const struct image *img = kit_image(&n->k);
+    struct slice name = slice_from_text(subject);
+    return (struct subject_seen){name, schemas_subject(img, name).revision,
+                                 schemas_settings(img, name)};
+}
+
+static struct put_schema plan(struct node *n, const char *subject, int32_t version,
+                              const char *text)
+{
+    struct uuid key = kit_uuid('s', text[0]);
+    return (struct put_schema){seen(n, subject), version,
+                               .schema = {.id = -1,
+                                          .keys = {key, key, key},
+                                          .metadata = SLICE(""),
+                                          .text = slice_from_text(text)}};
+}
+
+/* Returns the id, or the negative error. */
+static int64_t put(struct node *n, struct put_schema c)
+{
+    enum error_code err = stored(n, KIT_RUN(&n->k, put_schema, &c));
+    return err == ERR_NONE ? command_value_int64(kit_value(&n->k)) : -err;
+}
+
+static int set_up(void **state)
+{
+    struct node *n = *state = node_new();
+    return put(n, plan(n, "s", 1, "a")) != 1;
+}
+
+static void a_decision_on_an_older_state_is_refused(void **state)
+{
+    struct node *n = *state;
+    struct put_schema c = plan(n, "s", 2, "b");
+    assert_int_equal(RUN(n, set_subject, seen(n, ""), {.compatibility = COMPATIBILITY_FULL}),
+                     ERR_NONE);
+    assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
+    c = plan(n, "s", 2, "b");
+    assert_int_equal(RUN(n, delete_schemas, c.subject, 0, true), ERR_NONE);
+    assert_int_equal(put(n, plan(n, "s", 1, "c")), 2);
+    assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
+    assert_int_equal(RUN(n, delete_schemas, c.subject, 0, false), SCHEMAS_CHANGED);
+    c = plan(n, "t", 1, "d");
+    c.schema.id = 2;
+    assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
+}
+
+static void a_reference_and_a_delete_exclude_each_other(void **state)
+{
+    struct node *n = *state;
+    struct put_schema c = plan(n, "t", 1, "b");
+    c.references = &(struct command_reference){SLICE("A"), SLICE("s"), SLICE("s"), 1, 1};
+    c.references_count = 1;
+    assert_int_equal(put(n, c), 2);
+    assert_int_equal(RUN(n, delete_schemas, seen(n, "s"), 1, false), SCHEMAS_CHANGED);
+    assert_int_equal(RUN(n, delete_schemas, seen(n, "t"), 1, true), ERR_NONE);
+    for (int permanent = 0; permanent < 2; permanent++) {
+        assert_int_equal(RUN(n, delete_schemas, seen(n, "s"), 1, permanent), ERR_NONE);
+        assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
+    }
+    for (enum table_id table = TABLE_schemas; table <= TABLE_schema_subjects; table++)
+        assert_int_equal(image_rows_count(kit_image(&n->k), table), table == TABLE_schema_subjects);
+    assert_int_equal(put(n, plan(n, "s", 1, "c")), 3);
+    assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
+}
+
+static void skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap(void **state)
+{
+    struct node *n = *state;
+    struct put_schema c = plan(n, ":.c:s", 1, "a");
+    c.schema.id = 50;
+    assert_int_equal(put(n, c), 50);
+    assert_int_equal(RUN(n, skip_schema_ids, 1000), ERR_NONE);
+    assert_int_equal(put(n, plan(n, "s", 2, "b")), 1051);
+    assert_int_equal(put(n, plan(n, ":.new:s", 1, "b")), 1051);
+    assert_int_equal(RUN(n, skip_schema_ids, INT32_MAX), ERR_NONE);
+    assert_int_equal(put(n, plan(n, "s", 3, "c")), -ERR_POLICY_VIOLATION);
+    assert_int_equal(put(n, plan(n, "t", 1, "a")), 1);
+}
+
+/* Restores a cluster that has no schemas. */
+static int64_t floor_after_restore(void)
+{
+    struct node *n = node_new();
+    database_take_over(n->database, 1, false);
+    metadata_free(n->k.m);
+    n->k.m = database_load(n->database);
+    int64_t floor = schemas_id_floor(kit_image(&n->k));
+    assert_int_equal(tear_down(&(void *){n}), 0);
+    assert_true(floor >= 1000000);
+    return floor;
+}
+
+static void two_restores_of_one_backup_go_on_with_different_ids(void **state)
+{
+    (void)state;
+    int64_t first = floor_after_restore();
+    sleep(1); /* SQLite reads the clock itself */
+    assert_true(llabs(floor_after_restore() - first) >= 1000);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_decision_on_an_older_state_is_refused),
+        TEST(a_reference_and_a_delete_exclude_each_other),
+        TEST(skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap),
+        cmocka_unit_test(two_restores_of_one_backup_go_on_with_different_ids),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
