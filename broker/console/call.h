@@ -59,9 +59,8 @@ struct call {
     struct slice address, peer; /* `peer` has the port, too */
     bool secure, wants_gzip, wants_stream;
 
-    struct slice user;        /* null: not logged in */
-    struct slice groups;      /* of the user, as in struct access_client */
-    struct slice refused_for; /* why a listener refused the login; null: none did */
+    struct slice user;   /* null: not logged in */
+    struct slice groups; /* of the user, as in struct access_client */
     bool by_cookie;
     _Atomic bool disconnected; /* by an administrator */
     uint64_t stamp;            /* of the user's credentials when they were checked */

@@ -8,11 +8,11 @@
 #include "broker/console/arguments.h"
 #include "broker/console/ask.h"
 #include "broker/console/files.h"
-#include "broker/console/guard.h"
 #include "broker/console/login.h"
-#include "broker/console/url.h"
 #include "broker/core/access/principal.h"
 #include "broker/core/cluster/wiring.h"
+#include "broker/core/http/guard.h"
+#include "broker/core/http/url.h"
 
 #define PREFIX       "/api/v1/"
 #define STOP_LOOK_US 2000
@@ -23,26 +23,19 @@
 static struct call *call_new(struct console *console, struct answer *a)
 {
     struct call *c = mem_zalloc(sizeof(*c));
-    struct buffer subject = {0};
-    char *address;
-    uint16_t port;
     *c =
         (struct call){.console = console, .parts = &console->parts, .answer = a, .status = HTTP_OK};
     arena_init(&c->arena, 0);
     sem_init(&c->woken, 0, 0);
-    evhttp_connection_get_peer(evhttp_request_get_connection(answer_request(a)), &address, &port);
-    if (strncmp(address, "::ffff:", 7) == 0 && strchr(address, '.') != NULL)
-        address += 7; /* an IPv4 client of an IPv6 socket */
-    c->address = arena_text(&c->arena, address);
-    c->peer = arena_printf(&c->arena, "%s:%d", address, port);
+    struct http_client client = answer_client(a, &c->arena);
+    c->address = client.address;
+    c->peer = client.peer;
+    c->subject = client.subject;
     c->cookies = arena_text(&c->arena, answer_asked(a, "Cookie"));
     c->authorization = arena_text(&c->arena, answer_asked(a, "Authorization"));
     c->secure = answer_tls(a) != NULL || answer_asked_has(a, "X-Forwarded-Proto", "https");
     c->wants_gzip = answer_asked_has(a, "Accept-Encoding", "gzip");
     c->wants_stream = answer_asked_has(a, "Accept", "application/x-ndjson");
-    if (answer_tls(a) != NULL && tls_conn_subject(answer_tls(a), &subject))
-        c->subject = arena_copy(&c->arena, buffer_slice(&subject));
-    buffer_deinit(&subject);
     return c;
 }
 
@@ -65,25 +58,6 @@ static bool is_welcome(struct call *c)
     return true;
 }
 
-static const char *method_of(const struct evhttp_request *req)
-{
-    switch (evhttp_request_get_command(req)) {
-    case EVHTTP_REQ_GET:
-    case EVHTTP_REQ_HEAD:
-        return "GET";
-    case EVHTTP_REQ_POST:
-        return "POST";
-    case EVHTTP_REQ_PUT:
-        return "PUT";
-    case EVHTTP_REQ_PATCH:
-        return "PATCH";
-    case EVHTTP_REQ_DELETE:
-        return "DELETE";
-    default:
-        return "";
-    }
-}
-
 static bool route_find(struct call *c)
 {
     struct slice path = slice_from_text(answer_path(c->answer) + strlen(PREFIX)),
@@ -93,7 +67,7 @@ static bool route_find(struct call *c)
         c->path = url_match(&c->arena, route->pattern, path);
         if (c->path == NULL)
             continue;
-        if (strcmp(route->method, method_of(answer_request(c->answer))) == 0)
+        if (strcmp(route->method, answer_method(c->answer)) == 0)
             return true;
         others = arena_printf(&c->arena, SLICE_FMT ", %s", SLICE_ARG(others), route->method);
     }
@@ -203,19 +177,6 @@ void console_disconnect(struct console *console, struct slice user)
 
 /* --- Start and stop --- */
 
-static void hosts_list(const struct config *config, struct buffer *out)
-{
-    const char *more = config_text(config, CONFIG_HTTP_ALLOWED_HOSTS);
-    char machine[256] = "";
-    (void)gethostname(machine, sizeof(machine) - 1);
-    buffer_printf(out, "%s,%s,%s", machine, config->http.host, more != NULL ? more : "");
-    FOR_EACH (l, config->listeners, config->listeners_count)
-        buffer_printf(out, ",%s", l->host);
-    FOR_EACH (l, config->advertised, config->advertised_count)
-        buffer_printf(out, ",%s", l->host);
-    buffer_append(out, "", 1);
-}
-
 struct console *console_start(const struct console_parts *parts)
 {
     struct console *console = mem_zalloc(sizeof(*console));
@@ -225,7 +186,7 @@ struct console *console_start(const struct console_parts *parts)
     console->lines = lines_new();
     console->turns = budget_new("calls", CALLS_MAX);
     console->seats = budget_new("streams", STREAMS_MAX);
-    hosts_list(parts->config, &console->hosts);
+    http_hosts(parts->config, &parts->config->http, &console->hosts);
     return console;
 }
 

@@ -1,45 +1,31 @@
-/* Passwords, tokens, certificates and cookies, and the routes of the session. */
+/* Cookies, and the routes of the session. */
 #include "broker/console/login.h"
 
 #include <stdio.h>
-#include <strings.h>
 
-#include "broker/console/attempts.h"
-#include "broker/console/doors.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/sessions.h"
 #include "broker/core/access/oauth/provider.h"
 #include "broker/core/access/principal.h"
-#include "broker/core/access/principal_rules.h"
 #include "broker/core/access/sasl/sasl.h"
-#include "broker/core/requests/login_failures.h"
+#include "broker/core/http/visitor.h"
 #include "broker/self.h"
 #include "coord/image/image_access.h"
-#include "proto/base/base64.h"
 #include "proto/base/clock.h"
-#include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "proto/base/rng.h"
-#include "proto/base/utf8.h"
-
-#define WAITERS_MAX 8 /* the other threads stay free for those who are logged in */
 
 struct logins {
-    struct doors doors; /* constant */
-    struct login_failures *failures;
-    _Atomic int waiters; /* calls that wait for their turn, or for the keys of tokens */
+    struct doors doors;
     struct mutex lock;
     struct sessions sessions; /* guarded by lock */
-    struct attempts attempts; /* guarded by lock */
     VEC(struct call *) calls; /* guarded by lock; those that run, and needed a login */
 };
 
 struct logins *logins_new(const struct console_parts *parts)
 {
     struct logins *l = mem_zalloc(sizeof(*l));
-    doors_init(&l->doors, parts);
-    rng_system_bytes(l->attempts.key, sizeof(l->attempts.key));
-    l->failures = login_failures_new();
+    doors_init(&l->doors, parts->config, parts->server, &parts->config->http);
     mutex_init(&l->lock);
     return l;
 }
@@ -47,7 +33,6 @@ struct logins *logins_new(const struct console_parts *parts)
 void logins_free(struct logins *l)
 {
     doors_deinit(&l->doors);
-    login_failures_free(l->failures);
     sessions_deinit(&l->sessions);
     vec_deinit(&l->calls);
     mutex_deinit(&l->lock);
@@ -66,18 +51,10 @@ void logins_end(struct logins *l, struct slice user)
     mutex_unlock(&l->lock);
 }
 
-static bool shows_certificate(const struct call *c)
-{
-    return c->console->logins->doors.rules != NULL && !slice_is_null(c->subject);
-}
-
 const char *login_refusal(const struct call *c, bool local)
 {
     const struct doors *d = &c->console->logins->doors;
-    FOR_EACH (door, d->with_sasl.items, d->with_sasl.count)
-        if (door_is_open(door, c))
-            return NULL;
-    if (shows_certificate(c))
+    if (doors_offer_login(d, c->subject))
         return NULL;
     if (d->requires_certificates)
         return "This cluster requires client certificates. The console needs one, too. Use https "
@@ -99,138 +76,33 @@ static uint64_t stamp_of(const struct image *img, struct slice user)
 
 static void user_set(struct call *c, struct slice user)
 {
-    /* Such a name would not arrive unchanged at other brokers. */
-    if (user.size == 0 || user.size > INT16_MAX || !utf8_is_valid(user) ||
-        memchr(user.data, '\0', user.size) != NULL)
-        return;
     c->user = arena_copy(&c->arena, user);
     c->stamp = stamp_of(c->img, user);
 }
 
-/* --- Passwords and tokens --- */
-
-/* Returns false at once if too many wait already. */
-static bool pause_among_few(struct call *c, int64_t ms)
+static struct visitor visitor_of(struct call *c)
 {
-    struct logins *l = c->console->logins;
-    bool waited = l->waiters++ < WAITERS_MAX && call_pause(c, ms);
-    l->waiters--;
-    return waited;
+    return (struct visitor){.doors = &c->console->logins->doors,
+                            .arena = &c->arena,
+                            .img = c->img,
+                            .stopping = &c->console->stopping,
+                            .address = c->address,
+                            .peer = c->peer,
+                            .subject = c->subject};
 }
 
-/* Frees the exchange, which may be NULL. Returns false if this node cannot tell now. */
-static bool exchange_run(struct call *c, struct sasl_exchange *x, struct slice message)
+static void result_take(struct call *c, const struct visitor *v)
 {
-    enum sasl_progress progress = x != NULL ? sasl_exchange_take(x, c->img, message) : SASL_FAILED;
-    while (progress == SASL_WORK || (progress == SASL_WAIT && pause_among_few(c, SASL_WAIT_MS)))
-        progress = sasl_exchange_work(x);
-    if (progress == SASL_DONE) {
-        int64_t lasts_ms = sasl_exchange_end_ms(x);
-        user_set(c, sasl_exchange_user(x));
-        c->groups =
-            slice_is_null(c->user) ? SLICE_NULL : arena_copy(&c->arena, sasl_exchange_groups(x));
-        c->login_end_ms = lasts_ms > 0 ? clock_monotonic_ms() + MIN(lasts_ms, SESSION_MS) : 0;
+    c->user = SLICE_NULL;
+    if (!slice_is_null(v->user))
+        user_set(c, v->user);
+    c->groups = v->groups;
+    c->login_end_ms = v->lasts_ms > 0 ? clock_monotonic_ms() + MIN(v->lasts_ms, SESSION_MS) : 0;
+    if (v->error == ERR_THROTTLING_QUOTA_EXCEEDED) {
+        c->header = "Retry-After";
+        c->header_value = "1";
     }
-    if (progress == SASL_FAILED && x != NULL)
-        c->refused_for = arena_text(&c->arena, sasl_exchange_reason(x));
-    sasl_exchange_free(x);
-    return progress != SASL_LATER && progress != SASL_WAIT;
-}
-
-/* Sets c->user if a listener accepts the message. */
-static void doors_try(struct call *c, bool token, struct slice message)
-{
-    const struct doors *d = &c->console->logins->doors;
-    bool certain = true;
-    FOR_EACH (door, d->with_sasl.items, d->with_sasl.count) {
-        if (!door_is_open(door, c))
-            continue;
-        struct sasl_exchange *x = token ? sasl_exchange_new(door->sasl, SLICE("OAUTHBEARER"), false)
-                                        : sasl_exchange_new_password(door->sasl);
-        certain &= exchange_run(c, x, message);
-        if (!slice_is_null(c->user))
-            return;
-    }
-    if (!certain)
-        call_fail(c, ERR_BROKER_NOT_AVAILABLE, "This node cannot check the login now.");
-}
-
-static void failure_log(struct call *c, struct slice user, const char *reason)
-{
-    user.size = MIN(user.size, 256);
-    int64_t failures =
-        login_failures_note(c->console->logins->failures, c->address, user, clock_monotonic_ms());
-    if (failures > 0)
-        LOG_WARN("a client could not log in",
-                 "peer=" SLICE_FMT " listener=HTTP user=\"" SLICE_FMT
-                 "\" reason=\"%s\" failures=%lld",
-                 SLICE_ARG(c->peer), SLICE_ARG(user), reason, (long long)failures);
-}
-
-static void turn_return(struct call *c)
-{
-    struct logins *l = c->console->logins;
-    mutex_lock(&l->lock);
-    attempts_forgive(&l->attempts, c->address);
-    mutex_unlock(&l->lock);
-}
-
-static bool turn_await(struct call *c)
-{
-    struct logins *l = c->console->logins;
-    mutex_lock(&l->lock);
-    int64_t wait_ms = attempts_begin(&l->attempts, c->address, clock_monotonic_ms());
-    mutex_unlock(&l->lock);
-    if (wait_ms == 0 || (wait_ms > 0 && pause_among_few(c, wait_ms)))
-        return true;
-    if (wait_ms > 0)
-        turn_return(c);
-    c->header = "Retry-After";
-    c->header_value = "1";
-    return call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED,
-                     "Too many wrong passwords from your address. Try again later.");
-}
-
-static void password_check(struct call *c, struct slice user, struct slice password)
-{
-    c->user = c->groups = SLICE_NULL;
-    if (!turn_await(c))
-        return;
-    /* The message of PLAIN has a zero before the user and before the password. */
-    size_t size = user.size + password.size + 2;
-    uint8_t *message = arena_need(&c->arena, size);
-    memcpy(message + 1, user.data, user.size);
-    memcpy(message + 2 + user.size, password.data, password.size);
-    doors_try(c, false, slice_of(message, size));
-    if (!slice_is_null(c->user)) {
-        turn_return(c);
-        return;
-    }
-    failure_log(c, user, "the password is wrong, or there is no such user");
-    call_fail(c, ERR_SASL_AUTHENTICATION_FAILED, "The user name or the password is wrong.");
-}
-
-static void basic_check(struct call *c, const char *coded)
-{
-    struct buffer both = {0};
-    const uint8_t *colon = base64_decode(slice_from_text(coded), &both) && both.size > 0
-                               ? memchr(both.data, ':', both.size)
-                               : NULL;
-    if (colon != NULL) {
-        size_t size = (size_t)(colon - both.data);
-        password_check(c, slice_of(both.data, size), slice_of(colon + 1, both.size - size - 1));
-    }
-    buffer_deinit(&both);
-}
-
-/* A signature cannot be guessed, so attempts with tokens are not slowed down. */
-static void bearer_check(struct call *c, const char *token)
-{
-    doors_try(c, true, arena_printf(&c->arena, "n,,\1auth=Bearer %s\1\1", token));
-    if (slice_is_null(c->user))
-        failure_log(c, SLICE(""),
-                    call_ok(c) ? "the token is not valid"
-                               : "the token's key has not been fetched yet");
+    call_check(c, v->error, slice_from_text(v->message));
 }
 
 /* --- Cookies --- */
@@ -292,22 +164,12 @@ static void cookie_check(struct call *c)
 bool login_check(struct call *c)
 {
     struct logins *l = c->console->logins;
-    const char *given = (const char *)c->authorization.data;
-    struct buffer name = {0};
+    struct visitor v = visitor_of(c);
     cookie_check(c);
-    if (!c->by_cookie && given != NULL && l->doors.has_sasl) {
-        if (strncasecmp(given, "Basic ", 6) == 0)
-            basic_check(c, given + 6);
-        else if (strncasecmp(given, "Bearer ", 7) == 0)
-            bearer_check(c, given + 7);
+    if (!c->by_cookie) {
+        visitor_check(&v, (const char *)c->authorization.data);
+        result_take(c, &v);
     }
-    if (slice_is_null(c->user) && shows_certificate(c)) {
-        if (principal_rules_apply(l->doors.rules, c->subject, &name))
-            user_set(c, buffer_slice(&name));
-    } else if (!l->doors.has_sasl) {
-        user_set(c, PRINCIPAL_ANONYMOUS);
-    }
-    buffer_deinit(&name);
     if (slice_is_null(c->user) && !c->route->public)
         call_check(c, ERR_SASL_AUTHENTICATION_FAILED, SLICE_NULL);
     mutex_lock(&l->lock);
@@ -349,7 +211,7 @@ void route_session(struct call *c)
     json_key_text(b, "user", slice_equal(c->user, PRINCIPAL_ANONYMOUS) ? SLICE_NULL : c->user);
     put_bool(b, "login", c->console->logins->doors.has_sasl);
     put_bool(b, "passwords", c->console->logins->doors.has_passwords);
-    put_bool(b, "provider", doors_with_provider(&c->console->logins->doors, c) != NULL);
+    put_bool(b, "provider", doors_with_provider(&c->console->logins->doors, c->subject) != NULL);
     put_bool(b, "read_only", c->console->read_only);
     put_bool(b, "acls", c->parts->access != NULL);
     json_key_number(b, "node", c->parts->self->id);
@@ -382,8 +244,11 @@ void route_login(struct call *c)
     struct slice user = argument_needed(c, "user"), password = argument_needed(c, "password");
     if (!c->console->logins->doors.has_sasl)
         call_invalid(c, "This cluster has no logins.");
-    if (call_ok(c))
-        password_check(c, user, password);
+    if (!call_ok(c))
+        return;
+    struct visitor v = visitor_of(c);
+    visitor_check_password(&v, user, password);
+    result_take(c, &v);
     if (call_ok(c))
         session_begin(c, SESSION_MS);
 }
@@ -393,25 +258,26 @@ void route_login(struct call *c)
 static const struct door *provider_enter(struct call *c, struct provider_login *login)
 {
     struct logins *l = c->console->logins;
-    const struct door *door = doors_with_provider(&l->doors, c);
+    const struct door *door = doors_with_provider(&l->doors, c->subject);
     *login = (struct provider_login){.redirect = argument_needed(c, "redirect_uri")};
     if (door == NULL)
         call_invalid(c,
                      "This node has no identity provider for browsers: set http.oidc.client.id.");
-    if (l->waiters++ >= WAITERS_MAX)
+    if (l->doors.waiters++ >= DOORS_WAITERS_MAX)
         call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED, "Too many logins are under way. Try again.");
-    l->waiters -= !call_ok(c);
+    l->doors.waiters -= !call_ok(c);
     return call_ok(c) ? door : NULL;
 }
 
 static void provider_leave(struct call *c, struct provider_login *login)
 {
-    c->console->logins->waiters--;
+    c->console->logins->doors.waiters--;
     buffer_deinit(&login->id_token);
     buffer_deinit(&login->access_token);
     if (login->error[0] == '\0')
         return;
-    failure_log(c, SLICE(""), login->error);
+    struct visitor v = visitor_of(c);
+    visitor_log_failure(&v, SLICE(""), login->error);
     call_fail(c, login->unreached ? ERR_BROKER_NOT_AVAILABLE : ERR_SASL_AUTHENTICATION_FAILED,
               "The login through the identity provider failed: %s.", login->error);
 }
@@ -438,16 +304,14 @@ void route_provider_begin(struct call *c)
 static bool access_token_check(struct call *c, const struct door *door,
                                struct provider_login *login)
 {
-    struct slice message = arena_printf(&c->arena, "n,,\1auth=Bearer " SLICE_FMT "\1\1",
-                                        SLICE_ARG(buffer_slice(&login->access_token)));
-    c->user = c->groups = c->refused_for = SLICE_NULL;
-    login->unreached =
-        !exchange_run(c, sasl_exchange_new(door->sasl, SLICE("OAUTHBEARER"), false), message);
+    struct visitor v = visitor_of(c);
+    login->unreached = !visitor_check_token(&v, door, buffer_slice(&login->access_token));
+    result_take(c, &v);
     if (slice_is_null(c->user))
         snprintf(login->error, sizeof(login->error), "the access token is refused: %s",
-                 !slice_is_null(c->refused_for) ? (const char *)c->refused_for.data
-                 : login->unreached             ? "its key is not there yet"
-                                                : "its user's name is not valid");
+                 !slice_is_null(v.refused_for) ? (const char *)v.refused_for.data
+                 : login->unreached            ? "its key is not there yet"
+                                               : "its user's name is not valid");
     return !slice_is_null(c->user);
 }
 

@@ -1,7 +1,7 @@
 /* Fuzzes the console's parsing of requests. The input has these lines: a path, a query, a host, a
  * time, a JSON filter, a text to search for, and a record's value, which is also used as a body. */
-#include "broker/console/guard.h"
-#include "broker/console/url.h"
+#include "broker/core/http/guard.h"
+#include "broker/core/http/url.h"
 #include "broker/observe/inspect/filter.h"
 #include "proto/text/position.h"
 #include "proto/text/record_json.h"

@@ -103,6 +103,41 @@ const struct tls_conn *answer_tls(const struct answer *a)
     return a->seat->tls;
 }
 
+const char *answer_method(const struct answer *a)
+{
+    switch (evhttp_request_get_command(a->req)) {
+    case EVHTTP_REQ_GET:
+    case EVHTTP_REQ_HEAD:
+        return "GET";
+    case EVHTTP_REQ_POST:
+        return "POST";
+    case EVHTTP_REQ_PUT:
+        return "PUT";
+    case EVHTTP_REQ_PATCH:
+        return "PATCH";
+    case EVHTTP_REQ_DELETE:
+        return "DELETE";
+    default:
+        return "";
+    }
+}
+
+struct http_client answer_client(const struct answer *a, struct arena *arena)
+{
+    struct buffer subject = {0};
+    char *address;
+    uint16_t port;
+    evhttp_connection_get_peer(evhttp_request_get_connection(a->req), &address, &port);
+    if (strncmp(address, "::ffff:", 7) == 0 && strchr(address, '.') != NULL)
+        address += 7; /* an IPv4 client of an IPv6 socket */
+    struct http_client client = {.address = arena_text(arena, address),
+                                 .peer = arena_printf(arena, "%s:%d", address, port)};
+    if (answer_tls(a) != NULL && tls_conn_subject(answer_tls(a), &subject))
+        client.subject = arena_copy(arena, buffer_slice(&subject));
+    buffer_deinit(&subject);
+    return client;
+}
+
 bool answer_refuses_changes(struct answer *a)
 {
     if (a->head || evhttp_request_get_command(a->req) == EVHTTP_REQ_GET)

@@ -14,12 +14,19 @@
 
 struct answer;
 
+struct http_client {
+    struct slice address, peer; /* `peer` has the port, too */
+    struct slice subject;       /* of its certificate; null: it has none */
+};
+
 /* These tell of the request. Call them before `serve` (http.h) returns. */
 struct evhttp_request *answer_request(const struct answer *a);
 const char *answer_path(const struct answer *a); /* as it was sent, with its escapes */
 const char *answer_asked(const struct answer *a, const char *header); /* NULL: it was not sent */
 bool answer_asked_has(const struct answer *a, const char *header, const char *word);
 const struct tls_conn *answer_tls(const struct answer *a); /* NULL: plain HTTP */
+const char *answer_method(const struct answer *a);         /* HEAD counts as "GET" */
+struct http_client answer_client(const struct answer *a, struct arena *arena);
 /* Ends the answer with 405 and returns true, unless the method is GET or HEAD. */
 bool answer_refuses_changes(struct answer *a) ON(NET) MUST_CHECK;
 

@@ -1,15 +1,18 @@
 /* Accepts HTTP connections, and limits their number and their time. */
 #include "broker/core/http/http.h"
 
+#include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/listener.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "broker/core/requests/server.h"
 #include "proto/base/clock.h"
+#include "proto/base/map.h"
 
 #define IDLE_MS     60000 /* from one answer until the next request is complete */
 #define WRITE_S     15    /* a client that takes nothing for this long is given up */
@@ -19,12 +22,16 @@
     (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST | EVHTTP_REQ_PUT | EVHTTP_REQ_PATCH |      \
      EVHTTP_REQ_DELETE | EVHTTP_REQ_OPTIONS)
 
+#define RECEIVED_BYTES_MAX (320 << 20) /* of all requests that are not complete yet */
+#define BACKLOG_MIN        1024
+
 struct http_conn {
     struct list link;
     struct http *http;
     struct bufferevent *stream;
     struct evhttp_connection *connection;
     struct answer_seat seat;
+    size_t received_bytes; /* since its last request */
 };
 
 struct http {
@@ -32,15 +39,17 @@ struct http {
     int fd;
     struct tls *tls; /* NULL: plain HTTP */
     size_t body_bytes_max;
+    int conns_max;
     http_serve *serve;
     void *arg;
     /* for that thread only */
     struct evhttp *server;
     struct evconnlistener *listener;
-    struct event *sweep, *adopt;
+    struct event *sweep, *adopt, *shed;
     struct http_conn *accepted; /* it is not in `conns` yet; NULL: none */
     struct list conns;
-    int conns_count;
+    struct map by_connection;
+    size_t received_bytes;
 };
 
 static void conn_free(struct http_conn *c)
@@ -49,15 +58,42 @@ static void conn_free(struct http_conn *c)
     free(c);
 }
 
+static void received_set(struct http_conn *c, size_t bytes)
+{
+    c->http->received_bytes += bytes - c->received_bytes;
+    c->received_bytes = bytes;
+}
+
+static void on_received(struct evbuffer *input, const struct evbuffer_cb_info *info, void *arg)
+{
+    (void)input;
+    struct http_conn *c = arg;
+    received_set(c, c->received_bytes + info->n_added);
+    if (c->http->received_bytes > RECEIVED_BYTES_MAX)
+        event_active(c->http->shed, EV_TIMEOUT, 0);
+}
+
+/* Closes connections that hold more than an equal part, until the rest fits. */
+static void on_shed(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    struct http *h = arg;
+    size_t part = RECEIVED_BYTES_MAX / MAX(h->by_connection.count, 1);
+    LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
+        if (h->received_bytes > RECEIVED_BYTES_MAX && c->received_bytes > part)
+            evhttp_connection_free(c->connection);
+}
+
 static void on_closed(struct evhttp_connection *connection, void *arg)
 {
-    (void)connection;
     thread_assert(&NET);
     struct http_conn *c = arg;
     if (c->seat.answer != NULL)
         answer_lose(c->seat.answer);
     list_remove(&c->link);
-    c->http->conns_count--;
+    map_remove(&c->http->by_connection, MAP_KEY(connection));
+    evbuffer_remove_cb(bufferevent_get_input(c->stream), on_received, c);
+    received_set(c, 0);
     conn_free(c);
 }
 
@@ -92,7 +128,8 @@ static void adopt(struct http *h)
         bufferevent_setwatermark(stream, EV_READ, 0, h->body_bytes_max + 2 * HEADERS_MAX);
         setsockopt(bufferevent_getfd(stream), IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
         list_push_back(&h->conns, &c->link);
-        h->conns_count++;
+        map_put(&h->by_connection, MAP_KEY(connection), c);
+        CHECK(evbuffer_add_cb(bufferevent_get_input(stream), on_received, c) != NULL);
     }
     bufferevent_decref(stream);
 }
@@ -109,7 +146,7 @@ static struct bufferevent *on_accepted(struct event_base *base, void *arg)
 {
     struct http *h = arg;
     adopt(h);
-    if (h->conns_count >= HTTP_CONNECTIONS_MAX)
+    if (h->by_connection.count >= (size_t)h->conns_max)
         idlest_close(h);
     struct http_conn *c = mem_zalloc(sizeof(*c));
     c->http = h;
@@ -155,12 +192,14 @@ static void on_request(struct evhttp_request *req, void *arg)
     thread_assert(&NET);
     struct http *h = arg;
     adopt(h);
-    LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
-        if (c->connection == evhttp_request_get_connection(req)) {
-            h->serve(h->arg, answer_new(req, &c->seat));
-            return;
-        }
-    evhttp_send_error(req, HTTP_INTERNAL, NULL);
+    struct evhttp_connection *connection = evhttp_request_get_connection(req);
+    struct http_conn *c = map_find(&h->by_connection, MAP_KEY(connection));
+    if (c == NULL) {
+        evhttp_send_error(req, HTTP_INTERNAL, NULL);
+        return;
+    }
+    received_set(c, evbuffer_get_length(bufferevent_get_input(c->stream)));
+    h->serve(h->arg, answer_new(req, &c->seat));
 }
 
 /* --- Start and stop --- */
@@ -169,6 +208,7 @@ int http_new(const struct config *config, const struct listener_address *address
 {
     struct http *h = mem_zalloc(sizeof(*h));
     list_init(&h->conns);
+    h->conns_max = HTTP_CONNECTIONS_MAX;
     *out = h;
     int rc = strcasecmp(address->name, "https") == 0 ? tls_new(config, address, &h->tls) : 0;
     if (rc == 0)
@@ -181,6 +221,11 @@ struct net_thread *http_thread(const struct http *h)
     return &h->net.threads[0];
 }
 
+void http_set_connections_max(struct http *h, int count)
+{
+    h->conns_max = count;
+}
+
 static void start_run(void *arg)
 {
     struct http *h = arg;
@@ -188,9 +233,12 @@ static void start_run(void *arg)
     h->server = evhttp_new(base);
     h->sweep = event_new(base, -1, EV_PERSIST, on_sweep, h);
     h->adopt = event_new(base, -1, 0, on_adopt, h);
-    h->listener = evconnlistener_new(base, NULL, NULL,
-                                     LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, h->fd);
-    CHECK(h->server != NULL && h->sweep != NULL && h->adopt != NULL && h->listener != NULL);
+    h->shed = event_new(base, -1, 0, on_shed, h);
+    h->listener =
+        evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC,
+                           MAX(h->conns_max, BACKLOG_MIN), h->fd);
+    CHECK(h->server != NULL && h->sweep != NULL && h->adopt != NULL && h->shed != NULL &&
+          h->listener != NULL);
     event_add(h->sweep, &(struct timeval){.tv_sec = SWEEP_S});
     evconnlistener_set_error_cb(h->listener, on_accept_failed);
     /* A body that is too large is read to its end. Otherwise its sender would not see the 413. */
@@ -218,6 +266,8 @@ static void stop_run(void *arg)
     evhttp_free(h->server); /* this frees the listener and the connections, too */
     event_free(h->sweep);
     event_free(h->adopt);
+    event_free(h->shed);
+    map_deinit(&h->by_connection);
 }
 
 void http_stop(struct http *h)
@@ -231,4 +281,18 @@ void http_free(struct http *h)
     net_free(&h->net);
     tls_context_free(h->tls);
     free(h);
+}
+
+void http_hosts(const struct config *config, const struct listener_address *port,
+                struct buffer *out)
+{
+    const char *more = config_text(config, CONFIG_HTTP_ALLOWED_HOSTS);
+    char machine[256] = "";
+    (void)gethostname(machine, sizeof(machine) - 1);
+    buffer_printf(out, "%s,%s,%s", machine, port->host, more != NULL ? more : "");
+    FOR_EACH (l, config->listeners, config->listeners_count)
+        buffer_printf(out, ",%s", l->host);
+    FOR_EACH (l, config->advertised, config->advertised_count)
+        buffer_printf(out, ",%s", l->host);
+    buffer_append(out, "", 1);
 }

@@ -6,9 +6,9 @@
 
 #include <cmocka.h>
 
-#include "broker/console/attempts.h"
-#include "broker/console/guard.h"
 #include "broker/console/sessions.h"
+#include "broker/core/http/attempts.h"
+#include "broker/core/http/guard.h"
 
 static void only_addresses_and_known_names_are_ours(void **state)
 {

@@ -1,5 +1,5 @@
 /* Judges the headers of a request. */
-#include "broker/console/guard.h"
+#include "broker/core/http/guard.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -1,12 +1,14 @@
 /* Reads what the listeners ask of their clients. */
-#include "broker/console/doors.h"
+#include "broker/core/http/doors.h"
 
 #include <strings.h>
 
 #include "broker/core/access/sasl/sasl.h"
 #include "broker/core/config/config_access.h"
+#include "broker/core/requests/login_failures.h"
 #include "broker/core/requests/server.h"
 #include "proto/base/logging.h"
+#include "proto/base/rng.h"
 
 static bool is_word(const char *text, const char *word)
 {
@@ -25,22 +27,26 @@ static struct slice trust_of(const struct config *config, const char *name, enum
 
 /* The HTTP port checks the certificates. Its authorities have to be those of the listener, or have
  * to be chosen for this port. */
-static bool certificates_count(const struct config *config, const char *name)
+static bool certificates_count(const struct config *config, const struct listener_address *port,
+                               const char *name)
 {
     enum config_key key;
     struct slice theirs = trust_of(config, name, &key);
-    struct slice ours = trust_of(config, config->http.name, &key);
-    if (!is_word(config->http.name, "https"))
+    struct slice ours = trust_of(config, port->name, &key);
+    if (!is_word(port->name, "https"))
         return false;
     if (slice_equal(ours, theirs) ||
-        (ours.size > 0 && config_override_text(config, config->http.name, "", key) != NULL))
+        (ours.size > 0 && config_override_text(config, port->name, "", key) != NULL))
         return true;
-    LOG_WARN("the console takes no certificates for a listener that trusts other authorities",
+    LOG_WARN(port == &config->http
+                 ? "the console takes no certificates for a listener that trusts other authorities"
+                 : "the registry takes no certificates for a listener with other authorities",
              "listener=%s way_out=\"set listener.name.https.ssl.truststore.location\"", name);
     return false;
 }
 
-static void door_add(struct doors *d, const struct config *config, const struct listener *listener)
+static void door_add(struct doors *d, const struct config *config,
+                     const struct listener_address *port, const struct listener *listener)
 {
     const char *name = listener_name(listener), *auth = NULL;
     struct sasl *sasl = listener_sasl(listener);
@@ -52,21 +58,23 @@ static void door_add(struct doors *d, const struct config *config, const struct 
     d->has_sasl |= sasl != NULL;
     d->requires_certificates |= door.needs_certificate;
     if (sasl != NULL) {
-        if (!door.needs_certificate || certificates_count(config, name))
+        if (!door.needs_certificate || certificates_count(config, port, name))
             vec_push(&d->with_sasl, door);
     } else if (d->rules == NULL && (door.needs_certificate || is_word(auth, "requested")) &&
-               certificates_count(config, name)) {
+               certificates_count(config, port, name)) {
         d->rules = listener_rules(listener);
     }
 }
 
-void doors_init(struct doors *d, const struct console_parts *parts)
+void doors_init(struct doors *d, const struct config *config, const struct server *server,
+                const struct listener_address *port)
 {
-    const struct config *config = parts->config;
     const struct listener *listener;
-    *d = (struct doors){0};
-    for (int i = 0; (listener = server_listener(parts->server, i)) != NULL; i++)
-        door_add(d, config, listener);
+    *d = (struct doors){.failures = login_failures_new()};
+    mutex_init(&d->lock);
+    rng_system_bytes(d->attempts.key, sizeof(d->attempts.key));
+    for (int i = 0; (listener = server_listener(server, i)) != NULL; i++)
+        door_add(d, config, port, listener);
     bool has_provider = false;
     FOR_EACH (door, d->with_sasl.items, d->with_sasl.count) {
         struct sasl_exchange *x = sasl_exchange_new_password(door->sasl);
@@ -74,26 +82,40 @@ void doors_init(struct doors *d, const struct console_parts *parts)
         has_provider |= sasl_provider(door->sasl) != NULL;
         sasl_exchange_free(x);
     }
-    if (!has_provider && config_text(config, CONFIG_OIDC_CLIENT) != NULL)
+    if (port == &config->http && !has_provider && config_text(config, CONFIG_OIDC_CLIENT) != NULL)
         LOG_WARN("browsers cannot log in through the identity provider",
                  "key=%s way_out=\"OAUTHBEARER in sasl.enabled.mechanisms of a listener\"",
                  config_name(CONFIG_OIDC_CLIENT));
-    if (d->with_sasl.count > 0 && is_word(config->http.name, "http") &&
-        !config_is_loopback(config->http.host) && !config_number(config, CONFIG_SASL_PLAIN_OPEN))
+    if (d->with_sasl.count == 0 || !is_word(port->name, "http") || config_is_loopback(port->host) ||
+        config_number(config, CONFIG_SASL_PLAIN_OPEN))
+        return;
+    if (port != &config->http)
+        LOG_WARN("the registry takes passwords without TLS, so others on the network can read them",
+                 "port=%d way_out=\"https in schema.registry.listener\"", port->port);
+    else
         LOG_WARN("the console takes passwords without TLS, so others on the network can read them",
-                 "port=%d way_out=\"https in http.listener, or http.console=off\"",
-                 config->http.port);
+                 "port=%d way_out=\"https in http.listener, or http.console=off\"", port->port);
 }
 
-const struct door *doors_with_provider(const struct doors *d, const struct call *c)
+const struct door *doors_with_provider(const struct doors *d, struct slice subject)
 {
     FOR_EACH (door, d->with_sasl.items, d->with_sasl.count)
-        if (door_is_open(door, c) && sasl_provider(door->sasl) != NULL)
+        if (door_is_open(door, subject) && sasl_provider(door->sasl) != NULL)
             return door;
     return NULL;
 }
 
+bool doors_offer_login(const struct doors *d, struct slice subject)
+{
+    FOR_EACH (door, d->with_sasl.items, d->with_sasl.count)
+        if (door_is_open(door, subject))
+            return true;
+    return d->rules != NULL && !slice_is_null(subject);
+}
+
 void doors_deinit(struct doors *d)
 {
+    login_failures_free(d->failures);
+    mutex_deinit(&d->lock);
     vec_deinit(&d->with_sasl);
 }

@@ -1,5 +1,5 @@
 /* Each attempt is counted for ATTEMPTS_EVERY_MS, after the earlier ones of its address. */
-#include "broker/console/attempts.h"
+#include "broker/core/http/attempts.h"
 
 #include "broker/core/access/users/scram_keys.h"
 #include "coord/image/image_access.h"

@@ -1,5 +1,5 @@
 /* Splits paths and queries. libevent's own parser would end a value at a zero byte. */
-#include "broker/console/url.h"
+#include "broker/core/http/url.h"
 
 #include <event2/http.h>
 #include <stdlib.h>
