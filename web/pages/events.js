@@ -12,6 +12,7 @@ const KINDS = [
   ["topic,config", "Topics and settings"],
   ["group,offsets,queue,txn_timeout", "Groups and transactions"],
   ["mirror", "Mirrors"],
+  ["schema", "Schemas"],
   ["acl,user,quota", "Users, ACLs and quotas"],
   ["denied,throttled", "Refused or throttled"],
 ];

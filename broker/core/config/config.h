@@ -73,6 +73,7 @@ struct config {
     struct listener_address controller; /* port 0: none configured */
     struct listener_address http;       /* name "": none configured */
     struct listener_address metrics;    /* likewise */
+    struct listener_address registry;   /* likewise */
     char inter_broker_listener[64];     /* "" if this node is no broker */
     bool is_controller;
     bool is_broker; /* false: it only votes, and has neither replicas nor clients */

@@ -295,13 +295,16 @@ static int http_check(struct config *c)
     if (password != NULL && (user == NULL || strchr(user, ':') != NULL))
         return config_refuse(c, CONFIG_METRICS_USER, "a name without a colon");
     int rc = url_check(c, CONFIG_HTTP_LISTENER, &c->http);
+    if (rc == 0)
+        rc = url_check(c, CONFIG_REGISTRY_LISTENER, &c->registry);
     return rc < 0 ? rc : url_check(c, CONFIG_METRICS_LISTENER, &c->metrics);
 }
 
 static bool is_https_port(const struct config *c, const char *name)
 {
     return strcasecmp(name, "https") == 0 &&
-           (strcasecmp(c->http.name, name) == 0 || strcasecmp(c->metrics.name, name) == 0);
+           (strcasecmp(c->http.name, name) == 0 || strcasecmp(c->metrics.name, name) == 0 ||
+            strcasecmp(c->registry.name, name) == 0);
 }
 
 static bool is_server(struct slice text, bool with_id)

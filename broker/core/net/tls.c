@@ -381,7 +381,7 @@ int tls_new(const struct config *c, const struct listener_address *listener, str
                       .shows = sasl && listener == NULL ? c->controller.name : l->name,
                       .connects = listener == NULL,
                       .sasl = sasl,
-                      .meets_nodes = l != &c->http && l != &c->metrics &&
+                      .meets_nodes = l != &c->http && l != &c->metrics && l != &c->registry &&
                                      c->controller.security_protocol == SECURITY_SSL};
     return start(t, out);
 }

@@ -8,6 +8,8 @@
 #define OTHERS_MAX 200 /* for everything but log files and clients' connections */
 #define SPARE      64  /* of these; kept for files, connections never get them */
 
+#define REGISTRY_MAX 8192
+
 static int64_t limit_now(void)
 {
     struct rlimit limit;
@@ -25,12 +27,17 @@ void descriptors_raise(void)
     }
 }
 
+int descriptors_registry_max(const struct config *c)
+{
+    return c->registry.name[0] != '\0' ? (int)MIN(limit_now() / 8, REGISTRY_MAX) : 0;
+}
+
 int64_t descriptors_connections_max(const struct config *c)
 {
     int64_t limit = limit_now(), files = config_number(c, CONFIG_OPEN_FILES);
     if (files == 0)
         files = limit / 2; /* the default of log.open.files.max */
-    return MAX(limit - files - OTHERS_MAX, limit / 8);
+    return MAX(limit - files - OTHERS_MAX - descriptors_registry_max(c), limit / 8);
 }
 
 void descriptors_tell(const struct config *c)

@@ -16,3 +16,5 @@ int64_t descriptors_connections_max(const struct config *c);
 /* Returns true if `fd` is one of the last descriptors, which are not for connections. The system
  * always gives out the lowest free number, so a high number means that few are left. */
 bool descriptors_is_spare(int fd);
+/* How many connections schema.registry.listener may have. */
+int descriptors_registry_max(const struct config *c);

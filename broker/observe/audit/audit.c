@@ -83,9 +83,10 @@ static void line_write(struct audit *a, const char *words, int16_t err,
     log_write(LOG_LEVEL_INFO, a->always ? &loud : &log_here, words,
               "operation=%s result=%s address=" SLICE_FMT " principal=\"%s\" resource=" SLICE_FMT
               " name=\"%s\" change=\"%s\"",
-              a->req->api->name, error_name(err), SLICE_ARG(row->address),
-              quotable(row->principal, principal, sizeof(principal)), SLICE_ARG(row->resource),
-              quotable(row->subject, name, sizeof(name)), quotable(text, change, sizeof(change)));
+              a->req != NULL ? a->req->api->name : a->operation, error_name(err),
+              SLICE_ARG(row->address), quotable(row->principal, principal, sizeof(principal)),
+              SLICE_ARG(row->resource), quotable(row->subject, name, sizeof(name)),
+              quotable(text, change, sizeof(change)));
 }
 
 /* Returns how much of the text goes into the next line. It ends after a pair if it can, and never
@@ -117,11 +118,31 @@ static void change_write(struct audit *a, const char *words, int16_t err,
     events_add(a->events, row);
 }
 
+static void result_write(struct audit *a, int16_t err, struct events_row row)
+{
+    char unsure[128];
+    if (err == ERR_NONE && !a->unanswered) {
+        change_write(a, "change made", err, &row);
+    } else if (err == ERR_NONE || err == ERR_REQUEST_TIMED_OUT) {
+        snprintf(unsure, sizeof(unsure), "perhaps " SLICE_FMT, SLICE_ARG(row.details));
+        row.details = slice_from_text(unsure);
+        change_write(a, "change not confirmed", ERR_REQUEST_TIMED_OUT, &row);
+    } else if (a->refused++ < REFUSED_MAX) {
+        line_write(a, "change refused", err, &row, row.new_value);
+    }
+}
+
+void audit_change(struct events *e, const char *operation, enum error_code err,
+                  const struct events_row *row)
+{
+    result_write(&(struct audit){.events = e, .operation = operation}, (int16_t)err, *row);
+}
+
 void audit_entry(struct audit *a, int16_t err, const char *resource, struct slice name,
                  const char *details)
 {
     const struct principal *who = request_principal(a->req);
-    char principal[NAME_SIZE], unsure[128];
+    char principal[NAME_SIZE];
     if (a->left_out > 0)
         audit_add(&a->change, "(%d more were refused)", a->left_out);
     snprintf(principal, sizeof(principal), "%.8s:%.280s", who->type, who->name);
@@ -135,18 +156,10 @@ void audit_entry(struct audit *a, int16_t err, const char *resource, struct slic
                              .address = conn_address(a->req->conn)};
     if (err == ERR_NONE && !a->done)
         err = a->err;
-    if (err == ERR_NONE && !a->unanswered) {
-        change_write(a, "change made", err, &row);
-    } else if (err == ERR_NONE || err == ERR_REQUEST_TIMED_OUT) {
-        snprintf(unsure, sizeof(unsure), "perhaps %s", details);
-        row.details = slice_from_text(unsure);
-        change_write(a, "change not confirmed", ERR_REQUEST_TIMED_OUT, &row);
-    } else if (a->refused++ < REFUSED_MAX) {
-        line_write(a, "change refused", err, &row, row.new_value);
-    }
+    result_write(a, err, row);
     buffer_deinit(&a->change);
     buffer_deinit(&a->before);
-    *a = (struct audit){a->events, a->req, a->kind, a->unanswered, .refused = a->refused};
+    *a = (struct audit){a->events, a->req, NULL, a->kind, a->unanswered, .refused = a->refused};
 }
 
 void audit_request(struct events *e, struct request *req)

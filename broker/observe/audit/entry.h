@@ -6,6 +6,7 @@
 struct audit {
     struct events *events;
     struct request *req;
+    const char *operation; /* if there is no `req` */
     const char *kind;
     bool unanswered; /* the client left before the result was known */
     int refused;     /* entries so far */

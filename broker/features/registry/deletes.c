@@ -1,0 +1,63 @@
+/* The routes that delete versions: softly first, and then for good. */
+#include "broker/features/registry/routes.h"
+
+static void versions_delete(struct decision *d, int32_t version, bool permanent)
+{
+    if (d->code != 0 || !decision_mode_allows(d))
+        return;
+    const struct schema_version *by = schemas_dependent(d->img, d->subject, version, permanent);
+    if (by != NULL && decision_may(d, by->subject, ACL_READ))
+        decision_fail(
+            d, REGISTRY_REFERENCED,
+            "Version %d of the subject '" SLICE_FMT "' refers to it. Delete that first%s.",
+            by->version, SLICE_ARG(by->subject), by->deleted ? ", with permanent=true" : "");
+    else if (by != NULL)
+        decision_fail(d, REGISTRY_REFERENCED, "Schema %d refers to it.", by->id);
+    d->change = arena_printf(&d->arena, "versions=" SLICE_FMT " permanent=%s",
+                             SLICE_ARG(buffer_slice(&d->out)), permanent ? "true" : "false");
+    d->details = version == 0 ? "it was deleted" : "a version was deleted";
+    command_encode_delete_schemas(&d->command,
+                                  &(struct delete_schemas){decision_seen(d), version, permanent});
+}
+
+void registry_delete_subject(struct decision *d)
+{
+    bool permanent = decision_flag(d, d->query, "permanent");
+    bool lives = schemas_latest(d->img, d->subject, INT32_MAX, false) != NULL;
+    if (!decision_has_subject(d, true))
+        return;
+    if (permanent && lives)
+        decision_fail(d, REGISTRY_SUBJECT_NOT_DELETED,
+                      "Delete the subject '" SLICE_FMT "' without permanent=true first.",
+                      SLICE_ARG(d->subject));
+    else if (!permanent && !lives)
+        decision_fail(d, REGISTRY_SUBJECT_DELETED,
+                      "Subject '" SLICE_FMT
+                      "' is soft-deleted already. permanent=true deletes it for good.",
+                      SLICE_ARG(d->subject));
+    json_open(&d->out, '[');
+    for (const struct schema_version *v = NULL;
+         (v = schemas_versions(d->img, d->subject, v)) != NULL;)
+        if (v->deleted == permanent)
+            json_number(&d->out, v->version);
+    json_close(&d->out, ']');
+    versions_delete(d, 0, permanent);
+}
+
+void registry_delete_version(struct decision *d)
+{
+    bool permanent = decision_flag(d, d->query, "permanent");
+    const struct schema_version *v =
+        decision_version(d, permanent || decision_version_number(d) > 0);
+    if (v == NULL)
+        return;
+    if (permanent && !v->deleted)
+        decision_fail(d, REGISTRY_VERSION_NOT_DELETED,
+                      "Delete version %d without permanent=true first.", v->version);
+    else if (!permanent && v->deleted)
+        decision_fail(d, REGISTRY_VERSION_DELETED,
+                      "Version %d is soft-deleted already. permanent=true deletes it for good.",
+                      v->version);
+    json_number(&d->out, v->version);
+    versions_delete(d, v->version, permanent);
+}

@@ -1,0 +1,294 @@
+/* Reads, parses and hashes a schema that a client sends. The keys are stored, so what goes into
+ * them must not change. */
+#include "broker/features/registry/draft.h"
+
+#include <openssl/evp.h>
+
+#include "proto/base/order.h"
+#include "proto/wire.h"
+
+#define METADATA_BYTES_MAX (64 << 10)
+#define NAME_SIZE_MAX      1024
+
+ORDER_BY(by_name, struct command_reference, name)
+
+static int by_text(const void *a, const void *b)
+{
+    const struct json *const *x = a, *const *y = b;
+    return slice_compare((*x)->text, (*y)->text);
+}
+
+/* --- Metadata --- */
+
+/* Writes the value sorted. `shape` has the brackets around its strings. */
+static bool sorted_put(struct buffer *out, const struct json *value, const char *shape)
+{
+    if (*shape == '\0') {
+        json_text(out, value->text);
+        return value->kind == JSON_STRING || value->kind == JSON_NUMBER;
+    }
+    bool map = *shape == '{', fits = value->kind == (map ? JSON_MAP : JSON_LIST);
+    const struct json **items = json_items(value, map && fits);
+    if (!map)
+        qsort(items, json_count(value), sizeof(*items), by_text);
+    json_open(out, *shape);
+    for (const struct json **item = items; fits && *item != NULL; item++) {
+        if (map)
+            json_key_slice(out, (*item)->key);
+        fits = sorted_put(out, *item, shape + 1);
+    }
+    json_close(out, map ? '}' : ']');
+    free(items);
+    return fits;
+}
+
+static struct slice metadata_read(struct decision *d)
+{
+    static const char *const PARTS[][2] = {{"tags", "{["}, {"properties", "{"}, {"sensitive", "["}};
+    const struct json *given = decision_field(d->body, "metadata");
+    struct buffer b = {0};
+    if (given == NULL)
+        return SLICE_NULL;
+    bool fits = given->kind == JSON_MAP;
+    json_open(&b, '{');
+    for (size_t i = 0; i < ARRAY_COUNT(PARTS); i++) {
+        const struct json *part = decision_field(given, PARTS[i][0]);
+        if (part == NULL || (part->kind >= JSON_LIST && part->first == NULL))
+            continue;
+        json_key(&b, PARTS[i][0]);
+        fits &= sorted_put(&b, part, PARTS[i][1]);
+    }
+    json_close(&b, '}');
+    if (!fits)
+        decision_fail(d, REGISTRY_BAD_SCHEMA,
+                      "Invalid metadata. Write {\"properties\": {\"key\": \"value\"}, \"tags\": "
+                      "{\"path\": [\"tag\"]}, \"sensitive\": [\"key\"]}, or a part of it.");
+    if (b.size > METADATA_BYTES_MAX)
+        decision_fail(d, REGISTRY_TOO_LARGE, "The metadata has more than %d bytes.",
+                      METADATA_BYTES_MAX);
+    struct slice text = b.size > 2 ? arena_copy(&d->arena, buffer_slice(&b)) : SLICE("");
+    buffer_deinit(&b);
+    return text;
+}
+
+/* --- References --- */
+
+static void reference_read(struct decision *d, const struct json *given, bool imports,
+                           struct command_reference *r)
+{
+    r->name = decision_text(d, given, "name");
+    r->given_subject = decision_text(d, given, "subject");
+    r->subject = decision_qualify(d, r->given_subject, subject_prefix(d->subject));
+    r->version = decision_number(d, given, "version");
+    if (r->name.size == 0 || r->name.size > NAME_SIZE_MAX || subject_plain(r->subject).size == 0 ||
+        decision_field(given, "version") == NULL)
+        decision_fail(d, REGISTRY_BAD_SCHEMA,
+                      "Invalid schema: each reference needs a \"name\" of up to %d bytes, a "
+                      "\"subject\" and a \"version\".",
+                      NAME_SIZE_MAX);
+    if (!decision_needs(d, r->subject, ACL_READ))
+        return;
+    const struct schema_version *v = r->version < 0
+                                         ? schemas_latest(d->img, r->subject, INT32_MAX, false)
+                                         : schemas_version(d->img, r->subject, r->version);
+    d->needs_newest |= v == NULL || r->version < 0;
+    r->id = v != NULL ? v->id : -1;
+    if (v != NULL)
+        r->version = v->version;
+    else if (!imports || r->version < 1)
+        decision_fail(d, REGISTRY_BAD_SCHEMA,
+                      "Invalid schema: the reference '" SLICE_FMT
+                      "' names version %d of the subject '" SLICE_FMT
+                      "', which does not exist. Register that first.",
+                      SLICE_ARG(r->name), r->version, SLICE_ARG(r->subject));
+}
+
+static void references_read(struct decision *d, bool imports, struct put_schema *c)
+{
+    const struct json *list = decision_field(d->body, "references");
+    if (list != NULL && (list->kind != JSON_LIST || json_count(list) > SCHEMA_IMPORTS_MAX))
+        decision_fail(d, REGISTRY_BAD_SCHEMA,
+                      "Invalid schema: \"references\" must be a list of up to %d.",
+                      SCHEMA_IMPORTS_MAX);
+    if (list == NULL || d->code != 0)
+        return;
+    c->references = arena_need(&d->arena, json_count(list) * sizeof(*c->references));
+    for (const struct json *one = list->first; one != NULL && d->code == 0; one = one->next)
+        reference_read(d, one, imports, &c->references[c->references_count++]);
+}
+
+/* --- Keys --- */
+
+static void number_append(struct buffer *b, size_t number)
+{
+    wire_store(buffer_reserve(b, 4), number, 4);
+    b->size += 4;
+}
+
+static void sized_append(struct buffer *b, struct slice text)
+{
+    number_append(b, text.size);
+    buffer_append_slice(b, text);
+}
+
+/* Frees the buffer. An OpenSSL in FIPS mode has no MD5. */
+static struct uuid hash_of(struct buffer *b, const EVP_MD *method)
+{
+    uint8_t hash[EVP_MAX_MD_SIZE];
+    struct uuid key;
+    CHECK(EVP_Digest(b->data, b->size, hash, NULL, method, NULL) == 1 ||
+          EVP_Digest(b->data, b->size, hash, NULL, EVP_sha256(), NULL) == 1);
+    memcpy(key.bytes, hash, sizeof(key.bytes));
+    buffer_deinit(b);
+    return key;
+}
+
+/* The GUID would not do as a key: it lacks the type, and anybody can make MD5 collide. */
+static struct uuid key_of(const struct put_schema *c)
+{
+    struct buffer b = {0};
+    buffer_append(&b, &c->schema.type, 1);
+    sized_append(&b, c->schema.text);
+    FOR_EACH (r, c->references, c->references_count) {
+        sized_append(&b, r->name);
+        sized_append(&b, r->subject);
+        number_append(&b, (size_t)r->version);
+    }
+    return hash_of(&b, EVP_sha256());
+}
+
+static void strings_append(struct buffer *b, const struct json *value)
+{
+    for (const struct json *inner = value->first; inner != NULL; inner = inner->next) {
+        buffer_append_slice(b, inner->key);
+        strings_append(b, inner);
+    }
+    if (value->kind == JSON_STRING)
+        buffer_append_slice(b, value->text);
+}
+
+void draft_set_guid(struct draft *draft)
+{
+    struct put_schema *c = &draft->put;
+    struct buffer b = {0};
+    struct arena arena;
+    buffer_append_slice(&b, c->schema.text);
+    FOR_EACH (r, c->references, c->references_count) {
+        buffer_append_slice(&b, r->name);
+        buffer_append_slice(&b, r->given_subject);
+        number_append(&b, (size_t)r->version);
+    }
+    arena_init(&arena, 0);
+    const struct json *metadata = json_read(&arena, c->schema.metadata);
+    for (const struct json *part = metadata != NULL ? metadata->first : NULL; part != NULL;
+         part = part->next)
+        strings_append(&b, part);
+    arena_deinit(&arena);
+    c->schema.keys[SCHEMA_KEY_GUID] = hash_of(&b, EVP_md5());
+}
+
+static struct put_schema in_form(struct decision *d, const struct draft *draft,
+                                 enum schema_form form)
+{
+    struct put_schema c = draft->put;
+    struct buffer text = {0};
+    size_t size = (size_t)c.references_count * sizeof(*c.references);
+    if (draft->parsed == NULL)
+        return c;
+    schema_print(draft->parsed, form, &text);
+    c.schema.text = arena_copy(&d->arena, buffer_slice(&text));
+    buffer_deinit(&text);
+    if (form == SCHEMA_NORMALIZED && size > 0) {
+        c.references = memcpy(arena_need(&d->arena, size), c.references, size);
+        qsort(c.references, (size_t)c.references_count, sizeof(*c.references), by_name);
+    }
+    return c;
+}
+
+/* --- The whole --- */
+
+static bool size_check(struct decision *d, struct slice text)
+{
+    if (text.size > SCHEMA_TEXT_MAX)
+        decision_fail(d, REGISTRY_TOO_LARGE,
+                      "The schema has %zu bytes, and the limit is %d. Split it with references.",
+                      text.size, SCHEMA_TEXT_MAX);
+    return d->code == 0;
+}
+
+static struct schema *parse(struct decision *d, struct draft *draft, bool is_stored)
+{
+    const struct put_schema *c = &draft->put;
+    struct buffer why = {0};
+    struct schema_imports all = {
+        .img = d->img, .type = (enum schema_type)c->schema.type, .why = &why};
+    FOR_EACH (r, c->references, c->references_count)
+        schema_imports_add(&all, r->name, r->subject, r->version);
+    struct schema *parsed = schema_imports_parse(&all, c->schema.text, is_stored);
+    if (parsed == NULL)
+        draft->flaw = arena_copy(&d->arena, buffer_slice(&why));
+    buffer_deinit(&why);
+    return parsed;
+}
+
+bool draft_is_valid(struct decision *d, const struct draft *draft)
+{
+    return slice_is_null(draft->flaw) ||
+           decision_fail(d, REGISTRY_BAD_SCHEMA, "Invalid schema of schemaType %s: " SLICE_FMT,
+                         schema_type_name((enum schema_type)draft->put.schema.type),
+                         SLICE_ARG(draft->flaw));
+}
+
+bool draft_read(struct decision *d, bool imports, struct draft *out)
+{
+    *out = (struct draft){.put.subject = decision_seen(d)};
+    struct put_schema *c = &out->put;
+    struct slice type_name = decision_text(d, d->body, "schemaType");
+    const struct json *text = decision_field(d->body, "schema");
+    enum schema_type type = SCHEMA_AVRO;
+    if (text == NULL || text->kind != JSON_STRING || text->text.size == 0)
+        return decision_fail(d, REGISTRY_BAD_SCHEMA,
+                             "Invalid schema: the field \"schema\" must be a string with the "
+                             "schema's text. jq -Rs '{schema: .}' FILE makes such a body.");
+    if (type_name.size > 0 && !schema_type_read(type_name, &type))
+        return decision_fail(d, REGISTRY_BAD_SCHEMA,
+                             "Invalid schema: \"schemaType\" takes AVRO, PROTOBUF or JSON.");
+    decision_unsupported(d, "ruleSet", REGISTRY_BAD_RULES); /* a rule may encrypt */
+    decision_unsupported(d, "schemaTagsToAdd", 422);
+    decision_unsupported(d, "schemaTagsToRemove", 422);
+    c->schema = (struct image_schema){
+        .type = (int8_t)type, .text = text->text, .metadata = metadata_read(d)};
+    c->schema.id = decision_number(d, d->body, "id");
+    c->version = decision_number(d, d->body, "version");
+    out->normalize =
+        decision_flag(d, d->query, "normalize") || c->subject.settings.normalize == NORMALIZE_YES;
+    references_read(d, imports, c);
+    if (!size_check(d, c->schema.text))
+        return false;
+    out->parsed = parse(d, out, false) ?: parse(d, out, true);
+    struct put_schema normalized = in_form(d, out, SCHEMA_NORMALIZED);
+    struct put_schema printed =
+        out->normalize && !imports ? normalized : in_form(d, out, SCHEMA_PRINTED);
+    if (!imports)
+        *c = printed;
+    c->schema.keys[SCHEMA_KEY_PRINTED] = key_of(&printed);
+    c->schema.keys[SCHEMA_KEY_NORMALIZED] = key_of(&normalized);
+    return size_check(d, c->schema.text);
+}
+
+const struct schema_version *draft_find(const struct decision *d, const struct draft *draft,
+                                        enum schema_key_kind kind, bool deleted)
+{
+    const struct image_schema *wanted = &draft->put.schema, *s = NULL;
+    const struct schema_version *newest = NULL;
+    struct slice context = subject_context(d->subject);
+    while ((s = schemas_with_key(d->img, kind, wanted->keys[kind], context, s)) != NULL) {
+        if (wanted->metadata.size > 0 && !slice_equal(wanted->metadata, s->metadata))
+            continue;
+        for (const struct schema_version *v = NULL;
+             (v = schemas_uses(d->img, s, d->subject, v)) != NULL;)
+            if ((deleted || !v->deleted) && (newest == NULL || v->version > newest->version))
+                newest = v;
+    }
+    return newest;
+}
