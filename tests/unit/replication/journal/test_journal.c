@@ -80,7 +80,7 @@ static void a_replay_joins_the_entries_of_a_segment_and_tells_an_error(void **st
     assert_int_equal(writes.count, 3); /* the third one empties the journal */
     rs = start();
     for (int i = 0; i < 2; i++)
-        assert_whole(rs, i, ends[i]);
+        assert_int_equal(report_of(rs, i).end_offset, ends[i]);
     replicas_close(rs);
 }
 
