@@ -77,7 +77,7 @@ def test_a_file_its_descriptor_and_all_their_forms_normalize_alike(driver, rng, 
                 assert again.reads(first) and first.reads(again)
 
 
-def test_a_damaged_file_is_refused_if_protoc_refuses_it(driver, rng, protoc):
+def test_a_damaged_file_is_refused_if_protoc_or_python_refuses_it(driver, rng, protoc):
     text = """syntax = "proto2" ; package p ; message A { required int32 a = 1 [ default = 2 ] ;
         repeated B b = 2 ; map < string , E > c = 3 ; oneof o { bytes d = 4 ; } reserved 5 to 6 ;
         extensions 7 ; message B { } } enum E { X = 0 ; Y = 1 ; }
@@ -91,7 +91,7 @@ def test_a_damaged_file_is_refused_if_protoc_refuses_it(driver, rng, protoc):
         damaged = " ".join(words)
         try:
             protoc([damaged])
-        except subprocess.CalledProcessError:
+        except (subprocess.CalledProcessError, TypeError):  # the second is from Python's pool
             with pytest.raises(Refused, match=r"^line 1, column \d+: "):
                 print(damaged, parse(driver, damaged))
         else:
