@@ -263,6 +263,18 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
             (offset > log_start_offset(p->log) || offset < p->tier.end_offset));
 }
 
+/* Records that a mirror has converted have no leader epoch. A follower may have got more of them
+ * than the leader that was promoted, whose own records have these offsets now. */
+static bool has_copied_more(const struct partition *p, const struct follower_fetch *fetch)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    if (fetch->last_fetched_epoch >= 0 || m->own_epoch == 0 || m->end_epoch >= 0)
+        return false;
+    int64_t first = log_first_epoch_start(p->log);
+    return first >= 0 && fetch->fetch_offset > first &&
+           fetch->fetch_offset > MAX(fetch->log_start_offset, p->tier.end_offset);
+}
+
 /* A follower that asks for the same records again may have refused them. They are checked then. */
 static void note_repeat(struct partition *p, struct follower *f, const struct follower_fetch *fetch,
                         int64_t now_ms)
@@ -310,7 +322,9 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         diverges(p, fetch->last_fetched_epoch, fetch->fetch_offset, &our_epoch, &our_end_offset);
     if (!differs && tier_sends_to_tail(p, fetch))
         return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
-    bool outside = !differs && is_out_of_range(p, fetch->last_fetched_epoch, fetch->fetch_offset);
+    bool outside =
+        !differs && (is_out_of_range(p, fetch->last_fetched_epoch, fetch->fetch_offset) ||
+                     has_copied_more(p, fetch));
     if (may_truncate(p, f, fetch->fetch_offset, differs || outside, now_ms))
         return outside ? ERR_OFFSET_OUT_OF_RANGE : ERR_NONE;
 

@@ -118,6 +118,22 @@ static void a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync(void **s
     partition_free(p);
 }
 
+static void a_follower_with_more_converted_records_than_the_promoted_leader_is_refused(void **state)
+{
+    (void)state;
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state before = state_of(2, 3, 1, 2), s = state_of(1, 4, 2, 2);
+    assert_int_equal(partition_apply(p, &before, 1, &fx), ERR_NONE);
+    append_as_follower(p, -1, 0, 8);
+    s.mirror = (struct partition_mirroring){.own_epoch = 4, .end_epoch = -1, .end_offset = -1};
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(produce(p, -1), ERR_NONE);
+    assert_int_equal(fetched(p, 3, 4, 9, &fx), ERR_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(fetched(p, 3, 4, 8, &fx), ERR_NONE);
+    partition_free(p);
+}
+
 /* The records below offset 8 are deleted, and the epoch of a later leader begins there. */
 static void an_epoch_older_than_the_log_ended_where_the_log_begins(void **state)
 {
@@ -729,6 +745,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         LOG_TEST(watermark_waits_for_every_member_and_for_the_disk),
         LOG_TEST(a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync),
+        LOG_TEST(a_follower_with_more_converted_records_than_the_promoted_leader_is_refused),
         LOG_TEST(an_epoch_older_than_the_log_ended_where_the_log_begins),
         LOG_TEST(a_near_member_of_the_isr_that_has_the_offset_is_preferred),
         LOG_TEST(a_follower_can_be_read_in_its_own_epoch),
