@@ -348,11 +348,12 @@ static bool promote(struct action *a)
         !topics_copy(task, m) || !task_refresh(task) || !topics_find(a) ||
         !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED))
         return false;
+    if (a->count > 0 &&
+        (!differences_are_accepted(task, in) || !task_refresh(task) || !topics_find(a) ||
+         !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED)))
+        return false;
     if (a->count == 0)
         return true;
-    if (!differences_are_accepted(task, in) || !task_refresh(task) || !topics_find(a) ||
-        !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED))
-        return false;
     a->out->attempt = promote_begin(
         task, a->topics, a->count,
         (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0), in->timeout_ms);

@@ -58,13 +58,19 @@ struct slice differences_accepted_by(const struct alter_mirror_request *in)
 
 /* The mirror's own rounds look at only some topics' settings. What fails here shows as a
  * difference. */
-static void settings_freshen(struct mirror_task *task)
+static void settings_freshen(struct mirror_task *task, const struct alter_mirror_request *in)
 {
-    int32_t count;
+    struct map named = {0};
+    int32_t count, chosen = 0;
     size_t said = task->findings.count;
     const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_FOLLOWING), &count);
-    if (!task_is_paused(task))
-        (void)settings_copy(task, topics, count);
+    FOR_EACH (name, in->topics, in->topics_count)
+        map_put(&named, *name, task);
+    FOR_EACH (topic, topics, task_is_paused(task) ? 0 : count)
+        if (named.count == 0 || map_find(&named, (*topic)->name) != NULL)
+            topics[chosen++] = *topic;
+    map_deinit(&named);
+    (void)settings_copy(task, topics, chosen);
     task->findings.count = said;
 }
 
@@ -72,7 +78,7 @@ static void settings_freshen(struct mirror_task *task)
 static struct mirror_finding *compare(struct mirror_task *task,
                                       const struct alter_mirror_request *in, int32_t *count)
 {
-    settings_freshen(task);
+    settings_freshen(task, in);
     struct asker asker = {task, clock_monotonic_ms()};
     struct compare_order order = {.mirror = task->name,
                                   .topics = in->topics,
