@@ -138,7 +138,8 @@ def test_a_topic_that_is_created_anew_is_neither_spliced_nor_cut(here, kafka):
     here.mirror("pause", "anew", "anew-longer", "anew-same")
     for topic, count in counts.items():
         kafka.admin.delete_topics([topic])[topic].result(30)
-        until(lambda: "exists" not in kafka.run("topic", "create", topic, status=None))
+        until(lambda: not kafka.admin.create_topics(
+            [moves.NewTopic(topic, 1)])[topic].exception(30))  # it may be marked for deletion
         until(lambda: kafka.run("consume", topic, "-e", status=None) == "")
         kafka.send(topic, ["new"] * count, **{"batch.num.messages": 1})
     kafka.send("anew-same", ["more"])
