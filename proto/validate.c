@@ -197,6 +197,18 @@ static enum error_code check_record(const struct validate_rules *rules, int64_t 
     return ERR_NONE;
 }
 
+static enum error_code judge_record(const struct validate_rules *rules, const struct record *r,
+                                    int32_t index, struct arena *arena, struct validated *out)
+{
+    if (out->record_errors_count == RECORD_ERRORS_MAX)
+        return ERR_INVALID_RECORD;
+    struct slice reason = rules->judge(rules->judge_arg, r);
+    if (slice_is_null(reason))
+        return ERR_NONE;
+    add_record_error(out, arena, index, reason);
+    return ERR_INVALID_RECORD;
+}
+
 /* Checks all records in one pass. If any record has the error INVALID_TIMESTAMP, that is the
  * answer. */
 static enum error_code check_records(struct slice body, const struct validate_rules *rules,
@@ -221,6 +233,8 @@ static enum error_code check_records(struct slice body, const struct validate_ru
                                r.size, rules->decompressed_message_bytes_max));
 
         enum error_code record_err = check_record(rules, now_ms, &r, count, arena, out);
+        if (rules->judge != NULL && record_err == ERR_NONE)
+            record_err = judge_record(rules, &r, count, arena, out);
         if (record_err != ERR_NONE && worst != ERR_INVALID_TIMESTAMP)
             worst = record_err;
         int64_t timestamp = record_timestamp(h, &r);

@@ -6,7 +6,7 @@
  * are UNSUPPORTED_COMPRESSION_TYPE and INVALID_RECORD.
  *
  * An uncompressed batch is read once for its checksum, and once for the headers of its records.
- * Keys and values are not read otherwise.
+ * Keys and values are read only by the rules' judge.
  */
 #pragma once
 
@@ -27,6 +27,9 @@ struct validate_rules {
     bool compacted;                         /* cleanup.policy has compact: keys are required */
     bool log_append_time;                   /* message.timestamp.type */
     int level;                              /* compression.<codec>.level */
+    /* One more check of each record, or NULL. It returns the reason for a refusal, or null. */
+    struct slice (*judge)(void *arg, const struct record *r);
+    void *judge_arg;
 };
 
 /* Sets Kafka's defaults, for the newest version of the request. */

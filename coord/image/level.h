@@ -139,6 +139,9 @@
 /* A node has several batches of commands on their way (command_batch.ahead). */
 #define LEVEL_BATCHES_OVERLAP 5
 
+/* Leaders check the schemas of records, if their topic asks for it. */
+#define LEVEL_VALIDATION 5
+
 /* A follower asks for a stream of answers (replication/partition/fetcher.h). */
 #define LEVEL_STREAMS 5
 

@@ -187,6 +187,8 @@ static void describe_range(const struct topic_config *config, char *out, size_t 
     else
         snprintf(out, size, "a number from %lld to %lld", (long long)config->min,
                  (long long)config->max);
+    if (strlen(out) == size - 1) /* only whole words */
+        *strrchr(out, ' ') = '\0';
 }
 
 enum error_code topic_config_check(const struct topic_config *config, struct slice value,
@@ -343,6 +345,6 @@ bool topic_config_list_has(const struct image *img, const struct image_topic *to
 
 bool topic_config_is_shown(const struct topic_config *config, const struct image_topic *topic)
 {
-    return strcmp(config->name, TOPIC_DELETE_ENABLE) != 0 ||
-           !slice_is_null(image_topic_config(topic, SLICE(TOPIC_DELETE_ENABLE)));
+    return !config->ours || config->server_names != NULL ||
+           !slice_is_null(image_topic_config(topic, slice_from_text(config->name)));
 }

@@ -53,8 +53,8 @@ extern const int topic_configs_count;
 
 #define TOPIC_DELETE_ENABLE "delete.topic.enable"
 
-/* Whether clients are shown this setting. TOPIC_DELETE_ENABLE is shown only where it is set,
- * because the brokers' setting of that name decides otherwise. */
+/* Whether clients are shown this setting. One that Kafka does not have, and that no broker setting
+ * gives a value, is shown only where it is set. */
 bool topic_config_is_shown(const struct topic_config *config, const struct image_topic *topic);
 /* NULL when there is no such topic setting. */
 const struct topic_config *topic_config_find(struct slice name);

@@ -5,6 +5,9 @@
 #define I64_MAX INT64_MAX
 #define I64_MIN INT64_MIN
 
+#define PACKAGE        "io.confluent.kafka.serializers.subject."
+#define STRATEGIES(in) in "TopicNameStrategy " in "RecordNameStrategy " in "TopicRecordNameStrategy"
+
 const struct topic_config topic_configs[] = {
     {"cleanup.policy", CONFIG_LIST, "delete", "log.cleanup.policy", 0, 0, "compact delete",
      "What happens to old segments: deleted by time and size, compacted to the last value of each "
@@ -19,6 +22,15 @@ const struct topic_config topic_configs[] = {
      "Codec of the stored batches; producer keeps what the client chose.", false},
     {"compression.zstd.level", CONFIG_INT, "3", "compression.zstd.level", -131072, 22, NULL,
      "Compression level when the broker compresses with zstd.", false},
+    {"confluent.key.schema.validation", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Whether each key must have the id of a schema of its subject.", true},
+    {"confluent.key.subject.name.strategy", CONFIG_STRING, PACKAGE "TopicNameStrategy", NULL, 0, 0,
+     STRATEGIES("") " " STRATEGIES(PACKAGE), "How validation finds the subject of a key.", true},
+    {"confluent.value.schema.validation", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Whether each value must have the id of a schema of its subject.", true},
+    {"confluent.value.subject.name.strategy", CONFIG_STRING, PACKAGE "TopicNameStrategy", NULL, 0,
+     0, STRATEGIES("") " " STRATEGIES(PACKAGE), "How validation finds the subject of a value.",
+     true},
     {"delete.retention.ms", CONFIG_LONG, "86400000", "log.cleaner.delete.retention.ms", 0, I64_MAX,
      NULL, "How long a compacted topic keeps tombstones.", false},
     {TOPIC_DELETE_ENABLE, CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL,
@@ -37,6 +49,8 @@ const struct topic_config topic_configs[] = {
      "Followers whose replication is limited: partition:broker pairs, or *.", false},
     {"index.interval.bytes", CONFIG_INT, "4096", "log.index.interval.bytes", 0, I32_MAX, NULL,
      "Bytes of log between two entries of the offset index.", false},
+    {"key.schema.content.validation", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Whether each key must have a schema of its subject, and fit that schema.", true},
     {"leader.replication.throttled.replicas", CONFIG_LIST, "", NULL, 0, 0, NULL,
      "Leaders whose replication is limited: partition:broker pairs, or *.", false},
     {"local.retention.bytes", CONFIG_LONG, "-2", "log.local.retention.bytes", -2, I64_MAX, NULL,
@@ -97,6 +111,8 @@ const struct topic_config topic_configs[] = {
      "Whether an out-of-sync replica may lead when no other is left. This can lose acknowledged "
      "records.",
      false},
+    {"value.schema.content.validation", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Whether each value must have a schema of its subject, and fit that schema.", true},
     {"write.caching", CONFIG_BOOLEAN, "false", "write.caching.default", 0, 0, NULL,
      "Acknowledge records before they are synced to disk, as Apache Kafka does.", true},
 };

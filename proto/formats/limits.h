@@ -5,6 +5,9 @@
 #define SCHEMA_IMPORTS_MAX 1000       /* references, with the indirect ones */
 #define SCHEMA_MEMORY_MAX  (64 << 20) /* a parsed schema with its references; a record's JSON */
 
+/* The parsed schemas that the validation of one Produce request may hold. */
+#define SCHEMA_REQUEST_MEMORY_MAX (128 << 20)
+
 #define AVRO_NAME_MAX         1024    /* bytes, with the namespace */
 #define AVRO_PRECISION_MAX    1000    /* a decimal with more digits is shown as bytes */
 #define AVRO_ENCODE_STEPS_MAX 4000000 /* for a record, or for all defaults of a schema */

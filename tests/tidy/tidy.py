@@ -63,7 +63,8 @@ BROKER_ROOMS = (
     "core/requests", "observe/audit", "core/coordinators", "observe/why", "core/http",
     "observe/metrics", "features/tier/store", "features/tier", "features/mirror/records",
     "features/backup", "features/verify", "features/queues", "features/offsets_topic",
-    "features/registry", "features/mirror", "features", "observe/inspect", "console", "handlers")
+    "features/registry", "features/validation", "features/mirror", "features", "observe/inspect",
+    "console", "handlers")
 # The last one is pure. The coordinator of a share group chooses state partitions with it.
 BROKER_SHARED = {"broker/self.h", "broker/subsystem.h",
                  "broker/features/queues/state/state_topic.h"}

@@ -23,6 +23,7 @@ from same_metadata import assert_same_metadata
 LEVEL = "millrace.version"
 USERS_AND_EVENTS = 3  # the first level whose software has them, and the console
 QUEUES = 4  # the same for queues, and for the operator's commands without a node's file
+VALIDATION = 5
 UNSUPPORTED_VERSION, INVALID_UPDATE_VERSION = 35, 95
 
 
@@ -226,6 +227,9 @@ def check_raise(cluster, before):
     check_command_line(cluster, old=3)
     if used < QUEUES:
         check_no_queues(cluster)
+    if used < VALIDATION:
+        with pytest.raises(AssertionError, match="validation needs millrace.version"):
+            cluster.create_topic("checked", replicas=1, confluent_value_schema_validation="true")
     cluster.stop(3)
     cluster.start(3)
     until(lambda: cluster.active(1) == {1, 2, 3}, what="all brokers")

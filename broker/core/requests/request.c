@@ -20,6 +20,8 @@
 #define ANSWER_BYTES_MAX     (256u << 20) /* enough for the settings of 25,000 topics */
 #define ITEM_BYTES           256 /* about the most that an item of a list takes in an answer */
 #define EACH_TURN_US         5000
+#define AWAITS_TURN          -1 /* as awaited_index: see request_hold_turn() */
+#define TURN_LOOK_MS         2
 
 struct request_wait {
     struct list link;
@@ -720,6 +722,10 @@ static void roles_taken(struct request *req)
 {
     thread_assert(&NET);
     req->awaited_index = req->abandoned ? 0 : index_awaited_before(req);
+    if (req->awaited_index == AWAITS_TURN) {
+        request_when_any(req, TURN_LOOK_MS, roles_taken);
+        return;
+    }
     if (req->awaited_index != 0) {
         request_when_applied(req, req->awaited_index, roles_taken);
         return;
@@ -749,6 +755,29 @@ void request_when_roles(struct request *req, void (*again)(struct request *req))
 void request_when_changed(struct request *req, void (*again)(struct request *req))
 {
     begin_again(req, req->image->index + 1, again);
+}
+
+/* No more requests are read. Later ones have begun only if all of them waited for roles. */
+void request_hold_turn(struct request *req)
+{
+    req->awaited_index = AWAITS_TURN;
+    req->conn->roles_awaited++;
+    req->conn->scanning = true;
+    request_hold(req);
+}
+
+bool request_take_turn(struct request *req)
+{
+    req->awaited_index = 0;
+    req->conn->roles_awaited--;
+    req->conn->scanning = false;
+    if (req->abandoned) {
+        request_reply_silently(req, true);
+        return false;
+    }
+    image_unref(req->image);
+    req->image = quorum_image(req->parts->quorum);
+    return true;
 }
 
 bool request_endpoint(const struct request *req, const struct image_broker *b, struct slice *host,

@@ -191,6 +191,11 @@ void request_when_roles(struct request *req, void (*again)(struct request *req))
 /* Does the same once the metadata is newer than the request's image. The waiting requests of a
  * connection go on in their order. */
 void request_when_changed(struct request *req, void (*again)(struct request *req)) ON(NET);
+/* Like request_hold(), but later requests of the connection stay behind this one. */
+void request_hold_turn(struct request *req) ON(NET);
+/* Call it when that request is resumed. It gets the newest image. Returns false if the client has
+ * left, which ends the request. */
+bool request_take_turn(struct request *req) ON(NET) MUST_CHECK;
 /* Calls `ready` once this node has taken over the roles of the image with this index. The request
  * must have no other waits, here and in the next function. */
 void request_when_applied(struct request *req, int64_t index, void (*ready)(struct request *req))

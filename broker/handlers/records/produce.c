@@ -7,6 +7,7 @@
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/features/offsets_topic/topic.h"
+#include "broker/features/validation/validation.h"
 #include "broker/handlers/records/leader_hint.h"
 #include "broker/node.h"
 #include "coord/image/image_deleted.h"
@@ -17,21 +18,26 @@
 #define ACKS_NONE      0
 #define ACKS_ALL       -1
 #define TIMEOUT_MS_MIN 1000 /* time for the disk: clients without a timeout send 0 */
+#define JUDGED_WEIGHT  4    /* a byte under schema validation counts as so many */
 
 /* A batch and its rules. */
 struct checked {
+    const struct image_topic *topic;
     const struct produce_partition *in;
     struct validate_rules rules;
     int64_t now_ms;
     struct validated v;
+    enum error_code err;
+    bool is_unsure; /* validation.h */
 };
 
 /* Memory for batches that have to be decompressed and rebuilt. It is needed until the append. */
 struct produce_scratch {
     struct buffer inflated;
     struct buffer rebuilt;
-    VEC(struct checked) ahead; /* valid batches, in the order of the request */
+    VEC(struct checked) ahead; /* checked batches, in the order of the request */
     size_t ahead_used;
+    struct validation *validation; /* NULL if no topic of the request asks for it */
 };
 
 /* Returns the client's error for a batch that was not appended (sequence_gaps.h). */
@@ -166,8 +172,8 @@ static void log_start_fill(struct replica *r, enum error_code err,
     out->log_start_offset = view.online ? view.log_start_offset : -1;
 }
 
-static enum error_code check(struct request *req, struct replica *r, size_t inflated_max,
-                             struct produce_scratch *scratch, struct checked *c)
+static void check(struct request *req, struct replica *r, size_t inflated_max,
+                  struct produce_scratch *scratch, struct checked *c)
 {
     replica_rules(r, &c->rules);
     c->rules.produce_version = req->header.api_version;
@@ -175,23 +181,30 @@ static enum error_code check(struct request *req, struct replica *r, size_t infl
         MIN(c->rules.decompressed_batch_bytes_max, inflated_max);
     /* A time that the broker writes into records decides when they expire. */
     c->now_ms = c->rules.log_append_time ? self_wall_ms(&req->node->self) : clock_wall_ms();
-    return validate_produce(c->in->records, &c->rules, c->now_ms, &req->arena, &scratch->inflated,
-                            &c->v);
+    if (scratch->validation != NULL)
+        validation_begin(scratch->validation, c->topic, &c->rules);
+    c->err = validate_produce(c->in->records, &c->rules, c->now_ms, &req->arena, &scratch->inflated,
+                              &c->v);
+    c->is_unsure = c->rules.judge != NULL && validation_is_unsure(scratch->validation);
 }
 
 /* `c` has been checked if it has a batch. */
-static enum error_code append(struct request *req, const struct image_topic *topic,
-                              struct checked *c, struct produce_scratch *scratch,
-                              struct produce_partition_result *out)
+static enum error_code append(struct request *req, struct checked *c,
+                              struct produce_scratch *scratch, struct produce_partition_result *out)
 {
     struct replica *r;
-    enum error_code err = request_partition(req, topic, c->in->index, &r);
+    enum error_code err = request_partition(req, c->topic, c->in->index, &r);
     if (err != ERR_NONE)
         return refuse(req, err, false);
     traffic_add(r->traffic, TRAFFIC_PRODUCES, 1);
     struct slice batch = SLICE_NULL;
     if (c->v.batch.size == 0)
-        err = check(req, r, SIZE_MAX, scratch, c);
+        check(req, r, SIZE_MAX, scratch, c);
+    err = c->err;
+    if (err == ERR_NONE && c->is_unsure) {
+        c->v.error_message = SLICE("this node cannot look up the schemas of the records now");
+        err = refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false);
+    }
     if (err == ERR_NONE)
         err = validated_finish(&c->v, &c->rules, c->now_ms, &scratch->inflated, &scratch->rebuilt,
                                &batch);
@@ -283,13 +296,13 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
         struct produce_partition_result *p = &topic_out->partition_responses[k];
         p->index = topic_in->partition_data[k].index;
         p->base_offset = p->log_append_time_ms = p->log_start_offset = -1;
-        struct checked c = {.in = &topic_in->partition_data[k]};
+        struct checked c = {.topic = topic, .in = &topic_in->partition_data[k]};
         if (scratch->ahead_used < scratch->ahead.count &&
             scratch->ahead.items[scratch->ahead_used].in == c.in)
             c = scratch->ahead.items[scratch->ahead_used++];
         enum error_code err = topic_err;
         if (err == ERR_NONE)
-            err = append(req, topic, &c, scratch, p);
+            err = append(req, &c, scratch, p);
         if (err == ERR_NONE)
             continue;
         struct batch_header h;
@@ -304,34 +317,42 @@ static void topic_produce(struct request *req, const struct produce_topic *topic
     }
 }
 
-/* Only decompression tells whether a request is large, and it cannot move once a batch is appended.
- * So a data thread checks the compressed batches first. Returns false if the request has to move.
- * An invalid batch moves, too, because its size is not known. */
+/* A request cannot move to another thread, or wait for schemas, once a batch is appended. So those
+ * batches are checked first that may need one of the two. Returns false if the request has to move.
+ * Only decompression tells whether it is large. An invalid compressed batch moves, too, because its
+ * size is not known. */
 static bool check_ahead(struct request *req, struct produce_scratch *scratch)
 {
     thread_assert(&NET);
     const struct produce_request *in = req->in;
-    size_t left = SMALL_PRODUCE_MAX;
-    if (req->roles_awaited || req->image == NULL || req->link.next != &req->conn->requests)
-        return true; /* it has waited, and later requests may have begun */
-    FOR_EACH (t, in->topic_data, in->topic_data_count)
-        FOR_EACH (p, t->partition_data, t->partition_data_count) {
+    /* After a wait for roles, later requests may have begun. */
+    bool may_move = conn_shares_thread(req->conn) && !req->roles_awaited && req->image != NULL &&
+                    req->link.next == &req->conn->requests;
+    size_t left = may_move ? SMALL_PRODUCE_MAX : SIZE_MAX;
+    FOR_EACH (t, in->topic_data, in->topic_data_count) {
+        bool is_judged = scratch->validation != NULL && validation_is_on(topic_of(req, t));
+        size_t weight = is_judged ? JUDGED_WEIGHT : 1;
+        FOR_EACH (p, t->partition_data, may_move || is_judged ? t->partition_data_count : 0) {
             struct batch_header h;
             struct replica *r;
-            if (batch_header_decode(p->records, &h) != 0 || batch_codec(&h) == CODEC_NONE)
+            bool is_packed =
+                batch_header_decode(p->records, &h) == 0 && batch_codec(&h) != CODEC_NONE;
+            if (!is_packed && !is_judged)
                 continue;
-            const struct image_topic *topic = topic_of(req, t);
-            if (topic_check(req, t, topic) != ERR_NONE ||
-                request_partition(req, topic, p->index, &r) != ERR_NONE)
-                continue;
-            struct checked c = {.in = p};
-            enum error_code err = check(req, r, left, scratch, &c);
-            replica_unref(r);
-            if (err != ERR_NONE)
+            if (!is_packed && p->records.size > left / weight)
                 return false;
-            left -= scratch->inflated.size;
+            struct checked c = {.topic = topic_of(req, t), .in = p};
+            if (topic_check(req, t, c.topic) != ERR_NONE ||
+                request_partition(req, c.topic, p->index, &r) != ERR_NONE)
+                continue;
+            check(req, r, left / weight, scratch, &c);
+            replica_unref(r);
+            if (c.err != ERR_NONE && is_packed && may_move)
+                return false;
+            left -= weight * (is_packed ? scratch->inflated.size : p->records.size);
             vec_push(&scratch->ahead, c);
         }
+    }
     return true;
 }
 
@@ -390,10 +411,17 @@ static bool is_handed_over(const struct request *req, const struct image_topic *
            handover_holds(&req->node->self, req->node->replicas, req->image, topic, index);
 }
 
-/* A request that waits is the exception, so one look at its partitions finds both reasons. */
-static bool has_to_wait(const struct request *req, const struct image_topic *topic, int32_t index)
+static bool is_validated(const struct request *req, const struct image_topic *topic, int32_t index)
 {
-    return is_handed_over(req, topic, index) || request_role_is_coming(req, topic, index);
+    (void)req, (void)index;
+    return validation_is_on(topic);
+}
+
+/* One look at the partitions of a usual request rules out all of these. */
+static bool is_unusual(const struct request *req, const struct image_topic *topic, int32_t index)
+{
+    return validation_is_on(topic) || is_handed_over(req, topic, index) ||
+           request_role_is_coming(req, topic, index);
 }
 
 /* Returns true if all topics are about to be promoted. The batches then wait for that. */
@@ -471,24 +499,12 @@ static bool may_mistake_id(struct request *req, const struct produce_request *in
     return false;
 }
 
-HANDLER(produce)
+static void produce_begin(struct request *req, struct validation *validation);
+
+static void append_all(struct request *req, struct validation *validation) ON(NET)
 {
-    thread_assert(&NET);
-    if (may_mistake_id(req, in)) {
-        request_refuse(req, "it writes to a topic that was undeleted under another name");
-        return;
-    }
-    if (all_closing(req, in) && !req->roles_awaited && any_partition(req, in, is_ours)) {
-        request_when_changed(req, handle_produce);
-        return;
-    }
-    if (any_partition(req, in, has_to_wait)) {
-        if (any_partition(req, in, is_handed_over))
-            request_when_changed(req, produce_with_new_image);
-        else
-            request_when_roles(req, handle_produce);
-        return;
-    }
+    const struct produce_request *in = req->in;
+    struct produce_response *out = req->out;
     sequence_gaps_request(&req->conn->gaps);
     out->responses = produce_topic_result_array(&req->arena, in->topic_data_count);
     out->responses_count = in->topic_data_count;
@@ -504,10 +520,12 @@ HANDLER(produce)
         finish(req);
         return;
     }
-    struct produce_scratch scratch = {0};
-    if (conn_shares_thread(req->conn) && !check_ahead(req, &scratch)) {
-        scratch_deinit(&scratch);
+    struct produce_scratch scratch = {.validation = validation};
+    bool stays = check_ahead(req, &scratch);
+    if (!stays)
         conn_note_large(req->conn, req);
+    if (!stays || (validation != NULL && validation_await(validation, produce_begin))) {
+        scratch_deinit(&scratch);
         return;
     }
     struct txn_appends *kept =
@@ -519,4 +537,37 @@ HANDLER(produce)
     if (req->image == NULL)
         refuse_all(in, req, out, refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false));
     txn_appends_submit(kept);
+}
+
+/* `validation` is NULL, unless the request has waited for schemas. */
+static void produce_begin(struct request *req, struct validation *validation)
+{
+    thread_assert(&NET);
+    const struct produce_request *in = req->in;
+    if (may_mistake_id(req, in)) {
+        request_refuse(req, "it writes to a topic that was undeleted under another name");
+        return;
+    }
+    if (all_closing(req, in) && !req->roles_awaited && any_partition(req, in, is_ours)) {
+        request_when_changed(req, handle_produce);
+        return;
+    }
+    if (!any_partition(req, in, is_unusual)) {
+        append_all(req, NULL);
+    } else if (any_partition(req, in, is_handed_over)) {
+        request_when_changed(req, produce_with_new_image);
+    } else if (any_partition(req, in, request_role_is_coming)) {
+        request_when_roles(req, handle_produce);
+    } else if (validation != NULL || !any_partition(req, in, is_validated)) {
+        append_all(req, validation);
+    } else {
+        validation = validation_new(req);
+        append_all(req, validation);
+        validation_unref(validation);
+    }
+}
+
+HANDLER(produce)
+{
+    produce_begin(req, NULL);
 }

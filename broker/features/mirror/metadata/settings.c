@@ -2,8 +2,10 @@
  * Copies the settings that are in effect at the source, also those that come from its brokers'
  * defaults. Otherwise this cluster's 7 days would delete the source's year.
  */
+#include "broker/features/validation/settings.h"
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/mirror/metadata/copy.h"
+#include "coord/image/image_schemas.h"
 
 #define TOPICS_AT_ONCE 200
 #define RESOURCE_TOPIC 2
@@ -80,6 +82,14 @@ static bool is_wanted(struct mirror_task *task, const struct image_topic *topic,
                       "Topic " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT
                       ", which does not exist here.",
                       SLICE_ARG(topic_name), SLICE_ARG(it->name), SLICE_ARG(it->value));
+        return false;
+    }
+    /* After the promotion, the topic would refuse every record. */
+    if (validation_is_switch(it->name, it->value) && schemas_contexts(task->img, NULL) == NULL) {
+        task_note(task,
+                  "Topic " SLICE_FMT " has " SLICE_FMT
+                  "=true, which is not copied while the registry here has no schemas.",
+                  SLICE_ARG(topic_name), SLICE_ARG(it->name));
         return false;
     }
     topic_config_layers(task->img, topic, config, &node, layers);

@@ -1,0 +1,64 @@
+/* Reads and checks the topic settings for validation. */
+#include "broker/features/validation/settings.h"
+
+#include <stdio.h>
+
+#include "broker/subsystem.h"
+#include "coord/image/level.h"
+#include "coord/image/topic_config.h"
+
+static const struct {
+    const char *id, *content, *strategy;
+} NAMES[PARTS] = {
+    {"confluent.key.schema.validation", "key.schema.content.validation",
+     "confluent.key.subject.name.strategy"},
+    {"confluent.value.schema.validation", "value.schema.content.validation",
+     "confluent.value.subject.name.strategy"},
+};
+
+static struct slice setting(const struct image_topic *topic, const char *name)
+{
+    return image_topic_config(topic, slice_from_text(name));
+}
+
+static bool contains(struct slice text, const char *word)
+{
+    return text.size > 0 && memmem(text.data, text.size, word, strlen(word)) != NULL;
+}
+
+struct validation_settings validation_settings_of(const struct image_topic *topic,
+                                                  enum validated_part part)
+{
+    struct slice strategy = setting(topic, NAMES[part].strategy);
+    bool checks_content = topic_config_is_true(setting(topic, NAMES[part].content));
+    return (struct validation_settings){
+        .checks_id = checks_content || topic_config_is_true(setting(topic, NAMES[part].id)),
+        .checks_content = checks_content,
+        .by_topic = slice_is_null(strategy) || contains(strategy, "Topic"),
+        .by_record = contains(strategy, "Record"),
+    };
+}
+
+bool validation_is_switch(struct slice name, struct slice value)
+{
+    FOR_EACH (names, NAMES, PARTS)
+        if (slice_equals_text(name, names->id) || slice_equals_text(name, names->content))
+            return topic_config_is_true(value);
+    return false;
+}
+
+/* A leader with older software would accept every record. */
+static enum error_code check_topic(const struct services *services, const struct image *img,
+                                   const struct image_topic *before,
+                                   const struct image_topic *topic, char reason[200])
+{
+    (void)services;
+    if (level_of(img) >= LEVEL_VALIDATION || !validation_is_on(topic) || validation_is_on(before))
+        return ERR_NONE;
+    snprintf(reason, 200,
+             "Schema validation needs " LEVEL_FEATURE " %d. Run `millrace cluster upgrade` first.",
+             LEVEL_VALIDATION);
+    return ERR_INVALID_CONFIG;
+}
+
+const struct subsystem VALIDATION_SUBSYSTEM = {.check_topic = check_topic};
