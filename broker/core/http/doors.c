@@ -38,10 +38,12 @@ static bool certificates_count(const struct config *config, const struct listene
     if (slice_equal(ours, theirs) ||
         (ours.size > 0 && config_override_text(config, port->name, "", key) != NULL))
         return true;
-    LOG_WARN(port == &config->http
-                 ? "the console takes no certificates for a listener that trusts other authorities"
-                 : "the registry takes no certificates for a listener with other authorities",
-             "listener=%s way_out=\"set listener.name.https.ssl.truststore.location\"", name);
+    if (port == &config->http)
+        LOG_WARN("the console takes no certificates for a listener that trusts other authorities",
+                 "listener=%s way_out=\"set listener.name.https.ssl.truststore.location\"", name);
+    else
+        LOG_WARN("the registry takes no certificates for a listener that trusts other authorities",
+                 "listener=%s way_out=\"set listener.name.https.ssl.truststore.location\"", name);
     return false;
 }
 
