@@ -6,7 +6,8 @@
 
 #define EVENTS_KINDS                                                                               \
     "acl,balance,broker,config,controller,denied,disk,drain,fenced,group,health,isr,leader,"       \
-    "mirror,move,offsets,queue,quota,skipped,throttled,token,topic,transaction,txn_timeout,user"
+    "mirror,move,offsets,queue,quota,schema,skipped,throttled,token,topic,transaction,txn_"        \
+    "timeout,user"
 
 /* The texts that are recorded: all but `text`. In the order of the table's columns. */
 #define EVENTS_ROW_TEXTS(row)                                                                      \
