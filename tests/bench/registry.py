@@ -16,7 +16,7 @@ SMALL = 100
 
 
 def body(i: int) -> dict:
-    return {"schema": avro(f"R{i}", id="long", name="string", price=("double", 0))}
+    return {"schema": avro(f"R{i}", id="long", item="string", price=("double", 0))}
 
 
 def fill(r: Registry, numbers: range) -> int:

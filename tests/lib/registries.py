@@ -21,7 +21,7 @@ def quote(subject):
     return urllib.parse.quote(subject, safe="")
 
 
-def avro(name="R", **fields):
+def avro(name="R", /, **fields):
     """The text of a record. A field is its type, or its type and its default."""
     return json.dumps({"type": "record", "name": name, "fields": [
         {"name": key, **(dict(zip(("type", "default"), value)) if isinstance(value, tuple)

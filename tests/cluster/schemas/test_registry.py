@@ -84,6 +84,17 @@ def test_a_look_up_also_tries_the_normalized_form(r):
     assert r.register("always", one) == sorted_number != number
 
 
+def test_a_proto_file_is_found_by_its_descriptor_and_keeps_its_type(r):
+    r.register("a.proto", 'syntax = "proto3"; package p; message A {}', "PROTOBUF")
+    text = 'syntax = "proto3"; package p; import "a.proto"; message B { map<string, A> a = 1; }'
+    number = r.register("proto", text, "PROTOBUF", references=to("a.proto", "a.proto"))
+    serialized = r.get(f"/schemas/ids/{number}?format=serialized")
+    assert " " not in serialized["schema"]
+    assert r.ok("POST", "/subjects/proto", serialized)["id"] == number
+    assert refuses(r, "proto", "{}", schemaType="JSON") == 40901
+    assert refuses(r, "mixed", ONE, "another schemaType", references=to("A", "a.proto")) == 42201
+
+
 @pytest.mark.parametrize("level, allowed", [
     ("NONE", "bfxy"), ("BACKWARD", "bxy"), ("FORWARD", "fxy"), ("FULL", "xy"),
     ("BACKWARD_TRANSITIVE", "by"), ("FORWARD_TRANSITIVE", "fx"), ("FULL_TRANSITIVE", "")])

@@ -1,7 +1,10 @@
 """The registry through failures, restores and crowds, and who may use it."""
+import contextlib
 import json
 import pathlib
 import resource
+import select
+import socket
 import ssl
 import subprocess
 
@@ -109,13 +112,15 @@ def test_two_thousand_clients_at_once_all_get_their_answer(make_cluster):
 
 
 def test_a_full_registry_has_room_again_after_a_hard_delete(make_cluster):
-    r = Registry(with_registry(make_cluster, 1, schema_registry_max_bytes=100_000))
+    cluster = with_registry(make_cluster, 1, schema_registry_max_bytes=100_000)
+    r = Registry(cluster)
     one, other = (avro(a=("string", letter * 60_000)) for letter in "ab")
     assert r.register("one", one) == r.register("one", one)
     assert r.refusal("POST", "/subjects/other/versions", {"schema": other},
                      "schema.registry.max.bytes") == 42205
     assert r.ok("DELETE", "/subjects/one") == r.ok("DELETE", "/subjects/one?permanent=true")
     r.register("other", other)
+    assert "it was deleted" in cli("events", "--kind", "schema", "-b", cluster.address(1))
 
 
 def test_without_the_listener_there_is_no_thread(make_cluster):
@@ -168,3 +173,18 @@ def test_logins_acls_and_the_audit_are_the_brokers(make_cluster):
         set_password(conn, "bob", "another")
     assert bob.refusal("GET", "/subjects") == 40101
     cluster.stop(1)
+
+
+def test_unfinished_requests_share_one_limit(make_cluster):
+    r = Registry(with_registry(make_cluster, 1))
+    begun = b"POST /subjects/s HTTP/1.1\r\nContent-Length: 4000001\r\n\r\n" + bytes(4_000_000)
+    with contextlib.ExitStack() as stack:
+        small, *large = (stack.enter_context(socket.create_connection(("127.0.0.1", r.port), 30))
+                         for _ in range(90))
+        small.sendall(b"GET / HTTP/1.1\r\n")
+        for sock in large:
+            with contextlib.suppress(ConnectionError):
+                sock.sendall(begun)
+        assert select.select(large, [], [], 30)[0], "none was closed"
+        small.sendall(b"\r\n")
+        assert small.recv(12) == b"HTTP/1.1 200"
