@@ -1,12 +1,8 @@
 /* See https.h. */
 #include "broker/core/net/https.h"
 
-#include <errno.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "broker/core/net/tls_pack.h"
@@ -23,31 +19,9 @@ struct https {
     char *truststore, *truststore_password, *trusted; /* owned; NULL: not set */
 };
 
-/* Writes the truststore's certificates as PEM into a file in memory, because libcurl before 7.77
- * reads only files. Returns NULL, or what is wrong. The caller closes *fd unless it is -1. */
 static const char *authorities_read(const struct https *h, int *fd)
 {
-    struct tls_pack pack = {0};
-    const char *error = NULL;
-    *fd = -1;
-    if (h->trusted != NULL)
-        error = tls_pack_from_text(&pack, h->trusted, NULL, NULL);
-    else if (h->truststore != NULL)
-        error = tls_pack_from_file(&pack, h->truststore, h->truststore_password, NULL);
-    else
-        return NULL;
-    if (error == NULL && pack.count == 0)
-        error = "it has no certificate";
-    if (error == NULL && (*fd = memfd_create("authorities", MFD_CLOEXEC)) < 0)
-        error = strerror(errno);
-    BIO *out = BIO_new_fd(*fd, BIO_NOCLOSE);
-    for (int i = 0; error == NULL && i < pack.count; i++)
-        if (PEM_write_bio_X509(out, pack.certificates[i]) != 1)
-            error = "it cannot be copied";
-    BIO_free(out);
-    tls_pack_deinit(&pack);
-    ERR_clear_error();
-    return error;
+    return tls_pack_authorities(h->trusted, h->truststore, h->truststore_password, fd);
 }
 
 static char *copy_of(const char *text)

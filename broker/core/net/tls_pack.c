@@ -1,10 +1,12 @@
 /* Reads certificates and keys from PEM and PKCS12. */
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "broker/core/net/tls_internal.h"
 #include "proto/text/text_file.h"
@@ -282,4 +284,37 @@ void tls_pack_deinit(struct tls_pack *p)
     for (int i = 0; i < p->count; i++)
         X509_free(p->certificates[i]);
     *p = (struct tls_pack){0};
+}
+
+const char *tls_pack_to_memory(const struct tls_pack *p, int *fd)
+{
+    *fd = -1;
+    if (p->count == 0)
+        return "it has no certificate";
+    if ((*fd = memfd_create("certificates", MFD_CLOEXEC)) < 0)
+        return strerror(errno);
+    BIO *out = BIO_new_fd(*fd, BIO_NOCLOSE);
+    bool done =
+        p->key == NULL || PEM_write_bio_PrivateKey(out, p->key, NULL, NULL, 0, NULL, NULL) == 1;
+    for (int i = 0; done && i < p->count; i++)
+        done = PEM_write_bio_X509(out, p->certificates[i]) == 1;
+    BIO_free(out);
+    return done ? NULL : "it cannot be copied";
+}
+
+const char *tls_pack_authorities(const char *text, const char *path, const char *password, int *fd)
+{
+    struct tls_pack pack = {0};
+    *fd = -1;
+    if (text == NULL && path == NULL)
+        return NULL;
+    const char *error = text != NULL ? tls_pack_from_text(&pack, text, NULL, NULL)
+                                     : tls_pack_from_file(&pack, path, password, NULL);
+    EVP_PKEY_free(pack.key);
+    pack.key = NULL;
+    if (error == NULL)
+        error = tls_pack_to_memory(&pack, fd);
+    tls_pack_deinit(&pack);
+    ERR_clear_error();
+    return error;
 }

@@ -23,3 +23,10 @@ const char *tls_pack_from_file(struct tls_pack *p, const char *path, const char 
 const char *tls_pack_from_text(struct tls_pack *p, const char *certificates, const char *key,
                                const char *key_password) MUST_CHECK;
 void tls_pack_deinit(struct tls_pack *p);
+
+/* These write PEM into a file in memory, because libcurl before 7.77 reads only files. The caller
+ * closes *fd unless it is -1, also after an error. */
+const char *tls_pack_to_memory(const struct tls_pack *p, int *fd) MUST_CHECK;
+/* For a truststore in `text`, or else at `path`. *fd is -1 if both are NULL. */
+const char *tls_pack_authorities(const char *text, const char *path, const char *password,
+                                 int *fd) MUST_CHECK;

@@ -185,6 +185,7 @@ static bool connection_set(const struct web *w, CURL *curl, const struct web_req
            SET(CURLOPT_PROXY, w->settings.proxy) && SET(CURLOPT_NOPROXY, "") &&
            SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) && SET(CURLOPT_NOSIGNAL, 1L) &&
            trust_set(w, curl, r->trusted != NULL ? r->trusted : w->settings.trusted) &&
+           SET(CURLOPT_SSLCERT, w->settings.identity) &&
            SET(CURLOPT_FRESH_CONNECT, (long)r->fresh) && SET(CURLOPT_MAXCONNECTS, 1L) &&
            SET(CURLOPT_TIMEOUT_MS, (long)r->timeout_ms) && SET(CURLOPT_BUFFERSIZE, PIECE_BYTES) &&
            (!w->settings.keeps_connections ||

@@ -17,6 +17,7 @@ struct web_settings {
     /* Copied; a PEM file of authorities. Without it, those of the system count, or those in
      * SSL_CERT_FILE and SSL_CERT_DIR. */
     const char *trusted;
+    const char *identity;       /* borrowed; a PEM file with a client certificate and its key */
     const char *trust_advice;   /* a constant; it follows the failure of a certificate */
     const atomic_bool *stopped; /* exchanges end within a second once it is set */
     bool keeps_connections; /* they use HTTP/1.1; otherwise no request knows of an earlier one */
@@ -38,7 +39,7 @@ struct web_request {
     const char *headers[WEB_HEADERS_MAX]; /* "name: value"; the rest is NULL */
     const char *user, *password;          /* NULL: no login */
     const char *trusted;                  /* NULL: as in the settings */
-    struct slice form;                    /* the body of a POST, URL-encoded */
+    struct slice form; /* a body in memory; URL-encoded, unless a header says otherwise */
     /* Or a body of any size. Copies up to `size` bytes of it. Returns their number, or -errno. */
     int64_t (*give)(const void *body, int64_t position, void *to, size_t size);
     const void *body;
