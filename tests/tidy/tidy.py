@@ -41,6 +41,8 @@ ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
 ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl/jaas_file.h",
                 "broker/core/access/users/scram_keys.h", "broker/core/access/acl/authorizer.h",
                 "broker/core/access/oauth/client_token.h",
+                *(f"broker/features/schema_client/{name}.h"
+                  for name in ("import", "records", "remote", "subjects")),
                 "broker/core/net/tls_revoked.h", "coord/image/acl.h", "coord/compare/compare.h"}}
 # Subfolders that may include only the listed sibling folders.
 ROOM_MAY_INCLUDE = {
@@ -63,8 +65,8 @@ BROKER_ROOMS = (
     "core/requests", "observe/audit", "core/coordinators", "observe/why", "core/http",
     "observe/metrics", "features/tier/store", "features/tier", "features/mirror/records",
     "features/backup", "features/verify", "features/queues", "features/offsets_topic",
-    "features/registry", "features/validation", "features/mirror", "features", "observe/inspect",
-    "console", "handlers")
+    "features/registry", "features/validation", "features/schema_client", "features/mirror",
+    "features", "observe/inspect", "console", "handlers")
 # The last one is pure. The coordinator of a share group chooses state partitions with it.
 BROKER_SHARED = {"broker/self.h", "broker/subsystem.h",
                  "broker/features/queues/state/state_topic.h"}

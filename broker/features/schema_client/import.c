@@ -1,0 +1,178 @@
+/* The requests of an import. It reads only by routes that all registries have. */
+#include "broker/features/schema_client/import.h"
+
+#include "proto/text/names.h"
+
+#define CONTENTS_BYTES_MAX ((size_t)2 << 30)
+#define DELETED_ALREADY    40406
+
+/* These change what clients get, or what may be registered. */
+static const char OTHER_SETTINGS[] =
+    "alias,compatibilityGroup,defaultMetadata,overrideMetadata,defaultRuleSet,overrideRuleSet";
+
+/* --- Reading --- */
+
+static const char *config_path(struct sr_session *s, struct slice name)
+{
+    return name.size > 0 ? sr_path(s, "/config/", name, "%s", "") : "/config";
+}
+
+/* The subject has no such setting, or the registry has no such route. */
+static bool is_unset(const struct sr_session *s)
+{
+    return s->status == SR_NOT_FOUND || s->status == 405 || s->status == 501;
+}
+
+static bool settings_get(struct sr_session *s, struct sr_subject *subject)
+{
+    const struct json *config = sr_get(s, JSON_MAP, config_path(s, subject->name));
+    if (config == NULL && !is_unset(s))
+        return false;
+    subject->level = sr_text(config, "compatibilityLevel");
+    for (const struct json *it = config != NULL ? config->first : NULL; it != NULL; it = it->next)
+        if (slice_equals_text(it->key, "normalize") && it->kind <= JSON_TRUE)
+            subject->normalize = it->kind;
+        else if (names_have(SLICE(OTHER_SETTINGS), it->key) &&
+                 (it->text.size > 0 || it->first != NULL))
+            subject->other = it->key;
+    if (subject->name.size == 0)
+        return true;
+    const struct json *mode = sr_get(s, JSON_MAP, sr_path(s, "/mode/", subject->name, "%s", ""));
+    subject->mode = sr_text(mode, "mode");
+    return mode != NULL || is_unset(s);
+}
+
+/* A proxy's 404 must not be taken for a deletion. */
+static bool is_gone(const struct sr_session *s)
+{
+    return s->code / 100 == SR_NOT_FOUND;
+}
+
+/* The live versions are listed second. So one that is added meanwhile does not look deleted. */
+static bool versions_get(struct sr_session *s, struct sr_subject *subject)
+{
+    size_t count, live_count, at = 0;
+    const int32_t *all = sr_versions(s, subject->name, true, &count);
+    if (all == NULL)
+        return is_gone(s);
+    const int32_t *live = sr_versions(s, subject->name, false, &live_count);
+    if (live == NULL && !is_gone(s))
+        return false;
+    subject->versions = arena_need(s->arena, count * sizeof(*subject->versions));
+    FOR_EACH (number, all, count) {
+        struct sr_version *v = &subject->versions[subject->versions_count];
+        if (s->arena->used_bytes > CONTENTS_BYTES_MAX)
+            return sr_fail(s, SR_UNUSABLE, "The registry takes more than 2 GiB of memory.");
+        if (!sr_version_get(s, subject->name, *number, true, v))
+            return false;
+        while (at < live_count && live[at] < *number)
+            at++;
+        v->deleted = at == live_count || live[at] != *number;
+        subject->versions_count++;
+    }
+    return true;
+}
+
+bool sr_contents_read(struct sr_session *s, struct sr_contents *out)
+{
+    size_t count;
+    const struct slice *names = sr_subjects(s, true, &count);
+    struct slice context = SLICE("");
+    *out = (struct sr_contents){0};
+    if (names == NULL)
+        return false;
+    out->subjects = arena_need(s->arena, (2 * count + 1) * sizeof(*out->subjects));
+    out->subjects[out->count++].name = context;
+    FOR_EACH (name, names, count) {
+        struct slice own = sr_context_of(*name);
+        if (own.size > 0 && !slice_equal(own, context))
+            out->subjects[out->count++].name = context = own;
+        out->subjects[out->count++].name = *name;
+    }
+    FOR_EACH (it, out->subjects, out->count) {
+        bool has_versions = it->name.size > sr_context_of(it->name).size;
+        if (!settings_get(s, it) || (has_versions && !versions_get(s, it)))
+            return it->name.size > 0 && sr_fail(s, s->status, SLICE_FMT ": " SLICE_FMT,
+                                                SLICE_ARG(it->name), SLICE_ARG(s->why));
+    }
+    return true;
+}
+
+/* --- Writing --- */
+
+static bool unset(struct sr_session *s, const char *path)
+{
+    return sr_ask(s, (struct sr_request){"DELETE", path, SLICE_NULL}) != NULL || is_gone(s);
+}
+
+/* Closes the object, and frees it. */
+static bool put(struct sr_session *s, const char *path, struct buffer *body)
+{
+    json_close(body, '}');
+    bool done = sr_ask(s, (struct sr_request){"PUT", path, buffer_slice(body)}) != NULL;
+    buffer_deinit(body);
+    return done;
+}
+
+static bool mode_set(struct sr_session *s, struct slice subject, struct slice mode)
+{
+    struct buffer body = {0};
+    if (mode.size == 0)
+        return unset(s, sr_path(s, "/mode/", subject, "%s", ""));
+    json_open(&body, '{');
+    json_key_text(&body, "mode", mode);
+    return put(s, sr_path(s, "/mode/", subject, "?force=true"), &body);
+}
+
+/* A PUT keeps what it does not name, so the old settings are removed first. */
+static bool configure(struct sr_session *s, const struct sr_subject *subject)
+{
+    const char *path = config_path(s, subject->name);
+    struct buffer body = {0};
+    if (!unset(s, path) && !is_unset(s))
+        return false;
+    if (subject->level.size == 0 && subject->normalize == JSON_NULL)
+        return true;
+    json_open(&body, '{');
+    if (subject->level.size > 0)
+        json_key_text(&body, "compatibility", subject->level);
+    if (subject->normalize != JSON_NULL) {
+        json_key(&body, "normalize");
+        json_bool(&body, subject->normalize == JSON_TRUE);
+    }
+    return put(s, path, &body);
+}
+
+static bool version_register(struct sr_session *s, const struct sr_version *v)
+{
+    const struct json *answer =
+        sr_version_post(s, sr_path(s, "/subjects/", v->subject, "/versions"), v);
+    int32_t id = sr_number(answer, "id"), version = sr_number(answer, "version");
+    if (answer != NULL && (id != v->id || (version >= 0 && version != v->version)))
+        return sr_fail(s, SR_UNUSABLE, "The registry did not keep the id %d and the version.",
+                       v->id);
+    return answer != NULL;
+}
+
+static bool version_delete(struct sr_session *s, const struct sr_version *v)
+{
+    const char *path = sr_path(s, "/subjects/", v->subject, "/versions/%d", v->version);
+    return sr_ask(s, (struct sr_request){"DELETE", path, SLICE_NULL}) != NULL ||
+           s->code == DELETED_ALREADY;
+}
+
+bool sr_step_take(struct sr_session *target, const struct sr_step *step)
+{
+    switch (step->action) {
+    case SR_OPEN:
+        return mode_set(target, step->subject->name, SLICE("IMPORT"));
+    case SR_REGISTER:
+        return version_register(target, step->version);
+    case SR_DELETE:
+        return version_delete(target, step->version);
+    case SR_CONFIGURE:
+        return configure(target, step->subject);
+    default:
+        return mode_set(target, step->subject->name, step->subject->mode);
+    }
+}

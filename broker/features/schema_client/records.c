@@ -1,0 +1,217 @@
+/*
+ * Other bytes may look like an id: a key of the type long begins with a zero, too. So the look-ups
+ * that find nothing are limited, for keys and for values apart.
+ */
+#include "broker/features/schema_client/records.h"
+
+#include "proto/base/clock.h"
+#include "proto/base/map.h"
+#include "proto/base/vec.h"
+#include "proto/records.h"
+
+#define KNOWN_BYTES_MAX (64 << 20)
+#define MISSES_MAX      32
+#define MISSES_MS       10000
+
+static const char *const HEADERS[SR_PARTS] = {ENVELOPE_KEY_HEADER, ENVELOPE_VALUE_HEADER};
+
+struct miss {
+    int status;
+    char why[];
+};
+
+struct part {
+    struct buffer name, json, problem;
+    struct map misses; /* by name */
+    int64_t forget_ms;
+};
+
+struct sr_decoder {
+    struct sr_client client;
+    struct map known; /* schemas by name */
+    size_t known_bytes;
+    struct part parts[SR_PARTS];
+};
+
+struct sr_decoder *sr_decoder_new(struct sr_client client)
+{
+    struct sr_decoder *d = mem_zalloc(sizeof(*d));
+    d->client = client;
+    return d;
+}
+
+static void known_forget(struct sr_decoder *d)
+{
+    MAP_FOR_EACH (entry, &d->known)
+        schema_free(entry->value);
+    map_deinit(&d->known);
+    d->known_bytes = 0;
+}
+
+static void misses_forget(struct part *p)
+{
+    MAP_FOR_EACH (entry, &p->misses)
+        free(entry->value);
+    map_deinit(&p->misses);
+}
+
+void sr_decoder_free(struct sr_decoder *d)
+{
+    if (d == NULL)
+        return;
+    known_forget(d);
+    FOR_EACH (p, d->parts, SR_PARTS) {
+        misses_forget(p);
+        buffer_deinit(&p->name);
+        buffer_deinit(&p->json);
+        buffer_deinit(&p->problem);
+    }
+    free(d);
+}
+
+/* Adds a schema or a miss. */
+static struct schema *look_up(struct sr_decoder *d, struct part *p, struct slice name)
+{
+    struct arena arena;
+    struct sr_session s = {.client = d->client, .arena = &arena};
+    struct sr_version v;
+    arena_init(&arena, 0);
+    struct schema *schema = sr_schema_get(&s, name, &v) ? sr_parse(&s, &v) : NULL;
+    if (schema != NULL) {
+        if (d->known_bytes > KNOWN_BYTES_MAX)
+            known_forget(d);
+        d->known_bytes += schema_memory_bytes(schema);
+        map_put(&d->known, name, schema);
+    } else {
+        struct miss *miss = mem_zalloc(sizeof(*miss) + s.why.size + 1);
+        miss->status = s.status;
+        memcpy(miss->why, s.why.data, s.why.size);
+        map_put(&p->misses, name, miss);
+        p->forget_ms = clock_monotonic_ms() + MISSES_MS;
+    }
+    arena_deinit(&arena);
+    return schema;
+}
+
+/* Returns NULL with a problem in `out`. */
+static const struct schema *schema_find(struct sr_decoder *d, struct part *p,
+                                        const struct envelope *named, struct sr_decoded *out)
+{
+    const struct schema *schema = map_find(&d->known, out->schema);
+    if (schema != NULL)
+        return schema;
+    if (d->client.lacks != NULL && d->client.lacks(d->client.arg, named)) {
+        out->status = SR_NOT_FOUND;
+        out->problem = SLICE("The registry has no such schema.");
+        return NULL;
+    }
+    if (clock_monotonic_ms() >= p->forget_ms)
+        misses_forget(p);
+    if (map_find(&p->misses, out->schema) == NULL && p->misses.count < MISSES_MAX &&
+        (schema = look_up(d, p, out->schema)) != NULL)
+        return schema;
+    const struct miss *miss = map_find(&p->misses, out->schema);
+    out->status = miss != NULL ? miss->status : SR_NOT_FOUND;
+    out->problem = slice_from_text(
+        miss != NULL ? miss->why : "It was not looked up, because many other ids were not found.");
+    return NULL;
+}
+
+static struct slice name_write(const struct envelope *e, struct buffer *out)
+{
+    buffer_clear(out);
+    if (!e->has_guid)
+        buffer_printf(out, "%d", e->id);
+    for (int i = 0; e->has_guid && i < 16; i++) {
+        static const char HEX[] = "0123456789abcdef";
+        char text[] = {HEX[e->guid.bytes[i] >> 4], HEX[e->guid.bytes[i] & 15], '-'};
+        buffer_append(out, text, i == 3 || i == 5 || i == 7 || i == 9 ? 3 : 2);
+    }
+    return buffer_slice(out);
+}
+
+struct sr_decoded sr_decode(struct sr_decoder *d, enum sr_part part, struct slice bytes,
+                            struct slice headers)
+{
+    struct part *p = &d->parts[part];
+    struct sr_decoded out = {.status = SR_OK};
+    struct slice header = SLICE_NULL, name, value;
+    struct envelope e;
+    while (record_header_next(&headers, &name, &value) == 1)
+        if (slice_equals_text(name, HEADERS[part]))
+            header = value;
+    if (slice_is_null(bytes) || !envelope_read(header, bytes, &e) || (!e.has_guid && e.id <= 0))
+        return out;
+    out.schema = name_write(&e, &p->name);
+    const struct schema *schema = schema_find(d, p, &e, &out);
+    if (schema == NULL)
+        return out;
+    buffer_clear(&p->json);
+    buffer_clear(&p->problem);
+    if (!schema_decode(schema, e.record, &p->json, &p->problem)) {
+        out.problem = buffer_slice(&p->problem);
+        return out;
+    }
+    if (schema_type_of(schema) == SCHEMA_JSON)
+        FOR_EACH (c, p->json.data, p->json.size)
+            *c = *c == '\n' || *c == '\r' ? ' ' : *c;
+    out.json = buffer_slice(&p->json);
+    return out;
+}
+
+/* --- Encoding --- */
+
+bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice subject,
+                     int32_t version)
+{
+    struct sr_version v;
+    if (!sr_version_get(s, subject, version, false, &v))
+        return false;
+    if (v.rules != NULL)
+        return sr_fail(s, SR_UNUSABLE,
+                       "The schema has rules, which may encrypt fields. Only Confluent's "
+                       "serializers apply them.");
+    if (e->message.size > 0 && !slice_equals_text(v.type, "PROTOBUF"))
+        return sr_fail(s, SR_UNUSABLE, "Only a Protobuf schema has messages to choose from.");
+    e->id = v.id;
+    e->schema = sr_parse(s, &v);
+    return e->schema != NULL;
+}
+
+void sr_encoder_close(struct sr_encoder *e)
+{
+    schema_free(e->schema);
+    buffer_deinit(&e->out);
+    buffer_deinit(&e->why);
+    e->schema = NULL;
+}
+
+bool sr_encode(struct sr_encoder *e, struct slice *bytes)
+{
+    if (e->schema == NULL || slice_is_null(*bytes))
+        return true;
+    buffer_clear(&e->out);
+    buffer_clear(&e->why);
+    envelope_begin(&e->out, e->id);
+    if (!schema_encode(e->schema, e->message.size > 0 ? e->message : SLICE_NULL, *bytes, &e->out,
+                       &e->why))
+        return false;
+    *bytes = buffer_slice(&e->out);
+    return true;
+}
+
+int32_t sr_headers_drop(struct buffer *headers, enum sr_part part)
+{
+    struct slice rest = buffer_slice(headers), name, value;
+    int32_t dropped = 0;
+    headers->size = 0;
+    for (struct slice from = rest; record_header_next(&rest, &name, &value) == 1; from = rest) {
+        if (slice_equals_text(name, HEADERS[part])) {
+            dropped++;
+            continue;
+        }
+        memmove(headers->data + headers->size, from.data, from.size - rest.size);
+        headers->size += from.size - rest.size;
+    }
+    return dropped;
+}

@@ -1,0 +1,41 @@
+/* Keys and values as JSON, and back, by the schemas of a registry. */
+#pragma once
+
+#include "broker/features/schema_client/subjects.h"
+
+enum sr_part { SR_KEY, SR_VALUE, SR_PARTS };
+
+/* The texts are valid until the same part is decoded again. */
+struct sr_decoded {
+    struct slice schema;  /* its id or GUID; empty: the bytes name none */
+    struct slice json;    /* one line; empty: they are not decoded */
+    struct slice problem; /* why not, although they name a schema */
+    int status;           /* of the registry, if there is a problem */
+};
+
+/* It remembers schemas and failures. It belongs to one thread, and to one user. */
+struct sr_decoder;
+
+struct sr_decoder *sr_decoder_new(struct sr_client client);
+void sr_decoder_free(struct sr_decoder *d); /* NULL is allowed */
+/* `headers` are those of the record. */
+struct sr_decoded sr_decode(struct sr_decoder *d, enum sr_part part, struct slice bytes,
+                            struct slice headers);
+
+/* One that is zeroed is closed. */
+struct sr_encoder {
+    struct schema *schema;
+    int32_t id;
+    struct slice message; /* the caller may name one of Protobuf */
+    struct buffer out, why;
+};
+
+bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice subject,
+                     int32_t version) MUST_CHECK;
+void sr_encoder_close(struct sr_encoder *e);
+/* Replaces JSON by the id and the body, which are valid until the next call. Null stays, and a
+ * closed encoder changes nothing. Returns false with a sentence in e->why. */
+bool sr_encode(struct sr_encoder *e, struct slice *bytes) MUST_CHECK;
+/* Removes the headers that name a schema for this part, since readers would prefer them to the new
+ * id. Returns how many there were. */
+int32_t sr_headers_drop(struct buffer *headers, enum sr_part part);
