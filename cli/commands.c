@@ -118,6 +118,40 @@ static const struct option QUEUE_REDRIVE[] = {
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 
+#define REGISTRY 0, "registry", "URL", "default: schema.registry.url, or the cluster's own registry"
+#define DECODE   0, "decode", NULL, "print Avro, Protobuf and JSON Schema records as JSON"
+static const struct option SCHEMA_LIST[] = {
+    {'a', "all", NULL, "list all versions"},
+    {0, "deleted", NULL, "list all versions, also those that are softly deleted"},
+    {'n', "names", NULL, "print only the subjects"},
+    {REGISTRY},
+    {0}};
+static const struct option SCHEMA_GET[] = {{0, "version", "NUMBER", "default: the latest"},
+                                           {0, "id", "ID", "the schema with this id or GUID"},
+                                           {REGISTRY},
+                                           {0}};
+/* `schema register` skips the first. */
+static const struct option SCHEMA_CHECK[] = {
+    {0, "version", "NUMBER", "compare with this one only"},
+    {'t', "type", "TYPE", "avro, protobuf or json (default: by the file's name or text)"},
+    {'r', "reference", "NAME=SUBJECT",
+     "a type, import or $ref that another subject has;\n"
+     "its latest version, or SUBJECT:VERSION; repeatable"},
+    {0, "normalize", NULL, "let the registry normalize the schema"},
+    {REGISTRY},
+    {0}};
+static const struct option SCHEMA_DELETE[] = {
+    {0, "version", "NUMBER", "only this one, or latest"},
+    {0, "permanent", NULL, "remove the schema too, so that its records cannot be read"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {REGISTRY},
+    {0}};
+static const struct option SCHEMA_IMPORT[] = {
+    {0, "source-config", "FILE", "the login and the certificates for URL"},
+    {0, "dry-run", NULL, "only show what would be done"},
+    {REGISTRY},
+    {0}};
+
 static const struct option PRODUCE[] = {
     {'K', "key-delimiter", "TEXT", "the text between key and value"},
     {'k', "with-key", "KEY", "the key for records that have none"},
@@ -127,6 +161,11 @@ static const struct option PRODUCE[] = {
     {'l', "lines", NULL, "send each line of the files, not each file, as a record"},
     {'p', "partition", "NUMBER", "send to this partition, whatever the key"},
     {'z', "compression", "CODEC", "gzip, snappy, lz4 or zstd"},
+    {0, "schema", "SUBJECT", "encode values from JSON, by its latest version or SUBJECT:VERSION"},
+    {0, "key-schema", "SUBJECT", "the same for keys"},
+    {0, "message", "NAME", "the Protobuf message of values (default: the first)"},
+    {0, "key-message", "NAME", "the same for keys"},
+    {REGISTRY},
     {'c', "count", "COUNT", "stop after COUNT records"},
     {0}};
 static const struct option CONSUME[] = {
@@ -145,6 +184,8 @@ static const struct option CONSUME[] = {
      "%s value, %k key, %S %K their sizes, %h headers, %T time in ms,\n"
      "%d date, %t topic, %p partition, %o offset, \\n \\t \\xNN;\n"
      "%s{hex} {base64} {json}"},
+    {DECODE},
+    {REGISTRY},
     {'J', "envelope", NULL, "print kcat's JSON; use --json to keep binary data"},
     {'K', "key-delimiter", "TEXT", "print the key and this text before the value"},
     {'D', "delimiter", "TEXT", "print this after each record (default: \\n)"},
@@ -180,6 +221,8 @@ static const struct option QUEUE_CONSUME[] = {
     {'c', "count", "COUNT", "stop after COUNT deliveries"},
     {0, "timeout", "MS", "stop when no record arrives for this time"},
     {'f', "format", "FORMAT", "as for millrace consume; %D is the number of the delivery"},
+    {DECODE},
+    {REGISTRY},
     {0}};
 
 /* `acl remove` has all these options. `acl test` skips the first two, and the other commands skip
@@ -396,6 +439,21 @@ const struct cli_command COMMAND_TABLE[] = {
      run_group_reset, CONNECTED},
     {"group", "delete", "GROUP ...", 1, MANY, YES, "Deletes groups with their offsets.",
      run_group_delete, CONNECTED},
+    {"schema", "list", "[TEXT]", 0, 1, SCHEMA_LIST,
+     "Lists subjects, or those with TEXT in the name.", run_schema_list, LOCAL},
+    {"schema", "get", "[SUBJECT]", 0, 1, SCHEMA_GET, "Prints a schema.", run_schema_get, LOCAL},
+    {"schema", "register", "SUBJECT FILE", 2, 2, SCHEMA_CHECK + 1,
+     "Adds a version, unless the subject has it.\nSee docs/decoding.md.", run_schema_register,
+     LOCAL},
+    {"schema", "check", "SUBJECT FILE", 2, 2, SCHEMA_CHECK,
+     "Tests whether a schema is compatible.\nThe status is 1 if it is not.", run_schema_check,
+     LOCAL},
+    {"schema", "delete", "SUBJECT", 1, 1, SCHEMA_DELETE,
+     "Deletes a subject, or one version.\nIts records stay readable, unless you add --permanent.",
+     run_schema_delete, LOCAL},
+    {"schema", "import", "URL", 1, 1, SCHEMA_IMPORT,
+     "Copies another registry, with its ids and versions.\nRun it again to copy what is new.",
+     run_schema_import, LOCAL},
     {"config", "get", "KIND NAME [KEY ...]", 2, MANY, CONFIG_GET,
      "Shows settings of a topic, broker, group or logger.", run_config_get, CONNECTED},
     {"config", "set", "KIND NAME KEY=VALUE ...", 3, MANY, DRY_RUN, "Changes settings.",

@@ -90,6 +90,13 @@ int run_queue_list(struct cluster *c, const struct args *a);
 int run_queue_describe(struct cluster *c, const struct args *a);
 int run_queue_pause(struct cluster *c, const struct args *a); /* also `queue resume` */
 int run_queue_consume(struct cluster *c, const struct args *a);
+/* schemas/ */
+int run_schema_list(struct cluster *c, const struct args *a);
+int run_schema_get(struct cluster *c, const struct args *a);
+int run_schema_register(struct cluster *c, const struct args *a);
+int run_schema_check(struct cluster *c, const struct args *a);
+int run_schema_delete(struct cluster *c, const struct args *a);
+int run_schema_import(struct cluster *c, const struct args *a);
 /* dump.c */
 int run_dump(struct cluster *c, const struct args *a);
 /* produce.c */

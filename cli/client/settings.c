@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/features/schema_client/remote.h"
 #include "cli/output/say.h"
 
 /* Settings whose value is one of some words, in any letter case. Their readers take any other
@@ -112,7 +113,7 @@ int settings_put_pair(struct settings *s, const char *pair)
     if (equals == NULL || equals == pair)
         return say(STATUS_USAGE, "\"%s\" is not a setting. Write it as key=value", pair);
     char *key = slice_to_text(slice_of(pair, (size_t)(equals - pair)));
-    if (!setting_is_used(key))
+    if (!setting_is_used(key) && !sr_setting_is_known(key))
         say(STATUS_DONE, "%s has no effect here", key);
     settings_put(s, key, equals + 1);
     free(key);

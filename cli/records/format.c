@@ -261,6 +261,13 @@ void format_write_envelope(const struct shown *r, struct buffer *out)
     json_close(out, '}');
 }
 
+static void member_write(struct buffer *out, const char *name, struct slice bytes,
+                         struct slice schema)
+{
+    json_key(out, name);
+    (schema.size > 0 ? json_raw : json_bytes)(out, bytes);
+}
+
 void format_write_json(const struct shown *r, struct buffer *out)
 {
     struct slice headers = r->headers, name, value;
@@ -269,10 +276,12 @@ void format_write_json(const struct shown *r, struct buffer *out)
     json_key_number(out, "partition", r->partition);
     json_key_number(out, "offset", r->offset);
     json_key_number(out, "timestamp", r->timestamp);
-    json_key(out, "key");
-    json_bytes(out, r->key);
-    json_key(out, "value");
-    json_bytes(out, r->value);
+    member_write(out, "key", r->key, r->key_schema);
+    member_write(out, "value", r->value, r->value_schema);
+    if (r->key_schema.size > 0)
+        json_key_text(out, "key_decoded_by", r->key_schema);
+    if (r->value_schema.size > 0)
+        json_key_text(out, "value_decoded_by", r->value_schema);
     json_key(out, "headers");
     json_open(out, '[');
     while (record_header_next(&headers, &name, &value) == 1) {

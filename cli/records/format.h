@@ -24,7 +24,8 @@ struct shown {
     int64_t offset, timestamp;
     bool log_append_time;
     struct slice key, value;
-    struct slice headers; /* as in struct record */
+    struct slice headers;                  /* as in struct record */
+    struct slice key_schema, value_schema; /* not empty: the part is JSON, decoded by this schema */
 };
 
 struct format_part {

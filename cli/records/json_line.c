@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "proto/formats/limits.h"
 #include "proto/text/position.h"
 #include "proto/text/record_json.h"
 
@@ -131,11 +132,30 @@ static const char *form_explain(struct slice text, const struct json *value)
     return "it needs the form {\"key\":…,\"value\":…}. " AS_VALUE;
 }
 
-const char *json_line_read(struct arena *arena, struct slice text, int64_t now_ms,
+/* An exported part is JSON if it was decoded. Otherwise it is bytes, which may be JSON text. */
+static const char *part_read(struct arena *arena, const struct json *in, bool encodes,
+                             bool exported, const struct json *decoded_by, struct slice *out)
+{
+    struct buffer text = {0};
+    if (decoded_by != NULL && !encodes)
+        return "it was decoded. Add --schema for its value, and --key-schema for its key";
+    if (!encodes || in == NULL || (decoded_by == NULL && (exported || in->kind == JSON_NULL)))
+        return record_json_bytes(arena, in, out) < 0
+                   ? "key and value must each be a string, null or {\"base64\":…}"
+                   : NULL;
+    json_write(&text, in, false);
+    *out = arena_copy(arena, buffer_slice(&text));
+    buffer_deinit(&text);
+    return NULL;
+}
+
+const char *json_line_read(struct arena *arena, struct slice text, struct json_line_rules rules,
                            struct buffer *headers, struct json_line *out)
 {
     const struct json *found[PLACE] = {0}, *map = json_read(arena, text);
-    *out = (struct json_line){.timestamp = now_ms, .partition = -1};
+    if (map == NULL && (rules.key_is_json || rules.value_is_json))
+        map = json_read_strict(arena, text, SCHEMA_JSON_DEPTH_MAX, &(size_t){0});
+    *out = (struct json_line){.timestamp = rules.now_ms, .partition = -1};
     if (map == NULL || map->kind != JSON_MAP)
         return form_explain(text, map);
     const struct json *cut = json_get(map, "cut");
@@ -148,9 +168,13 @@ const char *json_line_read(struct arena *arena, struct slice text, int64_t now_m
     if (cut != NULL && cut->kind == JSON_TRUE)
         return "the console has cut it short. Download the records instead";
     out->has_key = found[KEY] != NULL;
-    if (record_json_bytes(arena, found[KEY], &out->key) < 0 ||
-        record_json_bytes(arena, found[VALUE], &out->value) < 0)
-        return "key and value must each be a string, null or {\"base64\":…}";
+    why = part_read(arena, found[KEY], rules.key_is_json, exported, json_get(map, "key_decoded_by"),
+                    &out->key);
+    if (why == NULL)
+        why = part_read(arena, found[VALUE], rules.value_is_json, exported,
+                        json_get(map, "value_decoded_by"), &out->value);
+    if (why != NULL)
+        return why;
     out->headers_count = record_json_headers(arena, found[HEADERS], headers);
     if (out->headers_count < 0)
         return "\"headers\" must be such as [[\"name\",\"value\"]] or {\"name\":\"value\"}";

@@ -12,7 +12,11 @@ struct json_line {
     int32_t headers_count;
 };
 
-/* Appends the record's headers to `headers`. A line without a time gets now_ms. Returns NULL, or
- * what is wrong with the line. */
-const char *json_line_read(struct arena *arena, struct slice text, int64_t now_ms,
+struct json_line_rules {
+    int64_t now_ms;                  /* for a line without a time */
+    bool key_is_json, value_is_json; /* it may be any JSON, whose text is wanted */
+};
+
+/* Appends the record's headers to `headers`. Returns NULL, or what is wrong with the line. */
+const char *json_line_read(struct arena *arena, struct slice text, struct json_line_rules rules,
                            struct buffer *headers, struct json_line *out) MUST_CHECK;

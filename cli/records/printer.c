@@ -39,6 +39,16 @@ static void envelope_print(struct printer *p, const struct shown *record)
 bool printer_print(void *arg, const struct shown *record)
 {
     struct printer *p = arg;
+    struct shown decoded;
+    if (p->decoding.decoder != NULL) {
+        decoded = *record;
+        record = &decoded;
+        if (decoding_apply(&p->decoding, &decoded) != STATUS_DONE) {
+            printer_flush(p);
+            p->error = ECANCELED;
+            return false;
+        }
+    }
     if (p->envelope || p->json)
         envelope_print(p, record);
     else
@@ -72,7 +82,7 @@ static char *usual_form(const struct args *a)
     return text;
 }
 
-int printer_read(const struct cluster *c, const struct args *a, struct printer *p)
+int printer_read(struct cluster *c, const struct args *a, struct printer *p)
 {
     char *form = arg(a, "format") != NULL ? mem_strdup(arg(a, "format")) : usual_form(a);
     const char *end = c->json ? NULL : arg(a, "delimiter");
@@ -92,6 +102,8 @@ int printer_read(const struct cluster *c, const struct args *a, struct printer *
         status = wrong == '\0' ? say(STATUS_USAGE, "a %% ends the format: write %%%%")
                                : say(STATUS_USAGE, "%%%c in the format is not known", wrong);
     free(form);
+    if (status == STATUS_DONE && arg(a, "decode") != NULL)
+        status = decoding_start(&p->decoding, c, a);
     return status;
 }
 
@@ -109,7 +121,9 @@ int printer_end(struct printer *p, int status)
     format_deinit(&p->format);
     buffer_deinit(&p->out);
     free(p->end);
-    if (p->error != 0 && p->error != EPIPE) /* EPIPE, as with `head`, is no error */
+    int decoded = decoding_end(&p->decoding);
+    /* EPIPE, as with `head`, is no error. */
+    if (p->error != 0 && p->error != EPIPE && p->error != ECANCELED)
         return say(STATUS_REFUSED, "cannot write the output: %s", strerror(p->error));
-    return status;
+    return status != STATUS_DONE ? status : decoded;
 }

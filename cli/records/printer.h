@@ -3,7 +3,7 @@
 
 #include "cli/args.h"
 #include "cli/client/cluster.h"
-#include "cli/records/format.h"
+#include "cli/records/decoding.h"
 
 struct printer {
     struct format format;
@@ -12,11 +12,12 @@ struct printer {
     int64_t left;                   /* records that are still wanted */
     int64_t timeout_ms, printed_ms; /* the longest time without a record; 0: any */
     struct buffer out;
-    int error; /* of writing */
+    struct decoding decoding;
+    int error; /* of writing, or ECANCELED; a record may be missing, so nothing is committed */
 };
 
 /* These two return an exit status. printer_end() passes `status` on, unless writing has failed. */
-int printer_read(const struct cluster *c, const struct args *a, struct printer *p) MUST_CHECK;
+int printer_read(struct cluster *c, const struct args *a, struct printer *p) MUST_CHECK;
 int printer_end(struct printer *p, int status) MUST_CHECK;
 
 /* `arg` is the printer. Returns false if no further record is wanted. */

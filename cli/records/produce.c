@@ -6,12 +6,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/features/schema_client/records.h"
 #include "cli/commands.h"
 #include "cli/records/format.h"
 #include "cli/records/json_line.h"
 #include "cli/records/producer.h"
+#include "cli/schemas/connect.h"
 #include "proto/base/clock.h"
 #include "proto/text/record_json.h"
+#include "proto/text/text_file.h"
 
 #define READ_BYTES      (256 << 10)
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -30,6 +33,8 @@ struct input {
     int64_t added;
     int64_t line;
     struct buffer object; /* the lines of a JSON object that has not ended yet */
+    const char *path;     /* of the file that is read */
+    struct sr_encoder encoders[SR_PARTS];
 };
 
 /* --- headers --- */
@@ -50,6 +55,44 @@ static int headers_read(struct input *in, const struct args *a)
     return STATUS_DONE;
 }
 
+/* --- schemas --- */
+
+static bool encodes(const struct input *in, enum sr_part part)
+{
+    return in->encoders[part].schema != NULL;
+}
+
+static int encoders_open(struct input *in, struct cluster *c, const struct args *a)
+{
+    const char *names[SR_PARTS] = {arg(a, "key-schema"), arg(a, "schema")};
+    struct schemas registry;
+    if (names[SR_KEY] == NULL && names[SR_VALUE] == NULL)
+        return STATUS_DONE;
+    int status = schemas_open(&registry, c, a);
+    for (enum sr_part part = SR_KEY; part < SR_PARTS && status == STATUS_DONE; part++) {
+        struct sr_encoder *e = &in->encoders[part];
+        struct slice subject;
+        int32_t version;
+        if (names[part] == NULL)
+            continue;
+        subject_split(names[part], &subject, &version);
+        e->message = slice_from_text(arg(a, part == SR_KEY ? "key-message" : "message"));
+        if (!sr_encoder_open(e, &registry.session, subject, version))
+            status = schemas_say(&registry.session, "cannot use the schema \"%s\"", names[part]);
+    }
+    schemas_close(&registry);
+    return status;
+}
+
+static int misfit_say(const struct input *in, enum sr_part part)
+{
+    char line[32];
+    snprintf(line, sizeof(line), "line %lld", (long long)in->line);
+    return say(STATUS_USAGE, "the %s in %s does not fit its schema: " SLICE_FMT,
+               part == SR_KEY ? "key" : "value", in->line > 0 ? line : in->path,
+               SLICE_ARG(buffer_slice(&in->encoders[part].why)));
+}
+
 /* --- records --- */
 
 static bool begins(struct slice text, const char *with)
@@ -59,10 +102,13 @@ static bool begins(struct slice text, const char *with)
 
 static int add(struct input *in, const struct json_line *r, struct slice headers)
 {
-    int status =
-        producer_add(&in->producer, in->partition >= 0 ? (int32_t)in->partition : r->partition,
-                     r->timestamp, r->has_key ? r->key : in->fixed_key, r->value, headers,
-                     in->headers_count + r->headers_count);
+    struct slice parts[SR_PARTS] = {r->has_key ? r->key : in->fixed_key, r->value};
+    for (enum sr_part part = SR_KEY; part < SR_PARTS; part++)
+        if (!sr_encode(&in->encoders[part], &parts[part]))
+            return misfit_say(in, part);
+    int status = producer_add(
+        &in->producer, in->partition >= 0 ? (int32_t)in->partition : r->partition, r->timestamp,
+        parts[SR_KEY], parts[SR_VALUE], headers, in->headers_count + r->headers_count);
     in->added += status == STATUS_DONE;
     in->left--;
     return status;
@@ -103,7 +149,11 @@ static int object_take(struct input *in, struct slice line)
     struct json_line record;
     arena_init(&arena, 0);
     buffer_append_slice(&headers, buffer_slice(&in->headers));
-    const char *why = json_line_read(&arena, line, clock_wall_ms(), &headers, &record);
+    struct json_line_rules rules = {clock_wall_ms(), encodes(in, SR_KEY), encodes(in, SR_VALUE)};
+    const char *why = json_line_read(&arena, line, rules, &headers, &record);
+    for (enum sr_part part = SR_KEY; why == NULL && part < SR_PARTS; part++)
+        if (encodes(in, part))
+            record.headers_count -= sr_headers_drop(&headers, part);
     if (why == NULL && !slice_is_null(record.topic) &&
         !slice_equal(record.topic, in->producer.topic)) {
         if (!in->told_other_topic)
@@ -124,20 +174,29 @@ static int object_take(struct input *in, struct slice line)
     return status;
 }
 
+static int text_take(struct input *in, struct slice text)
+{
+    if (!in->json && in->line == 1 && begins(text, "\xff\xfe"))
+        return say(STATUS_USAGE, "the input is UTF-16. Convert it with iconv -f UTF-16 -t UTF-8");
+    return (in->json ? object_take : line_take)(in, text);
+}
+
 /* rpk and jq print an object on many lines, from a line "{" to a line "}". */
 static int json_take(struct input *in, struct slice line)
 {
     if (begins(line, BYTE_ORDER_MARK))
         line = slice_of(line.data + 3, line.size - 3);
-    while (line.size > 0 && isspace(line.data[line.size - 1]))
+    /* A delimiter may be a tab, with a null value behind it. */
+    while (line.size > 0 && isspace(line.data[line.size - 1]) &&
+           (in->json || in->key_delimiter.size == 0 || line.data[line.size - 1] == '\r'))
         line.size--;
     if (in->object.size == 0 && !slice_equals_text(line, "{"))
-        return line.size == 0 ? STATUS_DONE : object_take(in, line);
+        return line.size == 0 ? STATUS_DONE : text_take(in, line);
     buffer_append_slice(&in->object, line);
     buffer_append(&in->object, "\n", 1);
     if (!begins(line, "}"))
         return STATUS_DONE;
-    int status = object_take(in, buffer_slice(&in->object));
+    int status = text_take(in, buffer_slice(&in->object));
     buffer_clear(&in->object);
     return status;
 }
@@ -154,7 +213,8 @@ static int lines_take(struct input *in, struct buffer *bytes, bool ended)
             break;
         size_t size = end != NULL ? (size_t)(end - at) : bytes->size - from;
         in->line++;
-        status = (in->json ? json_take : line_take)(in, slice_of(at, size));
+        status =
+            (in->json || encodes(in, SR_VALUE) ? json_take : line_take)(in, slice_of(at, size));
         from += size + (end != NULL ? in->delimiter.size : 0);
     }
     if (from > 0) {
@@ -185,7 +245,7 @@ static int lines_read(struct input *in, int fd)
             status = lines_take(in, &bytes, ended);
     }
     if (status == STATUS_DONE && ended && in->object.size > 0)
-        status = object_take(in, buffer_slice(&in->object));
+        status = text_take(in, buffer_slice(&in->object));
     buffer_deinit(&in->object);
     buffer_deinit(&bytes);
     return status;
@@ -194,14 +254,19 @@ static int lines_read(struct input *in, int fd)
 /* Each file is one record. */
 static int file_read(struct input *in, int fd)
 {
-    struct buffer bytes = {0};
+    struct buffer bytes = {0}, text = {0};
     ssize_t n;
     do {
         n = read(fd, buffer_reserve(&bytes, READ_BYTES), READ_BYTES);
         bytes.size += n > 0 ? (size_t)n : 0;
     } while (n > 0 && bytes.size < INT32_MAX);
-    int status = n < 0 ? say(STATUS_USAGE, "cannot read the input: %s", strerror(errno))
-                       : plain_add(in, in->fixed_key, buffer_slice(&bytes));
+    const char *error = n < 0 ? strerror(errno) : NULL;
+    if (error == NULL && encodes(in, SR_VALUE))
+        error = text_decode(buffer_slice(&bytes), &text);
+    int status = error != NULL
+                     ? say_unread("the input", error)
+                     : plain_add(in, in->fixed_key, buffer_slice(text.size > 0 ? &text : &bytes));
+    buffer_deinit(&text);
     buffer_deinit(&bytes);
     return status;
 }
@@ -219,6 +284,7 @@ static int input_read(struct input *in, const struct args *a)
         if (fd < 0)
             return say(STATUS_USAGE, "cannot read %s: %s", a->words.items[i], strerror(errno));
         in->line = 0;
+        in->path = a->words.items[i];
         status = (lines ? lines_read : file_read)(in, fd);
         close(fd);
     }
@@ -265,6 +331,8 @@ int run_produce(struct cluster *c, const struct args *a)
     struct producer *p = &in.producer;
     int status = options_read(&in, c, a);
     if (status == STATUS_DONE)
+        status = encoders_open(&in, c, a);
+    if (status == STATUS_DONE)
         status = producer_start(p, c, slice_from_text(a->words.items[0]));
     if (status != STATUS_DONE)
         return status;
@@ -272,6 +340,8 @@ int run_produce(struct cluster *c, const struct args *a)
     status = input_read(&in, a);
     int sent = producer_finish(p, in.added); /* also after invalid input */
     buffer_deinit(&in.headers);
+    FOR_EACH (e, in.encoders, SR_PARTS)
+        sr_encoder_close(e);
     status = status != STATUS_DONE ? status : sent;
     return status == STATUS_DONE ? interrupts_seen() : status;
 }

@@ -107,6 +107,10 @@ USES = {
                               "mirror verify old --after %", r"equal\. 0 "),
     **{f"mirror {verb} --source-config": (*CLIENT, f"mirror {verb} old --source-config %", "=wröng")
        for verb in ("verify", "back")},
+    **{f"schema {verb} FILE": (FILE, '{"doc":"ö",\n"type":"string"}\n', f"schema {verb} s %",
+                               "may be Avro or JSON") for verb in ("register", "check")},
+    "schema import --source-config": (*CLIENT, "schema import http://<there> --source-config %",
+                                      "=wröng"),
     "kafka --bootstrap-server": (ADDRESSES, BOTH, "kafka-topics --list --bootstrap-server %",
                                  "orders"),
     "kafka --command-config": (*CLIENT, "kafka-topics --list --command-config %", "=wröng is"),
