@@ -47,6 +47,7 @@ static struct console *console_begin(struct node *n, struct net_thread *thread)
     bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
     inspector_start(n->inspector);
     return console_start(&(struct console_parts){.config = &n->config,
+                                                 .services = &n->services,
                                                  .self = &n->self,
                                                  .access = authorized ? &n->access : NULL,
                                                  .server = n->server,

@@ -22,6 +22,7 @@ const SECTIONS = [
   { title: "Overview", pages: ["overview", "broker"] },
   { title: "Map", pages: ["map", "partition"] },
   { title: "Topics", pages: ["topics", "topic"] },
+  { title: "Schemas", pages: ["schemas", "subject"] },
   { title: "Groups", pages: ["groups", "group"] },
   { title: "Queues", pages: ["queues", "queue"] },
   { title: "Mirrors", pages: ["mirrors"] },

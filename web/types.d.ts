@@ -36,6 +36,7 @@ interface Session {
   provider: boolean;
   read_only: boolean;
   acls: boolean;
+  registry: "none" | "own" | "external";
   node: number;
   version: string;
 }
@@ -121,6 +122,24 @@ type Setting = {
   documentation: string | null;
 };
 
+type Decoded = { schema: string; json: string | null; problem: string | null };
+type Reference = { name: string; subject: string; version: number };
+
+interface Subject {
+  name: string;
+  topic: string | null;
+  version: number | null;
+  id: number | null;
+  type: string | null;
+}
+
+interface SubjectVersion extends Subject {
+  versions: number[];
+  compatibility: string | null;
+  references: Reference[];
+  schema: string;
+}
+
 interface Message {
   topic: string;
   partition: number;
@@ -131,11 +150,19 @@ interface Message {
   headers: [Bytes, Bytes][];
   key_size: number;
   value_size: number;
+  key_decoded?: Decoded;
+  value_decoded?: Decoded;
   cut: boolean;
 }
 
 interface Found extends List<Message> {
-  read: { records: number; bytes: number; ms: number; stopped: "limit" | "time" | "bytes" | "end" };
+  read: {
+    records: number;
+    undecoded: number;
+    bytes: number;
+    ms: number;
+    stopped: "limit" | "time" | "bytes" | "end";
+  };
 }
 
 type Lag = { lag: Measure; lag_seconds: Measure; records_without_commit: Measure };

@@ -9,11 +9,13 @@ struct peers;
 struct quorum;
 struct self;
 struct server;
+struct services;
 struct wiring;
 
 struct console_parts {
     const struct config *config;
     const struct self *self;
+    const struct services *services;
     const struct access_settings *access; /* NULL: there is no authorizer */
     struct server *server;
     struct quorum *quorum;

@@ -9,6 +9,7 @@
 #include "broker/core/access/principal.h"
 #include "broker/core/access/sasl/sasl.h"
 #include "broker/core/http/visitor.h"
+#include "broker/observe/inspect/schema_view.h"
 #include "broker/self.h"
 #include "coord/image/image_access.h"
 #include "proto/base/clock.h"
@@ -214,6 +215,8 @@ void route_session(struct call *c)
     put_bool(b, "provider", doors_with_provider(&c->console->logins->doors, c->subject) != NULL);
     put_bool(b, "read_only", c->console->read_only);
     put_bool(b, "acls", c->parts->access != NULL);
+    put_word(b, "registry",
+             (const char *[]){"none", "own", "external"}[schema_home_of(c->parts->services)]);
     json_key_number(b, "node", c->parts->self->id);
     put_word(b, "version", OPENAPI_VERSION);
     json_close(b, '}');

@@ -111,6 +111,7 @@ ERROR = named("Error", thing(error=said(TEXT, "Kafka's name of the error."), mes
 SESSION = named("Session", thing(user=maybe(TEXT), login=said(BOOL, "A login is needed."),
                                  passwords=said(BOOL, "A password is a login."),
                                  provider=said(BOOL, "The identity provider logs browsers in."),
+                                 registry=said(word("none own external"), "The schema registry."),
                                  read_only=BOOL, acls=BOOL, node=INT, version=TEXT))
 route("GET session", "session", "Who is logged in", SESSION, public=True)
 route("POST session", "login", "Log in, and get a cookie", SESSION, public=True, reads=True,
@@ -205,17 +206,27 @@ MESSAGE = named("Message", thing(
     topic=TEXT, partition=INT, offset=OFFSET, time=maybe(TIME), timestamp=INT, key=BYTES,
     value=BYTES, headers=HEADERS, key_size=INT, value_size=INT,
     cut=said(BOOL, "Key, value or headers were cut at 64 KiB.")))
+DECODED = named("Decoded", said(thing(
+    schema=said(TEXT, "Its id or GUID."), json=said(maybe(TEXT), "JSON text, with exact numbers."),
+    problem=said(maybe(TEXT), "Why there is no JSON.")), "Only for bytes that name a schema."))
+SCHEMAS["Message"]["properties"].update(key_decoded=DECODED, value_decoded=DECODED)
+ENCODING = {f"{part}_{name}": schema for part in ("key", "value") for name, schema in (
+    ("subject", said(TEXT, f"The {part} is JSON text, and is encoded by this subject's schema.")),
+    ("version", said(INT, "Without it: the latest.")),
+    ("message", said(TEXT, "Of Protobuf. Without it: the first.")))}
 FILTERS = {"partition": INT, "key": said(TEXT, "The whole key."),
            "text": said(TEXT, "A part of the key, the value or a header, in any letter case."),
            "header.*": said(TEXT, "Replace * with the header name. Empty: any value."),
            "json": said(TEXT, "A condition on the value, such as .order.id == 42"),
+           "decode": said({**BOOL, "default": True}, "Use the schema registry, if there is one."),
            "uncommitted": said(BOOL, "Also records of open and aborted transactions.")}
 RANGE = {"from": said(TEXT, f"{WHERE}. Only newest goes backwards."), "until": WHEN}
 WHOLE = {"whole": said(BOOL, "Nothing is cut.")}
 route("GET topics/{topic}/messages", "messages", "Search messages, the newest first",
       thing(items=many(MESSAGE), next=NEXT,
             unavailable=said(many(INT), "Partitions that could not be read."),
-            read=thing(records=INT, bytes=INT, ms=INT, stopped=word("limit time bytes end"))),
+            read=thing(records=INT, bytes=INT, ms=INT, stopped=word("limit time bytes end"),
+                       undecoded=said(INT, "Records that the filters saw only as bytes."))),
       query={**RANGE, **FILTERS, **WHOLE, "limit": {**LIMIT, "default": 50}, "after": TEXT})
 route("GET topics/{topic}/messages/tail", "tail",
       "All messages that arrive after the first blank line", lines={"anyOf": [MESSAGE, ERROR]},
@@ -225,11 +236,22 @@ route("GET topics/{topic}/messages/download", "download",
       query={**RANGE, **FILTERS, "limit": INT})
 route("POST topics/{topic}/messages", "send", "Send a message, with acks=all",
       thing(partition=INT, offset=OFFSET),
-      body=form("", key=BYTES, value=BYTES, headers=HEADERS, partition=INT, timestamp=INT))
+      body=form("", key=BYTES, value=BYTES, headers=HEADERS, partition=INT, timestamp=INT,
+                **ENCODING))
 route("DELETE topics/{topic}/messages", "messages_delete",
       "Delete old messages. A topic that is only compacted gets a tombstone for each old key",
       thing(records=INT, tombstones=BOOL),
       query={"before": said(TEXT, "Required: end, offset:N or time:T."), "partition": INT, **DRY})
+
+# ---- schemas
+
+SUBJECT = {"name": TEXT, "topic": maybe(TEXT), "version": COUNT, "id": COUNT, "type": maybe(TEXT)}
+route("GET subjects", "subjects", "List subjects, with their latest version in the own registry",
+      page(thing(**SUBJECT)), query=PAGING)
+route("GET subjects/{subject}", "subject", "One version of a subject", thing(
+    **SUBJECT, versions=many(INT), compatibility=maybe(TEXT), schema=TEXT,
+    references=many(thing(name=TEXT, subject=TEXT, version=INT))),
+      query={"version": said(INT, "Without it: the latest.")})
 
 # ---- groups
 

@@ -23,6 +23,7 @@ request
     index      int32
     position   int64   # forwards the next offset, backwards the one above it; -1: none yet
     end        int64   # nothing is read from here on; -1: the partition's end
+  decode       bool    tag=0  # by the schema registry
 
 response
   error_code    int16
@@ -45,3 +46,11 @@ response
     key_size    int32
     value_size  int32
     cut         bool
+    # As in struct sr_decoded.
+    key_schema     bytes  tag=0
+    key_json       bytes  tag=1
+    key_problem    bytes  tag=2
+    value_schema   bytes  tag=3
+    value_json     bytes  tag=4
+    value_problem  bytes  tag=5
+  undecoded     int64  tag=0  # records that were compared as bytes, although they name a schema

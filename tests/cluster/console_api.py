@@ -37,7 +37,9 @@ def faults(value: Any, schema: dict, named: dict, where: str) -> Iterator[str]:
             yield from faults(item, schema["items"], named, f"{where}[]")
     elif "properties" in schema:
         fields = schema["properties"]
-        yield from (f"{where}.{key} is on one side only" for key in value.keys() ^ fields.keys())
+        optional = fields.keys() - schema["required"]
+        yield from (f"{where}.{key} is on one side only"
+                    for key in (value.keys() ^ fields.keys()) - optional)
         for key in value.keys() & fields.keys():
             yield from faults(value[key], fields[key], named, f"{where}.{key}")
 

@@ -19,6 +19,7 @@ PAGES = {
     "topic?name=orders&tab=settings&filter=retention": "no limit",
     "topic?name=orders&tab=charts": "Records written",
     "topic?name=orders&tab=why": "in sync",
+    "schemas": "has no schema registry",
     "groups": "billing",
     "group?name=billing": "billing-1",
     "group?name=billing&tab=members": "confluent-kafka-python",

@@ -35,7 +35,7 @@ static void check_record(struct arena *arena, const struct slice *lines)
     struct record r = {.value = lines[VALUE], .headers = buffer_slice(&headers)};
     struct filter *f = filter_new(arena, &in, &why);
     CHECK((f == NULL) == (why.size > 0));
-    if (f != NULL && filter_matches(f, &r))
+    if (f != NULL && filter_matches(f, &r, r.value, SLICE_NULL))
         CHECK(in.json.size == 0 || body != NULL || r.value.data[0] == 0);
     while (count-- > 0)
         CHECK(record_header_next(&r.headers, &name, &value) == 1);

@@ -7,6 +7,7 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:]|[^\s,:{}[\]]+/g;
 const OPEN_DEPTH = 3;
 const OPEN_CHILDREN_MAX = 50;
 const CHILDREN_A_STEP = 500;
+const LINE_LENGTH = 100;
 
 /** @typedef {{name?: string, token: string, children?: Item[]}} Item */
 
@@ -29,6 +30,36 @@ function parse(text) {
     }
   });
   return open[0][0];
+}
+
+/**
+ * A short item is one line, unless it lists objects. So a field of a schema is mostly one line.
+ * @param {Item} item @param {string} indent @returns {string[]}
+ */
+function itemLines({ name, token, children }, indent) {
+  const head = `${indent}${name ? `${name}: ` : ""}${token}`;
+  if (!children) return [head];
+  const end = token === "{" ? "}" : "]";
+  const parts = children.map((child) => itemLines(child, `${indent}  `));
+  for (const part of parts.slice(0, -1)) part[part.length - 1] += ",";
+  const lines = parts.flat();
+  const listsObjects = children.length > 0 && children.every((child) => child.token === "{");
+  const flat = indent && !listsObjects && lines.length === parts.length;
+  const one = flat && head + lines.map((line) => line.trim()).join(" ") + end;
+  return one && one.length <= LINE_LENGTH ? [one] : [head, ...lines, indent + end];
+}
+
+/**
+ * Indents JSON. It returns null for any other text.
+ * @param {string} text
+ */
+export function jsonLines(text) {
+  try {
+    JSON.parse(text);
+    return itemLines(parse(text), "");
+  } catch {
+    return null;
+  }
 }
 
 /** @param {{item: Item, depth: number}} props @returns {View} */

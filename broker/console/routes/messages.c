@@ -2,15 +2,33 @@
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/topic_search.h"
 #include "broker/observe/audit/audit.h"
+#include "broker/observe/inspect/schema_view.h"
 #include "proto/base/clock.h"
+#include "proto/base/utf8.h"
 #include "proto/records.h"
 
 #define LIMIT_USUAL  50
 #define LIMIT_MAX    1000
 #define CUT_BYTES    65536
-#define FIELDS_BYTES 256 /* of a message in JSON, without its contents */
+#define FIELDS_BYTES 384 /* of a message in JSON, without its contents */
 #define SEARCH_MS    5000
 #define PIECE_MS     1000 /* a stream sends what it has found after this time */
+
+/* The JSON is a string, because it may be cut, and because JavaScript rounds large numbers. */
+static void decoded_put(struct buffer *b, const char *key, struct slice schema, struct slice json,
+                        struct slice problem)
+{
+    struct buffer shown = {0};
+    if (schema.size == 0)
+        return;
+    text_show(&shown, problem, false);
+    put_open(b, key, '{');
+    json_key_text(b, "schema", schema);
+    json_key_text(b, "json", json.size > 0 ? json : SLICE_NULL);
+    json_key_text(b, "problem", json.size > 0 ? SLICE_NULL : buffer_slice(&shown));
+    json_close(b, '}');
+    buffer_deinit(&shown);
+}
 
 static void message_put(struct buffer *b, struct slice topic, const struct search_records_hit *hit)
 {
@@ -36,6 +54,8 @@ static void message_put(struct buffer *b, struct slice topic, const struct searc
     json_key_number(b, "key_size", hit->key_size);
     json_key_number(b, "value_size", hit->value_size);
     put_bool(b, "cut", hit->cut);
+    decoded_put(b, "key_decoded", hit->key_schema, hit->key_json, hit->key_problem);
+    decoded_put(b, "value_decoded", hit->value_schema, hit->value_json, hit->value_problem);
     json_close(b, '}');
 }
 
@@ -53,9 +73,10 @@ static bool text_charge(const struct topic_search *h)
 {
     size_t bytes = 0;
     FOR_EACH (one, h->selection.hits.items, h->selection.hits.count) {
-        const struct search_records_hit *hit = &(*one)->hit;
-        bytes += FIELDS_BYTES + h->topic->name.size + text_bytes(hit->key) +
-                 text_bytes(hit->value) + text_bytes(hit->headers);
+        const struct slice *fields[] = {HIT_SLICES(&(*one)->hit)};
+        bytes += FIELDS_BYTES + h->topic->name.size;
+        FOR_EACH (field, fields, ARRAY_COUNT(fields))
+            bytes += text_bytes(**field);
     }
     return call_charge(h->call, 2 * bytes);
 }
@@ -73,6 +94,8 @@ static bool reading_begin(struct topic_search *h, const char *operation)
     static const char *const FILTERS[] = {"key", "text", "json", "after"};
     struct call *c = h->call;
     struct buffer asked = {0};
+    h->in.decode =
+        argument_flag(c, "decode", true) && schema_home_of(c->parts->services) != SCHEMAS_NOWHERE;
     if (!call_needs(c, ACL_TOPIC, h->topic->name, ACL_READ)) {
         topic_search_stop(h);
         return false;
@@ -118,6 +141,7 @@ void route_messages(struct call *c)
     put_open(b, "read", '{');
     json_key_number(b, "records", h.read_records);
     json_key_number(b, "bytes", h.read_bytes);
+    json_key_number(b, "undecoded", h.undecoded);
     json_key_number(b, "ms", clock_monotonic_ms() - began_ms);
     put_word(b, "stopped", stopped);
     json_close(b, '}');

@@ -1,6 +1,7 @@
 /* Sends and deletes messages. */
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/spots.h"
+#include "broker/console/routes/subjects.h"
 #include "broker/console/routes/topic_search.h"
 #include "broker/core/config/topic_settings.h"
 #include "proto/base/clock.h"
@@ -41,6 +42,9 @@ void route_send(struct call *c)
     int count = record_json_headers(&c->arena, list, &headers);
     if (count < 0 || (list != NULL && list->kind != JSON_LIST))
         call_invalid(c, "\"headers\" has to be a list such as [[\"name\",\"value\"]].");
+    for (enum sr_part part = SR_KEY; part < SR_PARTS && call_ok(c); part++)
+        if (subject_encode(c, part, part == SR_KEY ? &key : &value))
+            count -= sr_headers_drop(&headers, part);
     if (call_ok(c)) {
         to.index = to.index >= 0 ? to.index : partition_choose(to.topic, key);
         batch_builder_init(&builder);

@@ -22,4 +22,5 @@ route_run route_queues, route_queue, route_queue_pause, route_queue_history, rou
 route_run route_users, route_user_set, route_user_delete;
 route_run route_acls, route_acl_create, route_acl_delete, route_acl_check;
 route_run route_mirrors;
+route_run route_subjects, route_subject;
 route_run route_events, route_why, route_sql;

@@ -128,6 +128,7 @@ static void answer_take(struct topic_search *h, const struct search_records_resp
 {
     h->read_records += out->read_records;
     h->read_bytes += out->read_bytes;
+    h->undecoded += out->undecoded;
     FOR_EACH (hit, out->hits, out->hits_count)
         if ((size_t)hit->partition < h->parts.count)
             selection_offer(&h->selection, &h->parts.items[hit->partition], hit);

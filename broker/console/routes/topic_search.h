@@ -16,7 +16,7 @@ struct topic_search {
     int32_t only;                     /* the partition; -1: all */
     VEC(struct selection_part) parts; /* by index */
     struct selection selection;
-    int64_t read_records, read_bytes;
+    int64_t read_records, read_bytes, undecoded;
     size_t rounds;
     int64_t failing_ms; /* since when a partition cannot be read; 0: all can */
 };

@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "coord/image/acl.h"
 #include "coord/image/image_schemas.h"
 #include "proto/formats/envelope.h"
 #include "proto/formats/schema.h"
@@ -25,6 +26,8 @@ const struct image_schema *registry_find(const struct image *img, const struct e
 /* A version of the subject that has this schema. It is a soft-deleted one only if no other has. */
 const struct schema_version *registry_find_in(const struct image *img, struct slice subject,
                                               const struct envelope *named);
+/* The resource whose ACLs count for a subject, and its name. */
+enum acl_resource registry_resource_of(struct slice subject, struct slice *name);
 /* Whether the client may read one of the schema's subjects. `who` is NULL without an authorizer. */
 bool registry_may_read(const struct registry *r, const struct image *img, const struct permits *who,
                        const struct image_schema *s);

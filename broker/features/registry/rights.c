@@ -7,7 +7,7 @@
 
 #define REFUSAL_EVERY_MS 600000
 
-static enum acl_resource resource_of(struct slice subject, struct slice *name)
+enum acl_resource registry_resource_of(struct slice subject, struct slice *name)
 {
     const struct slice ends[] = {SLICE("-key"), SLICE("-value")}, plain = subject_plain(subject);
     *name = plain.size > 0 ? plain : ACL_CLUSTER_NAME;
@@ -22,7 +22,7 @@ static bool allows(const struct registry *r, const struct image *img, const stru
                    struct slice subject, enum acl_operation operation)
 {
     struct slice name;
-    enum acl_resource resource = resource_of(subject, &name);
+    enum acl_resource resource = registry_resource_of(subject, &name);
     bool reads = operation == ACL_READ || operation == ACL_DESCRIBE_CONFIGS;
     if (who == NULL || permits_are_all(who) || (reads && resource == ACL_CLUSTER))
         return true;
@@ -50,7 +50,7 @@ bool decision_may(const struct decision *d, struct slice subject, enum acl_opera
 static void refusal_log(struct decision *d, struct slice subject, enum acl_operation operation)
 {
     struct slice name, address = d->request->address;
-    enum acl_resource resource = resource_of(subject, &name);
+    enum acl_resource resource = registry_resource_of(subject, &name);
     uint32_t hash = hash_bytes(d->message) ^ hash_bytes(address);
     uint32_t mark = hash + (uint32_t)(clock_monotonic_ms() / REFUSAL_EVERY_MS);
     if (atomic_exchange(&d->r->refusals[hash % ARRAY_COUNT(d->r->refusals)], mark) != mark)
@@ -66,7 +66,7 @@ bool decision_needs(struct decision *d, struct slice subject, enum acl_operation
     if (d->code != 0 || decision_may(d, subject, operation))
         return d->code == 0;
     struct slice name;
-    enum acl_resource resource = resource_of(subject, &name);
+    enum acl_resource resource = registry_resource_of(subject, &name);
     decision_fail(d, REGISTRY_DENIED,
                   "User:" SLICE_FMT " needs an ACL that allows %s on %s " SLICE_FMT ".",
                   SLICE_ARG(d->request->user), acl_operation_name(operation),

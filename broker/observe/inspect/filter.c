@@ -3,6 +3,7 @@
 
 #include "broker/observe/inspect/json_filter.h"
 #include "proto/base/utf8.h"
+#include "proto/formats/limits.h"
 #include "proto/text/regex.h"
 
 #define TEXT_BYTES_MAX 1024
@@ -62,7 +63,7 @@ static bool has_header(struct slice rest, const struct search_records_header *wa
     return false;
 }
 
-static bool json_matches(const struct filter *f, struct slice value)
+static bool json_matches(const struct filter *f, struct slice value, bool decoded)
 {
     struct arena arena;
     if (value.size == 0 || value.size > JSON_BYTES_MAX)
@@ -70,19 +71,33 @@ static bool json_matches(const struct filter *f, struct slice value)
     if (value.size > SCHEMA_ID_SIZE && value.data[0] == 0)
         value = slice_of(value.data + SCHEMA_ID_SIZE, value.size - SCHEMA_ID_SIZE);
     arena_init(&arena, 0);
-    const struct json *tree = json_read(&arena, value);
+    const struct json *tree =
+        decoded ? json_read_strict(&arena, value, SCHEMA_JSON_DEPTH_MAX, &(size_t){0})
+                : json_read(&arena, value);
     bool matches = tree != NULL && json_filter_matches(f->json, tree);
     arena_deinit(&arena);
     return matches;
 }
 
-bool filter_matches(struct filter *f, const struct record *r)
+/* A decoded string is found with and without its quotes. */
+static bool key_matches(struct slice wanted, struct slice key, struct slice json)
 {
-    if (!slice_is_null(f->in->key) && (slice_is_null(r->key) || !slice_equal(r->key, f->in->key)))
+    return (!slice_is_null(key) && slice_equal(key, wanted)) ||
+           (json.size > 0 && slice_equal(json, wanted)) ||
+           (json.size >= 2 && json.data[0] == '"' &&
+            slice_equal(slice_of(json.data + 1, json.size - 2), wanted));
+}
+
+bool filter_matches(struct filter *f, const struct record *r, struct slice key_json,
+                    struct slice value_json)
+{
+    bool decoded = value_json.size > 0;
+    if (!slice_is_null(f->in->key) && !key_matches(f->in->key, r->key, key_json))
         return false;
     FOR_EACH (wanted, f->in->headers, f->in->headers_count)
         if (!has_header(r->headers, wanted))
             return false;
-    return (f->text == NULL || text_matches(f, r)) &&
-           (f->json == NULL || json_matches(f, r->value));
+    return (f->text == NULL || has_text(f, value_json) || has_text(f, key_json) ||
+            text_matches(f, r)) &&
+           (f->json == NULL || json_matches(f, decoded ? value_json : r->value, decoded));
 }

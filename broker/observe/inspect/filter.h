@@ -10,4 +10,6 @@ struct filter;
 struct filter *filter_new(struct arena *arena, const struct search_records_request *in,
                           struct slice *why);
 void filter_free(struct filter *f); /* NULL is allowed */
-bool filter_matches(struct filter *f, const struct record *r);
+/* The two texts are the decoded key and value, or empty. */
+bool filter_matches(struct filter *f, const struct record *r, struct slice key_json,
+                    struct slice value_json);

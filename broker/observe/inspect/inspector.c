@@ -1,12 +1,18 @@
 /* Takes requests of consoles off the network threads. Scrapes have another thread. */
 #include "broker/observe/inspect/inspector.h"
 
+#include "broker/core/access/acl/permits.h"
+#include "broker/core/requests/conn.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/core/requests/scans.h"
 #include "broker/observe/inspect/figures.h"
+#include "broker/observe/inspect/schema_view.h"
 #include "broker/observe/inspect/search.h"
+#include "broker/observe/inspect/selection.h"
+#include "proto/base/clock.h"
 
-#define SEARCHERS 2
+#define SEARCHERS  2
+#define LOOK_UP_MS 5000 /* the console waits twice as long for a round */
 
 struct inspector {
     const struct services *from;
@@ -61,22 +67,38 @@ void inspector_query(struct inspector *in, struct request *req, void (*fill)(str
     scans_reply(in->queries, req, fill);
 }
 
+struct search_job {
+    struct quota_limit quota;
+    struct schema_view schemas;
+};
+
 /* The hits count for the user's quota like the records of a Fetch. */
 static void round_run(struct request *req)
 {
-    const struct quota_limit *quota = req->state;
+    struct search_job *job = req->state;
+    const struct quota_limit *quota = &job->quota;
     struct search_records_response *out = req->out;
     double bytes = 0;
-    search_run(req->parts->replicas, req->in, quota_limit_most(quota), &req->arena, out);
+    job->schemas.deadline_ms = clock_monotonic_ms() + LOOK_UP_MS;
+    search_run(req->parts->replicas, schema_view_client(&job->schemas), req->in,
+               quota_limit_most(quota), &req->arena, out);
     FOR_EACH (hit, out->hits, out->hits_count)
-        bytes += (double)(hit->key.size + hit->value.size + hit->headers.size);
+        bytes += (double)selection_hit_bytes(hit);
     req->throttle_ms = quotas_record(req->parts->quotas, quota, bytes);
 }
 
 void inspector_search(struct inspector *in, struct request *req)
 {
-    struct quota_limit *quota = req->state = arena_need(&req->arena, sizeof(*quota));
+    struct search_job *job = req->state = arena_need(&req->arena, sizeof(*job));
+    const struct permits *permits = req->conn->permits;
     inspector_start(in);
-    *quota = request_quota(req, QUOTA_FETCH);
+    job->quota = request_quota(req, QUOTA_FETCH);
+    job->schemas = (struct schema_view){
+        .services = in->from,
+        .user = arena_text(&req->arena, request_principal(req)->name),
+        .groups =
+            arena_copy(&req->arena, permits != NULL ? permits_client(permits)->groups : SLICE("")),
+        .address = arena_copy(&req->arena, conn_address(req->conn)),
+        .remembers = true};
     scans_reply(in->searches, req, round_run);
 }

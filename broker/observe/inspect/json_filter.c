@@ -2,6 +2,7 @@
 #include "broker/observe/inspect/json_filter.h"
 
 #include <ctype.h>
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -204,6 +205,30 @@ static bool number_of(struct slice text, long double *out)
     return end == copy + text.size && strspn(copy, "+-.0123456789eE") == text.size;
 }
 
+/* The digit of a decimal for this power of ten. */
+static int digit_at(struct slice text, int power)
+{
+    const uint8_t *point = memchr(text.data, '.', text.size);
+    int at = (point != NULL ? (int)(point - text.data) : (int)text.size) - power - (power >= 0);
+    return at >= 0 && at < (int)text.size && isdigit(text.data[at]) ? text.data[at] : '0';
+}
+
+static bool has_exponent(struct slice text)
+{
+    return memchr(text.data, 'e', text.size) != NULL || memchr(text.data, 'E', text.size) != NULL;
+}
+
+/* For two numbers that are equal as long doubles. Decimals may have more digits. */
+static int digits_compare(struct slice a, struct slice b)
+{
+    int most = (int)MAX(a.size, b.size), order = 0;
+    if (most <= LDBL_DIG || has_exponent(a) || has_exponent(b))
+        return 0;
+    for (int power = most; power > -most && order == 0; power--)
+        order = digit_at(a, power) - digit_at(b, power);
+    return a.data[0] == '-' ? -order : order;
+}
+
 /* Returns false if the two cannot be compared. */
 static bool order_of(const struct json_filter *f, const struct json *value, int *order)
 {
@@ -212,7 +237,7 @@ static bool order_of(const struct json_filter *f, const struct json *value, int 
     long double has, wanted;
     *order = 0;
     if (!f->quoted && number_of(f->wanted, &wanted) && number_of(value->text, &has)) {
-        *order = (has > wanted) - (has < wanted);
+        *order = has == wanted ? digits_compare(value->text, f->wanted) : has > wanted ? 1 : -1;
         return true;
     }
     if (value->kind == JSON_STRING) {

@@ -6,6 +6,7 @@
  */
 #include "broker/observe/inspect/search.h"
 
+#include "broker/features/schema_client/records.h"
 #include "broker/observe/inspect/filter.h"
 #include "broker/observe/inspect/selection.h"
 #include "proto/base/clock.h"
@@ -14,6 +15,7 @@
 #include "replication/upkeep/first_read.h"
 
 #define ROUND_MS          250
+#define OVERTIME_MS       7000 /* for decoding the last batch: a few bytes can be much JSON */
 #define ROUND_BYTES       (128 << 20)
 #define PIECE_BYTES_FIRST (32 << 10)
 #define PIECE_BYTES_MAX   (1 << 20)
@@ -46,6 +48,7 @@ struct search {
     enum partition_read_upto upto;
     int64_t deadline_ms;
     struct filter *filter;
+    struct sr_decoder *decoder; /* NULL: records stay bytes */
     struct selection selection;
     struct buffer piece, body;
     VEC(struct aborted) aborted;
@@ -154,9 +157,33 @@ static enum error_code piece_read(struct search *s, const struct source *src, in
 
 /* --- Records --- */
 
+static struct sr_decoded decode(const struct search *s, const struct record *r, enum sr_part part)
+{
+    if (s->decoder == NULL)
+        return (struct sr_decoded){0};
+    if (clock_monotonic_ms() > s->deadline_ms + OVERTIME_MS)
+        return (struct sr_decoded){.problem = SLICE("Its batch takes too long to decode.")};
+    return sr_decode(s->decoder, part, part == SR_KEY ? r->key : r->value, r->headers);
+}
+
+/* Decodes only what the filter looks at. */
+static bool record_matches(struct search *s, const struct record *r)
+{
+    struct sr_decoded key = {0}, value = {0};
+    if (s->in->text.size > 0 || !slice_is_null(s->in->key))
+        key = decode(s, r, SR_KEY);
+    if (s->in->text.size > 0 || s->in->json.size > 0)
+        value = decode(s, r, SR_VALUE);
+    /* A key whose id is not known is more likely a number. */
+    s->out->undecoded +=
+        value.problem.size > 0 || (key.problem.size > 0 && key.status != SR_NOT_FOUND);
+    return filter_matches(s->filter, r, key.json, value.json);
+}
+
 static struct search_records_hit hit_of(const struct search *s, const struct source *src,
                                         const struct batch_header *h, const struct record *r)
 {
+    struct sr_decoded key = decode(s, r, SR_KEY), value = decode(s, r, SR_VALUE);
     struct search_records_hit hit = {.partition = src->part.at.index,
                                      .offset = h->base_offset + r->offset_delta,
                                      .timestamp = record_timestamp(h, r),
@@ -164,8 +191,14 @@ static struct search_records_hit hit_of(const struct search *s, const struct sou
                                      .value = r->value,
                                      .headers = r->headers,
                                      .key_size = (int32_t)r->key.size,
-                                     .value_size = (int32_t)r->value.size};
-    struct slice *fields[] = {&hit.key, &hit.value, &hit.headers};
+                                     .value_size = (int32_t)r->value.size,
+                                     .key_schema = key.schema,
+                                     .key_json = key.json,
+                                     .key_problem = key.problem,
+                                     .value_schema = value.schema,
+                                     .value_json = value.json,
+                                     .value_problem = value.problem};
+    struct slice *fields[] = {HIT_SLICES(&hit)};
     FOR_EACH (field, fields, ARRAY_COUNT(fields)) {
         size_t size = (size_t)s->in->cut_bytes;
         if (s->in->cut_bytes < 4 || (*field)->size <= size)
@@ -201,7 +234,7 @@ static enum error_code records_offer(struct search *s, struct source *src,
         if (offset < low || offset >= high)
             continue;
         s->out->read_records++;
-        if (filter_matches(s->filter, &r))
+        if (record_matches(s, &r))
             vec_push(&s->matches, (uint32_t)(from - body.data));
     }
     if (rc < 0)
@@ -311,14 +344,15 @@ static void answer_fill(struct search *s, struct source *sources, struct arena *
     FOR_EACH (one, s->selection.hits.items, s->selection.hits.count) {
         struct search_records_hit *hit = &out->hits[out->hits_count++];
         *hit = (*one)->hit;
-        hit->key = arena_copy(arena, hit->key);
-        hit->value = arena_copy(arena, hit->value);
-        hit->headers = arena_copy(arena, hit->headers);
+        struct slice *fields[] = {HIT_SLICES(hit)};
+        FOR_EACH (field, fields, ARRAY_COUNT(fields))
+            **field = arena_copy(arena, **field);
     }
 }
 
-void search_run(struct replicas *replicas, const struct search_records_request *in,
-                int64_t bytes_max, struct arena *arena, struct search_records_response *out)
+void search_run(struct replicas *replicas, struct sr_client registry,
+                const struct search_records_request *in, int64_t bytes_max, struct arena *arena,
+                struct search_records_response *out)
 {
     struct slice why;
     struct search s = {
@@ -336,6 +370,7 @@ void search_run(struct replicas *replicas, const struct search_records_request *
         out->error_code = ERR_INVALID_REQUEST;
         return;
     }
+    s.decoder = in->decode ? sr_decoder_new(registry) : NULL;
     struct source *sources = arena_need(arena, sizeof(*sources) * (size_t)in->partitions_count);
     FOR_EACH (p, in->partitions, in->partitions_count)
         sources[p - in->partitions] = (struct source){
@@ -352,6 +387,7 @@ void search_run(struct replicas *replicas, const struct search_records_request *
     }
     answer_fill(&s, sources, arena);
     filter_free(s.filter);
+    sr_decoder_free(s.decoder);
     selection_deinit(&s.selection);
     buffer_deinit(&s.piece);
     buffer_deinit(&s.body);

@@ -1,6 +1,15 @@
 /* A sorted list of hits with a limit. */
 #include "broker/observe/inspect/selection.h"
 
+size_t selection_hit_bytes(const struct search_records_hit *hit)
+{
+    const struct slice *fields[] = {HIT_SLICES(hit)};
+    size_t bytes = 0;
+    FOR_EACH (field, fields, ARRAY_COUNT(fields))
+        bytes += (*field)->size;
+    return bytes;
+}
+
 void selection_deinit(struct selection *s)
 {
     FOR_EACH (one, s->hits.items, s->hits.count)
@@ -49,10 +58,10 @@ void selection_narrow(struct selection *s, int64_t bound)
 static struct selected *selected_new(struct selection_part *part,
                                      const struct search_records_hit *hit)
 {
-    size_t size = hit->key.size + hit->value.size + hit->headers.size;
+    size_t size = selection_hit_bytes(hit);
     struct selected *one = mem_alloc(sizeof(*one) + size);
     *one = (struct selected){part, part->rank, size, *hit};
-    struct slice *fields[] = {&one->hit.key, &one->hit.value, &one->hit.headers};
+    struct slice *fields[] = {HIT_SLICES(&one->hit)};
     uint8_t *at = (uint8_t *)(one + 1);
     FOR_EACH (field, fields, ARRAY_COUNT(fields)) {
         if (!slice_is_null(**field))

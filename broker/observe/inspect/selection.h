@@ -14,6 +14,11 @@
 #define SELECTION_HITS_MAX  10000
 #define SELECTION_BYTES_MAX (4 << 20)
 
+/* The addresses of all slices of a hit, for an array. */
+#define HIT_SLICES(h)                                                                              \
+    &(h)->key, &(h)->value, &(h)->headers, &(h)->key_schema, &(h)->key_json, &(h)->key_problem,    \
+        &(h)->value_schema, &(h)->value_json, &(h)->value_problem
+
 enum part_state {
     PART_OPEN,
     PART_ENOUGH, /* what follows would not be selected */
@@ -42,6 +47,7 @@ struct selection {
     VEC(struct selected *) hits; /* by rank */
 };
 
+size_t selection_hit_bytes(const struct search_records_hit *hit);
 void selection_deinit(struct selection *s);
 /* Copies the hit, if it is among the first. Does nothing unless the part is open. */
 void selection_offer(struct selection *s, struct selection_part *part,

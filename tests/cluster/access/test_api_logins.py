@@ -96,7 +96,7 @@ def test_no_route_serves_without_a_login_or_without_acls(closed, api):
         assert stranger.refusal(method, path, body, **query) == NO_LOGIN, pattern
         status, answer = api.ask(method, path, body, **query)
         if method == "GET" and pattern in ("topics", "deleted-topics", "groups", "queues",
-                                           "partitions"):
+                                           "partitions", "subjects"):
             assert answer["total"] == 0
         else:
             assert status == 403 and answer["error"].endswith("AUTHORIZATION_FAILED"), pattern
@@ -107,7 +107,8 @@ def test_who_may_only_describe_changes_nothing_and_reads_no_records(admin, user,
         allow(admin, user, "DESCRIBE", name, kind)
     for method, pattern, _ in api.routes():
         path, body, query = example(method, pattern)
-        allowed = method == "GET" and "messages" not in pattern and "settings" not in pattern
+        allowed = method == "GET" and not any(
+            part in pattern for part in ("messages", "settings", "subjects/"))
         status = 404 if pattern == "queues/{group}" else 200 if allowed else 403  # there is none
         if not pattern.startswith("session"):
             assert api.ask(method, path, body, **query)[0] == status, pattern

@@ -112,7 +112,9 @@ def test_every_reading_route_answers_as_described(shared, api):
     for method, pattern, _ in api.routes():
         path, body, query = example(method, pattern)
         assert api.refusal(method, path, body, dryrun="true", **query) == INVALID
-        if method == "GET":
+        if pattern == "subjects/{subject}":  # these nodes have no registry
+            assert api.refusal(method, path) == (404, "RESOURCE_NOT_FOUND")
+        elif method == "GET":
             api.get(path, **query)
 
 

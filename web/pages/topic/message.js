@@ -22,6 +22,13 @@ const beginning = (value) =>
     ? value.slice(0, PREVIEW_DECODED_MAX)
     : { base64: value.base64.slice(0, PREVIEW_DECODED_MAX) };
 
+/**
+ * What the registry has decoded, unless the user has chosen a format for the bytes.
+ * @param {Message} message @param {"key" | "value"} part @param {string} format
+ */
+const shown = (message, part, format) =>
+  (!format && message[`${part}_decoded`]?.json) || message[part];
+
 /** @param {Bytes} value @param {string} format */
 function preview(value, format) {
   if (!value) return muted(value === null ? "null" : "empty");
@@ -30,11 +37,17 @@ function preview(value, format) {
   return /^[{[]/.test(text) ? text.replace(/\s*\n\s*/g, " ") : text; // JSON gets a single line.
 }
 
-/** @param {string} title @param {Bytes} value @param {number} size @param {string} wanted */
-function content(title, value, size, wanted) {
+/** @param {Message} message @param {"key" | "value"} part @param {string} wanted */
+function content(message, part, wanted) {
+  const title = part === "key" ? "Key" : "Value";
+  const value = shown(message, part, wanted);
+  const { schema, problem } = message[`${part}_decoded`] ?? {};
   if (!value) return html`<p><strong>${title}</strong> ${preview(value, wanted)}</p>`;
   const { format, text, remark } = decode(value, wanted);
-  const about = [format, bytes(size), remark].filter(Boolean).join(" · ");
+  const origin = problem ? `not decoded by schema ${schema}: ${problem}` : `schema ${schema}`;
+  const about = [format, bytes(message[`${part}_size`]), schema && !wanted ? origin : remark]
+    .filter(Boolean)
+    .join(" · ");
   const body =
     format === "JSON" || format === "Protobuf"
       ? html`<${JsonTree} text=${text} />`
@@ -71,11 +84,14 @@ function Opened({ message: listed, keyFormat, valueFormat }) {
   const loadRest = html`<form onSubmit=${whole.submit}>
     <button aria-busy=${whole.busy}>Load the rest</button>
   </form>`;
-  const copy = () => navigator.clipboard.writeText(decode(message.value ?? "", valueFormat).text);
+  const copy = () =>
+    navigator.clipboard.writeText(
+      decode(shown(message, "value", valueFormat) ?? "", valueFormat).text,
+    );
   return html`<div class="stack opened">
-    ${content("Value", message.value, message.value_size, valueFormat)}
+    ${content(message, "value", valueFormat)}
     <div class="stack">
-      ${content("Key", message.key, message.key_size, keyFormat)}
+      ${content(message, "key", keyFormat)}
       ${message.headers.length > 0 && headerList(message.headers)}
       ${message.cut && html`<p class="note warning">This is only the beginning of the message.</p>`}
       ${failure(whole.error)}
@@ -103,8 +119,8 @@ function Row(props) {
       <summary>
         <span>${time(message.time)}</span>
         <span>${muted(`${message.partition} @ `)}${message.offset}</span>
-        <code>${preview(message.key, keyFormat)}</code>
-        <code>${preview(message.value, valueFormat)}</code>
+        <code>${preview(shown(message, "key", keyFormat), keyFormat)}</code>
+        <code>${preview(shown(message, "value", valueFormat), valueFormat)}</code>
       </summary>
       ${open && html`<${Opened} ...${props} />`}`,
     [message, keyFormat, valueFormat, open, inUtc()],

@@ -112,11 +112,16 @@ function SearchResults({ topic, query }) {
   if (!data) return failure(error) ?? html`<p class="loading" aria-busy="true">Searching…</p>`;
   const { items, next, unavailable = [] } = data;
   const download = `api/v1/${path("/messages/download")}`;
+  const undecoded = html`<p class="note warning">
+    ${counted(data.read.undecoded, "message")} could not be decoded, so matches may be missing.
+    Open one in a search without filters to see why.
+  </p>`;
   const gaps = html`<p class="note warning">
     These partitions could not be read: ${unavailable.join(", ")}.
   </p>`;
   return html`
     ${unavailable.length > 0 && gaps}
+    ${data.read.undecoded > 0 && undecoded}
     <p class="row">
       <span class="muted" role="status">${searchReport(data)}</span>
       ${items.length > 0 && html`<a href=${download} download="">Download all that match</a>`}

@@ -12,9 +12,10 @@ function joined(before, step) {
   if (!before) return step;
   const records = before.read.records + step.read.records;
   const bytes = before.read.bytes + step.read.bytes;
+  const undecoded = before.read.undecoded + step.read.undecoded;
   const unavailable = [...new Set([before, step].flatMap((found) => found.unavailable ?? []))];
   const items = [...before.items, ...step.items];
-  return { items, unavailable, next: step.next, read: { ...step.read, records, bytes } };
+  return { items, unavailable, next: step.next, read: { ...step.read, records, bytes, undecoded } };
 }
 
 /**

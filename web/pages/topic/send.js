@@ -1,14 +1,16 @@
 // The dialog that writes a message: a new one, or a copy with its key and headers.
-import { pathOf, send } from "../../lib/data.js";
+import { pathOf, send, session } from "../../lib/data.js";
 import { base64, decode, rawBytes } from "../../lib/decode.js";
 import { Action, Field, numberOf, pairsOf, Select } from "../../lib/forms.js";
 import { html, visible } from "../../lib/view.js";
+import { useRef, useState } from "../../vendor/preact.js";
 
 const ENCODINGS = [
   ["text", "Text"],
   ["base64", "Base64"],
   ["null", "Null"],
 ];
+const BY_SCHEMA = ["schema", "By schema"];
 
 /**
  * Bytes that a text area would change or hide are edited as Base64.
@@ -28,21 +30,48 @@ function encoded(text, encoding) {
   return encoding === "base64" ? { base64: text.replace(/\s/g, "") } : text;
 }
 
-/** @param {{label: string, name: string, rows: string, value: Bytes}} props */
-function BytesFields({ label, name, rows, value }) {
-  const { text, encoding } = editable(value);
+/** @param {string} label @param {string} name @param {string} topic */
+const schemaFields = (label, name, topic) => html`<div class="fields">
+  <${Field} label="${label} subject" name="${name}_subject" value=${`${topic}-${name}`} required />
+  <${Field} label="${label} version" name="${name}_version" type="number" min="1"
+    placeholder="latest" />
+  <${Field} label="${label} Protobuf message" name="${name}_message" placeholder="the first" />
+</div>`;
+
+/** @param {Query} values @param {string} name */
+const schemaOf = (values, name) => ({
+  [`${name}_subject`]: values[`${name}_subject`],
+  [`${name}_version`]: values[`${name}_version`] || undefined,
+  [`${name}_message`]: values[`${name}_message`]?.trim() || undefined,
+});
+
+/**
+ * @param {{label: string, name: string, rows: string, value: Bytes, topic: string,
+ *          decoded?: Decoded}} props
+ */
+function BytesFields({ label, name, rows, value, topic, decoded }) {
+  const { text, encoding: first } = editable(value);
+  const [encoding, setEncoding] = useState(first);
+  const box = useRef(/** @type {Element | null} */ (null));
+  const typed = () => encoding === "null" && setEncoding("text");
   /**
-   * Typing switches the encoding from "null" to "text".
-   * @param {Event & {currentTarget: Element}} event
+   * A copy that was not edited changes between its bytes and its JSON.
+   * @param {string} chosen
    */
-  function typed(event) {
-    const select = event.currentTarget.closest(".fields")?.querySelector("select");
-    if (select?.value === "null") select.value = "text";
+  function picked(chosen) {
+    const area = box.current?.querySelector("textarea");
+    if (area && decoded?.json && [text, decoded.json].includes(area.value))
+      area.value = chosen === "schema" ? decoded.json : text;
+    setEncoding(chosen);
   }
-  return html`<div class="fields wide-first top">
-    <${Field} label=${label} name=${name} rows=${rows} value=${text} onInput=${typed} />
-    <${Select} label="${label} is" name="${name}Encoding" value=${encoding} options=${ENCODINGS} />
-  </div>`;
+  const options = session.registry === "none" ? ENCODINGS : [...ENCODINGS, BY_SCHEMA];
+  return html`
+    <div class="fields wide-first top" ref=${box}>
+      <${Field} label=${label} name=${name} rows=${rows} value=${text} onInput=${typed} />
+      <${Select} label="${label} is" name="${name}Encoding" value=${encoding} options=${options}
+        onPick=${picked} />
+    </div>
+    ${encoding === "schema" && schemaFields(label, name, topic)}`;
 }
 
 /** @param {[Bytes, Bytes]} header */
@@ -66,6 +95,8 @@ export function SendMessage({ topic, original }) {
     const { partition, offset } = await send("POST", pathOf("topics", target, "/messages"), {
       key: encoded(values.key, values.keyEncoding),
       value: encoded(values.value, values.valueEncoding),
+      ...schemaOf(values, "key"),
+      ...schemaOf(values, "value"),
       headers: values.headers
         .split("\n")
         .flatMap((line, i) => /** @type {Bytes[][]} */ (headersOf(line, i))),
@@ -75,8 +106,10 @@ export function SendMessage({ topic, original }) {
   }
   const button = original ? { label: "Send again" } : { label: "Send message", kind: "primary" };
   return html`<${Action} ...${button} run=${run}>
-    <${BytesFields} label="Key" name="key" rows="1" value=${key} />
-    <${BytesFields} label="Value" name="value" rows="7" value=${value} />
+    <${BytesFields} label="Key" name="key" rows="1" value=${key} topic=${topic}
+      decoded=${original?.key_decoded} />
+    <${BytesFields} label="Value" name="value" rows="7" value=${value} topic=${topic}
+      decoded=${original?.value_decoded} />
     <${Field} label="Headers, one per line" name="headers" rows="2" placeholder="name=value"
       value=${lines.join("\n")} />
     <div class="fields wide-first">

@@ -1,0 +1,49 @@
+/* See schema_view.h. */
+#include "broker/observe/inspect/schema_view.h"
+
+#include "broker/features/registry/registry.h"
+#include "broker/features/schema_client/external.h"
+#include "proto/base/clock.h"
+
+enum schema_home schema_home_of(const struct services *services)
+{
+    if (services->subsystems->schema_client != NULL)
+        return SCHEMAS_EXTERNAL;
+    return registry_is_on(services->subsystems->registry) ? SCHEMAS_OWN : SCHEMAS_NOWHERE;
+}
+
+/* A leader without the listener has the cluster's schemas, too. */
+static int ask(void *arg, const struct sr_request *request, struct buffer *answer)
+{
+    const struct schema_view *v = arg;
+    const struct subsystems *all = v->services->subsystems;
+    CHECK(strcmp(request->method, "GET") == 0);
+    if (clock_monotonic_ms() > v->deadline_ms) {
+        buffer_printf(answer, "Looking up schemas took too long. Try again.");
+        return 0;
+    }
+    if (all->schema_client != NULL)
+        return sr_external_get(all->schema_client, request->path, v->remembers, answer);
+    struct registry_request own = {.method = "GET",
+                                   .target = slice_from_text(request->path),
+                                   .user = v->user,
+                                   .groups = v->groups,
+                                   .address = v->address};
+    return registry_serve(all->registry, &own, answer);
+}
+
+/* The registry would write to the quorum before it says so, for each key that looks like an id. */
+static bool lacks(void *arg, const struct envelope *named)
+{
+    const struct schema_view *v = arg;
+    struct image *img = quorum_image(v->services->quorum);
+    bool missing = img == NULL || registry_find(img, named) == NULL;
+    image_unref(img);
+    return missing;
+}
+
+struct sr_client schema_view_client(struct schema_view *view)
+{
+    bool external = schema_home_of(view->services) == SCHEMAS_EXTERNAL;
+    return (struct sr_client){ask, external ? NULL : lacks, view};
+}
