@@ -161,7 +161,7 @@ static const struct option PRODUCE[] = {
     {'l', "lines", NULL, "send each line of the files, not each file, as a record"},
     {'p', "partition", "NUMBER", "send to this partition, whatever the key"},
     {'z', "compression", "CODEC", "gzip, snappy, lz4 or zstd"},
-    {0, "schema", "SUBJECT", "encode values from JSON, by its latest version or SUBJECT:VERSION"},
+    {0, "schema", "SUBJECT", "encode values from JSON, by its last version or SUBJECT:VERSION"},
     {0, "key-schema", "SUBJECT", "the same for keys"},
     {0, "message", "NAME", "the Protobuf message of values (default: the first)"},
     {0, "key-message", "NAME", "the same for keys"},
@@ -525,8 +525,6 @@ const struct cli_command COMMAND_TABLE[] = {
      "suffer.\n"
      "Then it removes that topic. Latency counts from when a record was due. See docs/cli.md.",
      run_bench, CONNECTED},
-
-    HEADING("Work with queues:"),
     {"queue", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists share groups, with their waiting records.",
      run_queue_list, CONNECTED},
     {"queue", "describe", "GROUP ...", 1, MANY, NULL,
