@@ -294,7 +294,8 @@ enum error_code share_acknowledge(struct share_partition *sp, const struct share
 {
     *reason = NULL;
     FOR_EACH (a, acks->items, acks->count) {
-        if (a->first_offset < sp->start_offset && a->answers[0] == SHARE_RENEW) {
+        if (a->answers[0] == SHARE_RENEW &&
+            acks->items[acks->count - 1].last_offset < sp->start_offset) {
             *reason = "The record is finished, so it has no lock.";
             return ERR_INVALID_RECORD_STATE;
         }

@@ -113,7 +113,8 @@ struct share_acks {
 /* Checks what needs no state. Returns ERR_NONE or ERR_INVALID_REQUEST. */
 enum error_code share_acks_check(const struct share_acks *acks, const char **reason) MUST_CHECK;
 /* Applies all acknowledgements, which were checked, or none. Offsets below the start are passed
- * over, but cannot be renewed. The member may be answered once share_last_number() is stored.
+ * over. If there are no others, a renewal fails, so that its member learns of the lost lock. The
+ * member may be answered once share_last_number() is stored.
  *   ERR_INVALID_REQUEST       an offset was never handed out
  *   ERR_INVALID_RECORD_STATE  the member does not hold a record, or may not renew */
 enum error_code share_acknowledge(struct share_partition *sp, const struct share_acks *acks,

@@ -57,6 +57,17 @@ def test_each_record_has_one_holder_and_is_finished_by_its_answer(make, version)
     assert q.start_and_lag() == (5, 0)
 
 
+def test_renewal_below_the_start_spoils_no_other_acknowledgement(make):
+    q = make()
+    q.produce(3)
+    with q.member() as m:
+        m.take()
+        assert m.ack((0, 0, ACCEPT)) == 0
+        assert m.ack((0, 1, RENEW)) == 0
+        assert m.ack((0, 0, RENEW), (1, 2, ACCEPT)) == 0
+    assert q.start_and_lag() == (3, 0)
+
+
 def test_acknowledgements_of_a_partition_fail_together(make):
     q = make(share_renew_acknowledge_enable="false")
     q.produce(6)

@@ -190,7 +190,7 @@ static void range_answer(struct world *w, int member, struct share_range r, bool
         types[i] = same && i > 0 && types[0] != SHARE_GAP ? types[0] : types[i];
         holds = holds && (offset < start || w->fates[offset].holder == member);
     }
-    holds = holds && (r.first_offset >= start || types[0] != SHARE_RENEW);
+    holds = holds && (r.end_offset > start || types[0] != SHARE_RENEW);
     same = same && types[0] != SHARE_GAP;
     struct share_ack ack = {r.first_offset, r.end_offset - 1, types, same ? 1 : count};
     struct share_acks acks = {(uint64_t)member, &ack, 1, true};
