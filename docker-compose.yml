@@ -26,7 +26,7 @@ x-broker: &broker
     secrets: {condition: service_completed_successfully}
   networks: [millrace]
   restart: unless-stopped
-  stop_grace_period: 60s
+  stop_grace_period: 90s
   healthcheck: {test: [CMD, docker-healthcheck], interval: 5s, timeout: 4s, start_period: 30s}
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
