@@ -83,6 +83,21 @@ def test_election_waits_for_held_records_while_producers_go_on(shared):
         assert (got.error, got.part()["current_leader"]["leader_id"]) == (NOT_LEADER, successor)
 
 
+def test_move_waits_for_held_records_and_takes_the_other_locks_along(shared):
+    q = Queue(shared, "moved", replicas=1, **PATIENT)
+    q.produce(3)
+    target = q.leader() % 3 + 1
+    with q.member() as old, q.member(target, name=old.name) as same, shared.connect(1) as conn:
+        assert old.take(2, exact=True).offsets == [0, 1]
+        admin.reassign(conn, q.topic, {0: [target]})
+        until(lambda: yields(q), what="the wait")
+        assert old.ack((0, 0, ACCEPT)) == 0
+        q.configure(share_handover_wait_ms=0)
+        await_leader(q, target)
+        assert same.take().ranges == [(2, 2, 1)]
+        assert same.ack((1, 2, ACCEPT)) == 0
+
+
 def test_deliveries_go_on_when_an_election_is_called_off(shared):
     q = Queue(shared, "called-off", **PATIENT)
     q.produce(2)

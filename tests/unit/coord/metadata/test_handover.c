@@ -118,24 +118,36 @@ static void a_canceled_move_hands_back(void **state)
     kit_deinit(&k);
 }
 
-static void the_controller_replaces_a_leader_that_never_tells(void **state)
+static void expect_replaced_after(int64_t wait_ms, bool has_queue)
 {
-    (void)state;
     struct kit k;
     struct overdue o = {0};
     struct controller_effects fx = {0};
     begin(&k, LEVEL_NOW);
+    if (has_queue) {
+        struct command_share share = {.topic_id = image_find_topic(kit_image(&k), SLICE("t"))->id};
+        int slot = image_slot_of(SLICE("g"));
+        struct put_shares c = {slot, kit_image(&k)->slots[slot].epoch, SLICE("g"), true, &share, 1};
+        assert_int_equal(KIT_RUN(&k, put_shares, &c), ERR_NONE);
+    }
     elect(&k);
-    for (int64_t ms = 0; ms < OVERDUE_MS; ms += 100)
+    for (int64_t ms = 0; ms < wait_ms; ms += 100)
         overdue_tick(&o, kit_image(&k), ms, &fx);
     assert_int_equal(fx.commands.count, 0);
-    overdue_tick(&o, kit_image(&k), OVERDUE_MS + OVERDUE_LOOK_MS, &fx);
+    overdue_tick(&o, kit_image(&k), wait_ms + OVERDUE_LOOK_MS, &fx);
     assert_int_equal(fx.commands.count, 1);
     assert_int_equal(kit_run(&k, fx.commands.items), ERR_NONE);
     EXPECT(&k, 2, -1, 2, 1, 3);
     controller_effects_deinit(&fx);
     overdue_deinit(&o);
     kit_deinit(&k);
+}
+
+static void the_controller_replaces_a_leader_that_never_tells(void **state)
+{
+    (void)state;
+    expect_replaced_after(OVERDUE_MS, false);
+    expect_replaced_after(OVERDUE_MS + HANDOVER_MEMBERS_MS_MAX + HANDOVER_STORE_MS, true);
 }
 
 static void a_lower_level_changes_the_leader_at_once(void **state)
