@@ -119,7 +119,8 @@ groups:
 
       - alert: MillraceQueueLosesRecords
         expr: >
-          sum by (job) (increase(millrace_queue_records_total{event=~"dropped|discarded"}[15m])) > 0
+          sum by (job) (
+            increase(millrace_queue_records_total{event=~"dropped|discarded|compacted"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: Records of a queue have ended without an accept or a dead letter.

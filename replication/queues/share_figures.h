@@ -16,6 +16,7 @@ struct share_counts {
     int64_t lettered;  /* their dead letters were written */
     int64_t discarded; /* they were rejected or exhausted, and the group has no dead letters */
     int64_t dropped;   /* the log deleted them before they were finished */
+    int64_t compacted; /* unfinished offsets without a record; markers may be among them */
     int64_t bad_due;   /* their header has no time that can be read, so they were due at once */
     int64_t late_due;  /* they are due only after retention.ms has deleted them */
 };

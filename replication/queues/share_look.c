@@ -161,7 +161,7 @@ void share_looked(struct share_partition *sp, const struct share_look *look, str
     struct reading r = {.sp = sp, .wall_ms = time.wall_ms};
     if (look->number != sp->looks)
         return;
-    sp->saw_gaps |= look->saw_gaps;
+    int64_t finished_before = sp->finished;
     if (look->notes.count > 0) {
         r.note = look->notes.items;
         r.notes_end = r.note + look->notes.count;
@@ -174,5 +174,6 @@ void share_looked(struct share_partition *sp, const struct share_look *look, str
         if (r.sleeps)
             break;
     }
+    sp->counts.compacted += look->saw_gaps ? sp->finished - finished_before : 0;
     share_advance(sp);
 }

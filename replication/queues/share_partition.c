@@ -258,7 +258,7 @@ static void answer_span(struct share_partition *sp, const struct span *held, int
         share_finish(sp, held);
         break;
     case SHARE_GAP:
-        sp->saw_gaps = true;
+        sp->counts.compacted += span_size(held);
         share_finish(sp, held);
         break;
     case SHARE_RELEASE:

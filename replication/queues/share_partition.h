@@ -66,7 +66,6 @@ struct share_partition {
     int64_t held, delayed, archiving, finished, blocked, read_and_ready; /* from the start on */
     struct share_counts counts;
     bool stores_locks;
-    bool saw_gaps;                      /* an unfinished offset had no record any more */
     VEC(struct share_interval) changed; /* since the last update */
     VEC(struct share_range) update;
     int64_t updated_start; /* of the last update; -1: there was none */

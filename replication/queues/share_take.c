@@ -96,7 +96,9 @@ bool share_take_batch(struct share_partition *sp, struct share_take *t,
     while (!t->full && (more = ranges_find(&sp->ranges, t->offset, SPAN_READY, &s)) &&
            s.range.first_offset < MIN(batch->end_offset, t->horizon)) {
         if (s.range.first_offset < records_from) {
-            sp->saw_gaps |= s.range.first_offset < batch->first_offset;
+            if (s.range.first_offset < batch->first_offset)
+                sp->counts.compacted +=
+                    MIN(s.range.end_offset, batch->first_offset) - s.range.first_offset;
             s = span_until(s, records_from);
             if (!MUTANT(MUTANT_SHARE_HOLES_STAY))
                 share_finish(sp, &s);

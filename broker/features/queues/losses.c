@@ -9,8 +9,8 @@
 int64_t losses_due_ms(const struct queue *q)
 {
     const struct share_counts *c = &q->sp.counts;
-    bool untold =
-        c->dropped > q->told.dropped || c->discarded > q->told.discarded || q->sp.saw_gaps;
+    bool untold = c->dropped > q->told.dropped || c->discarded > q->told.discarded ||
+                  c->compacted > q->told.compacted;
     return untold ? q->tell_after_ms : INT64_MAX;
 }
 
@@ -32,12 +32,11 @@ void losses_tell(struct queue *q)
                  "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d records=%ld",
                  SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition,
                  (long)(c->discarded - q->told.discarded));
-    if (q->sp.saw_gaps)
+    if (c->compacted > q->told.compacted)
         LOG_WARN("a queue skips offsets that compaction has removed",
                  "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d",
                  SLICE_ARG(q->row.group), SLICE_ARG(topic), q->row.partition);
     replica_unref(r);
     q->told = *c;
-    q->sp.saw_gaps = false;
     q->tell_after_ms = clock_monotonic_ms() + APART_MS;
 }

@@ -105,11 +105,11 @@ void metrics_queues_print(const struct services *from, struct exposition *e)
     const struct {
         const char *event;
         int64_t count;
-    } counts[] = {{"acquired", c->acquired},   {"accepted", c->accepted},
-                  {"released", c->released},   {"rejected", c->rejected},
-                  {"renewed", c->renewed},     {"expired", c->expired},
-                  {"exhausted", c->exhausted}, {"dead_letter", c->lettered},
-                  {"dropped", c->dropped},     {"discarded", c->discarded}};
+    } counts[] = {
+        {"acquired", c->acquired},   {"accepted", c->accepted},    {"released", c->released},
+        {"rejected", c->rejected},   {"renewed", c->renewed},      {"expired", c->expired},
+        {"exhausted", c->exhausted}, {"dead_letter", c->lettered}, {"dropped", c->dropped},
+        {"discarded", c->discarded}, {"compacted", c->compacted}};
     metric_one(e, "millrace_queue_sessions", "gauge", "Share sessions on this broker.",
                (double)totals.sessions);
     if (!metric_begin(e, RECORDS, "counter", "What happened to records of share groups here."))

@@ -78,6 +78,7 @@ static void counts_add(struct share_counts *sum, const struct share_counts *c)
     sum->lettered += c->lettered;
     sum->discarded += c->discarded;
     sum->dropped += c->dropped;
+    sum->compacted += c->compacted;
     sum->bad_due += c->bad_due;
     sum->late_due += c->late_due;
 }

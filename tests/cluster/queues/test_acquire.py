@@ -5,6 +5,7 @@ import uuid
 import pytest
 from confluent_kafka import Producer
 
+import metrics
 from millrace_cluster import until
 from queue_member import (ACCEPT, GAP, INVALID_RECORD_STATE, INVALID_REQUEST, NOT_LEADER, REJECT,
                           RELEASE, RENEW, Queue)
@@ -301,6 +302,11 @@ def test_records_deleted_in_the_middle_of_a_batch_are_not_delivered(make, shared
     assert q.start_and_lag() == (5, 3)
 
 
+def compacted(q):
+    found = metrics.scrape(q.cluster, q.leader())
+    return metrics.value(found, "millrace_queue_records_total", event="compacted")
+
+
 def test_broker_finishes_batches_that_compaction_has_removed(shared):
     topic = shared.create_topic("compacted", cleanup_policy="compact", segment_ms="1",
                                 min_cleanable_dirty_ratio="0")
@@ -316,8 +322,13 @@ def test_broker_finishes_batches_that_compaction_has_removed(shared):
                 found = api.fetch(conn, [(topic, 0, 0)]).partitions[0]
             return batches(found.records)[0].base_offset
         until(first_offset, what="compaction")
+        before = compacted(q)
         assert m.take(1, exact=True).ranges == [(1, 1, 1)]
     assert q.start_and_lag()[0] == 1
+    assert compacted(q) == before + 1
+    with Queue(shared, "compacted-keys", topic=topic, share_ordering="key").member() as m:
+        assert m.take(1, exact=True).offsets == [1]
+    assert compacted(q) > before + 1
 
 
 @pytest.mark.parametrize("ordering", ["none", "key"])
