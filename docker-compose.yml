@@ -14,6 +14,7 @@
 #
 #   MILLRACE_SECURITY=off                       no TLS, no logins: everybody may do everything
 #   MILLRACE_TIER=on                            topics can keep older records in a shared volume
+#   MILLRACE_REGISTRY=on                        a schema registry on the ports 8081, 8092 and 8093
 #   MILLRACE_HOST=NAME MILLRACE_BIND=0.0.0.0    for clients on other machines
 
 x-image: &image
@@ -22,6 +23,7 @@ x-image: &image
 
 x-broker: &broker
   <<: *image
+  extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}"}
   depends_on:
     secrets: {condition: service_completed_successfully}
   networks: [millrace]
@@ -48,6 +50,7 @@ x-added: &added
 services:
   broker-1:
     <<: *broker
+    extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}-1"}
     hostname: broker-1
     environment:
       <<: *environment
@@ -58,6 +61,7 @@ services:
 
   broker-2:
     <<: *broker
+    extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}-2"}
     hostname: broker-2
     environment:
       <<: *environment
@@ -68,6 +72,7 @@ services:
 
   broker-3:
     <<: *broker
+    extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}-3"}
     hostname: broker-3
     environment:
       <<: *environment
@@ -96,6 +101,7 @@ services:
     environment: [
       MILLRACE_SECURITY, MILLRACE_TIER, MILLRACE_HOST, MILLRACE_BIND, MILLRACE_BIND_GIVEN,
       MILLRACE_IMAGE, MILLRACE_CONSOLE, MILLRACE_CONSOLE_2, MILLRACE_CONSOLE_3,
+      MILLRACE_REGISTRY, MILLRACE_REGISTRY_PORT, MILLRACE_REGISTRY_PORT_2, MILLRACE_REGISTRY_PORT_3,
       "PATH=/usr/local/bin:/usr/bin:/bin:/volumes/project/deploy"] # older images lack the script
     working_dir: /volumes
     tmpfs: /var/lib/millrace # else each run leaves an empty volume behind

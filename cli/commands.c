@@ -5,9 +5,14 @@
 
 /* --- options of a node's commands --- */
 
-static const struct option SERVER[] = {
-    {0, "set", "KEY=VALUE", "a setting; overrides the file and the environment; repeatable"},
-    {0, "announce", "TEXT", "print TEXT to standard output when a server is ready"},
+#define NODE_SET                                                                                   \
+    0, "set", "KEY=VALUE", "a setting; overrides the file and the environment; repeatable"
+#define ANNOUNCE 0, "announce", "TEXT", "print TEXT to standard output when a server is ready"
+static const struct option SERVER[] = {{NODE_SET}, {ANNOUNCE}, {0}};
+static const struct option DEV[] = {
+    {NODE_SET},
+    {ANNOUNCE},
+    {0, "registry", NULL, "also serve a schema registry, at http://127.0.0.1:8081"},
     {0}};
 static const struct option BACKUP[] = {
     {0, "link-dest", "EARLIER_BACKUP", "hard-link the segments that this backup has already"}, {0}};
@@ -392,7 +397,7 @@ static const char SERVER_HELP[] =
 /* A second row of the same command, of the kind ON_NODE, is its form with a node's file. */
 const struct cli_command COMMAND_TABLE[] = {
     HEADING("Run a node:"),
-    {"dev", NULL, "", 0, 0, SERVER,
+    {"dev", NULL, "", 0, 0, DEV,
      "Runs one node that needs no configuration.\n"
      "Clients connect to 127.0.0.1:9092. The console is at http://127.0.0.1:9644. The data is in\n"
      "./millrace-data.",

@@ -116,7 +116,7 @@ static int run(struct node *n, const char *announce)
     return EXIT_SUCCESS;
 }
 
-static int dev_defaults(struct config *c)
+static int dev_defaults(struct config *c, const struct args *a)
 {
     static const char *const SETTINGS[] = {"node.id=1",
                                            "controller.quorum.voters=1@127.0.0.1:10092",
@@ -124,7 +124,9 @@ static int dev_defaults(struct config *c)
     for (size_t i = 0; i < ARRAY_COUNT(SETTINGS); i++)
         if (config_set(c, SETTINGS[i]) < 0)
             return -EINVAL;
-    return 0;
+    if (arg(a, "registry") == NULL)
+        return 0;
+    return config_set(c, "schema.registry.listener=http://127.0.0.1:8081");
 }
 
 /* A node with its own listeners may be one of several, so it takes no port unasked. */
@@ -211,7 +213,7 @@ int run_dev(struct cluster *c, const struct args *a)
 {
     (void)c;
     config_init(&node.config);
-    if (dev_defaults(&node.config) < 0 || node_file_gather(&node.config, a) < 0 ||
+    if (dev_defaults(&node.config, a) < 0 || node_file_gather(&node.config, a) < 0 ||
         dev_console(&node.config) < 0)
         return EXIT_FAILURE;
     return run(&node, arg(a, "announce"));

@@ -40,6 +40,24 @@ def expect_consoles(cluster, dead=None):
         for n, port in CONSOLES.items() if n != dead}, {401 if cluster.login else 200})
 
 
+def expect_registries(cluster):
+    """A container registers at the added broker. The host reads at each published port."""
+    scheme, curl = "http", "curl -sS --noproxy '*' --fail --retry 8 --retry-all-errors"
+    inside = "docker compose exec -T broker-1"
+    there = here = ""
+    if cluster.login:
+        authority = "/etc/millrace/secrets/authority.pem"
+        cluster.shell(f"{inside} cat {authority} >authority.pem")
+        scheme, there, here = "https", f"--cacert {authority}", "--cacert authority.pem"
+        curl += f" -u admin:{cluster.login[-1].partition('=')[2]}"
+    cluster.shell(f"""{inside} {curl} {there} --json '{{"schema": "\\"int\\""}}' """
+                  f"{scheme}://broker-4:8081/subjects/counts/versions")
+    for port in 8081, 8092, 8093:
+        url = f"{scheme}://{cluster.host}:{port}/subjects/counts/versions/1/schema"
+        expect(f"the registry at {port} has the schema",
+               cluster.shell(f"{curl} {here} {url}").strip(), '"int"')
+
+
 def plain_up_changes_nothing(cluster):
     before = cluster.starts()
     cluster.shell("docker compose up -d")
@@ -140,10 +158,11 @@ def readme(cluster):
 
 
 def secured(cluster):
-    start(cluster)
+    start(cluster, "MILLRACE_REGISTRY=on")
     clients_inside_and_outside(cluster)
     scale(cluster)
     expect_brokers(cluster, 4)
+    expect_registries(cluster)
     with Load(cluster, "load") as load:
         controller = cluster.metadata(cluster.host_kcat)["controllerid"]
         kill(cluster, load, controller)
@@ -209,9 +228,23 @@ def nine(cluster):
         expect("all have replicas", holders(cluster, "wide"), set(range(1, 10)))
 
 
+def registry(cluster):
+    """The registry is switched on in a grown cluster, which is then secured."""
+    start(cluster, "MILLRACE_SECURITY=off")
+    cluster.shell("deploy/compose add && MILLRACE_REGISTRY=on deploy/compose up")
+    expect_registries(cluster)
+    cluster.shell("MILLRACE_SECURITY=on docker compose up -d")
+    cluster.become_admin()
+    expect_registries(cluster)
+    cluster.shell("MILLRACE_REGISTRY=off docker compose up -d")
+    expect("its ports are free again",
+           "8081" in cluster.engine.docker("ps", "--format", "{{.Ports}}"), False)
+
+
 SHORT = {"readme": readme, "secured": secured}
 LONG = {"grow-secured": grow_and_shrink,
         "grow-open": lambda cluster: grow_and_shrink(cluster, "MILLRACE_SECURITY=off"),
         "upgrade-open": lambda cluster: upgrade(cluster, "MILLRACE_SECURITY=off"),
         "upgrade-secured": upgrade,
-        "nine": nine}
+        "nine": nine,
+        "registry": registry}

@@ -33,7 +33,9 @@ def compose_commands():
 
 def services(command, folder, **variables):
     """All services, with the .env of `folder`."""
-    shutil.copy(os.path.join(ROOT, "docker-compose.yml"), folder)
+    os.makedirs(os.path.join(folder, "deploy"), exist_ok=True)
+    for name in "docker-compose.yml", "deploy/compose-registry.yml":
+        shutil.copy(os.path.join(ROOT, name), os.path.join(folder, name))
     environment = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE", "COMPOSE"))}
     profiles = [f"--profile=broker-{n}" for n in range(4, 10)]
     text = subprocess.run([*command, "-p", "test", *profiles, "config"], cwd=folder, check=True,
@@ -213,6 +215,18 @@ class Compose(unittest.TestCase):
         self.assertIn("MILLRACE_BIND=127.0.0.1",
                       self.refusal(self.up, later, MILLRACE_SECURITY="off"))
         self.up(later, MILLRACE_SECURITY="off", MILLRACE_BIND="0.0.0.0")
+
+    def test_the_registry_takes_ports_only_while_it_is_on(self):
+        self.assertNotIn("8081", str([node["ports"] for node in self.nine.values()]))
+        volumes = self.new_volumes()
+        self.up(volumes, MILLRACE_REGISTRY="on", MILLRACE_REGISTRY_PORT_2="7000")
+        found = services(self.command, volumes / "project")
+        ports = [published_port({"ports": [p]}) for name in self.nine for p in found[name]["ports"]]
+        self.assertEqual([outer for outer, inner in ports if inner == 8081], [8081, 7000, 8093])
+        for name in self.nine:
+            self.assertEqual(found[name]["environment"]["MILLRACE_REGISTRY"], "on")
+        self.up(volumes, MILLRACE_REGISTRY="off")
+        self.assertEqual(self.up(volumes)["ports"], self.nine["broker-1"]["ports"])
 
     def test_only_changed_values_are_written_to_env(self):
         volumes = self.new_volumes()

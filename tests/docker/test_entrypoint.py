@@ -101,6 +101,16 @@ class Settings(Container):
     def test_cluster_id_has_a_variable_of_its_own(self):
         self.assertEqual(self.settings(**CLUSTER, CLUSTER_ID="abc")["cluster.id"], "abc")
 
+    def test_the_registry_is_off_unless_it_is_asked_for(self):
+        for switch, more, url in (
+                ("", {}, None), ("off", {}, None), ("on", {}, "http://:8081"),
+                ("on", {"KAFKA_SSL_KEYSTORE_LOCATION": "node.pem"}, "https://:8081"),
+                ("on", {"KAFKA_SCHEMA_REGISTRY_LISTENER": "http://:1"}, "http://:1"),
+                ("on", {**CLUSTER, "KAFKA_PROCESS_ROLES": "controller"}, None)):
+            found = self.settings(MILLRACE_REGISTRY=switch, **more)
+            self.assertEqual(found.get("schema.registry.listener"), url)
+        self.assertIn("on or off", self.refusal(MILLRACE_REGISTRY="yes"))
+
     def test_settings_of_a_jvm_are_left_out(self):
         found = self.settings(**CLUSTER, KAFKA_HEAP_OPTS="-Xmx1g", KAFKA_OPTS="x",
                               KAFKA_JMX_PORT="1", KAFKA_LOG4J_LOGGERS="a=INFO")

@@ -18,7 +18,7 @@ EVERYTHING = {
     "storage": {"disks": 2, "className": "fast"}, "tls": {"certManager": {"issuerRef": ISSUER}},
     "outside": {"type": "LoadBalancer", "domain": "kafka.example", "issuerRef": ISSUER,
                 "annotations": {"dns.example/name": "{host}"}, "sourceRanges": ["10.0.0.0/8"]},
-    "console": {"hosts": ["console.example"]},
+    "console": {"hosts": ["console.example"]}, "schemaRegistry": {"enabled": True},
     "monitoring": {"podMonitor": True, "alerts": True, "dashboard": True, "labels": {"a": "b"}},
     "networkPolicy": {"enabled": True, "clients": PEERS}, "zoneFromNode": True,
     "serviceAccount": {"annotations": {"a": "b"}}, "mirrorSecret": "mirrors",
@@ -110,6 +110,15 @@ def test_settings_restart_the_pods_and_more_pods_do_not():
 def test_two_releases_share_no_name():
     one, other = (accepted(render(EVERYTHING, release=name)) for name in ("one", "other"))
     assert not one.keys() & other.keys()
+
+
+def test_the_registry_is_there_only_on_request():
+    assert "8081" not in render({}) + render({"schemaRegistry": None})
+    found = accepted(render(EVERYTHING))
+    assert found["Service", "millrace-registry"]["spec"]["ports"][0]["targetPort"] == 8081
+    assert "millrace-registry.kafka" in found["Certificate", "millrace-0-tls"]["spec"]["dnsNames"]
+    rules = found["NetworkPolicy", "millrace"]["spec"]["ingress"]
+    assert [rule["from"] for rule in rules if "8081" in str(rule)] == [PEERS]
 
 
 def test_openshift_chooses_the_user():

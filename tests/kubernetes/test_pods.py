@@ -77,7 +77,7 @@ def test_install_gives_three_secured_nodes(r):
     put_secret(r, "alice", {"password": password})
     r.install(users=[{"name": "alice", "secretName": "alice"}], zoneFromNode=True,
               storage={"disks": 2}, resources={"limits": {"memory": "512Mi", "cpu": 1}},
-              monitoring={"podMonitor": True})
+              monitoring={"podMonitor": True}, schemaRegistry={"enabled": True})
     with r.step("install"):
         r.helm("test", "--logs")
     trust = r.dir / "authority.pem"
@@ -94,6 +94,8 @@ def test_install_gives_three_secured_nodes(r):
     curl = "curl", "-sSf", "--cacert", trust
     assert TOPIC in run(*curl, "-u", f"admin:{r.client_settings()['sasl.password']}",
                         f"https://{r.name}-console.{r.namespace}.svc:9644/api/v1/topics")
+    assert "AVRO" in run(*curl, "-u", f"alice:{password}",
+                         f"https://{r.name}-registry.{r.namespace}.svc:8081/schemas/types")
     (scrape,) = r.get("podmonitor", r.name)["spec"]["podMetricsEndpoints"]
     name, address = scrape["tlsConfig"]["serverName"], r.pods()[0]["status"]["podIP"]
     assert "kafka_server_" in run(*curl, "--resolve", f"{name}:9644:{address}",

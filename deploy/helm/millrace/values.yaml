@@ -66,6 +66,9 @@ outside:
 console:
   hosts: [] # More names under which browsers open it.
 
+schemaRegistry:
+  enabled: false # On port 8081 of the Service NAME-registry, with TLS and the logins of Kafka.
+
 monitoring:
   podMonitor: false # This and the alerts need the Prometheus operator.
   alerts: false
@@ -74,7 +77,7 @@ monitoring:
 
 networkPolicy:
   enabled: false # Only the cluster's own pods reach the quorum's port.
-  clients: [] # Peers that may reach port 9092. Empty: all.
+  clients: [] # Peers that may reach port 9092 and the schema registry. Empty: all.
   http: [] # The same for the console and the metrics.
 
 # No two pods share a machine. Switch it off only to try things out.

@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -62,6 +63,10 @@ def test_dev_has_a_console_unless_it_has_listeners_or_the_port_is_taken():
 
 def test_cluster_script_names_the_console_on_standard_error():
     inside("script_and_its_console")
+
+
+def test_dev_and_the_cluster_script_take_port_8081_only_for_a_registry():
+    inside("registry_switches")
 
 
 # ---- inside
@@ -241,6 +246,32 @@ def script_and_its_console(folder):
                               check=True)
         assert done.stdout == "1 node(s) ready: 127.0.0.1:9092\n"
         assert "<title>" in page(done.stderr.removeprefix("the console: ").strip())
+
+
+def registry_switches(folder):
+    def script(*words):
+        return subprocess.run([SCRIPT, "--dir", folder, *words], capture_output=True, text=True,
+                              check=False)
+
+    def await_registry(url, context=None):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                             urllib.request.HTTPSHandler(context=context))
+        assert b"AVRO" in until(lambda: opener.open(f"{url}/schemas/types").read(), what=url)
+
+    with dev(folder):
+        socket.create_server(("127.0.0.1", 8081)).close()
+    with dev(folder, "--registry"):
+        await_registry("http://127.0.0.1:8081")
+    with Cluster(folder):
+        script("up", "1", "--secure").check_returncode()
+        socket.create_server(("127.0.0.1", 8081)).close()
+        assert "`down` first" in script("up", "--registry").stderr
+        script("down").check_returncode()
+        assert "registry: https://127.0.0.1:8081\n" in script("up", "--registry").stdout
+        script("add").check_returncode()
+        admin = ssl.create_default_context(cafile=folder / "certificates/authority.pem")
+        admin.load_cert_chain(folder / "certificates/admin.pem")
+        await_registry("https://127.0.0.1:8082", admin)
 
 
 def main(case):

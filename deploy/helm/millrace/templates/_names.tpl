@@ -52,6 +52,9 @@ app.kubernetes.io/name: {{ include "millrace.name" . }}
 {{- range list $name (print $name "-console") -}}
 ,{{ include "millrace.serviceHosts" (list $ . $.Release.Namespace) }}
 {{- end }}
+{{- if ($.Values.schemaRegistry).enabled -}}
+,{{ include "millrace.serviceHosts" (list $ (print $name "-registry") $.Release.Namespace) }}
+{{- end }}
 {{- range $.Values.console.hosts }},{{ . }}{{ end }}
 {{- if and (ne $.Values.outside.type "None") (not (include "millrace.outsideSecret" $)) -}}
 ,{{ include "millrace.outsideHost" . }},{{ include "millrace.outsideHost" (list $ 0) }}

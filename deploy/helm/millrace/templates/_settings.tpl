@@ -30,6 +30,9 @@ controller.quorum.form.wait.ms=-1
 listener.name.outside.ssl.keystore.location=/etc/millrace/outside/tls.crt
 listener.name.outside.ssl.key.location=/etc/millrace/outside/tls.key
 {{- end }}
+{{- if (.Values.schemaRegistry).enabled }}
+schema.registry.listener=https://:8081
+{{- end }}
 {{- if .Values.mirrorSecret }}
 mirror.config.dir=/etc/millrace/mirrors
 {{- end }}

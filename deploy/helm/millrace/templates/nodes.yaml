@@ -92,6 +92,9 @@ spec:
             - {name: outside, containerPort: 9094}
             - {name: quorum, containerPort: 10092}
             - {name: http, containerPort: 9644}
+            {{- if (.Values.schemaRegistry).enabled }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
           lifecycle: # A rollout ignores the disruption budget, and pods with lower numbers.
             preStop:
               exec: {command: [sh, /mnt/shared/config/stop]}

@@ -24,7 +24,7 @@ spec:
               - key: app.kubernetes.io/name
                 operator: In
                 values: [{{ $name }}, {{ $name }}-prepare, {{ $name }}-test]
-    - ports: [{port: 9092}]
+    - ports: [{port: 9092}{{ if (.Values.schemaRegistry).enabled }}, {port: 8081}{{ end }}]
       from: {{ toJson .Values.networkPolicy.clients }}
     - ports: [{port: 9644}]
       from: {{ toJson .Values.networkPolicy.http }}

@@ -33,3 +33,14 @@ spec:
   selector: {{ $label }}
   ports:
     - {name: https, port: 9644, appProtocol: https}
+{{- if (.Values.schemaRegistry).enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-registry
+spec:
+  selector: {{ $label }}
+  ports:
+    - {name: https, port: 8081, appProtocol: https}
+{{- end }}
