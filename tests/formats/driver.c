@@ -3,6 +3,7 @@
  * arguments in base64, or "-" for null. The answer is "ok" and the result, or "no" and the reason.
  *
  *   parse TYPE TEXT [NAME TEXT]…   gives the number of the schema, S below
+ *   stored TYPE TEXT [NAME TEXT]…  the same for a text that a registry holds
  *   print S FORM                   reads S S
  *   decode S INDEXES BODY          check S INDEXES BODY         name S INDEXES BODY
  *   encode S MESSAGE JSON
@@ -32,10 +33,10 @@ static size_t number_below(size_t i, size_t bound)
     return (size_t)number;
 }
 
-static bool parse(void)
+static bool parse(bool is_stored)
 {
     struct schema_import *imports = mem_alloc(arguments.count * sizeof(*imports));
-    struct schema_source source = {.text = argument(1), .imports = imports};
+    struct schema_source source = {.text = argument(1), .imports = imports, .is_stored = is_stored};
     CHECK(schema_type_read(argument(0), &source.type));
     for (size_t i = 2; i < arguments.count; i += 2)
         imports[source.imports_count++] = (struct schema_import){argument(i), argument(i + 1)};
@@ -63,8 +64,8 @@ static bool measure(const struct schema *s)
 
 static bool run(struct slice command)
 {
-    if (slice_equals_text(command, "parse"))
-        return parse();
+    if (slice_equals_text(command, "parse") || slice_equals_text(command, "stored"))
+        return parse(slice_equals_text(command, "stored"));
     const struct schema *s = schemas.items[number_below(0, schemas.count)];
     if (slice_equals_text(command, "print")) {
         schema_print(s, (enum schema_form)number_below(1, SCHEMA_SERIALIZED + 1), &out);

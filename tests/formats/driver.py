@@ -32,10 +32,10 @@ class Driver(subprocess.Popen):
             raise Refused(answer.decode(errors="replace"))
         return answer
 
-    def parse(self, kind, text, imports=()):
+    def parse(self, kind, text, imports=(), is_stored=False):
         """A text that is no string is written as JSON. `imports` has texts by their names."""
         pairs = [part for pair in dict(imports).items() for part in pair]
-        return Schema(self, self.ask("parse", kind, text, *pairs))
+        return Schema(self, self.ask("stored" if is_stored else "parse", kind, text, *pairs))
 
 
 class Schema:

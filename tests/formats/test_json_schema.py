@@ -78,6 +78,12 @@ def test_a_change_in_a_reference_is_named_there(driver):
     assert new.obstacles(old)[0].startswith("address#/properties/zip: the reader's type is integer")
 
 
+def test_a_stored_schema_with_a_flaw_decodes_but_is_not_compared(driver):
+    flawed = driver.parse("JSON", {"$ref": "elsewhere"}, is_stored=True)
+    assert flawed.decode(b"1") == "1"
+    assert "elsewhere" in flawed.obstacles(driver.parse("JSON", STRING))[0]
+
+
 def extended(**more):
     return of_draft(2020, {"allOf": [opened(a=STRING)], **opened(**more),
                            "unevaluatedProperties": False})

@@ -306,9 +306,12 @@ bool js_reads(const struct js_schema *reader, const struct js_schema *writer, st
     struct js_proof p;
     if (same_documents(reader, writer))
         return true;
-    if (reader->is_dynamic || writer->is_dynamic) {
-        buffer_printf(why, "#: schemas that override a dynamic anchor cannot be compared. Use "
-                           "$ref, or register this version at the level NONE\n");
+    const struct js_schema *flawed = reader->flaw.size > 0 ? reader : writer;
+    if (flawed->flaw.size > 0) {
+        buffer_printf(
+            why,
+            "the %s's schema cannot be compared, so a change needs the level NONE: " SLICE_FMT "\n",
+            flawed == reader ? "reader" : "writer", SLICE_ARG(flawed->flaw));
         return false;
     }
     js_proof_init(&p, why);

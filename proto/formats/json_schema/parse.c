@@ -221,8 +221,8 @@ static void read_schema(struct parser *p, struct js_value *v)
     for (enum js_keyword k = 0; k < JS_KEYWORDS_COUNT; k++)
         if (words[k] != NULL)
             v->rules->words[k] = read_word(p, JS_KEYWORDS[k].shape, words[k]);
-    if (words[JS_RECURSIVE_REF] != NULL || words[JS_DYNAMIC_REF] != NULL)
-        p->schema->is_dynamic = p->references.has_rival_anchors;
+    if ((words[JS_RECURSIVE_REF] || words[JS_DYNAMIC_REF]) && p->references.has_rival_anchors)
+        p->schema->flaw = SLICE("it overrides a dynamic anchor");
 }
 
 /* A schema that leads to itself for the same value would keep every validator busy for ever. */
@@ -271,6 +271,8 @@ const struct js_schema *js_parse(struct arena *arena, const struct schema_source
     read_document(&p, (struct schema_import){.text = source->text}, s->documents);
     for (size_t i = 0; i < source->imports_count && !p.has_failed; i++)
         read_document(&p, source->imports[i], &s->documents[i + 1]);
+    bool is_json = !p.has_failed;
+    size_t why_size = why->size;
     use_schema(&p, s->documents);
     for (size_t i = 0; i < p.found.count && !p.has_failed; i++)
         read_schema(&p, p.found.items[i]);
@@ -278,5 +280,11 @@ const struct js_schema *js_parse(struct arena *arena, const struct schema_source
         measure(&p, p.found.items[i], 0);
     js_references_deinit(&p.references);
     vec_deinit(&p.found);
+    /* Other registries accept more, such as a $ref to the web. The records need no rules. */
+    if (p.has_failed && is_json && source->is_stored) {
+        s->flaw = arena_copy(arena, slice_of(why->data + why_size, why->size - why_size));
+        why->size = why_size;
+        return s;
+    }
     return p.has_failed ? NULL : s;
 }

@@ -54,7 +54,7 @@ struct js_rules {
 struct js_schema {
     struct js_value *documents; /* its own text, then those of the references, with a key */
     size_t documents_count;
-    bool is_dynamic; /* the target of a reference depends on the way to it */
+    struct slice flaw; /* why it cannot be compared, or null */
 };
 
 const struct js_schema *js_parse(struct arena *arena, const struct schema_source *source,
