@@ -20,12 +20,15 @@ static const char *text_read(struct arena *arena, const char *path, struct slice
     return error == NULL && slice_is_blank(*out) ? "it is empty" : error;
 }
 
-static const char *type_by_name(const char *path)
+static bool has_ending(const char *path, const char *ending)
 {
     const char *dot = strrchr(path, '.');
-    if (dot != NULL && strcasecmp(dot, ".avsc") == 0)
-        return "AVRO";
-    return dot != NULL && strcasecmp(dot, ".proto") == 0 ? "PROTOBUF" : NULL;
+    return dot != NULL && strcasecmp(dot, ending) == 0;
+}
+
+static const char *type_by_name(const char *path)
+{
+    return has_ending(path, ".avsc") ? "AVRO" : has_ending(path, ".proto") ? "PROTOBUF" : NULL;
 }
 
 /* Returns NULL for {"type": "string"} and the like, which both languages have. */
@@ -38,7 +41,9 @@ static const char *type_by_tree(const struct json *tree)
     for (const struct json *it = tree->first; it != NULL; it = it->next)
         if (names_have(SLICE("$schema,$id,$ref,properties,oneOf,anyOf,allOf"), it->key))
             return "JSON";
-    return names_have(SLICE("object,integer,number"), type) ? "JSON" : NULL;
+    if (names_have(SLICE("object,integer,number"), type))
+        return "JSON";
+    return json_get(tree, "fields") != NULL ? "AVRO" : NULL;
 }
 
 int schema_file_read(struct arena *arena, const char *path, const char *type,
@@ -53,7 +58,7 @@ int schema_file_read(struct arena *arena, const char *path, const char *type,
     if (error != NULL)
         return say_unread(path, error);
     type = type != NULL ? schema_type_name((enum schema_type)chosen) : type_by_name(path);
-    if (strchr("{[\"", slice_trim(text).data[0]) == NULL)
+    if (strchr("{[\"", slice_trim(text).data[0]) == NULL && !has_ending(path, ".json"))
         type = type != NULL ? type : "PROTOBUF";
     else if ((tree = json_read_strict(arena, text, SCHEMA_JSON_DEPTH_MAX, &(size_t){0})) == NULL)
         error = text_json(arena, text, &tree);

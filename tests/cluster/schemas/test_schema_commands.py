@@ -38,9 +38,11 @@ def test_a_file_is_the_same_schema_however_it_was_saved(registry, kind, text):
 
 
 @pytest.mark.parametrize("text, said", [
-    (" \n", "empty"), ('{"type": "string"}', "--type"), ('{"a": 1,\n,}', "line 2")])
-def test_a_file_that_is_not_understood_is_refused_with_the_cause(registry, text, said):
-    assert said in schema(registry, "register", "refused", "-", stdin=text, status=2)
+    (" \n", "empty"), ('{"type": "string"}', "--type"), ('{"a": 1,\n,}', "line 2"),
+    ("// ours\n{}", "line 1: it is not valid JSON")])
+def test_a_file_that_is_not_understood_is_refused_with_the_cause(registry, tmp_path, text, said):
+    (tmp_path / "a.json").write_text(text)
+    assert said in schema(registry, "register", "refused", tmp_path / "a.json", status=2)
 
 
 def test_a_subject_of_any_name_is_checked_changed_and_deleted(registry):
