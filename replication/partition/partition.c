@@ -452,7 +452,9 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
      * position and read records twice or not at all. */
     if (p->role == PARTITION_FOLLOWER && offset > log_end_offset(p->log))
         return ERR_OFFSET_NOT_AVAILABLE;
-    if (is_out_of_range(p, last_fetched_epoch, offset))
+    /* A mirror may come from the store, with an epoch that this disk has forgotten. */
+    bool at_start = upto != READ_TO_LOG_END && offset == log_start_offset(p->log);
+    if (is_out_of_range(p, at_start ? -1 : last_fetched_epoch, offset))
         return ERR_OFFSET_OUT_OF_RANGE;
 
     limits.end_offset = read_end(p, upto);
